@@ -1,5 +1,7 @@
-/* etl/pod.c: see pod.h. The names of pod and service come from the ETL's and this node's, so that what a node has left behind
- * when it died is found, and replaced. A node that is itself a pod owns them, too: Kubernetes removes them with it. */
+/* etl/pod.c: see pod.h. The pod's name comes from the ETL's and this node's, so that what a node
+ * has left behind when it died is found, and replaced. A node that is itself a pod owns it, too:
+ * Kubernetes removes both together. It is asked at its own address: that of a service works only
+ * some time after the pod is ready. */
 #define LOG_FOLDER "etl"
 #include "etl/pod.h"
 
@@ -28,8 +30,8 @@ struct etl_pod {
         struct tls_ctx *tls;
         struct http_endpoint api;
         const char *account;
-        struct str space, name; /* of both */
-        struct str host;        /* of the service */
+        struct str space, name;
+        char host[64]; /* written once, before it counts as ready */
         uint16_t port;
         char why[256];
 };
@@ -75,41 +77,43 @@ static struct err *ask(struct etl_pod *p, const char *method, struct str target,
         return NULL;
 }
 
-static struct err *refusal(const char *what, int status, const json_t *answer)
+static struct err *refusal(int status, const json_t *answer)
 {
-        return err_new(ERR_INVALID, "Kubernetes: %s: " STR_FMT " (status %d)", what, STR_ARG(json_str(json_object_get(answer, "message"))), status);
+        struct str message = json_str(json_object_get(answer, "message"));
+        return err_new(ERR_INVALID, "Kubernetes: " STR_FMT " (status %d)", STR_ARG(message), status);
 }
 
-/* kind: "pods", "services"; name empty: all of them. */
-static struct str path_of(struct etl_pod *p, struct arena *a, const char *kind, struct str name)
+/* name empty: of all pods. */
+static struct str path_of(struct etl_pod *p, struct arena *a, struct str name)
 {
-        return str_printf(a, "/api/v1/namespaces/" STR_FMT "/%s%s" STR_FMT, STR_ARG(p->space), kind, name.n > 0 ? "/" : "", STR_ARG(name));
+        return str_printf(a, "/api/v1/namespaces/" STR_FMT "/pods%s" STR_FMT, STR_ARG(p->space),
+                          name.n > 0 ? "/" : "", STR_ARG(name));
 }
 
-static struct err *delete_one(struct etl_pod *p, const char *kind, int *ret_status)
+static struct err *delete_pod(struct etl_pod *p)
 {
         AUTO_ARENA struct arena a;
         AUTO_JSON json_t *answer = NULL, *how = json_pack("{s:s,s:s,s:i}", "apiVersion", "v1", "kind", "DeleteOptions", "gracePeriodSeconds", 0);
+        int status;
         arena_init(&a, 1024, 0);
-        return ask(p, "DELETE", path_of(p, &a, kind, p->name), how, ret_status, &answer);
+        TRY(ask(p, "DELETE", path_of(p, &a, p->name), how, &status, &answer));
+        return status < 300 || status == 404 ? NULL : refusal(status, answer);
 }
 
-/* One of an earlier start is deleted first, which takes a while. *ret: as it was made; the caller's. */
-static struct err *create(struct etl_pod *p, const char *kind, const json_t *object, json_t **ret)
+/* One of an earlier start is deleted first, which takes a while. */
+static struct err *create(struct etl_pod *p, const json_t *pod)
 {
         AUTO_ARENA struct arena a;
         arena_init(&a, 1024, 0);
         for (int64_t until = clock_mono_ns() + REPLACE_NS;;) {
                 AUTO_JSON json_t *answer = NULL;
                 int status;
-                TRY(ask(p, "POST", path_of(p, &a, kind, STR_NONE), object, &status, &answer));
-                if (status == 201) {
-                        *ret = json_incref(answer);
+                TRY(ask(p, "POST", path_of(p, &a, STR_NONE), pod, &status, &answer));
+                if (status == 201)
                         return NULL;
-                }
                 if (status != 409 || clock_mono_ns() > until)
-                        return refusal(kind, status, answer);
-                TRY(delete_one(p, kind, &status));
+                        return refusal(status, answer);
+                TRY(delete_pod(p));
                 clock_sleep_ns(PAUSE_NS);
         }
 }
@@ -123,13 +127,14 @@ static json_t *member(json_t *of, const char *key)
         return json_object_get(of, key);
 }
 
-/* By what its service finds it, and people. */
+/* By what people find it. */
 static json_t *labels(const struct etl_pod *p)
 {
         return json_pack("{s:s%,s:s}", "orlop-etl", p->name.p, p->name.n, "app.kubernetes.io/managed-by", "orlop");
 }
 
-/* The node's own pod, if it has one of this name: the new ones live and end with it, and run beside it. */
+/* The node's own pod, if it has one of this name: the new one lives and ends with it, and runs
+ * beside it. `kubectl drain` refuses pods without a controller. */
 static struct err *belong(struct etl_pod *p, json_t *metadata, json_t *spec)
 {
         AUTO_ARENA struct arena a;
@@ -139,21 +144,22 @@ static struct err *belong(struct etl_pod *p, json_t *metadata, json_t *spec)
         arena_init(&a, 1024, 0);
         if (host == NULL || host[0] == '\0' || strspn(host, "abcdefghijklmnopqrstuvwxyz0123456789-.") != strlen(host))
                 return NULL;
-        TRY(ask(p, "GET", path_of(p, &a, "pods", str_of(host)), NULL, &status, &own));
+        TRY(ask(p, "GET", path_of(p, &a, str_of(host)), NULL, &status, &own));
         const char *uid = json_string_value(json_object_get(json_object_get(own, "metadata"), "uid"));
         const char *node = json_string_value(json_object_get(json_object_get(own, "spec"), "nodeName"));
         if (status != 200 || uid == NULL)
                 return NULL;
         (void)json_object_set_new(metadata, "ownerReferences",
-                                  json_pack("[{s:s,s:s,s:s,s:s}]", "apiVersion", "v1", "kind", "Pod", "name", host, "uid", uid));
-        if (spec != NULL && node != NULL)
+                                  json_pack("[{s:s,s:s,s:s,s:s,s:b}]", "apiVersion", "v1", "kind",
+                                            "Pod", "name", host, "uid", uid, "controller", true));
+        if (node != NULL)
                 (void)json_object_set_new(spec, "nodeName", json_string(node));
         return NULL;
 }
 
 static struct err *make_pod(struct etl_pod *p, const struct etl_pod_options *o)
 {
-        AUTO_JSON json_t *pod = NULL, *made = NULL;
+        AUTO_JSON json_t *pod = NULL;
         TRY(etl__yaml_read(o->pod, true, &pod));
         json_t *metadata = member(pod, "metadata"), *spec = member(pod, "spec");
         json_t *container = json_array_get(json_object_get(spec, "containers"), 0);
@@ -168,21 +174,7 @@ static struct err *make_pod(struct etl_pod *p, const struct etl_pod_options *o)
         (void)json_object_del(metadata, "namespace");
         (void)json_object_set_new(spec, "restartPolicy", json_string("Never"));
         TRY(belong(p, metadata, spec));
-        return create(p, "pods", pod, &made);
-}
-
-static struct err *make_service(struct etl_pod *p, const struct etl_pod_options *o)
-{
-        AUTO_JSON json_t *made = NULL, *service = json_pack("{s:s,s:s,s:{s:s%,s:o},s:{s:o,s:[{s:i}]}}", "apiVersion", "v1", "kind", "Service",
-                                                            "metadata", "name", p->name.p, p->name.n, "labels", labels(p),
-                                                            "spec", "selector", labels(p), "ports", "port", (int)o->port);
-        if (service == NULL)
-                return err_static(ERR_NO_MEMORY);
-        TRY(belong(p, json_object_get(service, "metadata"), NULL));
-        TRY(create(p, "services", service, &made));
-        p->host = str_arena(&p->arena, json_str(json_object_get(json_object_get(made, "spec"), "clusterIP")));
-        p->port = o->port;
-        return p->host.n > 0 ? NULL : err_new(ERR_INVALID, "Kubernetes: the service has no address");
+        return create(p, pod);
 }
 
 /* ---- its life ---- */
@@ -210,9 +202,9 @@ static struct err *begin(struct etl_pod *p, const struct etl_pod_options *o)
         digest_of(DIGEST_SHA256, o->node, strlen(o->node), digest);
         str_to_hex(digest, ID_BYTES, id);
         p->name = str_printf(&p->arena, "etl-" STR_FMT "-%s", STR_ARG(o->name), id);
+        p->port = o->port;
         TRY(reach(p));
-        TRY(make_pod(p, o));
-        return make_service(p, o);
+        return make_pod(p, o);
 }
 
 struct err *etl__pod_new(const struct etl_pod_options *o, struct etl_pod **ret)
@@ -242,17 +234,22 @@ static bool is_ready(const json_t *status)
         return false;
 }
 
-/* "ErrImagePull: …" */
+/* "ErrImagePull: …", "OOMKilled, exit code 137", "Evicted: …" */
 static void note_why(struct etl_pod *p, const json_t *status)
 {
         const json_t *container = json_array_get(json_object_get(status, "containerStatuses"), 0);
-        const json_t *waiting = json_object_get(json_object_get(container, "state"), "waiting");
-        struct str reason = json_str(json_object_get(waiting, "reason")), message = json_str(json_object_get(waiting, "message"));
-        if (reason.n == 0) {
-                reason = json_str(json_object_get(status, "reason"));
-                message = json_str(json_object_get(status, "message"));
-        }
-        snprintf(p->why, sizeof(p->why), STR_FMT "%s" STR_FMT, STR_ARG(reason), message.n > 0 ? ": " : "", STR_ARG(message));
+        const json_t *state = json_object_get(container, "state");
+        const json_t *ended = json_object_get(state, "terminated"), *from = status;
+        char code[32] = "";
+        if (json_object_get(status, "reason") == NULL)
+                from = ended != NULL ? ended : json_object_get(state, "waiting");
+        if (from != NULL && from == ended)
+                snprintf(code, sizeof(code), ", exit code %d",
+                         (int)json_integer_value(json_object_get(ended, "exitCode")));
+        struct str reason = json_str(json_object_get(from, "reason"));
+        struct str message = json_str(json_object_get(from, "message"));
+        snprintf(p->why, sizeof(p->why), STR_FMT "%s%s" STR_FMT, STR_ARG(reason), code,
+                 message.n > 0 ? ": " : "", STR_ARG(message));
 }
 
 struct err *etl__pod_look(struct etl_pod *p, bool *ret_ready, const char **ret_why)
@@ -261,24 +258,27 @@ struct err *etl__pod_look(struct etl_pod *p, bool *ret_ready, const char **ret_w
         AUTO_JSON json_t *pod = NULL;
         int code;
         arena_init(&a, 1024, 0);
-        TRY(ask(p, "GET", path_of(p, &a, "pods", p->name), NULL, &code, &pod));
-        if (code == 404)
-                return err_new(ERR_INVALID, "its pod is gone");
+        TRY(ask(p, "GET", path_of(p, &a, p->name), NULL, &code, &pod));
+        const json_t *metadata = json_object_get(pod, "metadata");
+        if (code == 404 || json_object_get(metadata, "deletionTimestamp") != NULL)
+                return err_new(ERR_NOT_FOUND, "its pod is gone");
         if (code != 200)
                 return err_new(ERR_UNAVAILABLE, "the API server of Kubernetes: status %d", code);
         const json_t *status = json_object_get(pod, "status");
         struct str phase = json_str(json_object_get(status, "phase"));
         note_why(p, status);
-        if (str_eq(phase, STR("Failed")) || str_eq(phase, STR("Succeeded")))
-                return err_new(ERR_INVALID, "its pod has ended (" STR_FMT "%s%s)", STR_ARG(phase), p->why[0] != '\0' ? ": " : "", p->why);
-        *ret_ready = is_ready(status);
         *ret_why = p->why;
+        if (str_eq(phase, STR("Failed")) || str_eq(phase, STR("Succeeded")))
+                return err_new(ERR_INVALID, "its pod has ended");
+        if (p->host[0] == '\0' && is_ready(status))
+                str_copy(p->host, sizeof(p->host), json_str(json_object_get(status, "podIP")));
+        *ret_ready = p->host[0] != '\0';
         return NULL;
 }
 
 struct http_endpoint etl__pod_at(const struct etl_pod *p)
 {
-        return (struct http_endpoint){ .host = p->host, .port = p->port };
+        return (struct http_endpoint){ .host = str_of(p->host), .port = p->port };
 }
 
 void etl__pod_log(struct etl_pod *p, struct buf *to)
@@ -287,7 +287,7 @@ void etl__pod_log(struct etl_pod *p, struct buf *to)
         AUTO_REPLY struct http_reply *reply = NULL;
         AUTO_BUF struct buf b = BUF_INIT;
         arena_init(&a, 1024, 0);
-        struct str path = path_of(p, &a, "pods", p->name);
+        struct str path = path_of(p, &a, p->name);
         struct err *e = send(p, "GET", str_printf(&a, STR_FMT "/log?tailLines=" LOG_LINES "&limitBytes=65536", STR_ARG(path)), NULL, &reply);
         if (e == NULL)
                 e = http_reply_read_all(reply, ANSWER_MAX, &b);
@@ -298,13 +298,9 @@ void etl__pod_log(struct etl_pod *p, struct buf *to)
 
 void etl__pod_end(struct etl_pod *p)
 {
-        static const char *const kinds[] = { "services", "pods" };
-        int status;
-        for (size_t i = 0; p != NULL && p->client != NULL && i < ARRAY_LEN(kinds); i++) {
-                struct err *e = delete_one(p, kinds[i], &status);
-                if (e != NULL)
-                        log_err(LOG_WARN, LOG_FOLDER, e, "deleting " STR_FMT " (%s)", STR_ARG(p->name), kinds[i]);
-        }
+        struct err *e = p != NULL && p->client != NULL ? delete_pod(p) : NULL;
+        if (e != NULL)
+                log_err(LOG_WARN, LOG_FOLDER, e, "deleting the pod " STR_FMT, STR_ARG(p->name));
 }
 
 void etl__pod_free(struct etl_pod *p)

@@ -1,4 +1,4 @@
-/* etl/pod.h (inside etl): a transformer as a pod with a service, for nodes that are pods themselves (docs/etl.md).
+/* etl/pod.h (inside etl): a transformer as a pod, for nodes that are pods themselves (docs/etl.md).
  *
  * The API server is asked in the name of the node's own service account. Workers; each call waits for some seconds at most.
  * What a pod does is for Kubernetes to shut in: nothing else of this folder's walls is around it. */
@@ -17,16 +17,17 @@ struct etl_pod_options {
         struct str pod;       /* as the client describes it, in YAML */
         uint16_t port;        /* where it serves */
 };
-/* Has both made, in place of what an earlier start has left. UNSUPPORTED: this node runs in no pod; INVALID: the API server's
+/* Has it made, in place of what an earlier start has left. UNSUPPORTED: this node runs in no pod; INVALID: the API server's
  * reason. */
 MUST_CHECK struct err *etl__pod_new(const struct etl_pod_options *o, struct etl_pod **ret);
-/* Whether it is ready. INVALID: it has ended, or is gone. *ret_why: what it waits for, as far as is known; until the next call. */
+/* Whether it is ready. INVALID: it has ended; NOT_FOUND: somebody has deleted it. *ret_why: what it
+ * waits for, or how it has ended, as far as is known; until the next call. */
 MUST_CHECK struct err *etl__pod_look(struct etl_pod *p, bool *ret_ready, const char **ret_why);
-/* Where its service is. */
+/* Where it serves, once it has been ready. */
 struct http_endpoint etl__pod_at(const struct etl_pod *p);
 /* Appends the end of what it has printed, if the API server tells it. */
 void etl__pod_log(struct etl_pod *p, struct buf *to);
-/* Has both deleted; what is asked from now on fails. Null is fine. */
+/* Has it deleted; what is asked from now on fails. Null is fine. */
 void etl__pod_end(struct etl_pod *p);
 /* After that. Null is fine. */
 void etl__pod_free(struct etl_pod *p);

@@ -138,7 +138,9 @@ static struct err *watch(struct transformer *t, bool (*go_on)(void *arg), void *
         return NULL;
 }
 
-static struct err *watch_pod(struct transformer *t, bool (*go_on)(void *arg), void *arg)
+/* *ret_again: a pod that was well has been deleted, as when its machine is drained. */
+static struct err *watch_pod(struct transformer *t, bool (*go_on)(void *arg), void *arg,
+                             bool *ret_again)
 {
         int64_t late = clock_mono_ns() + t->spec.init_ns, next = 0;
         while (go_on(arg)) {
@@ -153,9 +155,19 @@ static struct err *watch_pod(struct transformer *t, bool (*go_on)(void *arg), vo
                         atomic_store(&t->ready, true);
                         log_info("ETL \"" STR_FMT "\" is ready", STR_ARG(t->spec.name));
                 }
-                if (err_code(e) == ERR_INVALID)
-                        return err_wrap(e, "ETL \"" STR_FMT "\"", STR_ARG(t->spec.name));
-                err_free(e); /* the API server does not answer: the pod may be well */
+                enum err_code code = err_code(e);
+                err_free(e); /* where the API server does not answer, the pod may be well */
+                if (code == ERR_INVALID) {
+                        char how[320];
+                        snprintf(how, sizeof(how), "has ended (%s)", why);
+                        return has_failed(t, how);
+                }
+                if (code == ERR_NOT_FOUND && !known)
+                        return has_failed(t, "was deleted before it was ready");
+                if (code == ERR_NOT_FOUND) {
+                        *ret_again = true;
+                        break;
+                }
                 if (!atomic_load(&t->ready) && clock_mono_ns() > late)
                         return has_failed(t, why[0] != '\0' ? why : "was not ready in time (timeout)");
         }
@@ -179,7 +191,8 @@ static void take_away(struct transformer *t)
         list_remove(&t->link);
 }
 
-struct err *etl_run(struct etls *all, const struct etl_record *r, bool (*go_on)(void *arg), void *arg)
+static struct err *run_once(struct etls *all, const struct etl_record *r, bool (*go_on)(void *arg),
+                            void *arg, bool *ret_again)
 {
         struct transformer *t = calloc(1, sizeof(*t));
         if (t == NULL)
@@ -197,7 +210,7 @@ struct err *etl_run(struct etls *all, const struct etl_record *r, bool (*go_on)(
         if (e == NULL)
                 e = add(t);
         if (e == NULL) {
-                e = t->pod != NULL ? watch_pod(t, go_on, arg) : watch(t, go_on, arg);
+                e = t->pod != NULL ? watch_pod(t, go_on, arg, ret_again) : watch(t, go_on, arg);
                 atomic_store(&t->over, true);
                 take_away(t);
                 etl__function_end(t);
@@ -210,4 +223,14 @@ struct err *etl_run(struct etls *all, const struct etl_record *r, bool (*go_on)(
         log_info("ETL \"" STR_FMT "\" %s", STR_ARG(r->name), e != NULL ? "has failed" : "has ended");
         etl__transformer_unref(t);
         return e;
+}
+
+struct err *etl_run(struct etls *all, const struct etl_record *r, bool (*go_on)(void *arg), void *arg)
+{
+        bool again;
+        do {
+                again = false;
+                TRY(run_once(all, r, go_on, arg, &again));
+        } while (again && go_on(arg));
+        return NULL;
 }

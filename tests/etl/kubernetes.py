@@ -53,19 +53,13 @@ def check_pod(o: dict[str, Any]) -> None:
         need(all(is_port(p["containerPort"]) for p in c.get("ports", [])), "containers.ports.containerPort")
 
 
-def check_service(o: dict[str, Any]) -> None:
-    check_metadata(o, "Service")
-    need(all(isinstance(v, str) for v in o["spec"]["selector"].values()), "spec.selector")
-    need(len(o["spec"]["ports"]) > 0 and all(is_port(p["port"]) for p in o["spec"]["ports"]), "spec.ports.port")
-
-
 class Kubernetes:
     """server: what plays a container. An image "none" can not be fetched; one "forbidden" is refused."""
 
     def __init__(self, folder: pathlib.Path, server: type[http.server.BaseHTTPRequestHandler]):
         self.folder = folder
         self.server = type("Container", (server,), {"log_message": lambda *_: None})
-        self.objects: dict[str, dict[str, Any]] = {"pods": {"node-0": NODE}, "services": {}}
+        self.pods: dict[str, Any] = {"node-0": NODE}
         self.containers: dict[str, http.server.HTTPServer] = {}
         self.lock = threading.RLock()
         cert, key = make_cert(folder)
@@ -85,14 +79,14 @@ class Kubernetes:
         self.env = {"KUBERNETES_SERVICE_HOST": "127.0.0.1", "KUBERNETES_SERVICE_PORT": str(self.web.server_port), "HOSTNAME": "node-0"}
 
     def names(self) -> list[str]:
-        """Of pods and services that are not about to go, but for the node's own."""
+        """Of pods that are not about to go, but for the node's own."""
         with self.lock:
-            return [f"{kind}/{name}" for kind, all_ in self.objects.items() for name, o in all_.items()
+            return [name for name, o in self.pods.items()
                     if o is not NODE and "deletionTimestamp" not in o["metadata"]]
 
     def pod(self) -> dict[str, Any]:
         with self.lock:
-            return next(o for o in self.objects["pods"].values() if o is not NODE)
+            return next(o for o in self.pods.values() if o is not NODE)
 
     def run(self, pod: dict[str, Any]) -> None:
         c = pod["spec"]["containers"][0]
@@ -112,7 +106,8 @@ class Kubernetes:
         with contextlib.suppress(OSError):
             path = c["readinessProbe"]["httpGet"]["path"]
             with urllib.request.urlopen(f"http://127.0.0.1:{server.server_port}{path}", timeout=10):
-                pod["status"] = {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}
+                pod["status"] = {"phase": "Running", "podIP": "127.0.0.1",
+                                 "conditions": [{"type": "Ready", "status": "True"}]}
 
     def end(self, name: str) -> None:
         server = self.containers.pop(name, None)
@@ -125,7 +120,13 @@ class Kubernetes:
         with self.lock:
             pod = self.pod()
             self.end(pod["metadata"]["name"])
-            pod["status"] = {"phase": "Failed", "reason": "OOMKilled"}
+            state = {"terminated": {"reason": "OOMKilled", "exitCode": 137}}
+            pod["status"] = {"phase": "Failed", "containerStatuses": [{"state": state}]}
+
+    def delete(self, name: str) -> None:
+        with self.lock:
+            self.end(name)
+            self.pods[name]["metadata"].setdefault("deletionTimestamp", time.monotonic())
 
     def close(self) -> None:
         for name in list(self.containers):
@@ -152,24 +153,24 @@ class Api(http.server.BaseHTTPRequestHandler):
     def serve(self) -> None:
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         path = urllib.parse.urlsplit(self.path).path
-        m = re.fullmatch(rf"/api/v1/namespaces/{SPACE}/(pods|services)(?:/([^/]+))?(/log)?", path)
+        m = re.fullmatch(rf"/api/v1/namespaces/{SPACE}/pods(?:/([^/]+))?(/log)?", path)
         if self.headers["Authorization"] != f"Bearer {TOKEN}":
             return self.refuse(401, "Unauthorized", "Unauthorized")
         if not m or (body and self.headers["Content-Type"] != "application/json"):
             return self.refuse(404, "NotFound", f"{path}: the server could not find the requested resource")
-        kind, name, log = m.groups()
+        name, log = m.groups()
         with self.k.lock:
-            objects = self.k.objects[kind]
+            objects = self.k.pods
             for old in [n for n, o in objects.items() if o["metadata"].get("deletionTimestamp", time.monotonic()) < time.monotonic() - GONE_S]:
                 del objects[old]
             if self.command == "POST" and not name:
-                return self.create(kind, json.loads(body))
+                return self.create(json.loads(body))
             if name not in objects:
-                return self.refuse(404, "NotFound", f'{kind} "{name}" not found')
+                return self.refuse(404, "NotFound", f'pods "{name}" not found')
             if self.command == "DELETE":
-                self.delete(kind, name, json.loads(body))
+                self.delete(name, json.loads(body))
             elif self.command == "GET":
-                if kind == "pods" and not log:
+                if not log:
                     self.k.look(objects[name])
                 self.answer(200, "all is well\n" if log else objects[name])
             else:
@@ -177,29 +178,24 @@ class Api(http.server.BaseHTTPRequestHandler):
 
     do_GET = do_POST = do_DELETE = do_PUT = serve
 
-    def create(self, kind: str, o: dict[str, Any]) -> None:
+    def create(self, o: dict[str, Any]) -> None:
         try:
-            (check_pod if kind == "pods" else check_service)(o)
+            check_pod(o)
         except (ValueError, KeyError, TypeError, AttributeError) as e:
-            return self.refuse(422, "Invalid", f"{kind} is invalid: {e!r}")
+            return self.refuse(422, "Invalid", f"Pod is invalid: {e!r}")
         name = o["metadata"]["name"]
-        if name in self.k.objects[kind]:
-            return self.refuse(409, "AlreadyExists", f'{kind} "{name}" already exists')
-        if kind == "pods" and o["spec"]["containers"][0]["image"] == "forbidden":
+        if name in self.k.pods:
+            return self.refuse(409, "AlreadyExists", f'pods "{name}" already exists')
+        if o["spec"]["containers"][0]["image"] == "forbidden":
             return self.refuse(403, "Forbidden", "pods is forbidden: violates PodSecurity")
-        if kind == "pods":
-            self.k.run(o)
-        else:
-            o["spec"]["clusterIP"] = "127.0.0.1"
-        self.k.objects[kind][name] = o
+        self.k.run(o)
+        self.k.pods[name] = o
         self.answer(201, o)
 
-    def delete(self, kind: str, name: str, options: dict[str, Any]) -> None:
+    def delete(self, name: str, options: dict[str, Any]) -> None:
         need(options["kind"] == "DeleteOptions" and type(options.get("gracePeriodSeconds", 0)) is int, "DeleteOptions")
-        if kind == "pods":
-            self.k.end(name)
-        self.k.objects[kind][name]["metadata"].setdefault("deletionTimestamp", time.monotonic())
-        self.answer(200, self.k.objects[kind][name])
+        self.k.delete(name)
+        self.answer(200, self.k.pods[name])
 
     def log_message(self, *_: object) -> None:
         pass

@@ -26,6 +26,7 @@ from typing import Any
 from lib.orlop import until
 
 NODE = "10.88.0.1"  # of the machine, on the bridge of the pods
+API = "10.0.0.1"  # of the service "kubernetes", as pods are told
 DOMAIN = "cluster.local"
 TOKEN = "of-the-bed"
 PAUSE = "bed/pause:1"
@@ -140,6 +141,7 @@ class Bed:
     def network(self) -> None:
         for c in ("link set lo up", "link add cni0 type bridge", f"addr add {NODE}/16 dev cni0", "link set cni0 up"):
             run("ip", *c.split())
+        run("ip", "addr", "add", API, "dev", "lo")
         search = " ".join(f"{s}{DOMAIN}" for s in ("default.svc.", "svc.", ""))
         resolv = self.file("resolv.conf", f"nameserver {NODE}\nsearch {search}\noptions ndots:5 timeout:2\n", 0o644)
         run("mount", "--bind", resolv, "/etc/resolv.conf")
@@ -158,7 +160,7 @@ class Bed:
             "users": [{"name": "bed", "user": {"token": TOKEN}}],
             "contexts": [{"name": "bed", "context": {"cluster": "bed", "user": "bed"}}]})
         self.start("etcd", "--data-dir", self.dir / "etcd", "--unsafe-no-fsync", "--log-level=warn")
-        self.start("kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", f"--bind-address={NODE}", f"--advertise-address={NODE}",
+        self.start("kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", "--bind-address=0.0.0.0", f"--advertise-address={NODE}",
                    "--secure-port=443", f"--cert-dir={self.dir}/certs", "--service-cluster-ip-range=10.0.0.0/24",
                    "--endpoint-reconciler-type=none", "--authorization-mode=RBAC", f"--token-auth-file={self.dir}/tokens.csv",
                    "--service-account-issuer=https://kubernetes.default.svc", f"--service-account-key-file={key}",
@@ -230,7 +232,9 @@ disabled_plugins = [{off}]
             "clusterDNS": [NODE], "clusterDomain": DOMAIN, "resolvConf": "", "podLogsDir": f"{self.dir}/logs",
             "containerRuntimeEndpoint": f"unix://{self.dir}/containerd.sock", "volumePluginDir": f"{self.dir}/plugins",
             "evictionHard": {"memory.available": "100Mi", "nodefs.available": "1Gi", "imagefs.available": "1Gi"},
-            "imageGCHighThresholdPercent": 99, "imageGCLowThresholdPercent": 98})
+            "imageGCHighThresholdPercent": 99, "imageGCLowThresholdPercent": 98,
+            # Without cgroups kubelet crashes when it thinks that a pod is to be resized.
+            "featureGates": {"InPlacePodVerticalScaling": False}})
         self.start("containerd", "-c", self.dir / "containerd.toml")
         until("containerd", lambda: self.ctr("version"))
         self.load(self.pause_image())
@@ -249,12 +253,17 @@ disabled_plugins = [{off}]
         """What holds the namespaces of a pod."""
         source = self.file("pause.c", "#include <signal.h>\n#include <unistd.h>\nstatic void end(int s) { (void)s; _exit(0); }\n"
                            "int main(void) { signal(SIGINT, end); signal(SIGTERM, end); for (;;) pause(); }\n")
-        run("cc", "-static", "-o", self.dir / "pause", source)
+        return self.image_of(PAUSE, source)
+
+    def image_of(self, name: str, source: pathlib.Path) -> pathlib.Path:
+        """An image that has one program, of this C file."""
+        program, image = self.dir / source.stem, self.dir / f"{source.stem}.tar"
+        run("cc", "-static", "-o", program, source)
         layer = io.BytesIO()
         with tarfile.open(fileobj=layer, mode="w") as tar:
-            add_file(tar, "pause", (self.dir / "pause").read_bytes(), 0o755)
-        write_image(self.dir / "pause.tar", f"docker.io/{PAUSE}", layer.getvalue(), {"Entrypoint": ["/pause"]})
-        return self.dir / "pause.tar"
+            add_file(tar, "program", program.read_bytes(), 0o755)
+        write_image(image, f"docker.io/{name}", layer.getvalue(), {"Entrypoint": ["/program"]})
+        return image
 
     def storage(self) -> None:
         self.apply({"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "provisioner": "kubernetes.io/no-provisioner",

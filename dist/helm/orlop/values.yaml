@@ -23,6 +23,11 @@ config: {}
 # Options of orlopd with _ for - (orlopd --help), such as log_level: debug.
 options: {}
 
+# pods: transformers run as pods (docs/etl.md). Administrators of the store can then start any pod in
+# this namespace, and so read its Secrets.
+etl:
+  pods: false
+
 # A Secret with the keys join, token-key, access-key and secret-key. "": one is made, and kept when the chart is uninstalled.
 existingSecret: ""
 tls:

@@ -9,6 +9,9 @@ metadata:
   labels: {{- include "orlop.labels" . | nindent 4 }}
 data:
   options.json: {{ include "orlop.options" . | quote }}
+  {{- if .Values.etl.pods }}
+  etl.json: '{"pods": {}}'
+  {{- end }}
 {{- if not .Values.existingSecret }}
 {{- $old := (lookup "v1" "Secret" .Release.Namespace $name).data | default dict }}
 ---
@@ -40,6 +43,14 @@ rules:
   - apiGroups: [apps]
     resources: [statefulsets/scale]
     verbs: [get]
+  {{- if .Values.etl.pods }}
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [create, get, delete]
+  - apiGroups: [""]
+    resources: [pods/log]
+    verbs: [get]
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

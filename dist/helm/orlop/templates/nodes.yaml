@@ -97,6 +97,9 @@ spec:
             - {name: ORLOP_TLS_CERT, value: /etc/orlop/tls/tls.crt}
             - {name: ORLOP_TLS_KEY, value: /etc/orlop/tls/tls.key}
             {{- end }}
+            {{- if $.Values.etl.pods }}
+            - {name: ORLOP_ETL, value: /etc/orlop/options/etl.json}
+            {{- end }}
             {{- if $zone }}
             - {name: ORLOP_LABEL, value: "zone={{ $zone }}"}
             {{- end }}
