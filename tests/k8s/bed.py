@@ -49,6 +49,11 @@ def run(*command: object, **more: Any) -> str:
     return done.stdout
 
 
+def is_ready(pod: dict[str, Any]) -> bool:
+    conditions = {c["type"]: c["status"] for c in pod["status"].get("conditions", [])}
+    return "deletionTimestamp" not in pod["metadata"] and conditions.get("Ready") == "True"
+
+
 class Names(socketserver.BaseRequestHandler):
     """Answers who asks for the address of a pod or a service: the little of DNS that this takes."""
 
@@ -141,6 +146,8 @@ class Bed:
     def network(self) -> None:
         for c in ("link set lo up", "link add cni0 type bridge", f"addr add {NODE}/16 dev cni0", "link set cni0 up"):
             run("ip", *c.split())
+        # Else the bridge takes that of a pod, and is not reached for seconds when that one goes.
+        run("ip", "link", "set", "cni0", "address", "02:00:0a:58:00:01")
         run("ip", "addr", "add", API, "dev", "lo")
         search = " ".join(f"{s}{DOMAIN}" for s in ("default.svc.", "svc.", ""))
         resolv = self.file("resolv.conf", f"nameserver {NODE}\nsearch {search}\noptions ndots:5 timeout:2\n", 0o644)
@@ -187,9 +194,7 @@ class Bed:
                     for p in pods:
                         ip, labels = p["status"].get("podIP"), p["metadata"].get("labels", {})
                         mine = spec.get("selector") and spec["selector"].items() <= labels.items() and p["metadata"]["namespace"] == where
-                        ready = "deletionTimestamp" not in p["metadata"] and any(
-                            c["type"] == "Ready" and c["status"] == "True" for c in p["status"].get("conditions", []))
-                        if not (mine and ip and (ready or spec.get("publishNotReadyAddresses"))):
+                        if not (mine and ip and (is_ready(p) or spec.get("publishNotReadyAddresses"))):
                             continue
                         table.setdefault(name, []).append(ip)
                         if p["spec"].get("subdomain") == s["metadata"]["name"]:
