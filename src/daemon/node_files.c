@@ -21,6 +21,7 @@
 
 #define FILE_MAX (1024 * 1024)
 #define TEST_PATHS_MAX 32
+#define HIDDEN "**********" /* what the init image of ais-k8s writes for a secret, or for none */
 #define VERIFIED_IF_GIVEN 3 /* client_auth_tls; 4 refuses who has none, which nodes here do not */
 
 struct local_net {
@@ -167,6 +168,9 @@ static struct err *take_cluster(struct settings *s, json_t *j)
         }
         for (size_t i = 0; i < ARRAY_LEN(own); i++)
                 drop(j, str_of(own[i]));
+        json_t *signature = json_object_get(json_object_get(j, "auth"), "signature");
+        if (str_eq(json_str(json_object_get(signature, "key")), STR(HIDDEN)))
+                json_object_del(signature, "key");
         if (s->cluster == NULL)
                 s->cluster = json_incref(j);
         return NULL;
