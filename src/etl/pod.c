@@ -80,7 +80,8 @@ static struct err *ask(struct etl_pod *p, const char *method, struct str target,
 static struct err *refusal(int status, const json_t *answer)
 {
         struct str message = json_str(json_object_get(answer, "message"));
-        return err_new(ERR_INVALID, "Kubernetes: " STR_FMT " (status %d)", STR_ARG(message), status);
+        return err_new(ERR_INVALID, "Kubernetes: " STR_FMT " (status %d)", STR_ARG(message),
+                       status);
 }
 
 /* name empty: of all pods. */

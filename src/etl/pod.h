@@ -17,8 +17,8 @@ struct etl_pod_options {
         struct str pod;       /* as the client describes it, in YAML */
         uint16_t port;        /* where it serves */
 };
-/* Has it made, in place of what an earlier start has left. UNSUPPORTED: this node runs in no pod; INVALID: the API server's
- * reason. */
+/* Has it made, in place of what an earlier start has left. UNSUPPORTED: this node runs in no pod;
+ * INVALID: the API server's reason. */
 MUST_CHECK struct err *etl__pod_new(const struct etl_pod_options *o, struct etl_pod **ret);
 /* Whether it is ready. INVALID: it has ended; NOT_FOUND: somebody has deleted it. *ret_why: what it
  * waits for, or how it has ended, as far as is known; until the next call. */

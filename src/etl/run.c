@@ -225,7 +225,8 @@ static struct err *run_once(struct etls *all, const struct etl_record *r, bool (
         return e;
 }
 
-struct err *etl_run(struct etls *all, const struct etl_record *r, bool (*go_on)(void *arg), void *arg)
+struct err *etl_run(struct etls *all, const struct etl_record *r, bool (*go_on)(void *arg),
+                    void *arg)
 {
         bool again;
         do {

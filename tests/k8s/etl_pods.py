@@ -91,10 +91,12 @@ def try_them(bed: Bed, store: Store, nodes: list[str]) -> None:
     until("a new node's transformer", lambda: owners(bed)[nodes[1]] != before[nodes[1]])
     until("its work", store.transforms)
 
-    drained = {p["metadata"]["uid"] for p in theirs(bed)}
+    def uids() -> set[str]:
+        return {p["metadata"]["uid"] for p in theirs(bed)}
+    drained = uids()
     bed.kubectl("drain", "bed", f"--pod-selector={THEIRS}")
     bed.kubectl("uncordon", "bed")
-    until("others", lambda: len({p["metadata"]["uid"] for p in theirs(bed)} - drained) == len(nodes))
+    until("others", lambda: len(uids() - drained) == len(nodes))
     until("their work", store.transforms)
 
     assert store.request("GET", "/v1/objects/data/fatal?etl_name=upper")[0] == 400

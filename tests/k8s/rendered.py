@@ -83,10 +83,10 @@ def check_starts(docs: list[dict[str, Any]]) -> None:
     """A node takes the options of the pod; addresses, other nodes and certificates are this machine's."""
     with tempfile.TemporaryDirectory() as folder:
         top = pathlib.Path(folder)
-        options = next(d["data"]["options.json"] for d in of_kind(docs, "ConfigMap") if "options.json" in d["data"])
+        options = next(d["data"] for d in of_kind(docs, "ConfigMap") if "options.json" in d["data"])
         keys = {k: base64.b64decode(v).decode() for s in of_kind(docs, "Secret") for k, v in s["data"].items()}
         files = {k: keys.get(k, "0123456789abcdef0123456789abcdef") for k in ("join", "token-key")}
-        for name, text in {**files, "options.json": options}.items(): # as kubelet does
+        for name, text in {**files, **options}.items(): # as kubelet does
             (top / f"..{name}").write_text(text)
             (top / f"..{name}").chmod(0o600)
             (top / name).symlink_to(f"..{name}")
@@ -102,6 +102,15 @@ def check_starts(docs: list[dict[str, Any]]) -> None:
             assert w.request("GET", "/v1/buckets")[0] == 401, "everybody may come"
 
 
+def check_etl() -> None:
+    """Only who asks for it gives nodes the right to make pods."""
+    def resources(docs: list[dict[str, Any]]) -> set[str]:
+        return {name for rule in of_kind(docs, "Role")[0]["rules"] for name in rule["resources"]}
+    docs = render("--set", "etl.pods=true")
+    assert resources(docs) - resources(render()) == {"pods", "pods/log"}
+    check_starts(docs)
+
+
 def main() -> None:
     version = re.search(r"^project\(orlop VERSION ([\d.]+)", (ROOT / "CMakeLists.txt").read_text(), re.M)
     chart = yaml.safe_load((CHART / "Chart.yaml").read_text())
@@ -113,6 +122,7 @@ def main() -> None:
         check_whole(docs, yaml.safe_load(e.read_text()))
         check_founders(of_kind(docs, "StatefulSet"))
         check_starts(docs)
+    check_etl()
     assert not of_kind(render(), "ServiceMonitor"), "made without its operator"
     for value, reason in REFUSED.items():
         done = helm("template", "store", CHART, "--set", value)

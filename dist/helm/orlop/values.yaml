@@ -23,8 +23,8 @@ config: {}
 # Options of orlopd with _ for - (orlopd --help), such as log_level: debug.
 options: {}
 
-# pods: transformers run as pods (docs/etl.md). Administrators of the store can then start any pod in
-# this namespace, and so read its Secrets.
+# pods: transformers run as pods (docs/etl.md). Administrators of the store can then start any pod
+# in this namespace, and so read its Secrets.
 etl:
   pods: false
 
