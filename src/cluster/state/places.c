@@ -231,18 +231,31 @@ static struct err *write_elsewhere(struct places *p, const char *name, struct st
         return NULL;
 }
 
+static unsigned bit_of(const char *name)
+{
+        unsigned i = 0;
+        while (i < ARRAY_LEN(files) && strcmp(files[i], name) != 0)
+                i++;
+        ASSERT(i < ARRAY_LEN(files));
+        return 1u << i;
+}
+
+void cluster__places_spread(struct places *p, const char *name)
+{
+        LOCK_SCOPE(&p->lock);
+        if (!p->list[0].behind)
+                spread_locked(p, bit_of(name));
+}
+
 struct err *cluster__places_write(struct places *p, const char *name, struct str content)
 {
-        unsigned bit = 0;
-        while (bit < ARRAY_LEN(files) && strcmp(files[bit], name) != 0)
-                bit++;
-        ASSERT(bit < ARRAY_LEN(files));
+        unsigned bit = bit_of(name);
         LOCK_SCOPE(&p->lock);
         /* Once it has missed a write, it is out until the next start brings it up to date. */
         struct err *e = p->list[0].behind ? err_static(ERR_IO) : replace(p->list[0].dir, name, content);
         if (e)
                 return write_elsewhere(p, name, content, e);
-        spread_locked(p, 1u << bit);
+        spread_locked(p, bit);
         return NULL;
 }
 

@@ -37,6 +37,8 @@ void cluster__places_follow(struct places *p, const struct cluster_mountpath *mp
 /* Replaces a file in all places, durably. A disk that fails or hangs is not waited for, and brought up to date when it can
  * be written again. Errors of file_replace(): no disk has it for sure. */
 MUST_CHECK struct err *cluster__places_write(struct places *p, const char *name, struct str content);
+/* Brings a file that was written into the state directory alone to the others, in the same way. */
+void cluster__places_spread(struct places *p, const char *name);
 /* Removes a file everywhere, durably. An error: some place may still have it. */
 MUST_CHECK struct err *cluster__places_remove(struct places *p, const char *name);
 
