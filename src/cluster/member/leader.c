@@ -393,8 +393,10 @@ static unsigned candidates(struct many *m, struct voter_candidate *list, char (*
                 unsigned i = 0;
                 while (i < n && list[i].id != voters[k].id)
                         i++;
-                if (i == n && n < max)
+                if (i == n && n < max) {
+                        str_copy(addresses[n], sizeof(addresses[n]), str_of(voters[k].address));
                         list[n++] = (struct voter_candidate){ .id = voters[k].id };
+                }
                 if (i == n)
                         continue;
                 list[i].voting = voters[k].voting;

@@ -363,11 +363,13 @@ static void watch_follower(struct raft_core *c, struct follower *f, raft_id id, 
                 *f = (struct follower){ .id = id, .match = match, .since_ns = now };
                 return;
         }
-        if (f->told || now - f->since_ns < stall || heard == 0 ||
+        if (now - f->since_ns < stall || heard == 0 ||
             now - heard > 4 * (int64_t)c->e->o.election_ms * NS_PER_MS)
                 return;
+        if (!f->told)
+                raft__alarm(c, "voter %llx answers, but stands still at entry %llu of %llu", id,
+                            match, last);
         f->told = true;
-        raft__alarm(c, "voter %llx answers, but stands still at entry %llu of %llu", id, match, last);
         uint64_t best = best_but(c, id);
         if (best)
                 away(c, now, best);
