@@ -5,6 +5,11 @@
  * out. Without an idle worker a thread is started. A worker that finishes looks for queued tasks before it goes
  * idle, so that a full class costs no wakes.
  *
+ * Short tasks (POOL_DATA) come in bursts, and a sleep and a wake cost more than one of them. So
+ * while a worker for each processor is woken and has not begun, further ones are only put in line.
+ * Whoever ends a task takes the next of the line, and whoever begins wakes one more for it: tasks
+ * that block all get their workers, and those that do not are done by few.
+ *
  * Failure: when no thread can be started the task waits in its queue if any worker of this pool will come by; else
  * it is refused. End: each worker that leaves joins the one that left before it, and pool_free joins the last: no
  * thread is ever detached, so the pool's memory is not touched after it was freed.
@@ -23,6 +28,7 @@
 
 #include "os/clock.h"
 #include "os/priv.h"
+#include "os/sysinfo.h"
 
 enum { STACK_SIZE = 256 * 1024, IDLE_SEC = 10 };
 
@@ -32,6 +38,7 @@ struct worker {
         pthread_t id;
         struct pool_task *task;
         enum pool_class cls;
+        bool coming;             /* counted in the pool's */
         _Atomic uint32_t signal; /* 1: look at `task` again */
 };
 
@@ -40,6 +47,8 @@ struct pool {
         struct cond ended;
         struct pool_limits limits;
         struct list queue[POOL_CLASS_COUNT];
+        struct list line;            /* counted as running; not empty only while somebody comes */
+        unsigned coming, coming_max; /* workers with a task of POOL_DATA who have not begun */
         struct worker *youngest; /* idle workers */
         struct pool_stats stats;
         pthread_t left; /* the last worker that left, not joined yet */
@@ -57,6 +66,8 @@ struct err *pool_new(const struct pool_limits *limits, struct pool **ret)
         p->limits = *limits;
         for (unsigned i = 0; i < POOL_CLASS_COUNT; i++)
                 list_init(&p->queue[i]);
+        list_init(&p->line);
+        p->coming_max = sysinfo_cpus();
         *ret = p;
         return NULL;
 }
@@ -116,6 +127,77 @@ static bool take_queued_locked(struct pool *p, struct worker *w)
         return false;
 }
 
+static struct pool_task *take_line_locked(struct pool *p)
+{
+        struct list *first = p->line.next;
+
+        list_remove(first);
+        return LIST_ENTRY(first, struct pool_task, link);
+}
+
+static void take_next_locked(struct pool *p, struct worker *w)
+{
+        if (take_queued_locked(p, w) || list_empty(&p->line))
+                return;
+        w->task = take_line_locked(p);
+        w->cls = POOL_DATA;
+}
+
+static void *worker_main(void *arg);
+
+/* Gives a task that is counted as running to an idle worker, or to a new one; false if there can be
+ * none. The lock is released, since a start may take a while. */
+static bool hand_over_unlock(struct pool *p, enum pool_class cls, struct pool_task *t)
+{
+        struct worker *w = p->youngest;
+        bool coming = cls == POOL_DATA;
+        pthread_t id;
+
+        p->coming += coming;
+        if (w) {
+                idle_remove(p, w);
+                w->task = t;
+                w->cls = cls;
+                w->coming = coming;
+                /* Under the lock: past it the worker may time out, run the task and be gone. */
+                atomic_store_explicit(&w->signal, 1, memory_order_release);
+                mutex_unlock(&p->lock);
+                (void)syscall(SYS_futex, &w->signal, FUTEX_WAKE_PRIVATE, 1, NULL, NULL, 0);
+                return true;
+        }
+        p->stats.threads++;
+        mutex_unlock(&p->lock);
+        w = malloc(sizeof(*w));
+        if (w) {
+                *w = (struct worker){ .pool = p, .task = t, .cls = cls, .coming = coming };
+                if (os__thread_spawn(&id, STACK_SIZE, worker_main, w) == 0)
+                        return true;
+        }
+        free(w);
+        LOCK_SCOPE(&p->lock);
+        p->stats.threads--;
+        p->coming -= coming;
+        return false;
+}
+
+/* A worker begins its task. The lock is released. */
+static void begin_unlock(struct pool *p, struct worker *w)
+{
+        bool came = w->coming;
+
+        w->coming = false;
+        p->coming -= came;
+        if (!came || list_empty(&p->line)) {
+                mutex_unlock(&p->lock);
+                return;
+        }
+        struct pool_task *next = take_line_locked(p);
+        if (hand_over_unlock(p, POOL_DATA, next))
+                return;
+        LOCK_SCOPE(&p->lock);
+        list_prepend(&p->line, &next->link); /* this one comes by for it */
+}
+
 /* Leaves the pool with the lock held; it is released. */
 static void worker_leave_locked(struct pool *p, struct worker *w)
 {
@@ -146,12 +228,12 @@ static void *worker_main(void *arg)
                         struct pool_task *t = w->task;
 
                         w->task = NULL;
-                        mutex_unlock(&p->lock);
+                        begin_unlock(p, w);
                         t->run(t);
                         mutex_lock(&p->lock);
                         p->stats.running[w->cls]--;
                         p->stats.done++;
-                        (void)take_queued_locked(p, w);
+                        take_next_locked(p, w);
                 }
                 if (p->closing)
                         break;
@@ -161,30 +243,14 @@ static void *worker_main(void *arg)
                 wait_signal(w);
                 mutex_lock(&p->lock);
                 if (!atomic_load_explicit(&w->signal, memory_order_relaxed)) {
-                        idle_remove(p, w); /* idle for too long */
-                        break;
+                        idle_remove(p, w);      /* idle for too long */
+                        take_next_locked(p, w); /* left by a thread that could not start */
+                        if (!w->task)
+                                break;
                 }
         }
         worker_leave_locked(p, w);
         return NULL;
-}
-
-/* Starts a worker for a task that is already counted as running. Called without the lock: this may take a while. */
-static bool start_worker(struct pool *p, enum pool_class cls, struct pool_task *t)
-{
-        struct worker *w = calloc(1, sizeof(*w));
-        pthread_t id;
-
-        if (!w)
-                return false;
-        w->pool = p;
-        w->task = t;
-        w->cls = cls;
-        if (os__thread_spawn(&id, STACK_SIZE, worker_main, w) != 0) {
-                free(w);
-                return false;
-        }
-        return true;
 }
 
 static bool enqueue_locked(struct pool *p, enum pool_class cls, struct pool_task *t)
@@ -202,7 +268,6 @@ static bool enqueue_locked(struct pool *p, enum pool_class cls, struct pool_task
 static bool fall_back(struct pool *p, enum pool_class cls, struct pool_task *t)
 {
         LOCK_SCOPE(&p->lock);
-        p->stats.threads--;
         p->stats.running[cls]--;
         if (p->stats.running[cls] == 0) { /* nobody would come by for certain */
                 p->stats.refused++;
@@ -213,7 +278,6 @@ static bool fall_back(struct pool *p, enum pool_class cls, struct pool_task *t)
 
 bool pool_submit(struct pool *p, enum pool_class cls, struct pool_task *t)
 {
-        struct worker *w;
         bool queued;
 
         mutex_lock(&p->lock);
@@ -224,20 +288,12 @@ bool pool_submit(struct pool *p, enum pool_class cls, struct pool_task *t)
                 return queued;
         }
         p->stats.running[cls]++;
-        w = p->youngest;
-        if (w) {
-                idle_remove(p, w);
-                w->task = t;
-                w->cls = cls;
-                /* Under the lock: past it the worker may time out by itself, see the task, run it and be gone. */
-                atomic_store_explicit(&w->signal, 1, memory_order_release);
+        if (cls == POOL_DATA && p->coming >= p->coming_max && p->youngest) {
+                list_append(&p->line, &t->link);
                 mutex_unlock(&p->lock);
-                (void)syscall(SYS_futex, &w->signal, FUTEX_WAKE_PRIVATE, 1, NULL, NULL, 0);
                 return true;
         }
-        p->stats.threads++;
-        mutex_unlock(&p->lock);
-        return start_worker(p, cls, t) || fall_back(p, cls, t);
+        return hand_over_unlock(p, cls, t) || fall_back(p, cls, t);
 }
 
 void pool_free(struct pool *p)

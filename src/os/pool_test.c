@@ -125,6 +125,46 @@ static void test_quota_and_refusal(void **state)
         mutex_fini(&lock);
 }
 
+/* A burst of short tasks is put in line; if all of them block, each still gets its worker. */
+static void test_a_burst_that_blocks(void **state)
+{
+        enum { BURST = 100 };
+        static const struct pool_limits wide = { .max_running[POOL_DATA] = 2 * BURST };
+        static struct gate g[BURST];
+        struct mutex lock;
+        struct cond open;
+        struct pool *p;
+        struct pool_stats st;
+
+        (void)state;
+        mutex_init(&lock, "gate", RANK_ANY);
+        cond_init(&open);
+        assert_ok(pool_new(&wide, &p));
+        for (unsigned n = 10; n <= BURST; n += 10) { /* some find idle workers, some need new ones */
+                bool is_open = false;
+                unsigned entered = 0;
+
+                for (unsigned i = 0; i < n; i++) {
+                        g[i] = (struct gate){ { .run = on_gate }, &lock, &open, &is_open, &entered };
+                        assert_true(pool_submit(p, POOL_DATA, &g[i].task));
+                }
+                assert_false(pool_is_crowded(p, POOL_DATA));
+                mutex_lock(&lock);
+                while (entered < n)
+                        cond_wait(&open, &lock);
+                is_open = true;
+                cond_broadcast(&open);
+                mutex_unlock(&lock);
+                do
+                        pool_stats(p, &st);
+                while (st.running[POOL_DATA] > 0);
+        }
+        assert_int_equal(st.done, 550);
+        pool_free(p);
+        cond_fini(&open);
+        mutex_fini(&lock);
+}
+
 static void test_reuse(void **state)
 {
         struct pool *p;
@@ -151,6 +191,7 @@ static void test_reuse(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = { cmocka_unit_test(test_all_run), cmocka_unit_test(test_quota_and_refusal),
+                                            cmocka_unit_test(test_a_burst_that_blocks),
                                             cmocka_unit_test(test_reuse) };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }
