@@ -37,16 +37,22 @@ static const struct api_route *const tables[] = {
                                 continue;                                                                              \
                         else
 
+/* Each request asks all rows: most are told by one letter. */
+static bool is_about(const struct api_route *row, struct str resource)
+{
+        return row->resource[0] == resource.p[0] && str_eq(resource, str_of(row->resource));
+}
+
 static bool method_matches(const struct api_route *row, struct str resource, enum http_method m)
 {
-        return row->method == m && str_eq(resource, str_of(row->resource));
+        return row->method == m && is_about(row, resource);
 }
 
 static void reply_methods(struct api_req *r, struct str resource, int status)
 {
         unsigned seen = 0;
         FOREACH_ROUTE(r, row)
-                if (str_eq(resource, str_of(row->resource)))
+                if (is_about(row, resource))
                         seen |= 1u << row->method;
         AUTO_BUF struct buf allow = BUF_INIT;
         static const enum http_method order[] = { HTTP_DELETE, HTTP_GET, HTTP_HEAD, HTTP_PATCH, HTTP_POST, HTTP_PUT };
@@ -181,7 +187,7 @@ struct err *api__dispatch(struct api_req *r)
         bool known = false, method = false, envelope = false;
         unsigned needs = 0;
         FOREACH_ROUTE(r, row) {
-                if (!str_eq(resource, str_of(row->resource)))
+                if (!is_about(row, resource))
                         continue;
                 known = true;
                 if (row->method != r->rq->method)

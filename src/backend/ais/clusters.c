@@ -126,10 +126,11 @@ void backend_clusters(struct backends *be, struct backend_cluster ret[static BAC
 
 bool ais_cluster(struct backends *be, const struct bck *b, struct backend_cluster *ret)
 {
+        if (b->ns_uuid[0] == '\0') /* as for nearly every request: before the list is zeroed */
+                return false;
         struct backend_cluster list[BACKEND_CLUSTERS_MAX];
         unsigned n = 0;
-        if (b->ns_uuid[0] != '\0')
-                backend_clusters(be, list, &n);
+        backend_clusters(be, list, &n);
         for (unsigned i = 0; i < n; i++)
                 if (strcmp(list[i].uuid, b->ns_uuid) == 0 || strcmp(list[i].alias, b->ns_uuid) == 0) {
                         *ret = list[i];
