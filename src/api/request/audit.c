@@ -19,7 +19,7 @@
 
 #define FILE_MOST ((uint64_t)64 << 20)
 #define ALL_MOST ((uint64_t)512 << 20)
-#define AT_ONCE ((size_t)64 * 1024)
+#define AT_ONCE ((size_t)256 * 1024)
 #define HELD_MOST ((size_t)64 << 20)
 #define TEXT_MOST ((size_t)OBJECT_NAME_MAX)
 #define TELL_EVERY_NS (10 * NS_PER_SEC)
@@ -54,13 +54,13 @@ struct said {
 #define SAID_MAX 1024u
 
 struct audit {
-        struct said said[SAID_MAX + 1]; /* by hash; the last: of a note that is too long to be kept */
         struct logfile *file;    /* either this */
         struct audit_hook *hook; /* or that */
         bool required;
         _Atomic bool stuck;      /* lines that are required can not be written now */
         _Atomic uint64_t lost;
-        /* of the thread that writes */
+        /* Of the thread that writes; what changes with each line lies far from what loops read. */
+        struct said said[SAID_MAX + 1]; /* by hash; the last: of a note that is too long to be kept */
         uint64_t untold;       /* of those lost: not in the log yet */
         int64_t told_ns;
         char failure[200];     /* of the last of them */

@@ -15,7 +15,7 @@
 #define RING ((size_t)512 * 1024)
 #define LINE_MAX 3072u
 #define TEXT_MOST ((size_t)OBJECT_NAME_MAX)
-#define WRITE_EVERY_NS (20 * NS_PER_MS)
+#define WRITE_EVERY_NS (50 * NS_PER_MS)
 
 struct traffic_loop {
         struct traffic *t;
