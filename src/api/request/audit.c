@@ -20,6 +20,7 @@
 #define FILE_MOST ((uint64_t)64 << 20)
 #define ALL_MOST ((uint64_t)512 << 20)
 #define AT_ONCE ((size_t)256 * 1024)
+#define AHEAD 256u /* bytes of a ring */
 #define HELD_MOST ((size_t)64 << 20)
 #define TEXT_MOST ((size_t)OBJECT_NAME_MAX)
 #define TELL_EVERY_NS (10 * NS_PER_SEC)
@@ -61,6 +62,7 @@ struct audit {
         _Atomic uint64_t lost;
         /* Of the thread that writes; what changes with each line lies far from what loops read. */
         struct said said[SAID_MAX + 1]; /* by hash; the last: of a note that is too long to be kept */
+        const struct said *last;
         uint64_t untold;       /* of those lost: not in the log yet */
         int64_t told_ns;
         char failure[200];     /* of the last of them */
@@ -116,6 +118,7 @@ void audit_note(struct ring *r, const struct http_req *rq, struct str client, in
                 if (texts[i].n > 0)
                         memcpy(to, texts[i].p, texts[i].n);
         ring_end(r);
+        __builtin_prefetch(to + AHEAD, 1);
 }
 
 /* ---- on the thread ---- */
@@ -244,14 +247,22 @@ static void say(struct said *s, const struct note *n)
         buf_adds(b, STR("}\n"));
 }
 
+static bool says(const struct said *s, const char *p, size_t n)
+{
+        return s->n == n && memcmp(s->note, p, n) == 0;
+}
+
 /* What this note says but for object and path, whose texts come after n bytes. */
 static const struct said *said(struct audit *a, const struct note *note, size_t n)
 {
         const char *p = (const char *)note + SAID_FROM;
         n += SAID_SIZE;
+        if (says(a->last, p, n))
+                return a->last;
         bool kept = n <= sizeof(a->said[0].note);
         struct said *s = &a->said[kept ? hash_xxh3(p, n) % SAID_MAX : SAID_MAX];
-        if (LIKELY(s->n == n && memcmp(s->note, p, n) == 0))
+        a->last = s;
+        if (says(s, p, n))
                 return s;
         say(s, note);
         s->n = kept && !s->line.bad ? n : 0;
@@ -265,6 +276,7 @@ static void add_line(void *arg, struct str text)
         struct buf *b = &a->lines;
         const struct note *n = (const void *)text.p;
         size_t same = 0;
+        __builtin_prefetch(text.p + AHEAD); /* notes lie in another processor's cache */
         for (unsigned i = 0; i < OBJECT; i++)
                 same += n->n[i];
         const struct said *s = said(a, n, same);
@@ -327,6 +339,7 @@ struct err *audit_open(const char *to, bool required, struct audit **ret)
         if (a == NULL)
                 return err_static(ERR_NO_MEMORY);
         a->required = required;
+        a->last = a->said;
         bool server = str_starts(str_of(to), STR("http://")) || str_starts(str_of(to), STR("https://"));
         struct err *e = server ? audit_hook_start(to, &a->hook) : open_file(to, &a->file);
         if (e != NULL) {
