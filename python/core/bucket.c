@@ -2,6 +2,9 @@
 #include "core.h"
 
 #include <string.h>
+#include <sys/mman.h>
+
+#define HUGE_PAGE ((uintptr_t)2 << 20)
 
 /* What a method needs to call back into Python while liborlop runs without the interpreter's lock. */
 #define WITH_PYTHON(statement)                                                                     \
@@ -126,11 +129,25 @@ static bool grow(struct target *t, size_t want)
         return ok;
 }
 
+/* New memory in small pages costs more than the bytes that arrive in it. */
+static void ask_for_huge_pages(const struct target *t)
+{
+        uintptr_t from = ((uintptr_t)t->p + HUGE_PAGE - 1) & ~(HUGE_PAGE - 1);
+        uintptr_t to = ((uintptr_t)t->p + t->room) & ~(HUGE_PAGE - 1);
+        if (from < to)
+                (void)madvise((void *)from, to - from, MADV_HUGEPAGE);
+}
+
 static bool on_info(void *arg, const struct orlop_info *info, uint64_t length)
 {
         struct target *t = arg;
         (void)info;
-        return !t->grown || length == 0 || grow(t, (size_t)length);
+        if (!t->grown || length == 0)
+                return true;
+        if (!grow(t, (size_t)length))
+                return false;
+        ask_for_huge_pages(t);
+        return true;
 }
 
 static bool on_bytes(void *arg, const void *p, size_t n)
