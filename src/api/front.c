@@ -77,6 +77,7 @@ struct err *api_new(const struct api_options *o, struct api **ret)
         a->uploads_max = o->uploads ? o->uploads : UPLOADS_DEFAULT;
         mutex_init(&a->lock, "api.changed", RANK_LEAF);
         cond_init(&a->changed);
+        s3_sums_init(&a->s3_sums);
         struct err *e = take_domains(a, o->s3_domains);
         if (e == NULL)
                 e = api__s3_seal_keys_new(o->s3_seal_keys, &a->s3_seal_keys);
@@ -140,6 +141,7 @@ void api_free(struct api *a)
         authn_free(a->authn);
         api__s3_seal_keys_free(a->s3_seal_keys);
         api__s3_events_free(a->s3_events);
+        s3_sums_fini(&a->s3_sums);
         cond_fini(&a->changed);
         mutex_fini(&a->lock);
         free(a);

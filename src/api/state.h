@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 
 #include "api/api.h"
+#include "api/s3/sums.h"
 #include "os/thread.h"
 
 #define API_VERSION "5.0.0" /* what the wire calls ais_version: major.minor.build, must parse */
@@ -59,6 +60,8 @@ struct api {
         struct cond changed;     /* index has grown */
         uint64_t index;          /* of the newest snapshot that the watcher saw; guarded by lock */
         struct s3_keys *s3_keys; /* who may sign */
+        struct s3_sums s3_sums;
+        _Atomic int64_t s3_company_ns; /* until then uploads count as many (s3/intake.c) */
         struct s3_events *s3_events;               /* to webhooks; never null */
         struct s3_logs *s3_logs;                   /* of buckets; null until the node is ready */
         struct s3_seal_keys *s3_seal_keys;         /* of server-side encryption */

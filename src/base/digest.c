@@ -8,6 +8,7 @@
 
 #include "base/digest.h"
 #include "base/macros.h"
+#include "base/md5_lanes.h"
 
 #define STATE_SIZE sizeof(((struct digest *)NULL)->state)
 _Static_assert(sizeof(MD5_CTX) <= STATE_SIZE && sizeof(SHA_CTX) <= STATE_SIZE && sizeof(SHA256_CTX) <= STATE_SIZE,
@@ -51,6 +52,42 @@ void digest_update(struct digest *d, const void *p, size_t n)
                 (void)SHA1_Update(&s->sha1, p, n);
         else
                 (void)SHA256_Update(&s->sha256, p, n);
+}
+
+static MD5_CTX *md5_of(struct digest *d)
+{
+        union state *s = (void *)d->state;
+        ASSERT(d->kind == DIGEST_MD5 && s->md5.num == 0);
+        return &s->md5;
+}
+
+void digest_update_many(struct digest *const d[], const void *const p[], unsigned count, size_t n)
+{
+        struct md5_lanes l;
+        ASSERT(count >= 1 && count <= MD5_LANES && n % MD5_BLOCK == 0);
+        if (count == 1) {
+                digest_update(d[0], p[0], n);
+                return;
+        }
+        for (unsigned i = 0; i < MD5_LANES; i++) { /* spare lanes repeat others */
+                const MD5_CTX *m = md5_of(d[i % count]);
+                l.state[0][i] = m->A;
+                l.state[1][i] = m->B;
+                l.state[2][i] = m->C;
+                l.state[3][i] = m->D;
+                l.at[i] = p[i % count];
+        }
+        md5_lanes_add(&l, n / MD5_BLOCK, md5_vectors_best());
+        for (unsigned i = 0; i < count; i++) {
+                MD5_CTX *m = md5_of(d[i]);
+                uint64_t bits = ((uint64_t)m->Nh << 32 | m->Nl) + 8 * (uint64_t)n;
+                m->A = l.state[0][i];
+                m->B = l.state[1][i];
+                m->C = l.state[2][i];
+                m->D = l.state[3][i];
+                m->Nl = (MD5_LONG)bits;
+                m->Nh = (MD5_LONG)(bits >> 32);
+        }
 }
 
 size_t digest_final(struct digest *d, unsigned char out[static DIGEST_MAX])

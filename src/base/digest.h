@@ -22,6 +22,9 @@ struct digest {
 void digest_init(struct digest *d, enum digest_kind kind);
 /* Adds n bytes. */
 void digest_update(struct digest *d, const void *p, size_t n);
+/* Adds n bytes to each of `count` MD5s, at most MD5_LANES of base/md5_lanes.h, in little more time
+ * than one takes. n, and what each has taken so far, are multiples of MD5_BLOCK. */
+void digest_update_many(struct digest *const d[], const void *const p[], unsigned count, size_t n);
 /* Writes the digest and returns its length (digest_size); d must be initialised again before further use. */
 size_t digest_final(struct digest *d, unsigned char out[static DIGEST_MAX]);
 /* 16, 20 or 32 bytes. */

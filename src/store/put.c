@@ -111,6 +111,12 @@ struct err *store_put_read(struct put *p, uint64_t offset, void *buf, size_t n)
         return NULL;
 }
 
+void store_put_write_back(struct put *p)
+{
+        if (p->writer)
+                content_writer_write_back(p->writer);
+}
+
 int store_put_file(const struct put *p, uint64_t *ret_size)
 {
         *ret_size = 0;

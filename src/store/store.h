@@ -128,6 +128,8 @@ MUST_CHECK struct err *store_put_write(struct put *p, const void *data, size_t n
 uint64_t store_put_size(const struct put *p);
 /* Reads exactly n of them back, checked: for who must pass them on before the commit. Once that was done, with n 0 too, several threads may do it at once. CORRUPT, IO. */
 MUST_CHECK struct err *store_put_read(struct put *p, uint64_t offset, void *buf, size_t n);
+/* The disk may begin to take them: a hint, for who has other things to do before the commit. */
+void store_put_write_back(struct put *p);
 /* Where bytes that were written can be read by others, without their checksums: the descriptor, which is the put's, and how many it has
  * from the first one on. -1: they are in memory. */
 int store_put_file(const struct put *p, uint64_t *ret_size);

@@ -51,9 +51,10 @@ static void end(void *arg, struct err *e)
 {
         struct api_req *r = arg;
         r->take = NULL;
+        e = r->taken(r, r->take_arg, e);
         if (r->admitted)
                 atomic_fetch_sub_explicit(&r->api->uploads, 1, memory_order_relaxed);
-        api__core_finish(r, api__core_outcome(r, r->taken(r, r->take_arg, e)));
+        api__core_finish(r, api__core_outcome(r, e));
 }
 
 struct err *api__body_take(struct api_req *r, sink_fn *fn,

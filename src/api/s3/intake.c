@@ -2,6 +2,14 @@
 #include "api/s3/intake.h"
 
 #include "api/s3/encrypt.h"
+#include "api/s3/sums.h"
+#include "api/state.h"
+#include "os/clock.h"
+
+#define COMPANY 4u /* uploads of this node at a time */
+#define COMPANY_NS (2 * NS_PER_SEC)
+#define LATE_LEAST ((int64_t)256 << 10)
+#define LATE_MOST ((int64_t)64 << 20) /* the page cache still has so much when it is summed */
 
 int64_t s3_writer_size(const struct s3_sealing *k, int64_t length)
 {
@@ -30,24 +38,60 @@ struct err *s3_writer_end(struct s3_writer *w, struct err *e)
         return e;
 }
 
-struct err *s3_intake_begin(struct s3_intake *in, sink_fn *sink, void *arg)
+/* Whether lanes would be filled. Uploads that are summed together end together, and their clients
+ * begin the next ones on a node that has none: so what was a moment ago counts. */
+static bool has_company(struct api *a)
+{
+        int64_t now = clock_mono_coarse_ns();
+        if (atomic_load_explicit(&a->uploads, memory_order_relaxed) >= COMPANY)
+                atomic_store_explicit(&a->s3_company_ns, now + COMPANY_NS, memory_order_relaxed);
+        return now < atomic_load_explicit(&a->s3_company_ns, memory_order_relaxed);
+}
+
+struct err *s3_intake_begin(struct s3_intake *in, struct api *a, const struct s3_body_rules *rules,
+                            struct put *put, sink_fn *sink, void *arg)
 {
         digest_init(&in->md5, DIGEST_MD5);
+        in->promised = rules->has_md5 ? rules->md5 : NULL;
+        in->put = put;
+        bool late = in->promised == NULL && !in->seal.on && rules->length >= LATE_LEAST &&
+                    rules->length <= LATE_MOST && has_company(a);
+        in->sums = late ? &a->s3_sums : NULL;
         return s3_writer_begin(&in->w, &in->seal, sink, arg);
 }
 
 struct err *s3_intake_write(void *intake, const void *p, size_t n)
 {
         struct s3_intake *in = intake;
-        digest_update(&in->md5, p, n);
+        if (in->promised == NULL && in->sums == NULL)
+                digest_update(&in->md5, p, n);
         return s3_writer_write(&in->w, p, n);
+}
+
+static struct err *read_put(void *put, uint64_t offset, void *p, size_t n)
+{
+        return store_put_read(put, offset, p, n);
+}
+
+static struct err *sum_late(struct s3_intake *in)
+{
+        struct s3_sum sum = {
+                .read = read_put, .arg = in->put, .size = store_put_size(in->put), .md5 = &in->md5
+        };
+        TRY(store_put_read(in->put, 0, NULL, 0)); /* from now on others may */
+        s3_sum_offer(in->sums, &sum);
+        store_put_write_back(in->put); /* the disk need not wait for the sum */
+        return s3_sum_finish(in->sums, &sum);
 }
 
 struct err *s3_intake_end(struct s3_intake *in, struct err *e, char ret_etag[static 33])
 {
         unsigned char md5[DIGEST_MAX];
         e = s3_writer_end(&in->w, e);
-        str_to_hex(md5, digest_final(&in->md5, md5), ret_etag);
+        if (e == NULL && in->sums != NULL)
+                e = sum_late(in);
+        size_t n = digest_final(&in->md5, md5);
+        str_to_hex(in->promised != NULL ? in->promised : md5, n, ret_etag);
         s3_seal_etag(&in->seal, ret_etag);
         explicit_bzero(&in->seal, sizeof(in->seal));
         return e;

@@ -11,6 +11,7 @@
 #define ORLOP_API_S3_INTAKE_H
 
 #include "api/s3/encrypt.h"
+#include "s3/body.h"
 
 /* Stands between who has the content and who stores it. */
 struct s3_writer {
@@ -28,15 +29,20 @@ struct err *s3_writer_write(void *writer, const void *p, size_t n);
 /* Ends it, unless e says that it failed; returns what went wrong first. */
 MUST_CHECK struct err *s3_writer_end(struct s3_writer *w, struct err *e);
 
-/* A content on its way into the store: its entity tag is computed, then it is encrypted. `seal` is
- * filled before. */
+/* A content on its way into the store, and its entity tag. `seal` is filled before. */
 struct s3_intake {
         struct s3_sealing seal;
         struct s3_writer w;
         struct digest md5;
+        const unsigned char *promised; /* the MD5 that the body checks; null: it is computed here */
+        struct s3_sums *sums;          /* not null: at the end, beside others (sums.h) */
+        struct put *put;
 };
-/* Ready to write. Afterwards s3_intake_end(). */
-MUST_CHECK struct err *s3_intake_begin(struct s3_intake *in, sink_fn *sink, void *arg);
+/* Ready to write the content that `rules` tell of. What `sink` gets arrives in `put`. Afterwards
+ * s3_intake_end(). */
+MUST_CHECK struct err *s3_intake_begin(struct s3_intake *in, struct api *a,
+                                       const struct s3_body_rules *rules, struct put *put,
+                                       sink_fn *sink, void *arg);
 /* A sink_fn over a struct s3_intake. */
 struct err *s3_intake_write(void *intake, const void *p, size_t n);
 /* Ends it, unless e says that it failed, and wipes it; returns what went wrong first. ret_etag:

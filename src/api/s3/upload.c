@@ -150,7 +150,8 @@ struct err *s3__upload_part(struct s3_req *q)
                 return s3_refuse(q, S3_INVALID_ARGUMENT, "Part number must be an integer between 1 and 10000, inclusive");
         TRY(seal_of_upload(q, &p->in.seal));
         TRY(flow_upload_part_begin(q->r->node, q->r->bucket, q->r->object, upload_id(q), q->t.part_number, s3_writer_size(&p->in.seal, length), &p->put));
-        struct err *e = s3_intake_begin(&p->in, take_part, p->put);
+        struct err *e = s3_intake_begin(&p->in, q->r->api, &q->body.rules, p->put, take_part,
+                                        p->put);
         return e != NULL ? part_taken(q, p, e) : s3_take_body(q, s3_intake_write, part_taken, p);
 }
 
@@ -200,7 +201,8 @@ static struct err *part_from(struct s3_req *q, struct s3_source *s, char ret_md5
         TRY(seal_of_upload(q, &in.seal));
         TRY(source_range(q, s->size, &offset, &length));
         TRY(flow_upload_part_begin(q->r->node, q->r->bucket, q->r->object, upload_id(q), q->t.part_number, s3_writer_size(&in.seal, (int64_t)length), &put));
-        struct err *e = s3_intake_begin(&in, take_part, put);
+        struct s3_body_rules rules = { .length = (int64_t)length };
+        struct err *e = s3_intake_begin(&in, q->r->api, &rules, put, take_part, put);
         if (e == NULL)
                 e = copy_part(s, &in, offset, length);
         e = s3_intake_end(&in, e, ret_md5);

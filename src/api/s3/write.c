@@ -113,6 +113,7 @@ struct err *s3__put_object(struct s3_req *q)
         p->pairs = str_arena(q->r->arena, buf_str(&pairs));
         o.size = s3_writer_size(&p->in.seal, o.size);
         TRY(flow_put_begin(q->r->node, q->r->bucket, q->r->object, &o, &p->put));
-        struct err *e = s3_intake_begin(&p->in, s3_put_write, p->put);
+        struct err *e = s3_intake_begin(&p->in, q->r->api, &q->body.rules, flow_put_content(p->put),
+                                        s3_put_write, p->put);
         return e != NULL ? put_taken(q, p, e) : s3_take_body(q, s3_intake_write, put_taken, p);
 }

@@ -209,7 +209,7 @@ static struct err *take(struct flow_arrival *v, struct str piece)
         v->writing = true;
         mutex_unlock(&v->lock);
         struct err *e = flow_put_write(v->put, piece.p, piece.n);
-        int fd = e == NULL ? flow__put_file(v->put, &there) : -1;
+        int fd = e == NULL ? store_put_file(flow_put_content(v->put), &there) : -1;
         LOCK_SCOPE(&v->lock);
         v->writing = false;
         v->source = fd;
@@ -488,7 +488,7 @@ struct err *flow__arrival_read(struct flow_arrival *v, uint64_t offset, void *p,
         wait_for(v, offset); /* it may be on its way into the store by now */
         if (v->state != ENDED) {
                 *ret_n = (size_t)MIN((uint64_t)n, readable(v) - offset);
-                struct err *e = flow__put_read(v->put, offset, p, *ret_n);
+                struct err *e = store_put_read(flow_put_content(v->put), offset, p, *ret_n);
                 mutex_unlock(&v->lock);
                 return e;
         }

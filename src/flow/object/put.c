@@ -149,14 +149,9 @@ struct err *flow_put_write(struct flow_put *p, const void *data, size_t len)
         return flow__object_err(e, p->bucket, (struct str){ p->name, p->name_len });
 }
 
-struct err *flow__put_read(struct flow_put *p, uint64_t offset, void *to, size_t n)
+struct put *flow_put_content(const struct flow_put *p)
 {
-        return store_put_read(p->put, offset, to, n);
-}
-
-int flow__put_file(const struct flow_put *p, uint64_t *ret_size)
-{
-        return store_put_file(p->put, ret_size);
+        return p->put;
 }
 
 /* Compares what the client announced with what arrived. */

@@ -14,9 +14,5 @@ MUST_CHECK struct err *flow__write_anywhere(struct node *n, const struct bucket 
 MUST_CHECK struct err *flow__write_here(struct node *n, const struct bucket *b, struct str name,
                                         const struct flow_put_options *o,
                                         const struct flow_source *source, uint64_t *ret_bytes);
-/* Reads back exactly n bytes of a write under way; not beside flow_put_write(). */
-MUST_CHECK struct err *flow__put_read(struct flow_put *p, uint64_t offset, void *to, size_t n);
-/* As store_put_file(). */
-int flow__put_file(const struct flow_put *p, uint64_t *ret_size);
 
 #endif

@@ -137,6 +137,13 @@ static void sum(struct content_writer *w, uint64_t at, const char *p, size_t n)
         }
 }
 
+void content_writer_write_back(struct content_writer *w)
+{
+        if (w->written > w->hinted)
+                file_writeback_hint(w->fd, (int64_t)w->hinted, (int64_t)(w->written - w->hinted));
+        w->hinted = w->written;
+}
+
 static struct err *put_out(struct content_writer *w, const char *p, size_t n)
 {
         struct err *e = file_pwrite_full(w->fd, p, n, (int64_t)w->written);
@@ -146,10 +153,8 @@ static struct err *put_out(struct content_writer *w, const char *p, size_t n)
                 return e;
         }
         w->written += n;
-        if (w->written - w->hinted >= WRITEBACK) {
-                file_writeback_hint(w->fd, (int64_t)w->hinted, (int64_t)(w->written - w->hinted));
-                w->hinted = w->written;
-        }
+        if (w->written - w->hinted >= WRITEBACK)
+                content_writer_write_back(w);
         return NULL;
 }
 

@@ -184,19 +184,21 @@ struct err *content_writer_read_back(struct content_writer *w, sink_fn *fn,
 
 struct err *content_writer_read(struct content_writer *w, uint64_t offset, void *p, size_t n)
 {
-        AUTO_FREE char *piece = malloc(CONTENT_BLOCK);
+        AUTO_FREE char *piece = NULL;
         char *to = p;
 
-        if (!piece)
-                return err_static(ERR_NO_MEMORY);
         ASSERT(n <= content_writer_size(w) && offset <= content_writer_size(w) - n);
         TRY(begin_reading(w));
         while (n > 0) {
                 size_t skip = (size_t)(offset % CONTENT_BLOCK), have, take;
+                bool whole = skip == 0 && n >= CONTENT_BLOCK;
 
-                TRY(read_block(w, offset / CONTENT_BLOCK, piece, &have));
+                if (!whole && !piece && !(piece = malloc(CONTENT_BLOCK)))
+                        return err_static(ERR_NO_MEMORY);
+                TRY(read_block(w, offset / CONTENT_BLOCK, whole ? to : piece, &have));
                 take = MIN(n, have - skip);
-                memcpy(to, piece + skip, take);
+                if (!whole)
+                        memcpy(to, piece + skip, take);
                 to += take;
                 offset += take;
                 n -= take;
