@@ -7,6 +7,7 @@ import mmap
 import os
 import pathlib
 import re
+import resource
 import statistics
 import subprocess
 import sys
@@ -111,6 +112,30 @@ def forget(path):
             fd = os.open(p, os.O_RDONLY)
             os.posix_fadvise(fd, 0, 0, os.POSIX_FADV_DONTNEED)
             os.close(fd)
+
+
+def random_file(path: pathlib.Path, size: int) -> pathlib.Path:
+    block = os.urandom(MIB)
+    with open(path, "wb") as f:
+        for _ in range(size // MIB):
+            f.write(block)
+        os.fsync(f.fileno())
+    return path
+
+
+def fio_reads(path: pathlib.Path, readers: int, size: int, seconds: float) -> dict[str, float]:
+    """Pieces of this size all over one file, past the page cache: rate, time, and CPU of each."""
+    before = resource.getrusage(resource.RUSAGE_CHILDREN)
+    r = subprocess.run(["fio", "--name=cold", f"--filename={path}", "--rw=randread", f"--bs={size}",
+                        "--direct=1", "--thread", f"--numjobs={readers}", "--group_reporting",
+                        "--norandommap", "--time_based", f"--runtime={int(seconds * 1000)}ms",
+                        "--output-format=json"], capture_output=True, text=True)
+    if r.returncode:
+        sys.exit(f"bench: fio: {r.stderr}")
+    after, read = resource.getrusage(resource.RUSAGE_CHILDREN), json.loads(r.stdout)["jobs"][0]["read"]
+    cpu = after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
+    return {"fio_rps": read["iops"], "fio_p50_us": read["clat_ns"]["percentile"]["50.000000"] / 1e3,
+            "fio_cpu_us": cpu * 1e6 / read["total_ios"]}
 
 
 def copy_file(source, to):

@@ -46,7 +46,7 @@ def orlop(s: Set) -> Iterator[Any]:
 
     bucket = orlop.Bucket(s["bucket"], endpoint=s["url"])
     for epoch in itertools.count():
-        yield from bucket.epoch(s["names"], seed=1, epoch=epoch, batch=s["batch"])
+        yield from bucket.epoch(s["names"], seed=s.get("seed", 1), epoch=epoch, batch=s["batch"])
 
 
 def orlop_gets(s: Set) -> Iterator[Any]:
