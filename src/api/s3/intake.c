@@ -78,7 +78,9 @@ static struct err *sum_late(struct s3_intake *in)
         struct s3_sum sum = {
                 .read = read_put, .arg = in->put, .size = store_put_size(in->put), .md5 = &in->md5
         };
-        TRY(store_put_read(in->put, 0, NULL, 0)); /* from now on others may */
+        char first;
+        /* A file's first read may wait for its disk, which notes the time: not in others' lanes. */
+        TRY(store_put_read(in->put, 0, &first, 1));
         s3_sum_offer(in->sums, &sum);
         store_put_write_back(in->put); /* the disk need not wait for the sum */
         return s3_sum_finish(in->sums, &sum);
@@ -88,7 +90,7 @@ struct err *s3_intake_end(struct s3_intake *in, struct err *e, char ret_etag[sta
 {
         unsigned char md5[DIGEST_MAX];
         e = s3_writer_end(&in->w, e);
-        if (e == NULL && in->sums != NULL)
+        if (e == NULL && in->sums != NULL) /* then it has its announced length */
                 e = sum_late(in);
         size_t n = digest_final(&in->md5, md5);
         str_to_hex(in->promised != NULL ? in->promised : md5, n, ret_etag);

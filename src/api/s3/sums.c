@@ -8,6 +8,9 @@
 #include <stdlib.h>
 
 #include "base/md5_lanes.h"
+#include "os/clock.h"
+
+#define PATIENCE_NS (50 * NS_PER_MS) /* for a free lane: its worker may read a disk that hangs */
 
 /* What one worker sums. */
 struct lanes {
@@ -101,6 +104,20 @@ static void sum_locked(struct s3_sums *all, struct lanes *l, struct s3_sum *own)
         tell_offered_locked(all);
 }
 
+/* Returns with s in nobody's lane. */
+static void wait_for_others_locked(struct s3_sums *all, struct s3_sum *s)
+{
+        int64_t until = clock_mono_ns() + PATIENCE_NS;
+        for (;;) {
+                if (s->in_lane)
+                        cond_wait(&s->changed, &all->lock);
+                else if (has_steps(s) && all->free_lanes > 0 && clock_mono_ns() < until)
+                        (void)cond_wait_until(&s->changed, &all->lock, until);
+                else
+                        return;
+        }
+}
+
 void s3_sum_offer(struct s3_sums *all, struct s3_sum *s)
 {
         s->summed = 0;
@@ -117,8 +134,7 @@ struct err *s3_sum_finish(struct s3_sums *all, struct s3_sum *s)
 {
         AUTO_FREE char *steps = malloc(MD5_LANES * S3_SUM_STEP);
         mutex_lock(&all->lock);
-        while (s->in_lane || (has_steps(s) && all->free_lanes > 0))
-                cond_wait(&s->changed, &all->lock);
+        wait_for_others_locked(all, s);
         if (has_steps(s) && steps != NULL)
                 sum_locked(all, &(struct lanes){ .steps = steps }, s);
         list_remove(&s->link);

@@ -5,6 +5,7 @@
 
 #include "base/hash.h"
 #include "base/md5_lanes.h"
+#include "os/clock.h"
 #include "os/test_util.h"
 
 #define STEP S3_SUM_STEP
@@ -21,12 +22,15 @@ struct content {
         size_t from;
         uint64_t damaged; /* from here on */
         uint64_t read;    /* bytes */
+        atomic_bool hangs, hung;
 };
 
 static struct err *read_content(void *arg, uint64_t offset, void *p, size_t n)
 {
         struct content *c = arg;
         ASSERT(offset == c->read && offset + n <= c->sum.size);
+        for (; c->hangs; clock_sleep_ns(NS_PER_MS))
+                c->hung = true;
         if (offset + n > c->damaged)
                 return err_new(ERR_CORRUPT, "damaged");
         memcpy(p, bytes + c->from + offset, n);
@@ -97,6 +101,27 @@ static void test_a_lane_that_ends_takes_the_next(void **state)
                 assert_true(ends_right(&others[i]));
 }
 
+static void finish(void *content)
+{
+        ASSERT(ends_right(content));
+}
+
+static void test_a_disk_that_hangs_keeps_no_later_ones(void **state)
+{
+        struct content stuck, later;
+        struct thread *worker;
+        (void)state;
+        offer(&stuck, 1, 2 * STEP, UINT64_MAX);
+        stuck.hangs = true;
+        assert_ok(thread_start(&worker, "worker", THREAD_WORKER, finish, &stuck));
+        while (!stuck.hung)
+                clock_sleep_ns(NS_PER_MS);
+        offer(&later, 2, 3 * STEP, UINT64_MAX);
+        assert_true(ends_right(&later));
+        stuck.hangs = false;
+        thread_join(worker);
+}
+
 static atomic_uint right;
 
 static void work(void *seed)
@@ -132,6 +157,7 @@ int main(void)
                 cmocka_unit_test(test_sizes),
                 cmocka_unit_test(test_others_are_taken_along),
                 cmocka_unit_test(test_a_lane_that_ends_takes_the_next),
+                cmocka_unit_test(test_a_disk_that_hangs_keeps_no_later_ones),
                 cmocka_unit_test(test_more_workers_than_lanes),
         };
         for (size_t i = 0; i < sizeof(bytes); i++)
