@@ -140,12 +140,13 @@ static void test_a_burst_that_blocks(void **state)
         mutex_init(&lock, "gate", RANK_ANY);
         cond_init(&open);
         assert_ok(pool_new(&wide, &p));
-        for (unsigned n = 10; n <= BURST; n += 10) { /* some find idle workers, some need new ones */
+        for (unsigned n = 10; n <= BURST; n += 10) { /* some find idle workers, some do not */
                 bool is_open = false;
                 unsigned entered = 0;
 
                 for (unsigned i = 0; i < n; i++) {
-                        g[i] = (struct gate){ { .run = on_gate }, &lock, &open, &is_open, &entered };
+                        g[i] = (struct gate){ { .run = on_gate }, &lock, &open, &is_open,
+                                              &entered };
                         assert_true(pool_submit(p, POOL_DATA, &g[i].task));
                 }
                 assert_false(pool_is_crowded(p, POOL_DATA));

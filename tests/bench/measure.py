@@ -132,7 +132,8 @@ def fio_reads(path: pathlib.Path, readers: int, size: int, seconds: float) -> di
                         "--output-format=json"], capture_output=True, text=True)
     if r.returncode:
         sys.exit(f"bench: fio: {r.stderr}")
-    after, read = resource.getrusage(resource.RUSAGE_CHILDREN), json.loads(r.stdout)["jobs"][0]["read"]
+    after = resource.getrusage(resource.RUSAGE_CHILDREN)
+    read = json.loads(r.stdout)["jobs"][0]["read"]
     cpu = after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
     return {"fio_rps": read["iops"], "fio_p50_us": read["clat_ns"]["percentile"]["50.000000"] / 1e3,
             "fio_cpu_us": cpu * 1e6 / read["total_ios"]}

@@ -61,7 +61,7 @@ struct audit {
         _Atomic bool stuck;      /* lines that are required can not be written now */
         _Atomic uint64_t lost;
         /* Of the thread that writes; what changes with each line lies far from what loops read. */
-        struct said said[SAID_MAX + 1]; /* by hash; the last: of a note that is too long to be kept */
+        struct said said[SAID_MAX + 1]; /* by hash; the last: of a note too long to be kept */
         const struct said *last;
         uint64_t untold;       /* of those lost: not in the log yet */
         int64_t told_ns;

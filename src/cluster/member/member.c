@@ -330,7 +330,7 @@ static struct err *engine_start(struct many *m, bool bootstrap)
         char dir[4096 + 16];
         snprintf(dir, sizeof(dir), "%s/orlop/raft", m->state_dir);
         TRY(raft__mark(m->c->dir, dir, m->c->id.voter_id));
-        cluster__places_spread(&m->c->places, "voter"); /* whichever disk is left knows of the log */
+        cluster__places_spread(&m->c->places, "voter"); /* any disk that is left knows of it */
         const struct raft_options o = {
                 .dir = dir,
                 .id = m->c->id.voter_id,
