@@ -12,7 +12,7 @@
 #include "os/random.h"
 #include "os/thread.h"
 
-#define RING ((size_t)512 * 1024)
+#define RING ((size_t)2 * 1024 * 1024) /* what a loop may log between two writes */
 #define LINE_MAX 3072u
 #define TEXT_MOST ((size_t)OBJECT_NAME_MAX)
 #define WRITE_EVERY_NS (50 * NS_PER_MS)
