@@ -377,6 +377,7 @@ static struct err *open_store(struct service *v)
         struct store_options o = { .paths = paths, .labels = labels, .npaths = n, .known = known, .cluster_uuid = snap->uuid, .target_id = snap->target->id,
                                    .node = (uint32_t)snap->target->digest, .cache_bytes = v->shares.cache,
                                    .cache_grows = v->shares.cache_grows,
+                                   .page_cache = v->shares.page_cache,
                                    .cache_files = v->shares.cache_files, .render = api_render_object, .clock = { now_of, v->node.cluster } };
         struct err *e = store_open(&o, &v->node.store);
         for (size_t i = 0; e == NULL && i < snap->mountpath_count; i++) {

@@ -31,6 +31,18 @@ static unsigned scaled(unsigned full, uint64_t all)
         return all >= ENOUGH ? full : (unsigned)MAX(full * all / ENOUGH, 8u);
 }
 
+/* Tests have buckets larger than memory without writing as much. */
+static uint64_t page_cache(uint64_t all)
+{
+#if ORLOP_FAULTS
+        const char *s = getenv("ORLOP_TEST_PAGE_CACHE");
+        uint64_t n;
+        if (s != NULL && str_size(str_of(s), &n))
+                return n;
+#endif
+        return all;
+}
+
 struct err *shares_make(const struct settings *s, uint64_t files, struct shares *ret)
 {
         uint64_t all = sysinfo_memory_limit();
@@ -49,6 +61,7 @@ struct err *shares_make(const struct settings *s, uint64_t files, struct shares 
                 .uploads = MAX(eighth, 8u),
                 .cache = MAX((size_t)cache, (size_t)LEAST_CACHE),
                 .cache_grows = s->cache_size.n == 0 && all >= ENOUGH,
+                .page_cache = page_cache(all),
                 .workers = {
                         .max_running = { [POOL_CONTROL] = scaled(64, all), [POOL_DATA] = scaled(512, all),
                                          [POOL_UPLOAD] = scaled(512, all), [POOL_BACKEND] = scaled(64, all),

@@ -2,6 +2,7 @@
 #include "os/bulk.h"
 
 #include <stdlib.h>
+#include <sys/mman.h>
 
 #include "os/thread.h"
 
@@ -31,4 +32,19 @@ void bulk_give(char *p)
         }
         (void)pthread_mutex_unlock(&lock);
         free(p);
+}
+
+char *bulk_map(size_t n)
+{
+        void *p = mmap(NULL, n, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+        if (p == MAP_FAILED)
+                return NULL;
+        (void)madvise(p, n, MADV_HUGEPAGE);
+        return p;
+}
+
+void bulk_unmap(char *p, size_t n)
+{
+        if (p)
+                (void)munmap(p, n);
 }

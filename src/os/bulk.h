@@ -14,4 +14,10 @@ char *bulk_take(void);
 /* Gives one back. Null is fine. */
 void bulk_give(char *p);
 
+/* Megabytes for a while, straight from the kernel and in huge pages if it has some; null: out of
+ * memory. */
+char *bulk_map(size_t n);
+/* Gives them back. Null is fine. */
+void bulk_unmap(char *p, size_t n);
+
 #endif

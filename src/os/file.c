@@ -9,11 +9,15 @@
 #include <linux/fs.h>
 #include <sys/file.h>
 #include <sys/ioctl.h>
+#include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
 #include "os/file_priv.h"
 
+#ifndef SYS_cachestat
+#define SYS_cachestat 451 /* on all processors of Debian but MIPS */
+#endif
 
 void cleanup_fd(int *fd)
 {
@@ -55,6 +59,15 @@ bool file_is_warm(int fd, int64_t offset)
         return preadv2(fd, &v, 1, offset, RWF_NOWAIT) >= 0 || errno != EAGAIN;
 }
 
+/* file_is_warm is second choice: newer kernels begin to read ahead when it finds nothing. */
+bool file_is_cached(int fd, int64_t n)
+{
+        uint64_t range[2] = { 0, (uint64_t)n }, pages[5]; /* cachestat(2): the first are cached */
+        if (syscall(SYS_cachestat, fd, range, pages, 0) != 0)
+                return file_is_warm(fd, 0);
+        return pages[0] * (uint64_t)getpagesize() >= (uint64_t)n;
+}
+
 void file_will_need(int fd, int64_t offset, int64_t n)
 {
         if (n > 0)
@@ -76,6 +89,20 @@ struct err *file_pread_full(int fd, void *p, size_t n, int64_t offset)
                 n -= got;
         }
         return NULL;
+}
+
+struct err *file_read_direct(int fd, void *p, size_t n)
+{
+        int flags = fcntl(fd, F_GETFL);
+        size_t got = 0;
+
+        if (flags >= 0 && fcntl(fd, F_SETFL, flags | O_DIRECT) == 0) {
+                /* A disk with larger blocks refuses; what else is wrong shows again below. */
+                err_free(file_pread(fd, p, file_direct_room(n), 0, &got));
+                if (fcntl(fd, F_SETFL, flags) != 0)
+                        return err_sys(errno, "fcntl");
+        }
+        return got >= n ? NULL : file_pread_full(fd, (char *)p + got, n - got, (int64_t)got);
 }
 
 struct err *file_read(int fd, void *p, size_t n, size_t *ret_n)

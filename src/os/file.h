@@ -25,10 +25,21 @@ MUST_CHECK struct err *file_open(int dirfd, const char *path, int flags, mode_t 
 MUST_CHECK struct err *file_open_dir(int dirfd, const char *path, int *ret_fd);
 /* Whether reading this byte would not wait for a disk. File systems that can not tell are taken for fast ones. */
 bool file_is_warm(int fd, int64_t offset);
+/* Whether the page cache has all of the first n bytes. Before Linux 6.5 the first one tells. */
+bool file_is_cached(int fd, int64_t n);
 /* Has the kernel read what it lacks of a range from the disk. Does not wait. */
 void file_will_need(int fd, int64_t offset, int64_t n);
 /* Reads exactly n bytes at offset; fewer in the file is ERR_CORRUPT. */
 MUST_CHECK struct err *file_pread_full(int fd, void *p, size_t n, int64_t offset);
+#define FILE_ALIGN ((size_t)4096)
+/* The memory that file_read_direct takes for n bytes. */
+static inline size_t file_direct_room(size_t n)
+{
+        return (n + FILE_ALIGN - 1) / FILE_ALIGN * FILE_ALIGN;
+}
+/* Reads the first n bytes past the page cache, or through it where the file system can not do that.
+ * p begins at a multiple of FILE_ALIGN. Nobody else uses the open file meanwhile. */
+MUST_CHECK struct err *file_read_direct(int fd, void *p, size_t n);
 /* Reads up to n bytes at offset; *ret_n = 0 at the end. */
 MUST_CHECK struct err *file_pread(int fd, void *p, size_t n, int64_t offset, size_t *ret_n);
 /* Reads up to n bytes at the position; 0 at the end. */

@@ -259,7 +259,7 @@ static void insert_locked(struct cache *c, struct shard *sh, struct content *x, 
         struct content **head = &sh->buckets[x->digest & (sh->nbuckets - 1)];
         x->hash_next = *head;
         *head = x;
-        x->cached = true;
+        x->cached = x->was_cached = true;
         atomic_fetch_add_explicit(&x->refs, 1, memory_order_relaxed);
         sh->files += x->nslots;
         sh->entries++;

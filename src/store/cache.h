@@ -44,6 +44,7 @@ struct content {
         struct content **spares; /* the same content of other mountpaths, by index, once one was needed; under lock */
         bool is_spare;           /* it is one of those */
         bool may_mend;           /* read for others, with no lock held: what no copy has may be made anew */
+        bool may_pass;           /* its one file is opened as passing, if it is cold */
         uint64_t ngroups;
         _Atomic uint64_t *verified;       /* a bit per group */
         _Atomic uint64_t verified_groups; /* how many are set */
@@ -55,6 +56,7 @@ struct content {
         struct list clock;
         bool cached;
         bool ahead;      /* it waits for its reader, who takes it out */
+        bool was_cached; /* else nobody has noted when it was read */
         _Atomic bool hot; /* read since the hand passed */
         struct list close_link; /* background's */
         struct list reader, waiting; /* readers.c: where it is entered, and discards that wait for it */

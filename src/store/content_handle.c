@@ -4,6 +4,7 @@
  * Files are opened when they are first needed (an object of 10,000 chunks costs one descriptor at first) and verified
  * by groups of 1 MiB; a group counts as verified until the expiry, counted from the first. Bytes in memory were
  * verified when they were read and do not expire. A content that proves corrupt leaves the cache. */
+#include "base/hash.h"
 #include "store/cache.h"
 #include "store/commit/commit.h"
 #include "store/disks/health.h"
@@ -139,10 +140,13 @@ void content_unref(struct content *c)
 {
         if (atomic_fetch_sub_explicit(&c->refs, 1, memory_order_acq_rel) != 1)
                 return;
-        if (c->nslots)
-                store__close_later(c);
-        else
+        if (!c->nslots) {
                 content__free(c);
+                return;
+        }
+        if (!c->was_cached)
+                content__save_atime(c); /* or LRU would take what is read for unused */
+        store__close_later(c);
 }
 
 void content_release(void *content)
@@ -236,7 +240,8 @@ struct err *content__open_slot(struct content *c, struct content_slot *s, struct
         if (atomic_fetch_add(&st->content_files, 1) >= st->content_files_max)
                 e = err_new(ERR_BUSY, "%u content files are open already", st->content_files_max);
         if (!e)
-                e = content_file_open(c->mp->contents, s->id, s->size, ret);
+                e = c->may_pass ? content_file_open_passing(c->mp->contents, s->id, s->size, ret) :
+                                  content_file_open(c->mp->contents, s->id, s->size, ret);
         if (e)
                 atomic_fetch_sub(&st->content_files, 1);
         else
@@ -458,6 +463,27 @@ struct err *content_verify(struct content *c, uint64_t offset, uint64_t length)
         TRY(check_range(c, offset, length));
         struct err *e = content__verify(c, offset, length);
         return e ? verify_blocks(c, e, offset, length) : NULL;
+}
+
+/* ---- past the page cache ---- */
+
+/* One of so many goes through it after all: what is asked for again and again gets in, and an epoch
+ * hardly displaces anything. */
+#define KEEP_EACH 32u
+
+size_t content_passing(const struct content *c)
+{
+        return c->may_pass ? content_file_passing(atomic_load(&c->slots[0].file)) : 0;
+}
+
+bool content_pass(struct content *c, char *to)
+{
+        bool keep = hash_mix(c->digest ^ (uint64_t)clock_mono_ns()) % KEEP_EACH == 0;
+        struct err *e = content_file_pass(atomic_load(&c->slots[0].file), keep, to);
+        bool whole = !e;
+        err_free(e);
+        atomic_fetch_add(&c->store->stat_verify_bytes, whole ? c->record.size : 0);
+        return whole;
 }
 
 /* ---- the time of the last read ---- */

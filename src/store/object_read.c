@@ -7,6 +7,7 @@
 #include "store/disks/background.h"
 #include "store/engine.h"
 #include "store/find.h"
+#include "store/memory.h"
 #include "store/mirror/mirror.h"
 #include "store/mirror/move.h"
 
@@ -44,7 +45,7 @@ static struct err *load_first_file(struct content *c, bool *ret_stale)
 
 /* A content of this record, or *ret_stale. */
 static struct err *load_content(struct mountpath *mp, const struct obj_key *key, const struct record *r,
-                                struct content **ret, bool *ret_stale)
+                                bool may_pass, struct content **ret, bool *ret_stale)
 {
         AUTO_RECORDS_VALUE struct records_value v = { STR_NONE, NULL };
         char kb[RECORD_KEY_MAX];
@@ -57,6 +58,7 @@ static struct err *load_content(struct mountpath *mp, const struct obj_key *key,
         if (*ret_stale)
                 return NULL;
         TRY(content__new(mp->store, mp, key, obj_key_digest(key), r, small, &c));
+        c->may_pass = may_pass;
         struct err *e = c->nslots ? load_first_file(c, ret_stale) : NULL;
         if (e || *ret_stale)
                 content__free(c);
@@ -75,7 +77,7 @@ struct err *store__content_open(struct mountpath *mp, const struct obj_key *key,
                                 struct content **ret)
 {
         bool stale;
-        TRY(load_content(mp, key, r, ret, &stale));
+        TRY(load_content(mp, key, r, false, ret, &stale));
         return stale ? lost(mp, key) : NULL;
 }
 
@@ -118,14 +120,16 @@ static struct err *load(struct store *s, struct mp_set *set, const struct obj_ke
                 uint64_t ticket = cache_ticket(s->cache, digest);
                 TRY(store__record_get(set, key, false, &b, &r, &mp));
                 spread(set, key, &b, &r, &mp);
-                struct err *e = load_content(mp, key, &r, ret, &stale);
+                bool may_pass = r.where == RECORD_FILE && store__memory_lacks(s, key->bid);
+                struct err *e = load_content(mp, key, &r, may_pass, ret, &stale);
                 if (!e && stale && last_mp && last_mp == mp && stamp_cmp(r.stamp, last) == 0 &&
                     content_id_eq(record_first_id(&r), last_id))
                         e = lost(mp, key);
                 TRY(e ? mirror__open_other(set, mp, key, r.stamp, e, ret) : NULL);
                 if (e || !stale) {
                         (*ret)->may_mend = !(key->bid & BID_SLICES);
-                        cache_insert(s->cache, *ret, ticket, ahead);
+                        if (!content_passing(*ret))
+                                cache_insert(s->cache, *ret, ticket, ahead);
                         return NULL;
                 }
                 last = r.stamp;

@@ -37,6 +37,7 @@ struct store_options {
         size_t small_max;         /* contents up to this live in RocksDB; 0: 32 KiB */
         size_t cache_bytes; /* bound of the content cache (memory); 0: 64 MiB, and never above 1/8 of the machine's */
         bool cache_grows;         /* … or more, as long as as much memory again is free */
+        uint64_t page_cache;      /* its bound: contents of larger buckets pass; 0: none do */
         unsigned cache_files;     /* bound of open descriptors; 0: 1/4 of RLIMIT_NOFILE, at most 8,192 */
         int64_t verify_expiry_ns; /* contents in the cache are verified again after this; 0: 1 h */
         /* The time of the cluster, ns since 1970: the physical part of stamps. now_ns may be null: the wall clock.
@@ -106,6 +107,13 @@ MUST_CHECK struct err *content_parts(struct content *c, uint64_t offset, uint64_
 MUST_CHECK struct err *content_verify(struct content *c, uint64_t offset, uint64_t length);
 /* Reads and verifies bytes. Exactly n. */
 MUST_CHECK struct err *content_read(struct content *c, uint64_t offset, void *p, size_t n);
+/* A content is passing when the page cache would only be a detour for it: a small file, cold, of a
+ * bucket that is larger than memory. It belongs to who opened it alone. Returns the memory that
+ * content_pass takes, a multiple of FILE_ALIGN; 0: it is not passing. */
+size_t content_passing(const struct content *c);
+/* Reads and verifies all of a passing content by one read of the disk; `to` begins at a multiple of
+ * FILE_ALIGN. False: read it as any other, which tells what is wrong or finds another copy. */
+bool content_pass(struct content *c, char *to);
 
 /* Has a content made anew that is bad here and has no other whole copy (put_attrs.again), by means of its own: other nodes may
  * know it. key: of an object, or of a slice (store_slice_of). Null: it is whole. Called by those who read objects, and by store_scrub, with

@@ -4,6 +4,7 @@
  * else a generator that verifies as it reads. */
 #include "api/objects/objects.h"
 #include "api/request/request.h"
+#include "os/file.h"
 
 struct err *api__object_body(struct http_req *rq, struct http_resp *rs, struct content *c,
                              uint64_t offset, uint64_t length)
@@ -97,10 +98,31 @@ static struct err *send_pieces(struct api_req *r, const struct flow_object *o, u
         return NULL;
 }
 
+/* False: it was not read, and is sent as any other. */
+static bool send_passing(struct api_req *r, struct content *c, uint64_t offset, uint64_t length)
+{
+        size_t room = length > content_meta(c)->size / 2 ? content_passing(c) : 0;
+        if (room == 0)
+                return false;
+        AUTO_ERR struct err *refused = api__reserve_held(r, room);
+        char *p = refused != NULL ? NULL : aligned_alloc(FILE_ALIGN, room);
+        if (p == NULL || !content_pass(c, p)) {
+                free(p);
+                return false;
+        }
+        http_resp_mem(r->rs, (struct str){ p + offset, length }, free, p);
+        return true;
+}
+
 struct err *api__object_send(struct api_req *r, struct flow_object *o, uint64_t offset,
                              uint64_t length)
 {
         struct content *c = o->content;
+        if (c != NULL && send_passing(r, c, offset, length)) {
+                content_touch(c);
+                flow_object_close(o);
+                return NULL;
+        }
         bool ready = c != NULL && (content_mem(c).p != NULL || length == 0 ||
                                    content_range_ready(c, offset, length));
         if (c != NULL && !ready && length <= OBJECT_VERIFY_AT_ONCE) {

@@ -94,6 +94,7 @@ void flow_batch_close(struct flow_batch *b)
                 flow__batch_stream_done(b, b->streams);
         }
         flow__batch_shard_end(b);
+        flow__batch_window_end(b);
         flow_spool_free(b->changed);
         arena_fini(&b->scratch);
         free(b->entries);
@@ -112,7 +113,7 @@ uint64_t flow_batch_size(const struct flow_batch *b, unsigned i)
 
 size_t flow_batch_held(const struct flow_batch *b)
 {
-        return b->held_bytes;
+        return b->held_bytes + b->window.size;
 }
 
 struct flow_batch_work flow_batch_work(const struct flow_batch *b)
@@ -216,11 +217,13 @@ void flow_parts_clear(struct flow_parts *p)
         p->n = 0;
         p->bytes = p->read = 0;
         p->used = 0;
+        p->must_leave = false;
 }
 
 bool flow_parts_full(const struct flow_parts *p)
 {
-        return p->n + 1 >= FLOW_PARTS_MAX || p->used > FLOW_PARTS_ROOM - ROOM_LEFT || p->read >= READ_AT_ONCE;
+        return p->n + 1 >= FLOW_PARTS_MAX || p->used > FLOW_PARTS_ROOM - ROOM_LEFT ||
+               p->read >= READ_AT_ONCE || p->must_leave;
 }
 
 void flow_parts_fini(struct flow_parts *p)

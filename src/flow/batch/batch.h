@@ -81,6 +81,7 @@ struct flow_parts {
         char *room;     /* made when first needed */
         size_t used;
         uint64_t read;  /* bytes that had to be read for them: after some of it the rest can wait */
+        bool must_leave; /* what comes next needs memory that they use */
 };
 /* Whether they should leave before more is added. */
 bool flow_parts_full(const struct flow_parts *p);

@@ -31,6 +31,8 @@ struct batch_entry {
         struct flow_relay *relay;    /* it is on its way here */
         struct batch_stream *stream; /* it comes from there */
         bool unpacked;               /* a member that does not lie in its shard as it is: read by `member` when it is due */
+        bool passing;                /* it waits for a window */
+        char *mem;                   /* the whole content, in the window */
         uint64_t offset, size;       /* the range that was asked for */
         struct stamp stamp;
 };
@@ -53,6 +55,11 @@ struct flow_batch {
                 struct archive_reader *reader;
                 unsigned reading;      /* the item that it is for, plus one; 0: none */
         } shard;
+        struct {
+                char *mem;             /* made when it is first needed */
+                size_t size;
+                unsigned end;          /* it holds items before this one */
+        } window;
         struct flow_spool *changed;    /* all contents, if they were changed: each from its offset on */
         struct flow_batch_work work;
 };
@@ -73,8 +80,19 @@ void flow__batch_find_here(struct flow_batch *b, const struct snapshot *s, unsig
 void flow__batch_find(struct flow_batch *b, const struct snapshot *s, unsigned i);
 /* The next bytes of the item that is due. */
 MUST_CHECK struct err *flow__batch_take_here(struct flow_batch *b, struct flow_parts *to, uint64_t *ret_n);
+/* Opens an item again that was let go of. CONFLICT: another version is there by now. */
+MUST_CHECK struct err *flow__batch_reopen(struct flow_batch *b, unsigned i);
 /* Lets go of what an entry holds. */
 void flow__batch_release(struct flow_batch *b, struct batch_entry *e);
+
+/* ---- window.c ---- */
+
+/* Notes whether an entry that was found as this content is for a window. */
+void flow__batch_window_expect(struct flow_batch *b, struct batch_entry *x, const struct content *c);
+/* Reads the entries that wait for it, from the one that is due on, as far as there is room. */
+void flow__batch_window_fill(struct flow_batch *b);
+/* Frees its memory. */
+void flow__batch_window_end(struct flow_batch *b);
 
 /* ---- member.c ---- */
 

@@ -21,7 +21,7 @@
 static void hold(struct flow_batch *b, struct batch_entry *x, struct flow_object *o)
 {
         size_t bytes = o->content ? content_mem(o->content).n : 0;
-        if (b->held == HOLD_MAX || b->held_bytes + bytes > HOLD_BYTES) {
+        if (b->held >= HOLD_MAX || b->held_bytes + bytes > HOLD_BYTES) {
                 flow_object_close(o);
                 return;
         }
@@ -87,15 +87,17 @@ void flow__batch_find(struct flow_batch *b, const struct snapshot *s, unsigned i
         }
         if (x->unpacked)
                 return;
-        if (o.content)
+        if (o.content && it->member.n == 0)
+                flow__batch_window_expect(b, x, o.content);
+        if (o.content && !x->passing)
                 content_will_need(o.content, x->offset, x->size);
         hold(b, x, &o);
 }
 
-/* Opens an item again, whose size was told before. */
-static struct err *reopen(struct flow_batch *b, struct batch_entry *x)
+struct err *flow__batch_reopen(struct flow_batch *b, unsigned i)
 {
-        const struct flow_batch_item *it = &b->items[b->cur];
+        const struct flow_batch_item *it = &b->items[i];
+        struct batch_entry *x = &b->entries[i];
         struct flow_object o;
         TRY(flow_open_read(b->node, it->bucket, it->name, &b->scratch, &o));
         if (stamp_cmp(o.meta.stamp, x->stamp) != 0) {
@@ -191,7 +193,7 @@ struct err *flow_batch_sum(struct flow_batch *b, enum cksum_type *ret_type, stru
         if (b->changed || x->stream || x->relay || x->unpacked || b->items[b->cur].member.n > 0)
                 return NULL;
         if (!x->content)
-                TRY(reopen(b, x));
+                TRY(flow__batch_reopen(b, b->cur));
         const struct obj_meta *m = x->content ? content_meta(x->content) : NULL;
         if (m && x->size == m->size) {
                 *ret_type = m->cksum_type;
@@ -207,15 +209,19 @@ struct err *flow__batch_take_here(struct flow_batch *b, struct flow_parts *to, u
         if (x->unpacked)
                 return flow__batch_unpack(b, to, ret_n);
         if (!x->content && !x->relay)
-                TRY(reopen(b, x));
+                TRY(flow__batch_reopen(b, b->cur));
         if (x->relay)
                 return take_relay(x->relay, at, n, to, ret_n);
         if (b->at == 0)
                 content_touch(x->content);
-        struct str mem = content_mem(x->content);
-        if (!mem.p)
+        if (x->passing)
+                flow__batch_window_fill(b);
+        if (b->cur + 1 == b->window.end)
+                to->must_leave = true; /* so that the window is free for the next ones */
+        const char *mem = x->mem ? x->mem : content_mem(x->content).p;
+        if (!mem)
                 return take_files(b, x->content, at, n, to, ret_n);
-        to->list[to->n++] = (struct body_part){ -1, 0, (int64_t)n, mem.p + at };
+        to->list[to->n++] = (struct body_part){ -1, 0, (int64_t)n, mem + at };
         to->bytes += n;
         *ret_n = n;
         return NULL;

@@ -67,6 +67,10 @@ struct content_file; /* a finished content file, open */
 /* Opens it, reads and checks its footer. `size` must be what the record says: else CORRUPT. NOT_FOUND. */
 MUST_CHECK struct err *content_file_open(struct content_dir *d, struct content_id id, uint64_t size,
                                          struct content_file **ret);
+/* As content_file_open; but of a file up to 256 KiB that the page cache lacks nothing is read yet:
+ * it is passing, until something is read of it in the ordinary way. */
+MUST_CHECK struct err *content_file_open_passing(struct content_dir *d, struct content_id id,
+                                                 uint64_t size, struct content_file **ret);
 /* As content_file_open with the size that the footer tells: for fsck, when the record is lost. */
 MUST_CHECK struct err *content_file_open_any(struct content_dir *d, struct content_id id, struct content_file **ret);
 /* Closes it. Null is fine. */
@@ -81,6 +85,11 @@ uint64_t content_file_size(const struct content_file *f);
 MUST_CHECK struct err *content_file_verify(struct content_file *f, uint64_t offset, uint64_t length);
 /* Reads and checks; exactly n bytes. */
 MUST_CHECK struct err *content_file_read(struct content_file *f, uint64_t offset, void *p, size_t n);
+/* The memory that content_file_pass takes; 0: the file is not passing. */
+size_t content_file_passing(const struct content_file *f);
+/* Reads and checks all of a passing file by one read past the page cache, or (keep) through it.
+ * `to` begins at a multiple of FILE_ALIGN. Nobody else uses the file meanwhile. */
+MUST_CHECK struct err *content_file_pass(struct content_file *f, bool keep, char *to);
 /* The self-description, in b: the replaced one if there is one. Only while the content_dir is open. */
 MUST_CHECK struct err *content_file_self(struct content_file *f, struct buf *b);
 /* Replaces the self-description (after a rename): a file of its own beside the content, replaced atomically and

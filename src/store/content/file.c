@@ -1,10 +1,10 @@
-/* Reading finished content files, block by block, each checked against the footer, which is read and checked once, at
- * open.
+/* Reading finished content files, block by block, each checked against the footer, which is read and checked once: at
+ * open, or, of a passing file, when it is needed.
  *
  * A wrong checksum is ERR_CORRUPT with the file and block in its text; a file that ends early counts as corrupt too, an
- * error of the disk is ERR_IO. Nothing is tried again. The open file is immutable: any number of threads may read from
- * it. */
+ * error of the disk is ERR_IO. Nothing is tried again. Any number of threads may read from an open file. */
 #include <endian.h>
+#include <stdatomic.h>
 #include <unistd.h>
 
 #include "base/hash.h"
@@ -20,61 +20,104 @@ struct content_file {
         struct content_id id;
         int fd;
         uint64_t size;
-        uint32_t *sums; /* little-endian, one per block */
-        struct buf footer; /* holds them */
+        size_t footer_n;
+        _Atomic(char *) footer; /* checked; set once. It begins with the sums, one for each block */
 };
 
-/* Reads the whole footer: all that follows the data. */
-static struct err *read_footer(int fd, uint64_t size, struct buf *b)
+static struct err *in_its_file(const struct content_file *f, struct err *e)
 {
-        uint64_t sums = content__blocks(size) * sizeof(uint32_t), n;
-        struct stat st;
-        char *p;
+        char path[CONTENT_PATH];
 
-        TRY(file_stat(fd, &st));
-        n = (uint64_t)st.st_size - size;
-        if (size > CONTENT_SIZE_MAX || (uint64_t)st.st_size < size || n < sums + CONTENT_TRAILER ||
-            n > sums + CONTENT_TRAILER + CONTENT_SELF_MAX)
-                return err_new(ERR_CORRUPT, "file of %lld bytes can not hold %llu of data", (long long)st.st_size,
-                               (unsigned long long)size);
-        if (size <= READ_WHOLE)
-                file_will_need(fd, 0, st.st_size);
-        p = buf_reserve(b, (size_t)n);
-        if (!p)
-                return buf_err(b);
-        TRY(file_pread_full(fd, p, (size_t)n, (int64_t)size));
-        b->n = (size_t)n;
+        if (!e)
+                return NULL;
+        content__path(f->id, "", path);
+        return err_wrap(e, "content/%s", path);
+}
+
+/* The footer is all that follows the data. */
+static struct err *measure_footer(struct content_file *f)
+{
+        uint64_t sums = content__blocks(f->size) * sizeof(uint32_t), n;
+        struct stat st;
+
+        TRY(file_stat(f->fd, &st));
+        n = (uint64_t)st.st_size - f->size;
+        if (f->size > CONTENT_SIZE_MAX || (uint64_t)st.st_size < f->size ||
+            n < sums + CONTENT_TRAILER || n > sums + CONTENT_TRAILER + CONTENT_SELF_MAX)
+                return err_new(ERR_CORRUPT, "file of %lld bytes can not hold %llu of data",
+                               (long long)st.st_size, (unsigned long long)f->size);
+        f->footer_n = (size_t)n;
         return NULL;
 }
 
-static struct err *open_file(struct content_file *f, const char *path)
+static struct err *check_footer(const struct content_file *f, const char *footer)
 {
         struct str sums, self;
 
-        TRY(file_open(f->dir->content_fd, path, O_RDONLY, 0, &f->fd));
-        TRY(read_footer(f->fd, f->size, &f->footer));
-        TRY(content__footer_parse(buf_str(&f->footer), f->id, f->size, &sums, &self));
-        f->sums = (uint32_t *)(void *)f->footer.p; /* they come first, in memory from malloc */
+        return content__footer_parse((struct str){ footer, f->footer_n }, f->id, f->size, &sums,
+                                     &self);
+}
+
+/* Of threads that read it at the same time the first one counts. */
+static struct err *read_footer(struct content_file *f)
+{
+        AUTO_FREE char *p = malloc(f->footer_n);
+        char *none = NULL;
+
+        if (!p)
+                return err_static(ERR_NO_MEMORY);
+        if (f->size <= READ_WHOLE)
+                file_will_need(f->fd, 0, (int64_t)(f->size + f->footer_n));
+        TRY(file_pread_full(f->fd, p, f->footer_n, (int64_t)f->size));
+        TRY(check_footer(f, p));
+        if (atomic_compare_exchange_strong(&f->footer, &none, p))
+                p = NULL;
         return NULL;
 }
 
-struct err *content_file_open(struct content_dir *d, struct content_id id, uint64_t size, struct content_file **ret)
+static struct err *need_footer(struct content_file *f)
+{
+        return atomic_load(&f->footer) ? NULL : in_its_file(f, read_footer(f));
+}
+
+static struct err *open_file(struct content_file *f, bool may_pass)
+{
+        char path[CONTENT_PATH];
+
+        content__path(f->id, "", path);
+        TRY(file_open(f->dir->content_fd, path, O_RDONLY, 0, &f->fd));
+        TRY(measure_footer(f));
+        if (may_pass && f->size <= READ_WHOLE && !file_is_cached(f->fd, (int64_t)f->size))
+                return NULL;
+        return read_footer(f);
+}
+
+static struct err *new_file(struct content_dir *d, struct content_id id, uint64_t size,
+                            bool may_pass, struct content_file **ret)
 {
         struct content_file *f = calloc(1, sizeof(*f));
-        char path[CONTENT_PATH];
         struct err *e;
 
         if (!f)
                 return err_static(ERR_NO_MEMORY);
         *f = (struct content_file){ .dir = d, .id = id, .fd = -1, .size = size };
-        content__path(id, "", path);
-        e = open_file(f, path);
-        if (e) {
+        e = in_its_file(f, open_file(f, may_pass));
+        if (e)
                 content_file_close(f);
-                return err_wrap(e, "content/%s", path);
-        }
-        *ret = f;
-        return NULL;
+        else
+                *ret = f;
+        return e;
+}
+
+struct err *content_file_open(struct content_dir *d, struct content_id id, uint64_t size, struct content_file **ret)
+{
+        return new_file(d, id, size, false, ret);
+}
+
+struct err *content_file_open_passing(struct content_dir *d, struct content_id id, uint64_t size,
+                                      struct content_file **ret)
+{
+        return new_file(d, id, size, true, ret);
 }
 
 struct err *content_file_open_any(struct content_dir *d, struct content_id id, struct content_file **ret)
@@ -100,7 +143,7 @@ void content_file_close(struct content_file *f)
         if (!f)
                 return;
         cleanup_fd(&f->fd);
-        buf_fini(&f->footer);
+        free(atomic_load(&f->footer));
         free(f);
 }
 
@@ -116,17 +159,19 @@ uint64_t content_file_size(const struct content_file *f)
 
 size_t content_file_memory(const struct content_file *f)
 {
-        return sizeof(*f) + f->footer.cap;
+        return sizeof(*f) + f->footer_n;
 }
 
 /* Checks whole blocks (the last of the file may be short) that stand in memory. */
-static struct err *check_blocks(const struct content_file *f, uint64_t block, const char *p, size_t n)
+static struct err *check_blocks(const struct content_file *f, const char *footer, uint64_t block,
+                                const char *p, size_t n)
 {
         while (n > 0) {
                 size_t len = MIN(n, (size_t)CONTENT_BLOCK);
-                uint32_t crc = hash_crc32c(content__block_seed(f->id, block), p, len);
+                uint32_t crc = hash_crc32c(content__block_seed(f->id, block), p, len), sum;
 
-                if (UNLIKELY(crc != le32toh(f->sums[block]))) {
+                memcpy(&sum, footer + block * sizeof(sum), sizeof(sum));
+                if (UNLIKELY(crc != le32toh(sum))) {
                         char path[CONTENT_PATH];
 
                         content__path(f->id, "", path);
@@ -149,6 +194,7 @@ static size_t bytes_from(const struct content_file *f, uint64_t block, size_t ma
 /* Reads and checks blocks into p. */
 static struct err *read_blocks(struct content_file *f, uint64_t block, char *p, size_t n)
 {
+        TRY(need_footer(f));
         struct err *e = file_pread_full(f->fd, p, n, (int64_t)(block * CONTENT_BLOCK));
 
         if (e) {
@@ -157,7 +203,7 @@ static struct err *read_blocks(struct content_file *f, uint64_t block, char *p, 
                 content__path(f->id, "", path);
                 return err_wrap(e, "content/%s: block %llu", path, (unsigned long long)block);
         }
-        return check_blocks(f, block, p, n);
+        return check_blocks(f, atomic_load(&f->footer), block, p, n);
 }
 
 static bool in_file(const struct content_file *f, uint64_t offset, uint64_t length)
@@ -223,6 +269,22 @@ struct err *content_file_read(struct content_file *f, uint64_t offset, void *p, 
         return NULL;
 }
 
+size_t content_file_passing(const struct content_file *f)
+{
+        return atomic_load(&f->footer) ? 0 : file_direct_room((size_t)f->size + f->footer_n);
+}
+
+struct err *content_file_pass(struct content_file *f, bool keep, char *to)
+{
+        const char *footer = to + f->size;
+        size_t n = (size_t)f->size + f->footer_n;
+        struct err *e = keep ? file_pread_full(f->fd, to, n, 0) : file_read_direct(f->fd, to, n);
+
+        TRY(in_its_file(f, e));
+        TRY(in_its_file(f, check_footer(f, footer)));
+        return check_blocks(f, footer, 0, to, (size_t)f->size);
+}
+
 struct err *content_file_self(struct content_file *f, struct buf *b)
 {
         AUTO_BUF struct buf file = BUF_INIT;
@@ -234,7 +296,9 @@ struct err *content_file_self(struct content_file *f, struct buf *b)
         e = file_read_all(f->dir->content_fd, path, CONTENT_SELF_REPLACED_MAX + 64, &file);
         if (err_code(e) == ERR_NOT_FOUND) {
                 err_free(e);
-                TRY(content__footer_parse(buf_str(&f->footer), f->id, f->size, &sums, &self));
+                TRY(need_footer(f));
+                struct str footer = { atomic_load(&f->footer), f->footer_n };
+                TRY(content__footer_parse(footer, f->id, f->size, &sums, &self));
         } else {
                 if (err_code(e) == ERR_TOO_LARGE)
                         return err_recode(e, ERR_CORRUPT, "content/%s", path);

@@ -1,0 +1,76 @@
+/* flow/batch/window.c: passing contents (store.h) of a batch come from the disks side by side, some
+ * megabytes at a time, and leave from the memory into which they were read.
+ *
+ * No thread outlives the call, so a reader who stops holds the memory alone. What does not get into
+ * a window, for whatever reason, is read as any other content. */
+#include "flow/batch/batch_priv.h"
+#include "os/bulk.h"
+#include "os/crew.h"
+
+#define WINDOW_MAX ((size_t)8 << 20)
+#define READERS 12u
+#define EACH_AT_LEAST 3u /* contents for a reader: starting one costs about as much as a read */
+
+struct filling {
+        struct flow_batch *b;
+        _Atomic unsigned next;
+};
+
+void flow__batch_window_expect(struct flow_batch *b, struct batch_entry *x, const struct content *c)
+{
+        size_t room = content_passing(c);
+        x->passing = room > 0 && x->size > content_meta(c)->size / 2;
+        if (x->passing && !b->window.mem)
+                b->window.size = MIN(b->window.size + room, WINDOW_MAX);
+}
+
+/* Gives places to what is due next; returns to how many. */
+static unsigned share_out(struct flow_batch *b)
+{
+        unsigned count = 0;
+        size_t used = 0;
+        for (unsigned i = b->cur; i < b->count; i++) {
+                struct batch_entry *x = &b->entries[i];
+                if (!x->passing || x->err || x->stream)
+                        continue;
+                if (!x->content && !x->relay)
+                        err_free(flow__batch_reopen(b, i)); /* told when it is due */
+                size_t room = x->content ? content_passing(x->content) : 0;
+                if (room > b->window.size - used && count > 0)
+                        break;
+                x->passing = false;
+                if (room == 0 || room > b->window.size)
+                        continue;
+                x->mem = b->window.mem + used;
+                b->window.end = i + 1;
+                used += room;
+                count++;
+        }
+        return count;
+}
+
+static void read_some(void *arg)
+{
+        struct filling *f = arg;
+        for (unsigned i; (i = atomic_fetch_add(&f->next, 1)) < f->b->window.end;) {
+                struct batch_entry *x = &f->b->entries[i];
+                if (x->mem && !content_pass(x->content, x->mem))
+                        x->mem = NULL;
+        }
+}
+
+void flow__batch_window_fill(struct flow_batch *b)
+{
+        if (b->released < b->window.end)
+                return; /* the last one has not left */
+        if (!b->window.mem)
+                b->window.mem = bulk_map(b->window.size);
+        unsigned count = b->window.mem ? share_out(b) : 0;
+        struct filling f = { b, b->cur };
+        crew_run("read-window", MIN(count / EACH_AT_LEAST + 1, READERS), read_some, &f);
+}
+
+void flow__batch_window_end(struct flow_batch *b)
+{
+        bulk_unmap(b->window.mem, b->window.size);
+}
