@@ -11,6 +11,8 @@
 #include "net/priv.h"
 
 #define RETRY_NS (50 * NS_PER_MS)
+#define BURST 4u /* requests of one loop with workers */
+#define SHORT_ANSWER ((size_t)32 * 1024)
 
 /* A full socket tells when its peer has taken something. With nothing on the way to the peer, it was the kernel that had
  * no memory for us, and nobody will tell. */
@@ -31,6 +33,15 @@ static void give_back(struct conn *c, enum net_sent result)
         atomic_fetch_sub(&s->posting, 1);
 }
 
+/* Short answers of a burst leave together from the loop, which has to be woken anyway. A worker that
+ * goes from one request to the next without the network between them keeps its caches. */
+static bool is_for_the_loop(const struct conn *c)
+{
+        const struct http_resp *rs = &c->x->rs;
+        return rs->kind == BODY_MEM && rs->mem.n <= SHORT_ANSWER &&
+               atomic_load_explicit(&c->lp->count[CONN_WORKER], memory_order_relaxed) >= BURST;
+}
+
 /* On a worker: the answer is there, unless the rest of the body is to be taken first. */
 static void answer_or_park(struct conn *c)
 {
@@ -41,7 +52,7 @@ static void answer_or_park(struct conn *c)
                 }
         }
         net__answer_prepare(c);
-        give_back(c, net__send(c, true));
+        give_back(c, is_for_the_loop(c) ? NET_SENT_LEFT : net__send(c, true));
 }
 
 /* ---- bodies that nobody wants ----
@@ -184,6 +195,7 @@ void net__conn_push(struct conn *c, enum net_sent r)
                 retry = nobody_will_tell(c);
                 break;
         case NET_SENT_SLICE:
+        case NET_SENT_LEFT:
                 net__conn_again(c);
                 break;
         case NET_SENT_WORKER:
@@ -248,7 +260,7 @@ static void task_worker_done(struct loop_task *t)
                 c->readable = true; /* the session may hold decrypted bytes, of which no edge will tell */
         if (!watch(c))
                 r = NET_SENT_LOST;
-        if (r == NET_SENT_FULL && c->writable)
+        if (r == NET_SENT_LEFT || (r == NET_SENT_FULL && c->writable))
                 r = net__send(c, false);
         net__conn_push(c, r);
         net__conn_go_on(c);

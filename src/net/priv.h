@@ -55,6 +55,7 @@ enum net_sent {
         NET_SENT_ALL,
         NET_SENT_FULL,   /* wait until the socket is writable */
         NET_SENT_SLICE,  /* the loop's slice is used up: come back after the others */
+        NET_SENT_LEFT,   /* a worker leaves all of it to the loop */
         NET_SENT_WORKER, /* what comes next may block: a generator, or a file that is not in memory */
         NET_SENT_LOST,
         NET_SENT_PARK /* nothing yet: more of the body is to come, and not here */

@@ -584,6 +584,41 @@ static void test_overload(void **state)
         stop(&f);
 }
 
+/* While many requests are with workers, short answers leave from the loop: whole and in order, also
+ * to a reader who lets them pile up. */
+static void test_burst(void **state)
+{
+        enum { GATED = 24, PILED = 400 };
+        static struct client gated[GATED];
+        struct fixture f;
+        struct client c;
+        char target[32];
+        (void)state;
+        start_pool(&f, (struct http_limits){ .min_rate_grace_ns = PATIENCE }, NULL, 2 * GATED, 1);
+        for (unsigned i = 0; i < GATED; i++) {
+                client_open(&gated[i], &f, NULL);
+                client_get(&gated[i], "/gate");
+        }
+        assert_true(gate_and_queue(&f, GATED, 0));
+        client_open(&c, &f, NULL);
+        for (unsigned i = 0; i < PILED; i++) {
+                (void)snprintf(target, sizeof(target), "/wmem?n=%u", 32400 + i);
+                client_get(&c, target);
+        }
+        assert_true(eventually(&f, tails_are, 1));
+        for (unsigned i = 0; i < PILED; i++) {
+                assert_int_equal(client_head(&c), 200);
+                assert_int_equal(client_body(&c), 32400 + i);
+        }
+        testapp_gate_open(f.app);
+        for (unsigned i = 0; i < GATED; i++) {
+                assert_int_equal(client_head(&gated[i]), 200);
+                client_close(&gated[i]);
+        }
+        client_close(&c);
+        stop(&f);
+}
+
 /* A file that is not in memory is not waited for on the loop; with all workers taken it is served all the same. */
 static void test_cold_file(void **state)
 {
@@ -1132,6 +1167,7 @@ int main(void)
                 cmocka_unit_test(test_slow_uploads),
                 cmocka_unit_test(test_whole),
                 cmocka_unit_test(test_overload),
+                cmocka_unit_test(test_burst),
                 cmocka_unit_test(test_cold_file),
                 cmocka_unit_test(test_slow_ones_are_cut),
                 cmocka_unit_test(test_readers_may_stop),
