@@ -32,6 +32,7 @@ struct content {
         struct store *store;
         struct mountpath *mp;
         uint64_t digest;
+        struct content *hash_next; /* under the shard's lock; a search reads it with the digest */
         struct obj_key key;
         struct obj_meta meta;
         struct record record;
@@ -52,7 +53,6 @@ struct content {
         _Atomic int64_t atime_ns;
         size_t cost;     /* bytes, for the cache */
         /* guarded by the shard's lock */
-        struct content *hash_next;
         struct list clock;
         bool cached;
         bool ahead;      /* it waits for its reader, who takes it out */

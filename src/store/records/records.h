@@ -24,9 +24,9 @@ enum records_family {
 struct records_env;
 /* `cache_bytes` bounds the cache of blocks of all databases; 0: 24 MiB. */
 MUST_CHECK struct err *records_env_new(size_t cache_bytes, struct records_env **ret);
-/* Bytes that are in it. */
+/* Bytes that are in it, and in resident records (resident.h). */
 size_t records_env_used(const struct records_env *e);
-/* Another bound of it, at least that of the start. */
+/* Another bound of both, at least that of the start. */
 void records_env_resize(struct records_env *e, size_t cache_bytes);
 /* Ends it; all databases are closed. Null is fine. */
 void records_env_free(struct records_env *e);
@@ -119,7 +119,8 @@ void records_compact(struct records *r, enum records_family f, struct str from, 
 /* Reclaims what it can, as after many deletes on a full disk. Slow; background only. */
 void records_reclaim(struct records *r);
 /* To be called every few seconds by one thread: lets the engine rewrite its files of small contents once half of them
- * is garbage, and no longer than that pays. Does not wait for the rewriting. */
+ * is garbage, and no longer than that pays. Does not wait for the rewriting. Makes and ends resident
+ * records likewise. */
 void records_tend(struct records *r);
 /* To be called while nothing is written: what gathered in memory is written out, if that is more than a few MiB, so that
  * the memory is free and the next open is fast. Does not wait for it. */

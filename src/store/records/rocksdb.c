@@ -23,6 +23,7 @@
 #include "os/thread.h"
 #include "store/records/journal.h"
 #include "store/records/manifest.h"
+#include "store/records/resident.h"
 #include "store/records/tables.h"
 
 #define MIB ((size_t)1 << 20)
@@ -34,6 +35,7 @@ struct records_env {
         rocksdb_env_t *env;
         rocksdb_cache_t *cache;
         _Atomic int databases; /* open ones */
+        _Atomic size_t resident_room, resident_bytes; /* of all of them */
 };
 struct records {
         struct records_env *env;
@@ -42,6 +44,8 @@ struct records {
         rocksdb_options_t *options[RECORDS_FAMILIES]; /* the database's are those of RECORDS_META, the default family */
         rocksdb_readoptions_t *read;
         rocksdb_writeoptions_t *write;
+        struct resident resident;
+        size_t resident_bytes; /* as the env knows them */
         bool twice;      /* records_keep_twice() */
         bool collecting; /* garbage of small contents, see records_tend */
         struct thread *flusher;
@@ -58,6 +62,7 @@ struct records {
 struct records_batch {
         rocksdb_writebatch_t *b;
         struct journal_record record; /* the same changes, for the journal */
+        struct resident_changes changes;
 };
 struct records_iter {
         rocksdb_iterator_t *it;
@@ -122,12 +127,14 @@ static void count_database(struct records_env *e, int by)
 
 size_t records_env_used(const struct records_env *e)
 {
-        return rocksdb_cache_get_usage(e->cache);
+        return rocksdb_cache_get_usage(e->cache) + e->resident_bytes;
 }
 
 void records_env_resize(struct records_env *e, size_t cache_bytes)
 {
-        rocksdb_cache_set_capacity(e->cache, MAX(cache_bytes, CACHE_LEAST));
+        size_t blocks = cache_bytes - MIN(cache_bytes, atomic_load(&e->resident_bytes));
+        e->resident_room = cache_bytes > 2 * CACHE_LEAST ? cache_bytes / 2 : 0;
+        rocksdb_cache_set_capacity(e->cache, MAX(blocks, CACHE_LEAST));
 }
 
 void records_env_free(struct records_env *e)
@@ -208,6 +215,7 @@ static struct err *database_options(struct records *r, const struct records_env 
         rocksdb_options_set_paranoid_checks(o, 1);
         rocksdb_options_set_wal_recovery_mode(o, rocksdb_absolute_consistency_recovery); /* there is nothing in it */
         rocksdb_options_set_max_open_files(o, 256);
+        rocksdb_options_set_table_cache_numshardbits(o, 1); /* of 64 shards some overflow early */
         rocksdb_options_set_max_file_opening_threads(o, 2);           /* a start opens a quarter of those at most: 16 threads for each family would have nothing to do */
         rocksdb_options_set_manifest_preallocation_size(o, MIB / 16); /* it lists some hundred files, and is written anew at each start: not 4 MiB */
         rocksdb_options_set_max_background_jobs(o, 2);
@@ -251,6 +259,7 @@ static struct err *new_records(struct records_env *e, const char *dir, bool crea
         r->env = e;
         count_database(e, 1);
         mutex_init(&r->write_lock, "records", RANK_LEAF);
+        r->resident = (struct resident){ .records = r, .writers = &r->write_lock };
         cond_init(&r->wake);
         cond_init(&r->room);
         for (int f = 0; f < RECORDS_FAMILIES; f++)
@@ -410,6 +419,9 @@ static void add_change(struct records_batch *b, enum change kind, enum records_f
         unsigned char head = (unsigned char)((unsigned)kind << 4 | (unsigned)f);
         journal_record_add(&b->record, &head, 1);
         add_lengthened(&b->record, key.n, key);
+        if (f == RECORDS_OBJECTS)
+                resident_changes_add(&b->changes, key);
+        b->changes.range |= f == RECORDS_OBJECTS && kind == CHANGE_RANGE;
 }
 
 static struct err *apply_record(void *arg, struct str payload)
@@ -496,6 +508,8 @@ static struct err *open_journal(struct records *r, bool salvage)
 
 static void close_database(struct records *r)
 {
+        resident_drop(&r->resident);
+        r->env->resident_bytes -= r->resident_bytes;
         stop_flusher(r);
         rocksdb_cancel_all_background_work(r->db, 1);
         for (int f = 0; f < RECORDS_FAMILIES; f++)
@@ -600,6 +614,7 @@ void records_batch_free(struct records_batch *b)
                 return;
         rocksdb_writebatch_destroy(b->b);
         journal_record_fini(&b->record);
+        buf_fini(&b->changes.hashes);
         free(b);
 }
 
@@ -607,6 +622,7 @@ void records_batch_clear(struct records_batch *b)
 {
         rocksdb_writebatch_clear(b->b);
         journal_record_clear(&b->record);
+        resident_changes_clear(&b->changes);
 }
 
 void records_batch_put(struct records_batch *b, struct records *r, enum records_family f, struct str key,
@@ -679,6 +695,7 @@ static struct err *write_both(struct records *r, struct records_batch *b, bool s
                 r->apart = journal_is_broken(r->journal);
                 return err_wrap(e, "write records of %s", r->dir);
         }
+        resident_change(&r->resident, &b->changes);
         rocksdb_write(r->db, r->write, b->b, &text);
         if (text) {
                 r->refuses = true;
@@ -736,11 +753,18 @@ struct err *records_get(struct records *r, enum records_family f, struct str key
         int sys = UNLIKELY(fault_on) ? fault_before("get", false, NULL) : 0;
         if (sys)
                 return err_sys(sys, "read records of %s", r->dir);
+        struct str copy = f == RECORDS_OBJECTS ? resident_get(&r->resident, key) : STR_NONE;
+        if (copy.p) {
+                *ret = (struct records_value){ copy, (void *)(uintptr_t)copy.p };
+                return NULL;
+        }
         rocksdb_pinnableslice_t *v = rocksdb_get_pinned_cf(r->db, r->read, r->cf[f], key.p, key.n, &text);
         if (text)
                 return engine_error(text, r->dir, "read records of");
         if (!v)
                 return err_static(ERR_NOT_FOUND);
+        if (f == RECORDS_OBJECTS)
+                resident_note_lookup(&r->resident);
         ret->pin = v;
         ret->data.p = rocksdb_pinnableslice_value(v, &ret->data.n);
         return NULL;
@@ -748,7 +772,9 @@ struct err *records_get(struct records *r, enum records_family f, struct str key
 
 void records_value_release(struct records_value *v)
 {
-        if (v->pin)
+        if (v->pin == v->data.p)
+                free(v->pin);
+        else if (v->pin)
                 rocksdb_pinnableslice_destroy(v->pin);
         *v = (struct records_value){ STR_NONE, NULL };
 }
@@ -869,8 +895,22 @@ void records_reclaim(struct records *r)
                 records_compact(r, RECORDS_SMALL, STR_NONE, STR_NONE);
 }
 
+static void tend_resident(struct records *r)
+{
+        rocksdb_column_family_handle_t *cf = r->cf[RECORDS_OBJECTS];
+        uint64_t tables = 0, fresh = 0;
+        if (rocksdb_property_int_cf(r->db, cf, "rocksdb.live-sst-files-size", &tables) ||
+            rocksdb_property_int_cf(r->db, cf, "rocksdb.cur-size-all-mem-tables", &fresh))
+                return;
+        resident_tend(&r->resident, tables + fresh, r->env->resident_room / (size_t)r->env->databases);
+        size_t bytes = resident_bytes(&r->resident);
+        r->env->resident_bytes += bytes - r->resident_bytes;
+        r->resident_bytes = bytes;
+}
+
 void records_tend(struct records *r)
 {
+        tend_resident(r);
         mutex_lock(&r->write_lock);
         struct err *e = journal_seal(r->journal); /* what is wrong, the next write will say */
         mutex_unlock(&r->write_lock);
