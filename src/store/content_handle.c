@@ -480,10 +480,13 @@ bool content_pass(struct content *c, char *to)
 {
         bool keep = hash_mix(c->digest ^ (uint64_t)clock_mono_ns()) % KEEP_EACH == 0;
         struct err *e = content_file_pass(atomic_load(&c->slots[0].file), keep, to);
-        bool whole = !e;
-        err_free(e);
-        atomic_fetch_add(&c->store->stat_verify_bytes, whole ? c->record.size : 0);
-        return whole;
+        if (e) {
+                err_free(e);
+                return false;
+        }
+        atomic_fetch_add(&c->store->stat_verify_bytes, c->record.size);
+        atomic_fetch_add(&c->store->stat_passed, 1);
+        return true;
 }
 
 /* ---- the time of the last read ---- */

@@ -436,6 +436,7 @@ MUST_CHECK struct err *store_cleanup(struct store *s, int64_t min_age_ns, uint64
 struct store_stats {
         uint64_t cache_bytes, cache_entries, cache_files, cache_hits, cache_misses;
         uint64_t commits, batches, io_errors, corrupt, verify_bytes;
+        uint64_t passed; /* contents read by content_pass */
 };
 /* Numbers of this moment. Loops may call it. */
 void store_stats(struct store *s, struct store_stats *ret);
