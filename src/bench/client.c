@@ -210,6 +210,8 @@ static void count(struct client *c)
 static bool go_on(struct client *c)
 {
         struct worker *w = c->worker;
+        if (w->load->pause_us > 0) /* its loop has nothing else to do */
+                (void)usleep((useconds_t)w->load->pause_us);
         if (w->load->rate <= 0 || w->due > 0) {
                 w->due -= w->load->rate > 0;
                 return begin(c);

@@ -22,6 +22,7 @@ struct load {
         uint64_t total;                       /* PUT the names 0 … total - 1 once each; 0: new names until the time is over */
         int64_t run_ns;
         double rate;                          /* requests a second, evenly; 0: each connection asks without pause */
+        long pause_us;                        /* of the one connection, after each answer */
         char *body;
         size_t body_n;
         unsigned long run; /* makes names new in each run */

@@ -126,6 +126,8 @@ static int take_options(int argc, char **argv, struct load *l)
                         l->message = argv[++i];
                 else if (strcmp(argv[i], "--rate") == 0 && i + 1 < argc)
                         l->rate = strtod(argv[++i], NULL);
+                else if (strcmp(argv[i], "--pause") == 0 && i + 1 < argc)
+                        l->pause_us = strtol(argv[++i], NULL, 10);
                 else
                         return 0;
         }
@@ -154,6 +156,8 @@ static struct err *load_of(char **argv, struct load *l)
         size_t n = strtoul(argv[5], NULL, 10);
         if (l->connections == 0 || l->run_ns <= 0 || n == 0)
                 return err_new(ERR_INVALID, "connections, seconds and count or size must be above 0");
+        if (l->pause_us < 0 || l->pause_us >= 1000000 || (l->pause_us > 0 && l->connections > 1))
+                return err_new(ERR_INVALID, "--pause is for one connection, and below a second");
         l->threads = l->connections == 1 ? 1 : 2;
         l->run = (unsigned long)(clock_wall_ns() / NS_PER_MS) & 0xffffffff;
         l->count = (unsigned)n;
@@ -180,7 +184,8 @@ int main(int argc, char **argv)
                       "  --from ADDRESS  connect from this address of the machine\n"
                       "  --send FILE     get: this message goes with each request\n"
                       "  --total N       put: the names PREFIX0 to PREFIX<N-1>, once each, however long it takes\n"
-                      "  --rate N        begin N requests a second, evenly, as long as a connection is free\n",
+                      "  --rate N        begin N requests a second, evenly, as long as a connection is free\n"
+                      "  --pause US      one connection waits so many microseconds after each answer\n",
                       stderr);
                 return 2;
         }

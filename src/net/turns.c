@@ -2,7 +2,8 @@
  *
  * While a loop hears from one client alone, whatever is ready goes on at once. Of several each has one turn in a round, however many
  * connections it has: what else it wants waits, in order, for the next round, which begins without sleeping. So who asks fifty times as
- * much as others takes what they leave, and costs each of them the time of one request.
+ * much as others takes what they leave, and costs each of them the time of one request. He goes in
+ * rounds in which none of them has come, but for one turn AMONG theirs.
  *
  * Workers run side by side, and the kernel shares the processor among them by their number. So while it is short, which shows by how
  * late they begin, a client has one request with them at a time. Some requests last: whenever none of his has gone on for a while he
@@ -58,6 +59,18 @@ static bool lets_pass(const struct net_turns *t, unsigned place, int64_t now)
                 if (wants(t, place) >= MUCH * wants(t, other) && now - t->went_ns[other] < PASS_NS)
                         return true;
         }
+        return false;
+}
+
+/* Whether somebody who wants much less than this client had a turn in this round. Another like him
+ * may have come meanwhile, and the next round shows that at once. */
+static bool looks_first(const struct net_turns *t, unsigned place)
+{
+        if (t->turns - t->went[place] >= AMONG)
+                return false;
+        for (uint64_t left = t->had; left != 0; left &= left - 1)
+                if (wants(t, place) >= MUCH * MAX(wants(t, (unsigned)__builtin_ctzll(left)), 1u))
+                        return true;
         return false;
 }
 
@@ -162,7 +175,7 @@ static bool take(struct net_loop *lp, unsigned place, struct list *ret)
         struct list *waits = &t->waits[place];
         uint64_t bit = UINT64_C(1) << place;
         bool others = has_others(t, bit);
-        if (others && t->had & bit)
+        if (others && (t->had & bit || looks_first(t, place)))
                 return true;
         if (others && !list_empty(waits) && is_busy(lp, place))
                 return false;

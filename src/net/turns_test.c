@@ -2,6 +2,7 @@
 #include "net/priv.h"
 #include "os/test_util.h"
 
+#define FEW 7u
 #define MANY 10u
 
 struct fixture {
@@ -86,12 +87,12 @@ static void test_each_once(void **state)
         assert_false(waits(&f.other));
         next_round(&f);
         assert_false(waits(&f.busy[0]));
-        for (unsigned i = 1; i < MANY; i++)
+        for (unsigned i = 1; i < FEW; i++)
                 assert_true(waits(&f.busy[i]));
         assert_false(waits(&f.other)); /* behind all of them, and served before */
         assert_int_equal(turn(&f, &first, &more), 0);
         assert_true(more);
-        for (unsigned i = 1; i < MANY; i++) {
+        for (unsigned i = 1; i < FEW; i++) {
                 next_round(&f);
                 assert_false(waits(&f.other));
                 assert_true(waits(&f.busy[0])); /* who comes late does not pass who waits */
@@ -102,6 +103,30 @@ static void test_each_once(void **state)
         assert_int_equal(turn(&f, &first, &more), 1);
         assert_ptr_equal(first, &f.busy[0]);
         assert_false(more);
+        end(&f);
+}
+
+/* Who wants much goes in rounds in which nobody else has come, or after some of those. */
+static void test_fills_the_gaps(void **state)
+{
+        struct fixture f;
+        struct conn *first;
+        bool more;
+        unsigned passed = 0;
+        (void)state;
+        begin(&f);
+        assert_false(waits(&f.other));
+        assert_false(waits(&f.busy[0]));
+        for (unsigned i = 0; i < MANY; i++)
+                assert_true(waits(&f.busy[i]));
+        do {
+                next_round(&f);
+                assert_false(waits(&f.other));
+        } while (++passed < 100 && turn(&f, &first, &more) == 0 && more);
+        assert_int_equal(passed, 8);
+        assert_ptr_equal(first, &f.busy[0]);
+        next_round(&f);
+        assert_int_equal(turn(&f, &first, &more), 1);
         end(&f);
 }
 
@@ -198,6 +223,7 @@ static void test_nodes(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = { cmocka_unit_test(test_alone), cmocka_unit_test(test_each_once), cmocka_unit_test(test_workers),
+                                            cmocka_unit_test(test_fills_the_gaps),
                                             cmocka_unit_test(test_lets_pass), cmocka_unit_test(test_nodes) };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }
