@@ -12,7 +12,7 @@ struct shares {
         size_t requests;      /* bytes that requests in progress may hold together */
         size_t cache;         /* bytes of cached contents … */
         bool cache_grows;     /* … at least */
-        uint64_t page_cache;  /* bytes: of a larger bucket most is never found there */
+        uint64_t page_cache;  /* bytes that it can hold at most */
         struct pool_limits workers;
         unsigned connections; /* of clients */
         unsigned cache_files; /* descriptors of cached contents */

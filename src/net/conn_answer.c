@@ -34,11 +34,12 @@ static void give_back(struct conn *c, enum net_sent result)
 }
 
 /* Short answers of a burst leave together from the loop, which has to be woken anyway. A worker that
- * goes from one request to the next without the network between them keeps its caches. */
+ * goes from one request to the next without the network between them keeps its caches. Not to other
+ * nodes: all of them share one loop. */
 static bool is_for_the_loop(const struct conn *c)
 {
         const struct http_resp *rs = &c->x->rs;
-        return rs->kind == BODY_MEM && rs->mem.n <= SHORT_ANSWER &&
+        return !c->who && rs->kind == BODY_MEM && rs->mem.n <= SHORT_ANSWER &&
                atomic_load_explicit(&c->lp->count[CONN_WORKER], memory_order_relaxed) >= BURST;
 }
 
