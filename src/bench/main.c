@@ -185,7 +185,7 @@ int main(int argc, char **argv)
                       "  --send FILE     get: this message goes with each request\n"
                       "  --total N       put: the names PREFIX0 to PREFIX<N-1>, once each, however long it takes\n"
                       "  --rate N        begin N requests a second, evenly, as long as a connection is free\n"
-                      "  --pause US      one connection waits so many microseconds after each answer\n",
+                      "  --pause US      the one connection waits so many µs after each answer\n",
                       stderr);
                 return 2;
         }

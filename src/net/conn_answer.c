@@ -33,9 +33,9 @@ static void give_back(struct conn *c, enum net_sent result)
         atomic_fetch_sub(&s->posting, 1);
 }
 
-/* Short answers of a burst leave together from the loop, which has to be woken anyway. A worker that
- * goes from one request to the next without the network between them keeps its caches. Not to other
- * nodes: all of them share one loop. */
+/* Short answers of a burst leave together from the loop, which has to be woken anyway. A worker
+ * that goes from one request to the next without the network between them keeps its caches. Not to
+ * other nodes: all of them share one loop. */
 static bool is_for_the_loop(const struct conn *c)
 {
         const struct http_resp *rs = &c->x->rs;

@@ -16,13 +16,6 @@ size_t store__memory_share(size_t least, uint64_t unused, size_t taken)
         return MAX(least, (size_t)(unused + taken) / 2);
 }
 
-bool store__memory_lacks(struct store *s, uint64_t bid)
-{
-        struct store_held held;
-        store_held(s, bid, &held);
-        return s->o.page_cache > 0 && held.bytes > s->o.page_cache;
-}
-
 void store__memory_tick(struct store *s)
 {
         if (!s->o.cache_grows)

@@ -6,8 +6,6 @@
 
 /* What the caches may have, of which they have `taken`, while so much more is unused. Pure. */
 size_t store__memory_share(size_t least, uint64_t unused, size_t taken);
-/* Whether a bucket has more here than the page cache could hold. */
-bool store__memory_lacks(struct store *s, uint64_t bid);
 /* To be called every few seconds. */
 void store__memory_tick(struct store *s);
 

@@ -7,7 +7,6 @@
 #include "store/disks/background.h"
 #include "store/engine.h"
 #include "store/find.h"
-#include "store/memory.h"
 #include "store/mirror/mirror.h"
 #include "store/mirror/move.h"
 
@@ -106,6 +105,13 @@ static void spread(struct mp_set *set, const struct obj_key *key, struct buf *b,
         err_free(e);
 }
 
+static bool exceeds_memory(struct store *s, uint64_t bid)
+{
+        struct store_held held;
+        store_held(s, bid, &held);
+        return s->o.page_cache > 0 && held.bytes > s->o.page_cache;
+}
+
 static struct err *load(struct store *s, struct mp_set *set, const struct obj_key *key, uint64_t digest, bool ahead,
                         struct content **ret)
 {
@@ -120,7 +126,7 @@ static struct err *load(struct store *s, struct mp_set *set, const struct obj_ke
                 uint64_t ticket = cache_ticket(s->cache, digest);
                 TRY(store__record_get(set, key, false, &b, &r, &mp));
                 spread(set, key, &b, &r, &mp);
-                bool may_pass = r.where == RECORD_FILE && store__memory_lacks(s, key->bid);
+                bool may_pass = r.where == RECORD_FILE && exceeds_memory(s, key->bid);
                 struct err *e = load_content(mp, key, &r, may_pass, ret, &stale);
                 if (!e && stale && last_mp && last_mp == mp && stamp_cmp(r.stamp, last) == 0 &&
                     content_id_eq(record_first_id(&r), last_id))

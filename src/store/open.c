@@ -256,14 +256,6 @@ void store_close(struct store *s)
         free(s);
 }
 
-void store_held(struct store *s, uint64_t bid, struct store_held *ret)
-{
-        *ret = (struct store_held){ .known = true };
-        for (unsigned i = 0; i < atomic_load(&s->nmp); i++)
-                if (atomic_load(&s->mp[i]->open))
-                        counts_get(&s->mp[i]->counts, bid, ret);
-}
-
 void store_stats(struct store *s, struct store_stats *ret)
 {
         memset(ret, 0, sizeof *ret);

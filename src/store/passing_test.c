@@ -188,7 +188,7 @@ static void test_replaced_meanwhile(void **state)
 /* LRU goes by it. */
 static void test_time_of_the_read(void **state)
 {
-        struct put_attrs long_ago = { .given = true, .stamp = { 5, 3 }, .mtime_ns = 1, .atime_ns = 1 };
+        struct put_attrs long_ago = { .given = true, .stamp = { 5, 3 }, .atime_ns = 1 };
         struct obj_key key = test_key("o");
         struct put_result r;
         struct obj_meta m = { .atime_ns = 1 };

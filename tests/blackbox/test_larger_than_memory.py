@@ -1,4 +1,4 @@
-"""Cold objects of a bucket that is larger than memory: read past the page cache, and the same as ever."""
+"""Cold objects of a bucket that is larger than memory, which are read past the page cache."""
 
 import io
 import os

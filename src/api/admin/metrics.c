@@ -336,7 +336,7 @@ static void own_metrics(struct api_req *r, struct buf *b)
         own(b, "store_cache_entries", "gauge", "Contents kept in memory", ss.cache_entries);
         own(b, "store_cache_hits_total", "counter", "Reads that found their content in memory", ss.cache_hits);
         own(b, "store_cache_misses_total", "counter", "Reads that did not", ss.cache_misses);
-        own(b, "store_passed_total", "counter", "Cold reads of buckets larger than memory", ss.passed);
+        own(b, "store_passed_total", "counter", "Reads past the page cache", ss.passed);
         own(b, "store_commits_total", "counter", "Changes made", ss.commits);
         own(b, "store_commit_batches_total", "counter", "Syncs that they shared", ss.batches);
         own(b, "store_io_errors_total", "counter", "Errors of disks", ss.io_errors);

@@ -88,7 +88,8 @@ void flow__batch_release(struct flow_batch *b, struct batch_entry *e);
 /* ---- window.c ---- */
 
 /* Notes whether an entry that was found as this content is for a window. */
-void flow__batch_window_expect(struct flow_batch *b, struct batch_entry *x, const struct content *c);
+void flow__batch_window_expect(struct flow_batch *b, struct batch_entry *x,
+                               const struct content *c);
 /* Reads the entries that wait for it, from the one that is due on, as far as there is room. */
 void flow__batch_window_fill(struct flow_batch *b);
 /* Frees its memory. */

@@ -52,6 +52,14 @@ void counts_get(struct counts *k, uint64_t bid, struct store_held *ret)
         ret->objects += (uint64_t)MAX(h->objects, 0);
 }
 
+void store_held(struct store *s, uint64_t bid, struct store_held *ret)
+{
+        *ret = (struct store_held){ .known = true };
+        for (unsigned i = 0; i < atomic_load(&s->nmp); i++)
+                if (atomic_load(&s->mp[i]->open))
+                        counts_get(&s->mp[i]->counts, bid, ret);
+}
+
 void counts_fini(struct counts *k)
 {
         free(k->table);

@@ -1,8 +1,9 @@
-/* Reading finished content files, block by block, each checked against the footer, which is read and checked once: at
- * open, or, of a passing file, when it is needed.
+/* Reading finished content files, block by block, each checked against the footer, which is read
+ * and checked once: at open, or, of a passing file, when it is needed.
  *
- * A wrong checksum is ERR_CORRUPT with the file and block in its text; a file that ends early counts as corrupt too, an
- * error of the disk is ERR_IO. Nothing is tried again. Any number of threads may read from an open file. */
+ * A wrong checksum is ERR_CORRUPT with the file and block in its text; a file that ends early
+ * counts as corrupt too, an error of the disk is ERR_IO. Nothing is tried again. Any number of
+ * threads may read from an open file. */
 #include <endian.h>
 #include <stdatomic.h>
 #include <unistd.h>

@@ -119,8 +119,8 @@ void records_compact(struct records *r, enum records_family f, struct str from, 
 /* Reclaims what it can, as after many deletes on a full disk. Slow; background only. */
 void records_reclaim(struct records *r);
 /* To be called every few seconds by one thread: lets the engine rewrite its files of small contents once half of them
- * is garbage, and no longer than that pays. Does not wait for the rewriting. Makes and ends resident
- * records likewise. */
+ * is garbage, and no longer than that pays. Does not wait for the rewriting. Makes and ends
+ * resident records likewise. */
 void records_tend(struct records *r);
 /* To be called while nothing is written: what gathered in memory is written out, if that is more than a few MiB, so that
  * the memory is free and the next open is fast. Does not wait for it. */

@@ -141,10 +141,13 @@ static bool append(struct resident_table *t, struct str key, struct str value)
         if (key.n > UINT16_MAX || value.n > VALUE_MAX)
                 return true;
         size_t end = t->used + sizeof h + key.n + value.n;
-        size_t bytes = end + (slot_count(t) + SLOTS_A_KEY + 1) * sizeof *t->slots; /* one to align */
+        size_t slots = slot_count(t) + SLOTS_A_KEY + 1; /* one is lost to alignment */
+        size_t bytes = end + slots * sizeof *t->slots;
         if (bytes > t->room)
                 return false;
-        memcpy(mempcpy(mempcpy(t->entries + t->used, &h, sizeof h), key.p, key.n), value.p, value.n);
+        char *p = mempcpy(t->entries + t->used, &h, sizeof h);
+        p = mempcpy(p, key.p, key.n);
+        memcpy(p, value.p, value.n);
         t->used = end;
         t->count++;
         atomic_store_explicit(&t->bytes, bytes, memory_order_relaxed);
@@ -215,7 +218,8 @@ static void begin(struct resident *r, uint64_t stored, size_t room)
 void resident_tend(struct resident *r, uint64_t stored, size_t room)
 {
         struct resident_table *t = atomic_load(&r->table);
-        uint64_t lookups = atomic_exchange(&r->lookups, 0), changes = atomic_exchange(&r->changes, 0);
+        uint64_t lookups = atomic_exchange(&r->lookups, 0);
+        uint64_t changes = atomic_exchange(&r->changes, 0);
         bool ready = t && atomic_load(&t->ready);
         /* A change looks up what it replaces. */
         r->unserved = lookups >= 2 * changes && (!t || ready) ? r->unserved + lookups : 0;

@@ -1,9 +1,9 @@
-/* store/records/resident.h (inside records): a copy of all records of objects in a hash table, for a
- * disk that is read at random while memory is plenty. docs/adr/0037-resident-records.md
+/* store/records/resident.h (inside records): a copy of all records of objects in a hash table, for
+ * a disk that is read at random while memory is plenty. docs/adr/0037-resident-records.md
  *
  * The table is a snapshot and never changes. Who writes sets a bit for each key before the database
- * has the change, and a key whose bit is set is looked up in the database. So the table answers what
- * the database would, or nothing.
+ * has the change, and a key whose bit is set is looked up in the database. So the table answers
+ * what the database would, or nothing.
  *
  * Threads: resident_get any; resident_change under the writers' lock; the rest one at a time. */
 #ifndef ORLOP_STORE_RECORDS_RESIDENT_H
@@ -42,8 +42,8 @@ void resident_change(struct resident *r, const struct resident_changes *c);
 struct str resident_get(struct resident *r, struct str key);
 /* The database had to be asked, and had the key. */
 void resident_note_lookup(struct resident *r);
-/* To be called every few seconds: begins a table in a thread of its own when that pays, and ends one
- * that is outdated or takes more than `room` bytes. The database has `stored` bytes of records. */
+/* To be called every few seconds: begins a table in a thread of its own when that pays, and ends
+ * one that is outdated or above `room` bytes. The database has `stored` bytes of records. */
 void resident_tend(struct resident *r, uint64_t stored, size_t room);
 /* The memory that it takes. */
 size_t resident_bytes(const struct resident *r);

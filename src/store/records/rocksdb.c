@@ -902,7 +902,8 @@ static void tend_resident(struct records *r)
         if (rocksdb_property_int_cf(r->db, cf, "rocksdb.live-sst-files-size", &tables) ||
             rocksdb_property_int_cf(r->db, cf, "rocksdb.cur-size-all-mem-tables", &fresh))
                 return;
-        resident_tend(&r->resident, tables + fresh, r->env->resident_room / (size_t)r->env->databases);
+        size_t room = r->env->resident_room / (size_t)r->env->databases;
+        resident_tend(&r->resident, tables + fresh, room);
         size_t bytes = resident_bytes(&r->resident);
         r->env->resident_bytes += bytes - r->resident_bytes;
         r->resident_bytes = bytes;
