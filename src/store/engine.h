@@ -117,6 +117,7 @@ struct store {
         _Atomic bool tombstones;      /* deletes leave one */
         struct cache *cache;
         uint64_t let_go; /* memory.c: of the cache's bytes, those that were given back */
+        _Atomic size_t window_bytes; /* memory.c */
         struct readers readers;
         _Atomic unsigned content_files; /* open in contents, cached or not */
         unsigned content_files_max;     /* beyond it reads are refused, so that the records never lack a descriptor */

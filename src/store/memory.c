@@ -4,12 +4,14 @@
  * A quarter of it goes to the databases: with their blocks in memory a small object is found without the disk. */
 #include <malloc.h>
 
+#include "os/bulk.h"
 #include "os/sysinfo.h"
 #include "store/cache.h"
 #include "store/memory.h"
 #include "store/records/records.h"
 
 #define TRIM_BYTES ((uint64_t)16 << 20) /* when so much was let go of, it is given back to the machine */
+#define WINDOWS_PART 16u
 
 size_t store__memory_share(size_t least, uint64_t unused, size_t taken)
 {
@@ -32,4 +34,21 @@ void store__memory_tick(struct store *s)
                 return;
         s->let_go = let_go;
         (void)malloc_trim(0);
+}
+
+char *store_window_take(struct store *s, size_t n)
+{
+        uint64_t most = MAX(s->o.page_cache / WINDOWS_PART, (uint64_t)STORE_WINDOW_MAX);
+        char *window = atomic_fetch_add(&s->window_bytes, n) + n <= most ? bulk_map(n) : NULL;
+        if (!window)
+                atomic_fetch_sub(&s->window_bytes, n);
+        return window;
+}
+
+void store_window_give(struct store *s, char *window, size_t n)
+{
+        if (!window)
+                return;
+        bulk_unmap(window, n);
+        atomic_fetch_sub(&s->window_bytes, n);
 }

@@ -114,6 +114,11 @@ size_t content_passing(const struct content *c);
 /* Reads and verifies all of a passing content by one read of the disk; `to` begins at a multiple of
  * FILE_ALIGN. False: read it as any other, which tells what is wrong or finds another copy. */
 bool content_pass(struct content *c, char *to);
+#define STORE_WINDOW_MAX ((size_t)8 << 20)
+/* Memory for many of them, n bytes. Null: windows have a sixteenth of the memory already. */
+char *store_window_take(struct store *s, size_t n);
+/* Gives it back. Null is fine. Loops may call it. */
+void store_window_give(struct store *s, char *window, size_t n);
 
 /* Has a content made anew that is bad here and has no other whole copy (put_attrs.again), by means of its own: other nodes may
  * know it. key: of an object, or of a slice (store_slice_of). Null: it is whole. Called by those who read objects, and by store_scrub, with

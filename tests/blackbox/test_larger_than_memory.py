@@ -72,6 +72,22 @@ def test_batch_of_many_windows(cold):
     assert cold.passed() >= 1241
 
 
+def test_reader_who_stops(cold):
+    """He keeps the one window that this node has. Others do without, until he is done."""
+    names = list(DATA)
+    first, second, third = names[:1000], names[1000:1100], names[1100:1200]
+    cold.fill("b", DATA)
+    cold.cool()
+    message = {"in": [{"objname": n} for n in first], "strm": True}
+    with requests.get(f"{cold.url}/v1/ml/moss/b", json=message, stream=True, timeout=60) as stopped:
+        assert cold.batch("b", second) == [(n, DATA[n]) for n in second]
+        assert len(stopped.content) > 40_000_000
+    assert cold.passed() == 1000
+    for name in third:
+        assert cold.batch("b", [name]) == [(name, DATA[name])]
+    assert cold.passed() > 1000
+
+
 def test_packed_batch_and_ranges(cold):
     some = dict(list(DATA.items())[1190:])
     cold.fill("b", some)

@@ -113,7 +113,7 @@ uint64_t flow_batch_size(const struct flow_batch *b, unsigned i)
 
 size_t flow_batch_held(const struct flow_batch *b)
 {
-        return b->held_bytes + b->window.size;
+        return b->held_bytes;
 }
 
 struct flow_batch_work flow_batch_work(const struct flow_batch *b)

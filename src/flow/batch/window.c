@@ -4,10 +4,8 @@
  * No thread outlives the call, so a reader who stops holds the memory alone. What does not get into
  * a window, for whatever reason, is read as any other content. */
 #include "flow/batch/batch_priv.h"
-#include "os/bulk.h"
 #include "os/crew.h"
 
-#define WINDOW_MAX ((size_t)8 << 20)
 #define READERS 12u
 #define EACH_AT_LEAST 3u /* contents for a reader: starting one costs about as much as a read */
 
@@ -21,7 +19,7 @@ void flow__batch_window_expect(struct flow_batch *b, struct batch_entry *x, cons
         size_t room = content_passing(c);
         x->passing = room > 0 && x->size > content_meta(c)->size / 2;
         if (x->passing && !b->window.mem)
-                b->window.size = MIN(b->window.size + room, WINDOW_MAX);
+                b->window.size = MIN(b->window.size + room, STORE_WINDOW_MAX);
 }
 
 /* Gives places to what is due next; returns to how many. */
@@ -59,18 +57,33 @@ static void read_some(void *arg)
         }
 }
 
+/* The kernel reads them side by side then. */
+static void do_without(struct flow_batch *b)
+{
+        for (unsigned i = b->cur; i < b->count; i++) {
+                struct batch_entry *x = &b->entries[i];
+                if (x->passing && x->content)
+                        content_will_need(x->content, 0, content_meta(x->content)->size);
+                x->passing = false;
+        }
+}
+
 void flow__batch_window_fill(struct flow_batch *b)
 {
         if (b->released < b->window.end)
                 return; /* the last one has not left */
         if (!b->window.mem)
-                b->window.mem = bulk_map(b->window.size);
-        unsigned count = b->window.mem ? share_out(b) : 0;
+                b->window.mem = store_window_take(b->node->store, b->window.size);
+        if (!b->window.mem) {
+                do_without(b);
+                return;
+        }
+        unsigned count = share_out(b);
         struct filling f = { b, b->cur };
         crew_run("read-window", MIN(count / EACH_AT_LEAST + 1, READERS), read_some, &f);
 }
 
 void flow__batch_window_end(struct flow_batch *b)
 {
-        bulk_unmap(b->window.mem, b->window.size);
+        store_window_give(b->node->store, b->window.mem, b->window.size);
 }
