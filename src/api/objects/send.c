@@ -4,6 +4,7 @@
  * else a generator that verifies as it reads. */
 #include "api/objects/objects.h"
 #include "api/request/request.h"
+#include "os/bulk.h"
 #include "os/file.h"
 
 struct err *api__object_body(struct http_req *rq, struct http_resp *rs, struct content *c,
@@ -98,19 +99,27 @@ static struct err *send_pieces(struct api_req *r, const struct flow_object *o, u
         return NULL;
 }
 
+static void release_bulk(void *p)
+{
+        bulk_give(p);
+}
+
 /* False: it was not read, and is sent as any other. */
 static bool send_passing(struct api_req *r, struct content *c, uint64_t offset, uint64_t length)
 {
         size_t room = length > content_meta(c)->size / 2 ? content_passing(c) : 0;
         if (room == 0)
                 return false;
-        AUTO_ERR struct err *refused = api__reserve_held(r, room);
-        char *p = refused != NULL ? NULL : aligned_alloc(FILE_ALIGN, room);
+        AUTO_ERR struct err *refused = api__reserve_held(r, MAX(room, BULK_SIZE));
+        if (refused != NULL)
+                return false;
+        char *p = room <= BULK_SIZE ? bulk_take() : aligned_alloc(FILE_ALIGN, room);
+        void (*release)(void *) = room <= BULK_SIZE ? release_bulk : free;
         if (p == NULL || !content_pass(c, p)) {
-                free(p);
+                release(p);
                 return false;
         }
-        http_resp_mem(r->rs, (struct str){ p + offset, length }, free, p);
+        http_resp_mem(r->rs, (struct str){ p + offset, length }, release, p);
         return true;
 }
 
