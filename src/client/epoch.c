@@ -99,8 +99,10 @@ static void fetch(struct orlop_epoch *e, size_t number, struct slot *s)
                 s->code = client__error(&s->error, ORLOP_NO_MEMORY, "out of memory");
                 return;
         }
-        for (size_t i = 0; i < n; i++)
+        for (size_t i = 0; i < n; i++) {
                 items[i] = e->o.items[e->order[from + i]];
+                __builtin_prefetch(items[i].object); /* shuffled, each is far from the last */
+        }
         for (;; pause = MIN(2 * pause, PAUSE_MAX_NS)) {
                 s->code = orlop_batch_get_through(e->h, &e->bucket, items, n, e->o.missing_ok, e->etl, e->etl_args, &s->batch, &s->error);
                 if (!passes(s->code) || clock_mono_ns() + pause > deadline || !pause_ns(e, pause))
