@@ -29,10 +29,10 @@ void *core__raise(const struct orlop_error *e);
 
 /* Objects that were read by one request: a list of samples in their order, None for what does not exist. Takes x. */
 PyObject *core__samples(struct orlop_batch *x, PyObject *names, size_t n);
-/* One of them: i-th of the batch object that core__batch_new() made; `name` is what was asked for. */
-PyObject *core__sample(PyObject *batch, size_t i, PyObject *name, size_t position);
-/* Takes x. */
-PyObject *core__batch_new(struct orlop_batch *x);
+/* One of them: i-th of the batch object that core__batch_new() made, at this place of the names. */
+PyObject *core__sample(PyObject *batch, size_t i, size_t position);
+/* Takes x; `names` is a tuple. */
+PyObject *core__batch_new(struct orlop_batch *x, PyObject *names);
 
 /* ---- items: what is asked for ---- */
 

@@ -69,7 +69,7 @@ static bool next_batch(struct epoch *x)
                 return core__raise(&e);
         if (n == 0)
                 return false;
-        x->batch = core__batch_new(b);
+        x->batch = core__batch_new(b, x->items.names);
         x->n = x->batch ? n : 0;
         return x->batch != NULL;
 }
@@ -91,8 +91,7 @@ static PyObject *epoch_next(PyObject *o)
         if (x->at == x->n && !next_batch(x))
                 return NULL;
         size_t place = x->index[x->at];
-        return core__sample(x->batch, x->at++, PyTuple_GetItem(x->items.names, (Py_ssize_t)place),
-                            place);
+        return core__sample(x->batch, x->at++, place);
 }
 
 static PyObject *epoch_self(PyObject *o)

@@ -6,9 +6,10 @@
 
 struct batch {
         PyObject_HEAD struct orlop_batch *x;
+        PyObject *names; /* a tuple: all that were given, by position */
 };
 struct sample {
-        PyObject_HEAD PyObject *batch, *name; /* name: as it was asked for */
+        PyObject_HEAD PyObject *batch;
         const char *p;
         size_t n, position;
 };
@@ -16,11 +17,11 @@ static PyTypeObject *batch_type, *sample_type;
 
 /* ---- batch: seen by its samples alone ---- */
 
-PyObject *core__batch_new(struct orlop_batch *x)
+PyObject *core__batch_new(struct orlop_batch *x, PyObject *names)
 {
         struct batch *b = PyObject_New(struct batch, batch_type);
         if (b)
-                b->x = x;
+                *b = (struct batch){ b->ob_base, x, Py_NewRef(names) };
         else
                 orlop_batch_free(x);
         return (PyObject *)b;
@@ -30,13 +31,14 @@ static void batch_dealloc(PyObject *o)
 {
         PyTypeObject *type = Py_TYPE(o);
         orlop_batch_free(((struct batch *)o)->x);
+        Py_DECREF(((struct batch *)o)->names);
         PyObject_Free(o);
         Py_DECREF(type);
 }
 
 /* ---- sample ---- */
 
-PyObject *core__sample(PyObject *batch, size_t i, PyObject *name, size_t position)
+PyObject *core__sample(PyObject *batch, size_t i, size_t position)
 {
         size_t n;
         const char *p = orlop_batch_item(((struct batch *)batch)->x, i, &n);
@@ -45,14 +47,7 @@ PyObject *core__sample(PyObject *batch, size_t i, PyObject *name, size_t positio
         struct sample *s = PyObject_New(struct sample, sample_type);
         if (!s)
                 return NULL;
-        *s = (struct sample){ .ob_base = s->ob_base,
-                              .batch = batch,
-                              .name = name,
-                              .p = p,
-                              .n = n,
-                              .position = position };
-        Py_INCREF(batch);
-        Py_INCREF(name);
+        *s = (struct sample){ s->ob_base, Py_NewRef(batch), p, n, position };
         return (PyObject *)s;
 }
 
@@ -61,7 +56,6 @@ static void sample_dealloc(PyObject *o)
         struct sample *s = (struct sample *)o;
         PyTypeObject *type = Py_TYPE(o);
         Py_DECREF(s->batch);
-        Py_DECREF(s->name);
         PyObject_Free(o);
         Py_DECREF(type);
 }
@@ -85,18 +79,22 @@ static PyObject *sample_bytes(PyObject *o, PyObject *unused)
         return PyBytes_FromStringAndSize(s->p, (Py_ssize_t)s->n);
 }
 
+/* Borrowed. Looked up when it is wanted: shuffled, each name is a miss of the processor's cache. */
+static PyObject *name_of(const struct sample *s)
+{
+        return PyTuple_GetItem(((struct batch *)s->batch)->names, (Py_ssize_t)s->position);
+}
+
 static PyObject *sample_repr(PyObject *o)
 {
         struct sample *s = (struct sample *)o;
-        return PyUnicode_FromFormat("<orlop.Sample %R, %zu bytes>", s->name, s->n);
+        return PyUnicode_FromFormat("<orlop.Sample %R, %zu bytes>", name_of(s), s->n);
 }
 
 static PyObject *sample_name(PyObject *o, void *unused)
 {
         (void)unused;
-        PyObject *name = ((struct sample *)o)->name;
-        Py_INCREF(name);
-        return name;
+        return Py_NewRef(name_of((struct sample *)o));
 }
 
 static PyObject *sample_position(PyObject *o, void *unused)
@@ -146,9 +144,10 @@ bool core__add_samples(PyObject *module)
 
 PyObject *core__samples(struct orlop_batch *x, PyObject *names, size_t n)
 {
-        PyObject *batch = core__batch_new(x), *list = batch ? PyList_New((Py_ssize_t)n) : NULL;
+        PyObject *batch = core__batch_new(x, names);
+        PyObject *list = batch ? PyList_New((Py_ssize_t)n) : NULL;
         for (size_t i = 0; list && i < n; i++) {
-                PyObject *s = core__sample(batch, i, PyTuple_GetItem(names, (Py_ssize_t)i), i);
+                PyObject *s = core__sample(batch, i, i);
                 if (!s || PyList_SetItem(list, (Py_ssize_t)i, s) != 0)
                         Py_CLEAR(list);
         }

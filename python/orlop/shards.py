@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import io
 import re
+import struct
 import tarfile
 from collections.abc import Iterable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
@@ -17,6 +18,7 @@ from typing import Any
 from .bucket import Bucket
 
 _BLOCK, _END = 512, bytes(512)  # of a TAR
+_HEAD = struct.Struct("100s 24x 11s 21x c 100x 6s 82x 155s")  # name, size, kind, magic, prefix
 _DIRECTORY = b"5"
 _PLAIN = (b"0", b"\0", _DIRECTORY)
 _RANGE = re.compile(r"\{(\d+)\.\.(\d+)\}")
@@ -46,22 +48,22 @@ def members(archive: Any) -> Iterator[tuple[str, memoryview]]:
 
     Plain headers are read here, in a tenth of the time that tarfile takes; from the first other one on it reads the rest."""
     view, at = memoryview(archive).cast("B"), 0
-    while True:
-        head = bytes(view[at : at + _BLOCK])
-        if head == _END or (not head and at > 0):
-            return
-        kind, digits = head[156:157], head[124:135]
-        if head[257:263] != b"ustar\0" or kind not in _PLAIN or not digits.isdigit():
+    length = len(view)
+    while (begin := at + _BLOCK) <= length:
+        name, digits, kind, magic, prefix = _HEAD.unpack_from(view, at)
+        if magic != b"ustar\0" or kind not in _PLAIN or not digits.isdigit():
             break
-        begin, size = at + _BLOCK, int(digits, 8)
-        if begin + size > len(view):
+        end = begin + int(digits, 8)
+        if end > length:
             break
         if kind != _DIRECTORY:
-            name, prefix = head[:100].rstrip(b"\0"), head[345:500].rstrip(b"\0")
-            path = prefix + b"/" + name if prefix else name
-            yield path.decode("utf-8", "surrogateescape"), view[begin : begin + size]
-        at = begin + (size + _BLOCK - 1) // _BLOCK * _BLOCK
-    yield from _other_members(view[at:])
+            path = name.partition(b"\0")[0]
+            if prefix[0]:
+                path = prefix.partition(b"\0")[0] + b"/" + path
+            yield path.decode("utf-8", "surrogateescape"), view[begin:end]
+        at = end + -end % _BLOCK
+    if view[at : at + _BLOCK] != _END and not 0 < length <= at:
+        yield from _other_members(view[at:])
 
 
 def _other_members(view: memoryview) -> Iterator[tuple[str, memoryview]]:
@@ -104,15 +106,17 @@ def samples(
 
 def _group(url: str, files: Iterator[tuple[str, memoryview]]) -> Iterator[dict[str, Any]]:
     sample: dict[str, Any] = {}
+    last = ""  # its key
     for path, content in files:
         key, ending = split(path)
-        if not ending or key.rpartition("/")[2] == "":
+        if not ending or not key or key[-1] == "/":
             continue
-        if sample and (sample["__key__"] != key or ending.lower() in sample):
+        ending = ending.lower()
+        if key == last and ending not in sample:
+            sample[ending] = content
+            continue
+        if sample:
             yield sample
-            sample = {}
-        if not sample:
-            sample = {"__key__": key, "__url__": url}
-        sample[ending.lower()] = content
+        sample, last = {"__key__": key, "__url__": url, ending: content}, key
     if sample:
         yield sample

@@ -69,6 +69,9 @@ struct archive_member {
 struct archive_reader;
 /* Begins to read. src is copied; its arg must outlive the reader. */
 MUST_CHECK struct err *archive_reader_new(enum archive_format f, const struct archive_source *src, struct archive_reader **ret);
+/* The same for a TAR whose source is memory: it is asked for what is needed, and nothing ahead. */
+MUST_CHECK struct err *archive_reader_in_memory(const struct archive_source *src,
+                                                struct archive_reader **ret);
 /* The next member; what was not read of the one before is skipped. *ret_end: there is none, and *ret is not set. */
 MUST_CHECK struct err *archive_reader_next(struct archive_reader *r, struct archive_member *ret, bool *ret_end);
 /* The next up to n bytes of the current member; *ret_n = 0 at its end. */

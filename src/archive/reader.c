@@ -58,6 +58,13 @@ struct err *archive_reader_new(enum archive_format f, const struct archive_sourc
         return NULL;
 }
 
+struct err *archive_reader_in_memory(const struct archive_source *src, struct archive_reader **ret)
+{
+        TRY(archive_reader_new(ARCHIVE_TAR, src, ret));
+        (*ret)->stream.cap = 0; /* no window: each read is large enough to go past it */
+        return NULL;
+}
+
 void archive_reader_free(struct archive_reader *r)
 {
         if (!r)

@@ -2,6 +2,8 @@
 #ifndef ORLOP_ARCHIVE_TAR_HEAD_H
 #define ORLOP_ARCHIVE_TAR_HEAD_H
 
+#include <stdint.h>
+
 enum {
         TAR_NAME = 0, TAR_NAME_N = 100,
         TAR_MODE = 100, TAR_UID = 108, TAR_GID = 116, TAR_SHORT_N = 8,
@@ -15,5 +17,22 @@ enum {
         TAR_GNU_MAP = 386, TAR_GNU_PAIRS = 4, TAR_GNU_MORE = 482, TAR_GNU_REAL = 483,
         TAR_GNU_NEXT_PAIRS = 21, TAR_GNU_NEXT_MORE = 504,
 };
+
+/* The sum of a header's bytes, with blanks where the sum itself stands. Half of them fit into 16
+ * bits, in which a compiler adds many at once: batches have a header for each small sample. */
+static inline unsigned tar_head_sum(const unsigned char *h)
+{
+        enum { HALF = 256 };
+        uint16_t first = 0, second = 0;
+
+        for (int i = 0; i < HALF; i++) {
+                first = (uint16_t)(first + h[i]);
+                second = (uint16_t)(second + h[HALF + i]);
+        }
+        unsigned sum = (unsigned)first + second + TAR_SHORT_N * ' ';
+        for (int i = 0; i < TAR_SHORT_N; i++)
+                sum -= h[TAR_SUM + i];
+        return sum;
+}
 
 #endif

@@ -65,31 +65,19 @@ static bool is_zero(const unsigned char *p, size_t n)
 
 /* ---- fields ---- */
 
-/* The sum of all bytes, with blanks where the sum itself stands; eight at a time, since batches have a header for each
- * small sample. */
 static bool sum_is_right(const unsigned char *h)
 {
-        const uint64_t low = UINT64_C(0x00ff00ff00ff00ff), signs = UINT64_C(0x0001000100010001);
-        uint64_t said, sums = 0, high = 0; /* four of 16 bits each */
-        long with_sign, without = 0, negative = 0;
+        uint64_t said;
+        long sum = tar_head_sum(h);
 
-        for (int i = 0; i < TAR_BLOCK; i += 8) {
-                uint64_t x;
-
-                memcpy(&x, h + i, 8);
-                sums += (x & low) + (x >> 8 & low);
-                high += (x >> 7 & signs) + (x >> 15 & signs);
-        }
-        for (int i = 0; i < 64; i += 16) {
-                without += (long)(sums >> i & 0xffff);
-                negative += (long)(high >> i & 0xffff);
-        }
-        for (int i = TAR_SUM; i < TAR_SUM + TAR_SHORT_N; i++) {
-                without += ' ' - h[i];
-                negative -= h[i] >> 7;
-        }
-        with_sign = without - 256 * negative; /* as some old tools had it */
-        return archive__tar_number(h + TAR_SUM, TAR_SHORT_N, &said) && ((long)said == without || (long)said == with_sign);
+        if (!archive__tar_number(h + TAR_SUM, TAR_SHORT_N, &said))
+                return false;
+        if ((long)said == sum)
+                return true;
+        for (int i = 0; i < TAR_BLOCK; i++) /* some old tools added bytes with a sign */
+                if (h[i] >= 128 && (i < TAR_SUM || i >= TAR_SUM + TAR_SHORT_N))
+                        sum -= 256;
+        return (long)said == sum;
 }
 
 static struct str text_of(const unsigned char *p, size_t max)

@@ -14,13 +14,9 @@ static void put_octal(char *to, int digits, uint64_t v)
 
 static void put_sum(char *h)
 {
-        unsigned sum = 0;
-
-        memset(h + TAR_SUM, ' ', TAR_SHORT_N);
-        for (int i = 0; i < TAR_BLOCK; i++)
-                sum += (unsigned char)h[i];
-        put_octal(h + TAR_SUM, 6, sum);
+        put_octal(h + TAR_SUM, 6, tar_head_sum((const unsigned char *)h));
         h[TAR_SUM + 6] = '\0';
+        h[TAR_SUM + 7] = ' ';
 }
 
 static void finish_header(struct buf *b, char *h, char type, uint64_t size, uint32_t mode, uint64_t mtime)

@@ -3,153 +3,43 @@
  * Where several targets have them, each is asked for its own at the same time, so that none passes contents through
  * another one. The answers stay as they came; a batch is a list of places in them. When a target can not give its part,
  * the same is asked for without naming one, and the cluster finds a way. */
-#include "archive/archive.h"
-#include "base/hash.h"
+#include <limits.h>
+
 #include "client/priv.h"
 #include "os/clock.h"
-#include "os/crew.h"
+#include "os/pool.h"
 
-#define READ_SIZE ((size_t)256 << 10)
 #define BATCH_MAX ((size_t)1 << 30)
 #define PART_MIN 4u /* items of a part, on average, from which on it is worth a request of its own */
 #define AT_ONCE 16u
 #define LOOK_NS (100 * NS_PER_MS) /* for an interruption */
 
-struct content {
-        const char *p; /* null: missing */
-        size_t n;
-};
 struct orlop_batch {
         struct buf *archives;
         unsigned narchives;
         size_t n;
-        struct content items[];
+        struct str items[]; /* p null: missing */
 };
-/* One request. */
-struct part {
-        const char *target; /* null: any */
-        _Atomic(char *) *place;
-        const struct orlop_item *items;
-        struct content *contents; /* of the items */
-        size_t n;
-        struct buf *archive;
-};
-
-/* ---- an answer ---- */
-
-/* Memory is asked for once, or is that of an answer before. Untouched it costs nothing: its size is rounded up, so that
- * answers of about the same length can follow. */
-static enum orlop_code receive(struct http_reply *r, struct buf *to, struct orlop_error *ret_error)
-{
-        int64_t length = http_reply_length(r);
-        buf_clear(to);
-        if (length > 0 && (uint64_t)length < BATCH_MAX) {
-                size_t want = READ_SIZE;
-                while (want <= (size_t)length)
-                        want *= 2;
-                if (!to->p)
-                        client__memory_take(to, (size_t)length + 1);
-                if (to->cap <= (size_t)length)
-                        (void)buf_reserve(to, want); /* the loop sees it */
-        }
-        for (;;) {
-                size_t got = 0;
-                char *p = buf_reserve(to, to->cap > to->n ? to->cap - to->n : READ_SIZE);
-                struct err *e = p ? http_reply_read(r, p, to->cap - to->n, &got) : buf_err(to);
-                if (e)
-                        return client__error_of(ret_error, e);
-                if (got == 0)
-                        return ORLOP_OK;
-                to->n += got;
-        }
-}
-
-static struct err *read_archive(void *arg, uint64_t offset, void *p, size_t n)
-{
-        memcpy(p, ((const struct buf *)arg)->p + offset, n);
-        return NULL;
-}
-
-static bool eat(struct str *s, struct str head)
-{
-        if (!str_starts(*s, head))
-                return false;
-        *s = str_skip(*s, head.n);
-        return true;
-}
-
-/* Whether a member is named as the answer to this item: "BUCKET/OBJECT[/MEMBER]"; what is missing lies in a folder. */
-static bool is_answer(struct str name, const struct orlop_bucket *b, const struct orlop_item *item, bool *ret_missing)
-{
-        *ret_missing = eat(&name, STR("__404__/"));
-        if (!eat(&name, str_of(b->name)) || !eat(&name, STR("/")) || !eat(&name, str_of(item->object)))
-                return false;
-        struct str member = str_of(item->member);
-        if (member.n > 0 && member.p[0] != '/' && !eat(&name, STR("/")))
-                return false;
-        return str_eq(name, member);
-}
-
-/* Against the checksum that the member's header has, if any. */
-static struct err *compare(const struct orlop_item *item, const struct archive_member *m, const char *content)
-{
-        struct str type_text, want;
-        enum cksum_type type;
-        char sum[CKSUM_HEX_MAX];
-        archive_tar_owner_of(content, &type_text, &want);
-        if (want.n == 0 || !cksum_type_parse(type_text, &type) || type == CKSUM_NONE)
-                return NULL;
-        cksum_of(type, content, (size_t)m->size, sum);
-        if (str_eq_nocase(want, str_of(sum)))
-                return NULL;
-        return err_new(ERR_BAD_CHECKSUM, "%s of \"%s\" is %s, the server says " STR_FMT, cksum_type_name(type),
-                       item->object, sum, STR_ARG(want));
-}
-
-/* Members are the items, one for one; anything else would mix them up. */
-static struct err *take_apart(const struct part *x, const struct orlop_bucket *b)
-{
-        AUTO_ARCHIVE_READER struct archive_reader *r = NULL;
-        struct archive_source source = { read_archive, x->archive, x->archive->n };
-        TRY(archive_reader_new(ARCHIVE_TAR, &source, &r));
-        for (size_t i = 0;; i++) {
-                struct archive_member m;
-                bool end, missing;
-                TRY(archive_reader_next(r, &m, &end));
-                if (end && i == x->n)
-                        return NULL;
-                if (end || i == x->n || !m.plain)
-                        return err_new(ERR_MALFORMED, "the answer has not as many members as were asked for");
-                if (!is_answer(m.name, b, &x->items[i], &missing))
-                        return err_new(ERR_MALFORMED, "the answer has \"" STR_FMT "\" where \"%s\" was asked for",
-                                       STR_ARG(m.name), x->items[i].object);
-                const char *p = x->archive->p + m.offset;
-                if (!missing)
-                        TRY(compare(&x->items[i], &m, p));
-                x->contents[i] = (struct content){ missing ? NULL : p, (size_t)m.size };
-        }
-}
 
 /* ---- parts ---- */
 
 struct work {
         struct orlop *h;
         const struct orlop_bucket *b;
-        bool missing_ok;
-        const char *etl, *etl_args;
-        struct part *parts;
+        struct client_batch_options o;
+        struct client_part *parts;
         unsigned nparts;
         _Atomic unsigned next;
         atomic_bool quit;
         struct mutex lock; /* all below */
         struct cond changed;
-        unsigned ended; /* helpers */
+        unsigned helping;
         enum orlop_code code;
         struct orlop_error error; /* the first */
 };
 
 /* From its target, or from any. */
-static enum orlop_code get_part(const struct work *w, const struct part *x, bool any,
+static enum orlop_code get_part(const struct work *w, const struct client_part *x, bool any,
                                 struct orlop_error *ret_error)
 {
         AUTO_REPLY struct http_reply *r = NULL;
@@ -158,14 +48,12 @@ static enum orlop_code get_part(const struct work *w, const struct part *x, bool
                                            .format = ".tar",
                                            .target = any ? NULL : x->target,
                                            .place = any ? NULL : x->place,
-                                           .missing_ok = w->missing_ok,
-                                           .etl = w->etl,
-                                           .etl_args = w->etl_args,
-                                           .sums = !w->etl };
+                                           .missing_ok = w->o.missing_ok,
+                                           .etl = w->o.etl,
+                                           .etl_args = w->o.etl_args,
+                                           .sums = !w->o.etl };
         enum orlop_code code = client__batch_ask(w->h, w->b, &q, &r, ret_error);
-        if (!code)
-                code = receive(r, x->archive, ret_error);
-        struct err *e = code ? NULL : take_apart(x, w->b);
+        struct err *e = code ? NULL : client__batch_answer(r, w->b, x);
         return e ? client__error_of(ret_error, e) : code;
 }
 
@@ -188,7 +76,7 @@ static void fail(struct work *w, enum orlop_code code, const struct orlop_error 
 static void do_parts(struct work *w)
 {
         for (unsigned i; !w->quit && (i = atomic_fetch_add(&w->next, 1)) < w->nparts;) {
-                const struct part *x = &w->parts[i];
+                const struct client_part *x = &w->parts[i];
                 struct orlop_error error;
                 enum orlop_code code = get_part(w, x, false, &error);
                 if (x->target && !is_final(code) && !w->quit) {
@@ -200,21 +88,27 @@ static void do_parts(struct work *w)
         }
 }
 
-static void help(void *arg)
+struct helper {
+        struct pool_task task;
+        struct work *w;
+};
+
+static void help(struct pool_task *t)
 {
-        struct work *w = arg;
+        struct work *w = CONTAINER_OF(t, struct helper, task)->w;
         client__stop = &w->quit;
         do_parts(w);
+        client__stop = NULL;
         LOCK_SCOPE(&w->lock);
-        w->ended++;
-        cond_broadcast(&w->changed);
+        if (--w->helping == 0)
+                cond_broadcast(&w->changed);
 }
 
 /* The caller may lose patience while others still work. */
-static void wait_for(struct work *w, unsigned helpers)
+static void wait_for(struct work *w, unsigned not_started)
 {
         LOCK_SCOPE(&w->lock);
-        while (w->ended < helpers) {
+        for (w->helping -= not_started; w->helping > 0;) {
                 (void)cond_wait_until(&w->changed, &w->lock, clock_mono_ns() + LOOK_NS);
                 mutex_unlock(&w->lock);
                 struct orlop_error error;
@@ -224,16 +118,30 @@ static void wait_for(struct work *w, unsigned helpers)
         }
 }
 
+struct pool *client__helpers_new(void)
+{
+        const struct pool_limits limits = { .max_running[POOL_BACKEND] = UINT_MAX };
+        struct pool *p = NULL;
+        err_free(pool_new(&limits, &p));
+        return p;
+}
+
 static enum orlop_code get_parts(struct work *w, struct orlop_error *ret_error)
 {
-        struct crew crew = { .n = 0 };
+        struct helper helpers[AT_ONCE - 1];
+        unsigned wanted = MIN(w->nparts, AT_ONCE) - 1, n = 0;
+        struct pool *own = wanted > 0 && !w->o.helpers ? client__helpers_new() : NULL;
+        struct pool *pool = own ? own : w->o.helpers;
         mutex_init(&w->lock, "batch", RANK_OS);
         cond_init(&w->changed);
-        if (w->nparts > 1) /* without helpers it takes longer */
-                err_free(crew_start(&crew, "batch", MIN(w->nparts, AT_ONCE) - 1, help, w));
+        for (w->helping = wanted; pool && n < wanted; n++) { /* with fewer it takes longer */
+                helpers[n] = (struct helper){ .task.run = help, .w = w };
+                if (!pool_submit(pool, POOL_BACKEND, &helpers[n].task))
+                        break;
+        }
         do_parts(w);
-        wait_for(w, crew.n);
-        crew_join(&crew);
+        wait_for(w, wanted - n);
+        pool_free(own);
         cond_fini(&w->changed);
         mutex_fini(&w->lock);
         if (w->code && ret_error)
@@ -246,9 +154,9 @@ static enum orlop_code get_parts(struct work *w, struct orlop_error *ret_error)
 /* The items in order of their owners, and where they stand in the batch. */
 struct sorted {
         unsigned nparts;
-        struct part *parts;
+        struct client_part *parts;
         struct orlop_item *items;
-        struct content *contents;
+        struct str *contents;
         uint32_t *places;
 };
 
@@ -282,7 +190,7 @@ static bool sort(struct sorted *s, const struct owners *o, const struct orlop_bu
         }
         for (unsigned i = 0; i < o->n; i++) {
                 if (at[i + 1] > 0)
-                        s->parts[s->nparts++] = (struct part){ .target = o->ids[i],
+                        s->parts[s->nparts++] = (struct client_part){ .target = o->ids[i],
                                                                .place = &o->places[i],
                                                                .items = s->items + at[i],
                                                                .contents = s->contents + at[i],
@@ -300,7 +208,7 @@ static bool sort(struct sorted *s, const struct owners *o, const struct orlop_bu
 static enum orlop_code get(struct work *w, struct orlop_batch *x, const struct orlop_item *items,
                            struct orlop_error *ret_error)
 {
-        struct part all = { .items = items, .contents = x->items, .n = x->n };
+        struct client_part all = { .items = items, .contents = x->items, .n = x->n };
         struct sorted s = { .nparts = 0 };
         struct owners *o = x->n >= 2 * PART_MIN && x->n <= UINT32_MAX ? client__owners(w->h) : NULL;
         bool sorted = o && sort(&s, o, w->b, items, x->n);
@@ -330,7 +238,16 @@ enum orlop_code orlop_batch_get(struct orlop *h, const struct orlop_bucket *b, c
 enum orlop_code orlop_batch_get_through(struct orlop *h, const struct orlop_bucket *b, const struct orlop_item *items, size_t n, bool missing_ok,
                                         const char *etl, const char *args, struct orlop_batch **ret, struct orlop_error *ret_error)
 {
-        struct work w = { .h = h, .b = b, .missing_ok = missing_ok, .etl = etl, .etl_args = args };
+        const struct client_batch_options o = { missing_ok, etl, args, NULL };
+        return client__batch_get(h, b, items, n, &o, ret, ret_error);
+}
+
+enum orlop_code client__batch_get(struct orlop *h, const struct orlop_bucket *b,
+                                  const struct orlop_item *items, size_t n,
+                                  const struct client_batch_options *o, struct orlop_batch **ret,
+                                  struct orlop_error *ret_error)
+{
+        struct work w = { .h = h, .b = b, .o = *o };
         struct orlop_batch *x = calloc(1, sizeof(*x) + n * sizeof(x->items[0]));
         if (!x)
                 return client__error(ret_error, ORLOP_NO_MEMORY, "out of memory");

@@ -7,6 +7,7 @@
 #include "client/priv.h"
 #include "os/clock.h"
 #include "os/crew.h"
+#include "os/pool.h"
 
 #define BATCH_DEFAULT 256u
 #define AHEAD_DEFAULT 2u
@@ -25,14 +26,14 @@ struct orlop_epoch {
         struct orlop *h;
         struct orlop_bucket bucket;
         struct orlop_epoch_options o;
-        const char *etl, *etl_args;
+        struct client_batch_options each;
         uint32_t *order;       /* of this share: indexes into o.items */
         size_t n, at;          /* samples of the share, and how many were given out */
         size_t first;          /* where this run began */
         unsigned process;      /* client__process() of the one that began */
         struct crew fetchers;
         struct mutex lock;
-        struct cond changed;
+        struct cond room, came; /* for fetchers, for the reader */
         size_t next, reading;  /* lock: batches: the next to be fetched, the one that is being read */
         atomic_bool quit;      /* changed under the lock; ends requests that are under way, too */
         struct slot slots[AHEAD_MAX + 1]; /* lock, but for a batch that is being fetched or read */
@@ -85,7 +86,7 @@ static bool pause_ns(struct orlop_epoch *e, int64_t ns)
 {
         int64_t until = clock_mono_ns() + ns;
         LOCK_SCOPE(&e->lock);
-        while (!e->quit && cond_wait_until(&e->changed, &e->lock, until))
+        while (!e->quit && cond_wait_until(&e->room, &e->lock, until))
                 ;
         return !e->quit;
 }
@@ -104,7 +105,7 @@ static void fetch(struct orlop_epoch *e, size_t number, struct slot *s)
                 __builtin_prefetch(items[i].object); /* shuffled, each is far from the last */
         }
         for (;; pause = MIN(2 * pause, PAUSE_MAX_NS)) {
-                s->code = orlop_batch_get_through(e->h, &e->bucket, items, n, e->o.missing_ok, e->etl, e->etl_args, &s->batch, &s->error);
+                s->code = client__batch_get(e->h, &e->bucket, items, n, &e->each, &s->batch, &s->error);
                 if (!passes(s->code) || clock_mono_ns() + pause > deadline || !pause_ns(e, pause))
                         return;
         }
@@ -117,7 +118,7 @@ static void fetch_ahead(void *arg)
         LOCK_SCOPE(&e->lock);
         while (!e->quit && e->next < batches(e)) {
                 if (e->next > e->reading + e->o.ahead) {
-                        cond_wait(&e->changed, &e->lock);
+                        cond_wait(&e->room, &e->lock);
                         continue;
                 }
                 size_t number = e->next++;
@@ -126,7 +127,7 @@ static void fetch_ahead(void *arg)
                 fetch(e, number, s);
                 mutex_lock(&e->lock);
                 s->ready = true;
-                cond_broadcast(&e->changed);
+                cond_broadcast(&e->came);
         }
 }
 
@@ -145,8 +146,7 @@ enum orlop_code orlop_epoch_open_through(struct orlop *h, const struct orlop_buc
         e->h = h;
         e->bucket = *b;
         e->o = *o;
-        e->etl = etl;
-        e->etl_args = args;
+        e->each = (struct client_batch_options){ o->missing_ok, etl, args, client__helpers_new() };
         e->o.world = MAX(o->world, 1u);
         e->o.block = MAX(o->block, 1u);
         e->o.batch = o->batch ? o->batch : BATCH_DEFAULT;
@@ -154,7 +154,8 @@ enum orlop_code orlop_epoch_open_through(struct orlop *h, const struct orlop_buc
         e->o.patience_ms = o->patience_ms ? o->patience_ms : PATIENCE_DEFAULT_MS;
         e->process = client__process();
         mutex_init(&e->lock, "epoch", RANK_OS); /* batches are let go of under it */
-        cond_init(&e->changed);
+        cond_init(&e->room);
+        cond_init(&e->came);
         enum orlop_code code = ORLOP_OK;
         if (o->n > UINT32_MAX || e->o.rank >= e->o.world)
                 code = client__error(ret_error, ORLOP_INVALID, "at most 2^32 - 1 samples, and a rank below the world's size");
@@ -190,10 +191,10 @@ static struct slot *due(struct orlop_epoch *e)
                 orlop_batch_free(old->batch);
                 *old = (struct slot){ .ready = false };
                 e->reading = number;
-                cond_broadcast(&e->changed);
+                cond_broadcast(&e->room);
         }
         while (!s->ready)
-                cond_wait(&e->changed, &e->lock);
+                cond_wait(&e->came, &e->lock);
         return s;
 }
 
@@ -264,7 +265,7 @@ bool orlop_epoch_ready(struct orlop_epoch *e, unsigned timeout_ms)
         size_t number = number_due(e);
         LOCK_SCOPE(&e->lock);
         while (!e->slots[number % (e->o.ahead + 1)].ready)
-                if (!cond_wait_until(&e->changed, &e->lock, until))
+                if (!cond_wait_until(&e->came, &e->lock, until))
                         return false;
         return true;
 }
@@ -281,12 +282,14 @@ void orlop_epoch_close(struct orlop_epoch *e)
         if (e->process == client__process()) {
                 mutex_lock(&e->lock);
                 e->quit = true;
-                cond_broadcast(&e->changed);
+                cond_broadcast(&e->room);
                 mutex_unlock(&e->lock);
                 crew_join(&e->fetchers);
+                pool_free(e->each.helpers);
                 for (unsigned i = 0; i <= AHEAD_MAX; i++)
                         orlop_batch_free(e->slots[i].batch);
-                cond_fini(&e->changed);
+                cond_fini(&e->room);
+                cond_fini(&e->came);
                 mutex_fini(&e->lock);
         } /* else the threads are the parent's, and what they held at the fork stays as it was */
         free(e->order);

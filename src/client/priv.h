@@ -48,7 +48,7 @@ void client__handle_add(struct orlop *h);
 void client__handle_remove(struct orlop *h);
 /* Another number in each process that was forked: tells a child that something was begun by its parent. */
 unsigned client__process(void);
-/* Kept memory of at least this size for an empty buffer, if there is any. */
+/* Room for so many bytes in an empty buffer, which turns bad without: kept memory, or new. */
 void client__memory_take(struct buf *b, size_t want);
 /* Keeps a buffer's memory for the next answer, or frees it. Leaves the buffer empty. */
 void client__memory_give(struct buf *b);
@@ -96,6 +96,37 @@ struct client_question {
 /* Sends a get-batch request; the answer is the archive. */
 enum orlop_code client__batch_ask(struct orlop *h, const struct orlop_bucket *b,
                                   const struct client_question *q, struct http_reply **ret,
+                                  struct orlop_error *ret_error);
+
+/* ---- batch_answer.c ---- */
+
+/* What one request brings of a batch. */
+struct client_part {
+        const char *target; /* null: any */
+        _Atomic(char *) *place;
+        const struct orlop_item *items;
+        struct str *contents; /* of the items: places in the archive; p null: missing */
+        size_t n;
+        struct buf *archive;
+};
+/* Fills the part's archive and contents. MALFORMED, BAD_CHECKSUM, TOO_LARGE, or the network's. */
+MUST_CHECK struct err *client__batch_answer(struct http_reply *reply, const struct orlop_bucket *b,
+                                            const struct client_part *part);
+
+/* ---- batch_get.c ---- */
+
+struct pool;
+/* Threads that ask further targets, made when needed; end with pool_free(). Null: out of memory. */
+struct pool *client__helpers_new(void);
+struct client_batch_options {
+        bool missing_ok;
+        const char *etl, *etl_args; /* may be null */
+        struct pool *helpers;       /* of who asks again and again; null: some for this call */
+};
+/* See orlop_batch_get_through(). */
+enum orlop_code client__batch_get(struct orlop *h, const struct orlop_bucket *b,
+                                  const struct orlop_item *items, size_t n,
+                                  const struct client_batch_options *o, struct orlop_batch **ret,
                                   struct orlop_error *ret_error);
 
 /* ---- errors.c ---- */

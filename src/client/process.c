@@ -4,11 +4,13 @@
  * A child that went on with its parent's connections would read answers meant for the parent or for another child. So
  * each handle lets go of them at the moment of the fork, while nobody else holds its locks. */
 #include "client/priv.h"
+#include "os/bulk.h"
 
 /* Pieces of memory that are kept for the next answers: as many as an epoch of some targets reads ahead by itself, and
  * those being read. */
 #define SPARES 32u
 #define SPARES_BYTES ((size_t)1 << 30)
+#define SIZE_MIN ((size_t)256 << 10)
 
 static pthread_once_t once = PTHREAD_ONCE_INIT;
 static struct mutex lock; /* all below, but for the count */
@@ -73,7 +75,7 @@ unsigned client__process(void)
         return atomic_load(&forks);
 }
 
-void client__memory_take(struct buf *b, size_t want)
+static void take_spare(struct buf *b, size_t want)
 {
         struct buf *best = NULL;
         LOCK_SCOPE(&lock);
@@ -85,6 +87,21 @@ void client__memory_take(struct buf *b, size_t want)
         b->p = best->p;
         b->cap = best->cap;
         *best = (struct buf)BUF_INIT;
+}
+
+/* Untouched memory costs nothing: its size is rounded up, so that answers of about the same length
+ * can follow. */
+void client__memory_take(struct buf *b, size_t want)
+{
+        size_t size = SIZE_MIN;
+        if (!b->p)
+                take_spare(b, want);
+        if (b->cap >= want)
+                return;
+        while (size < want && size < b->limit)
+                size *= 2;
+        if (buf_reserve(b, MAX(size, want)))
+                bulk_ask_huge(b->p, want);
 }
 
 void client__memory_give(struct buf *b)

@@ -8,6 +8,7 @@
 
 #define KEPT_MAX 32u /* 4 MiB */
 #define PAGE 4096u
+#define HUGE_PAGE ((size_t)2 << 20)
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* guards the rest; a leaf */
 static char *kept[KEPT_MAX];
@@ -47,4 +48,11 @@ void bulk_unmap(char *p, size_t n)
 {
         if (p)
                 (void)munmap(p, n);
+}
+
+void bulk_ask_huge(char *p, size_t n)
+{
+        size_t before = -(uintptr_t)p % HUGE_PAGE;
+        if (n >= before + HUGE_PAGE)
+                (void)madvise(p + before, (n - before) / HUGE_PAGE * HUGE_PAGE, MADV_HUGEPAGE);
 }

@@ -19,5 +19,7 @@ void bulk_give(char *p);
 char *bulk_map(size_t n);
 /* Gives them back. Null is fine. */
 void bulk_unmap(char *p, size_t n);
+/* Asks for huge pages where whole ones lie within this memory, of the heap for instance. */
+void bulk_ask_huge(char *p, size_t n);
 
 #endif
