@@ -471,9 +471,10 @@ struct err *content_verify(struct content *c, uint64_t offset, uint64_t length)
  * hardly displaces anything. */
 #define KEEP_EACH 32u
 
-size_t content_passing(const struct content *c)
+size_t content_passing(const struct content *c, uint64_t wanted)
 {
-        return c->may_pass ? content_file_passing(atomic_load(&c->slots[0].file)) : 0;
+        bool worth = c->may_pass && wanted > c->record.size / 2;
+        return worth ? content_file_passing(atomic_load(&c->slots[0].file)) : 0;
 }
 
 bool content_pass(struct content *c, char *to)

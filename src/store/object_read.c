@@ -134,7 +134,7 @@ static struct err *load(struct store *s, struct mp_set *set, const struct obj_ke
                 TRY(e ? mirror__open_other(set, mp, key, r.stamp, e, ret) : NULL);
                 if (e || !stale) {
                         (*ret)->may_mend = !(key->bid & BID_SLICES);
-                        if (!content_passing(*ret))
+                        if (!content_passing(*ret, r.size))
                                 cache_insert(s->cache, *ret, ticket, ahead);
                         return NULL;
                 }

@@ -8,6 +8,7 @@
 #include "store/test_store.h"
 
 #define LARGEST ((size_t)256 * 1024)
+#define ALL UINT64_MAX
 #define ROOM (2 * LARGEST)
 
 static struct test_store t;
@@ -80,7 +81,8 @@ static void test_sizes(void **state)
         for (unsigned i = 0; i < ARRAY_LEN(sizes); i++) {
                 AUTO_FD int fd = put_it(sizes[i]);
                 struct content *c = open_cold(fd);
-                size_t n = content_passing(c);
+                size_t n = content_passing(c, ALL);
+                assert_int_equal(content_passing(c, sizes[i] / 2), 0);
                 assert_in_range(n, sizes[i], sizes[i] + 2 * FILE_ALIGN);
                 memset(room, 'x', ROOM);
                 assert_true(content_pass(c, room));
@@ -88,14 +90,14 @@ static void test_sizes(void **state)
                 assert_int_equal(room[n], 'x');
                 assert_null(cache_peek(t.s->cache, &key, obj_key_digest(&key)));
                 assert_ok(content_read(c, 1, room + 1, 100)); /* the descriptor is as it was */
-                assert_int_equal(content_passing(c), 0);
+                assert_int_equal(content_passing(c, ALL), 0);
                 content_unref(c);
         }
 }
 
 static bool passes(struct content *c)
 {
-        bool yes = content_passing(c) > 0;
+        bool yes = content_passing(c, ALL) > 0;
         content_unref(c);
         return yes;
 }
@@ -121,7 +123,7 @@ static void test_often_read_stays(void **state)
         (void)state;
         for (unsigned round = 0; round < 20; round++) {
                 struct content *c = open_cold(fd);
-                for (; content_passing(c); c = open_it()) {
+                for (; content_passing(c, ALL); c = open_it()) {
                         assert_true(content_pass(c, room));
                         assert_true(++reads < 10000);
                         content_unref(c);
@@ -149,7 +151,7 @@ static void test_damage(void **state)
         for (unsigned i = 0; i < ARRAY_LEN(places); i++) {
                 flip(fd, places[i]);
                 struct content *c = open_cold(fd);
-                assert_true(content_passing(c) > 0);
+                assert_true(content_passing(c, ALL) > 0);
                 assert_false(content_pass(c, room));
                 assert_err(content_read(c, 0, room, 100000), ERR_CORRUPT);
                 content_unref(c);

@@ -109,8 +109,9 @@ MUST_CHECK struct err *content_verify(struct content *c, uint64_t offset, uint64
 MUST_CHECK struct err *content_read(struct content *c, uint64_t offset, void *p, size_t n);
 /* A content is passing when the page cache would only be a detour for it: a small file, cold, of a
  * bucket that is larger than memory. It belongs to who opened it alone. Returns the memory that
- * content_pass takes, a multiple of FILE_ALIGN; 0: it is not passing. */
-size_t content_passing(const struct content *c);
+ * content_pass takes, a multiple of FILE_ALIGN; 0: it is not passing, or the bytes that are wanted
+ * are no more than half of it. */
+size_t content_passing(const struct content *c, uint64_t wanted);
 /* Reads and verifies all of a passing content by one read of the disk; `to` begins at a multiple of
  * FILE_ALIGN. False: read it as any other, which tells what is wrong or finds another copy. */
 bool content_pass(struct content *c, char *to);

@@ -107,7 +107,7 @@ static void release_bulk(void *p)
 /* False: it was not read, and is sent as any other. */
 static bool send_passing(struct api_req *r, struct content *c, uint64_t offset, uint64_t length)
 {
-        size_t room = length > content_meta(c)->size / 2 ? content_passing(c) : 0;
+        size_t room = content_passing(c, length);
         if (room == 0)
                 return false;
         AUTO_ERR struct err *refused = api__reserve_held(r, MAX(room, BULK_SIZE));

@@ -16,8 +16,8 @@ struct filling {
 
 void flow__batch_window_expect(struct flow_batch *b, struct batch_entry *x, const struct content *c)
 {
-        size_t room = content_passing(c);
-        x->passing = room > 0 && x->size > content_meta(c)->size / 2;
+        size_t room = content_passing(c, x->size);
+        x->passing = room > 0;
         if (x->passing && !b->window.mem)
                 b->window.size = MIN(b->window.size + room, STORE_WINDOW_MAX);
 }
@@ -33,7 +33,7 @@ static unsigned share_out(struct flow_batch *b)
                         continue;
                 if (!x->content && !x->relay)
                         err_free(flow__batch_reopen(b, i)); /* told when it is due */
-                size_t room = x->content ? content_passing(x->content) : 0;
+                size_t room = x->content ? content_passing(x->content, x->size) : 0;
                 if (room > b->window.size - used && count > 0)
                         break;
                 x->passing = false;

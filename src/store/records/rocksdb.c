@@ -772,7 +772,7 @@ struct err *records_get(struct records *r, enum records_family f, struct str key
 
 void records_value_release(struct records_value *v)
 {
-        if (v->pin == v->data.p)
+        if (v->pin == v->data.p) /* a copy out of the resident table */
                 free(v->pin);
         else if (v->pin)
                 rocksdb_pinnableslice_destroy(v->pin);
