@@ -59,6 +59,8 @@ bool core__add_samples(PyObject *module);
 bool core__add_epoch(PyObject *module);
 /* buckets(endpoint, ...): the names of a server's own buckets. */
 PyObject *core__buckets(PyObject *module, PyObject *args, PyObject *keywords);
+/* members(view): (name, content) of each file of the archive in a memoryview of bytes. */
+PyObject *core__members(PyObject *module, PyObject *view);
 /* The epoch of a bucket: its method `epoch`. */
 PyObject *core__epoch(PyObject *bucket, PyObject *args, PyObject *keywords);
 

@@ -52,6 +52,7 @@ static PyObject *set_errors(PyObject *self, PyObject *table)
 static PyMethodDef functions[] = {
         { "buckets", (PyCFunction)(void (*)(void))core__buckets, METH_VARARGS | METH_KEYWORDS,
           "buckets(endpoint, ...) -> list" },
+        { "members", core__members, METH_O, "members(view) -> [(name, view)]" },
         { "set_errors", set_errors, METH_O, "set_errors({code: exception class})" },
         { NULL, NULL, 0, NULL },
 };

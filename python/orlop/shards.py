@@ -6,21 +6,19 @@ for sample in orlop.shards.samples(bucket, "train-{000..127}.tar"):
 
 from __future__ import annotations
 
-import io
 import re
-import struct
 import tarfile
 from collections.abc import Iterable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
+from importlib import import_module
 from itertools import islice
 from typing import Any
 
+from . import _core
 from .bucket import Bucket
+from .errors import Invalid
 
-_BLOCK, _END = 512, bytes(512)  # of a TAR
-_HEAD = struct.Struct("100s 24x 11s 21x c 100x 6s 82x 155s")  # name, size, kind, magic, prefix
-_DIRECTORY = b"5"
-_PLAIN = (b"0", b"\0", _DIRECTORY)
+_PACKERS = ((b"BZh", "bz2"), (b"\xfd7zXZ", "lzma"))
 _RANGE = re.compile(r"\{(\d+)\.\.(\d+)\}")
 
 
@@ -38,67 +36,61 @@ def expand(pattern: str) -> list[str]:
 
 def split(path: str) -> tuple[str, str]:
     """ "dir.x/a.seg.png" is ("dir.x/a", "seg.png"): the key ends at the first dot of the file's own name."""
-    folder, slash, name = path.rpartition("/")
-    stem, _, ending = name.partition(".")
-    return folder + slash + stem, ending
+    dot = path.find(".", path.rfind("/") + 1)
+    return (path, "") if dot < 0 else (path[:dot], path[dot + 1 :])
 
 
 def members(archive: Any) -> Iterator[tuple[str, memoryview]]:
-    """(path, content) of each file of a TAR in memory; packed ones are unpacked first.
+    """(path, content) of each file of an archive in memory: a TAR, however packed, or a ZIP.
 
-    Plain headers are read here, in a tenth of the time that tarfile takes; from the first other one on it reads the rest."""
-    view, at = memoryview(archive).cast("B"), 0
-    length = len(view)
-    while (begin := at + _BLOCK) <= length:
-        name, digits, kind, magic, prefix = _HEAD.unpack_from(view, at)
-        if magic != b"ustar\0" or kind not in _PLAIN or not digits.isdigit():
-            break
-        end = begin + int(digits, 8)
-        if end > length:
-            break
-        if kind != _DIRECTORY:
-            path = name.partition(b"\0")[0]
-            if prefix[0]:
-                path = prefix.partition(b"\0")[0] + b"/" + path
-            yield path.decode("utf-8", "surrogateescape"), view[begin:end]
-        at = end + -end % _BLOCK
-    if view[at : at + _BLOCK] != _END and not 0 < length <= at:
-        yield from _other_members(view[at:])
+    Contents are parts of the archive's memory, unless they had to be unpacked. What is damaged or
+    cut off is a tarfile.ReadError, before the first file."""
+    view = memoryview(archive).cast("B")
+    if packer := _packer(view):
+        try:
+            view = memoryview(import_module(packer).decompress(view))
+        except (ImportError, MemoryError):
+            raise
+        except Exception as e:  # each has errors of its own
+            raise tarfile.ReadError(f"{packer}: {e}") from e
+    try:
+        return iter(_core.members(view))
+    except Invalid as e:
+        raise tarfile.ReadError(str(e)) from None
 
 
-def _other_members(view: memoryview) -> Iterator[tuple[str, memoryview]]:
-    with tarfile.open(fileobj=io.BytesIO(view), mode="r:*") as tar:
-        plain = type(tar.fileobj) is io.BytesIO
-        for m in tar:
-            if not m.isreg():
-                continue
-            if plain and m.offset_data + m.size > len(view):
-                raise tarfile.ReadError(f"the archive is cut off in {m.name}")
-            if plain and not m.issparse():
-                yield m.name, view[m.offset_data : m.offset_data + m.size]
-            else:
-                f = tar.extractfile(m)
-                yield m.name, memoryview(f.read() if f else b"")
+def _packer(view: memoryview) -> str | None:
+    """The module that unpacks what liborlop does not."""
+    if view[257:262] == b"ustar":  # the first bytes are a file's name
+        return None
+    return next((name for magic, name in _PACKERS if view[: len(magic)] == magic), None)
+
+
+def _read(bucket: Bucket, name: str) -> Iterator[tuple[str, memoryview]]:
+    try:
+        return members(bucket.get(name))
+    except tarfile.ReadError as e:
+        raise tarfile.ReadError(f"{bucket.uri}/{name}: {e}") from None
 
 
 def samples(
     bucket: Bucket, names: str | Iterable[str], *, ahead: int = 2
 ) -> Iterator[dict[str, Any]]:
-    """Reads whole archives one after the other, `ahead` of them before they are needed.
+    """Reads whole archives one after the other; `ahead` of them are fetched and unpacked meanwhile.
 
     A sample has its `__key__`, the `__url__` of its archive, and a memoryview for each ending. A file without an ending
     or with a hidden name belongs to no sample, as in WebDataset."""
     shards = iter(expand(names) if isinstance(names, str) else names)
     with ThreadPoolExecutor(max(ahead, 1), thread_name_prefix="orlop-shards") as pool:
-        waiting: list[tuple[str, Future[bytearray]]] = []
+        waiting: list[tuple[str, Future[Iterator[tuple[str, memoryview]]]]] = []
         try:
             while True:
                 for name in islice(shards, max(ahead, 1) + 1 - len(waiting)):
-                    waiting.append((name, pool.submit(bucket.get, name)))
+                    waiting.append((name, pool.submit(_read, bucket, name)))
                 if not waiting:
                     return
-                name, content = waiting.pop(0)
-                yield from _group(f"{bucket.uri}/{name}", members(content.result()))
+                name, files = waiting.pop(0)
+                yield from _group(f"{bucket.uri}/{name}", files.result())
         finally:
             for _, f in waiting:
                 f.cancel()

@@ -2,18 +2,19 @@
 
 import io
 import tarfile
+import zipfile
 
 import pytest
 
 from orlop import shards
 
 
-def archive(files, mode="w"):
+def archive(files, mode="w", form=tarfile.PAX_FORMAT, mtime=0):
     out = io.BytesIO()
-    with tarfile.open(fileobj=out, mode=mode) as tar:
+    with tarfile.open(fileobj=out, mode=mode, format=form) as tar:
         for name, content in files:
             m = tarfile.TarInfo(name)
-            m.size = len(content)
+            m.size, m.mtime = len(content), mtime
             tar.addfile(m, io.BytesIO(content))
     return out.getvalue()
 
@@ -38,6 +39,45 @@ def test_members():
         list(shards.members(two[:2000]))
     with pytest.raises(tarfile.ReadError):
         list(shards.members(two[:2300]))
+
+
+FILES = [("BZh.jpg", b"1" * 600), ("d/\udcff.cls", b""), ("d/ü.bin", bytes(range(256)) * 9000)]
+
+
+@pytest.mark.parametrize("form", [tarfile.USTAR_FORMAT, tarfile.GNU_FORMAT, tarfile.PAX_FORMAT])
+def test_nothing_is_copied_out_of_a_tar(form):
+    """A time with a fraction, as WebDataset writes it, gives each file an extended header."""
+    whole = bytearray(archive(FILES, form=form, mtime=1.5))
+    found = list(shards.members(whole))
+    assert [(n, bytes(c)) for n, c in found] == FILES
+    assert all(c.obj is whole for _, c in found)
+
+
+@pytest.mark.parametrize("mode", ["w:gz", "w:bz2", "w:xz"])
+def test_packed(mode):
+    whole = archive(FILES, mode)
+    assert [(n, bytes(c)) for n, c in shards.members(whole)] == FILES
+    with pytest.raises(tarfile.ReadError):
+        shards.members(whole[: len(whole) // 2])
+
+
+@pytest.mark.parametrize("how", [zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED])
+def test_zip(how):
+    files, out = [("a.cls", b""), *FILES[::2]], io.BytesIO()
+    with zipfile.ZipFile(out, "w", how) as z:
+        z.mkdir("d")
+        for name, content in files:
+            z.writestr(name, content)
+    assert [(n, bytes(c)) for n, c in shards.members(out.getvalue())] == files
+
+
+def test_no_archives(bucket):
+    assert list(shards.members(archive([]))) == []
+    zstd = b"\x28\xb5\x2f\xfd" + bytes(600)
+    for content, why in ((b"", "empty"), (b"text " * 200, "damaged"), (zstd, "zstd")):
+        bucket.put("x.tar", content)
+        with pytest.raises(tarfile.ReadError, match=f"{bucket.uri}/x.tar: .*{why}"):
+            list(shards.samples(bucket, "x.tar"))
 
 
 def test_names():

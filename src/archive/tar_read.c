@@ -17,6 +17,7 @@ struct archive__tar {
         uint64_t size;
         int64_t mtime_s;
         struct tar_sparse sparse;
+        unsigned char block[TAR_BLOCK]; /* the last that was read */
 };
 
 struct err *archive__tar_new(struct archive__stream *s, struct archive__tar **ret)
@@ -49,11 +50,10 @@ uint64_t archive__tar_end(const struct archive__tar *t)
 /* Goes past the rest of a member. Some writers leave out the padding of the last one. */
 static struct err *skip_rest(struct archive__tar *t)
 {
-        char padding[TAR_BLOCK];
         size_t n;
 
         TRY(archive__stream_skip(t->s, t->left));
-        TRY(archive__stream_read(t->s, padding, (size_t)t->padding, &n));
+        TRY(archive__stream_read(t->s, t->block, (size_t)t->padding, &n));
         t->left = t->padding = 0;
         return NULL;
 }
@@ -256,7 +256,7 @@ static void describe(struct archive__tar *t, const unsigned char *h, struct arch
 
 struct err *archive__tar_next(struct archive__tar *t, struct archive_member *ret, struct archive__place *ret_place, bool *ret_end)
 {
-        unsigned char h[TAR_BLOCK];
+        unsigned char *h = t->block;
 
         for (;;) {
                 uint64_t from, size = 0;

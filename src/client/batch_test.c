@@ -28,6 +28,10 @@ static struct {
         char address[64];
         bool short_answer; /* leaves the last member out */
         bool strange;      /* answers as if something else had been asked for */
+        bool long_answer;  /* has the last member twice */
+        bool untold;       /* does not say its length */
+        size_t cut;        /* bytes that are missing at its end, and in its length */
+        bool crc;          /* checksums are CRC32C */
         const char *targets;     /* ids as JSON has them; null: nobody knows of a cluster */
         const char *away;        /* the target that answers nothing */
         const char *origin;      /* the bucket's name when it was made; null: this one */
@@ -44,11 +48,12 @@ static void write_member(struct buf *b, struct str object, const json_t *item, b
         int n = missing ? 0 : snprintf(text, sizeof(text), STR_FMT STR_FMT STR_FMT, STR_ARG(object), STR_ARG(object), STR_ARG(object));
         int64_t start = json_integer_value(json_object_get(item, "start"));
         archive_tar_head(b, str_of(name), (uint64_t)(n - start), 0, 0);
-        cksum_of(CKSUM_XXHASH2, text, (size_t)n, sum);
+        enum cksum_type type = f.crc ? CKSUM_CRC32C : CKSUM_XXHASH2;
+        cksum_of(type, text, (size_t)n, sum);
         if (f.wrong_sum && str_eq(object, str_of(f.wrong_sum)))
                 sum[0] ^= 1;
         if (sums && start == 0 && !missing)
-                archive_tar_owner(b, STR("xxhash2"), str_of(sum));
+                archive_tar_owner(b, str_of(cksum_type_name(type)), str_of(sum));
         buf_add(b, text + start, (size_t)(n - start));
         buf_add(b, zeros, -(size_t)(n - start) % sizeof(zeros));
 }
@@ -77,6 +82,33 @@ static void check_owner(struct str target, struct str object)
         assert_true(str_eq(target, str_of(ids[owner])));
 }
 
+static struct err *all_at_once(void *arg, struct buf *out, bool *ret_end)
+{
+        buf_adds(out, buf_str(arg));
+        *ret_end = true;
+        return NULL;
+}
+
+static void free_buf(void *arg)
+{
+        buf_fini(arg);
+        free(arg);
+}
+
+static void answer(struct http_resp *rs, struct buf *b)
+{
+        struct buf *kept = malloc(sizeof(*kept));
+        assert_non_null(kept);
+        *kept = *b;
+        *b = (struct buf)BUF_INIT;
+        kept->n -= f.cut;
+        http_resp_status(rs, 200);
+        if (f.untold)
+                http_resp_gen(rs, all_at_once, -1, free_buf, kept);
+        else
+                http_resp_mem(rs, buf_str(kept), free_buf, kept);
+}
+
 static void handle(void *ctx, struct http_req *rq, struct http_resp *rs)
 {
         AUTO_JSON json_t *doc = NULL;
@@ -84,7 +116,7 @@ static void handle(void *ctx, struct http_req *rq, struct http_resp *rs)
         AUTO_BUF struct buf b = BUF_INIT;
         struct str body;
         json_t *item;
-        size_t i, n;
+        size_t i;
         (void)ctx;
         if (str_eq(rq->path, STR("/v1/orlop/cluster"))) {
                 tell_targets(rs);
@@ -108,11 +140,11 @@ static void handle(void *ctx, struct http_req *rq, struct http_resp *rs)
                         check_owner(target, object);
                 if (!f.short_answer || i + 1 < json_array_size(in))
                         write_member(&b, object, item, json_is_true(json_object_get(doc, "sums")));
+                if (f.long_answer && i + 1 == json_array_size(in))
+                        write_member(&b, object, item, false);
         }
         buf_add(&b, end, sizeof(end));
-        char *p = buf_take(&b, &n);
-        http_resp_status(rs, 200);
-        http_resp_mem(rs, (struct str){ p, n }, free, p);
+        answer(rs, &b);
 }
 
 static void start_server(const char *address)
@@ -170,10 +202,49 @@ static void test_batch(void **state)
         f.short_answer = true; /* never taken for a whole one */
         assert_int_not_equal(orlop_batch_get(f.h, &bucket, items, 3, true, &x, &error), ORLOP_OK);
         f.short_answer = false;
+        f.long_answer = true;
+        assert_int_not_equal(orlop_batch_get(f.h, &bucket, items, 3, true, &x, &error), ORLOP_OK);
+        f.long_answer = false;
         f.strange = true; /* as many members, but not those */
         assert_int_not_equal(orlop_batch_get(f.h, &bucket, items, 3, true, &x, &error), ORLOP_OK);
         assert_non_null(strstr(error.message, "\"b/onex\""));
         f.strange = false;
+}
+
+/* Checksums are compared several at once, and while the answer comes: none is passed over. */
+static void test_each_is_compared(void **state)
+{
+        enum { N = 7 };
+        static char names[N][64];
+        struct orlop_item items[N] = { { .object = NULL } };
+        struct orlop_batch *x;
+        struct orlop_error error;
+        (void)state;
+        for (unsigned i = 0; i < N; i++) {
+                snprintf(names[i], sizeof(names[i]), "a name of some stripes %0*u", 1 + 3 * (int)i, i);
+                items[i].object = names[i];
+        }
+        for (unsigned way = 0; way < 4; way++) {
+                f.crc = way & 1;
+                f.untold = way & 2;
+                for (unsigned i = 0; i < N; i++) {
+                        f.wrong_sum = names[i];
+                        assert_int_equal(orlop_batch_get(f.h, &bucket, items, N, false, &x, &error),
+                                         ORLOP_CHECKSUM);
+                        assert_non_null(strstr(error.message, names[i]));
+                }
+                f.wrong_sum = NULL;
+                f.cut = 3 * 512 - 10; /* within the last content */
+                assert_int_not_equal(orlop_batch_get(f.h, &bucket, items, N, false, &x, &error),
+                                     ORLOP_OK);
+                f.cut = 0;
+                assert_int_equal(orlop_batch_get(f.h, &bucket, items, N, false, &x, &error),
+                                 ORLOP_OK);
+                for (size_t i = 0, n; i < N; i++)
+                        assert_memory_equal(orlop_batch_item(x, i, &n), names[i], strlen(names[i]));
+                orlop_batch_free(x);
+        }
+        f.crc = f.untold = false;
 }
 
 /* Each of several targets is asked for its own; the order stays. */
@@ -365,6 +436,21 @@ static void test_fork(void **state)
         }
 }
 
+/* The epoch has helpers for the further targets then, which stay behind too. */
+static void test_fork_with_targets(void **state)
+{
+        struct orlop *of_all = f.h;
+        const struct orlop_options options = { .endpoint = orlop_endpoint(of_all) };
+        f.targets = "[\"t1\", \"t2\", \"t3\"]";
+        f.named = 0;
+        assert_int_equal(orlop_open(&options, &f.h, NULL), ORLOP_OK);
+        test_fork(state);
+        assert_true(f.named >= SET / 2);
+        orlop_close(f.h);
+        f.h = of_all;
+        f.targets = NULL;
+}
+
 /* The server goes away in the middle of an epoch and comes back. */
 static void test_restart(void **state)
 {
@@ -439,7 +525,9 @@ static void test_interrupted(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = { cmocka_unit_test(test_batch), cmocka_unit_test(test_targets),
+                                            cmocka_unit_test(test_each_is_compared),
                                             cmocka_unit_test(test_epoch),
+                                            cmocka_unit_test(test_fork_with_targets),
                                             cmocka_unit_test(test_fork), cmocka_unit_test(test_restart),
                                             cmocka_unit_test(test_interrupted) };
         return cmocka_run_group_tests(tests, set_up, tear_down);

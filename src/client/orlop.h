@@ -282,6 +282,25 @@ const void *orlop_batch_item(const struct orlop_batch *x, size_t i, size_t *ret_
 /* Null is fine. */
 void orlop_batch_free(struct orlop_batch *x);
 
+/* The files of an archive in memory, a shard that was read whole: TAR, TGZ, TAR.LZ4 or ZIP.
+ * Directories and links are passed over. What is packed takes memory of its own. */
+struct orlop_shard;
+/* The archive lives as long as *ret. INVALID: it is none of these, damaged, or cut off. */
+enum orlop_code orlop_shard_open(const void *archive, size_t size, struct orlop_shard **ret,
+                                 struct orlop_error *ret_error);
+size_t orlop_shard_count(const struct orlop_shard *s);
+struct orlop_member {
+        const char *name; /* bytes as the archive has them, and a zero byte behind them */
+        size_t name_size;
+        const void *data;
+        size_t size;
+        bool in_place; /* data points into the archive */
+};
+/* The i-th file, in the order of the archive; lives as long as the shard. */
+void orlop_shard_member(const struct orlop_shard *s, size_t i, struct orlop_member *ret);
+/* Null is fine. */
+void orlop_shard_free(struct orlop_shard *s);
+
 /* An epoch of training: every sample once, in an order that seed and epoch decide, read ahead. It can be left at any sample and gone on with later, by another
  * process too: `start` = orlop_epoch_position(), all else the same. */
 struct orlop_epoch_options {

@@ -1,0 +1,50 @@
+/* shard.c: the files of an archive in memory, for orlop/shards.py. */
+#include "core.h"
+
+/* A part of the archive's view, or of bytes of its own. */
+static PyObject *content_of(PyObject *view, const char *archive, const struct orlop_member *m)
+{
+        if (m->in_place) {
+                Py_ssize_t at = (const char *)m->data - archive;
+                return PySequence_GetSlice(view, at, at + (Py_ssize_t)m->size);
+        }
+        PyObject *own = PyByteArray_FromStringAndSize(m->data, (Py_ssize_t)m->size);
+        PyObject *content = own ? PyMemoryView_FromObject(own) : NULL;
+        Py_XDECREF(own);
+        return content;
+}
+
+static PyObject *list_of(const struct orlop_shard *s, PyObject *view, const char *archive)
+{
+        size_t n = orlop_shard_count(s);
+        PyObject *list = PyList_New((Py_ssize_t)n);
+        for (size_t i = 0; list && i < n; i++) {
+                struct orlop_member m;
+                orlop_shard_member(s, i, &m);
+                PyObject *name =
+                        PyUnicode_DecodeUTF8(m.name, (Py_ssize_t)m.name_size, "surrogateescape");
+                PyObject *content = name ? content_of(view, archive, &m) : NULL;
+                PyObject *pair = content ? PyTuple_Pack(2, name, content) : NULL;
+                Py_XDECREF(content);
+                Py_XDECREF(name);
+                if (!pair || PyList_SetItem(list, (Py_ssize_t)i, pair) != 0)
+                        Py_CLEAR(list);
+        }
+        return list;
+}
+
+PyObject *core__members(PyObject *module, PyObject *view)
+{
+        struct orlop_shard *s = NULL;
+        struct orlop_error e;
+        enum orlop_code code;
+        Py_buffer bytes;
+        (void)module;
+        if (PyObject_GetBuffer(view, &bytes, PyBUF_SIMPLE) != 0)
+                return NULL;
+        WAITING(code = orlop_shard_open(bytes.buf, (size_t)bytes.len, &s, &e));
+        PyObject *list = code ? core__raise(&e) : list_of(s, view, bytes.buf);
+        orlop_shard_free(s);
+        PyBuffer_Release(&bytes);
+        return list;
+}
