@@ -33,7 +33,7 @@ struct work {
         atomic_bool quit;
         struct mutex lock; /* all below */
         struct cond changed;
-        unsigned helping;
+        unsigned helping; /* helpers that have not ended */
         enum orlop_code code;
         struct orlop_error error; /* the first */
 };
@@ -224,6 +224,7 @@ static enum orlop_code get(struct work *w, struct orlop_batch *x, const struct o
                 code = get_parts(w, ret_error);
         for (size_t i = 0; sorted && !code && i < x->n; i++)
                 x->items[s.places[i]] = s.contents[i];
+        w->parts = NULL;
         sorted_fini(&s);
         client__owners_unref(o);
         return code;

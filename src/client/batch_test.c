@@ -221,7 +221,7 @@ static void test_each_is_compared(void **state)
         struct orlop_error error;
         (void)state;
         for (unsigned i = 0; i < N; i++) {
-                snprintf(names[i], sizeof(names[i]), "a name of some stripes %0*u", 1 + 3 * (int)i, i);
+                snprintf(names[i], sizeof(names[i]), "some stripes long %0*u", 1 + 3 * (int)i, i);
                 items[i].object = names[i];
         }
         for (unsigned way = 0; way < 4; way++) {

@@ -105,7 +105,8 @@ static void fetch(struct orlop_epoch *e, size_t number, struct slot *s)
                 __builtin_prefetch(items[i].object); /* shuffled, each is far from the last */
         }
         for (;; pause = MIN(2 * pause, PAUSE_MAX_NS)) {
-                s->code = client__batch_get(e->h, &e->bucket, items, n, &e->each, &s->batch, &s->error);
+                s->code = client__batch_get(e->h, &e->bucket, items, n, &e->each, &s->batch,
+                                            &s->error);
                 if (!passes(s->code) || clock_mono_ns() + pause > deadline || !pause_ns(e, pause))
                         return;
         }

@@ -38,7 +38,7 @@ static struct err *begin(const struct archive_source *source, struct str all,
 
 static struct err *unpack(struct archive_reader *r, uint64_t size, struct buf *to)
 {
-        for (size_t got; size > 0; size -= got) {
+        for (size_t got = 0; size > 0; size -= got) {
                 size_t n = (size_t)MIN(size, (uint64_t)UNPACK_STEP);
                 char *p = buf_reserve(to, n);
                 TRY(p ? archive_reader_read(r, p, n, &got) : buf_err(to));

@@ -36,7 +36,8 @@ static void make(enum archive_format f, size_t files, struct buf *b)
 
 static void expect(const struct orlop_shard *s, enum archive_format f)
 {
-        for (size_t i = 0; i < orlop_shard_count(s); i++) {
+        assert_true(orlop_shard_count(s) <= ARRAY_LEN(names));
+        for (size_t i = 0; i < ARRAY_LEN(names) && i < orlop_shard_count(s); i++) {
                 struct orlop_member m;
                 orlop_shard_member(s, i, &m);
                 assert_string_equal(m.name, names[i]);

@@ -67,7 +67,8 @@ struct err *pool_new(const struct pool_limits *limits, struct pool **ret)
         for (unsigned i = 0; i < POOL_CLASS_COUNT; i++)
                 list_init(&p->queue[i]);
         list_init(&p->line);
-        p->coming_max = sysinfo_cpus();
+        if (limits->max_running[POOL_DATA] > 0) /* asking reads files */
+                p->coming_max = sysinfo_cpus();
         *ret = p;
         return NULL;
 }
