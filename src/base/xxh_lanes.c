@@ -6,6 +6,9 @@
 
 #ifdef __x86_64__
 
+#include <immintrin.h>
+
+#define AVX2 __attribute__((target("avx2")))
 #define STRIPE 32u
 #define PRIME_1 UINT64_C(0x9e3779b185ebca87)
 #define PRIME_2 UINT64_C(0xc2b2ae3d27d4eb4f)
@@ -13,7 +16,7 @@
 #define PRIME_4 UINT64_C(0x85ebca77c2b2ae63)
 #define PRIME_5 UINT64_C(0x27d4eb2f165667c5)
 
-typedef uint64_t accumulators __attribute__((vector_size(STRIPE)));
+typedef uint64_t words __attribute__((vector_size(STRIPE)));
 
 static uint64_t turn(uint64_t x, unsigned by)
 {
@@ -58,26 +61,47 @@ static uint64_t finish(const uint64_t acc[static 4], struct str m, size_t at)
         return h ^ h >> 32;
 }
 
-/* Each message has at least `common` bytes, a multiple of a stripe. */
-__attribute__((target("avx2"))) static void together(const struct str *m, size_t common,
-                                                     uint64_t *ret)
+/* The lower half of each word times the lower half of a number: what AVX2 can multiply. */
+AVX2 static words by_halves(words x, uint64_t number)
 {
-        accumulators acc[XXH_LANES];
-        uint64_t words[XXH_LANES][4];
+        return (words)_mm256_mul_epu32((__m256i)x, _mm256_set1_epi64x((uint32_t)number));
+}
+
+/* The end of one take() and the beginning of the next, turn(sum, 31) * PRIME_1 + x * PRIME_2: so
+ * the upper halves of both products are shifted as one. */
+AVX2 static words step(words sum, words x)
+{
+        words turned = sum << 31 | sum >> 33;
+        words upper = by_halves(x, PRIME_2 >> 32) + by_halves(x >> 32, PRIME_2) +
+                      by_halves(turned, PRIME_1 >> 32) + by_halves(sum >> 1, PRIME_1);
+        return by_halves(x, PRIME_2) + by_halves(turned, PRIME_1) + (upper << 32);
+}
+
+AVX2 static words stripe_at(const char *p)
+{
+        words x;
+        memcpy(&x, p, STRIPE);
+        return x;
+}
+
+/* Each message has at least `common` bytes, a multiple of a stripe and not 0. */
+AVX2 static void together(const struct str *m, size_t common, uint64_t *ret)
+{
+        const words first = { PRIME_1 + PRIME_2, PRIME_2, 0, -PRIME_1 };
+        words sums[XXH_LANES];
+        uint64_t acc[XXH_LANES][4];
         for (unsigned i = 0; i < XXH_LANES; i++)
-                acc[i] = (accumulators){ PRIME_1 + PRIME_2, PRIME_2, 0, -PRIME_1 };
-        for (size_t at = 0; at < common; at += STRIPE) {
+                sums[i] = first + stripe_at(m[i].p) * PRIME_2;
+        for (size_t at = STRIPE; at < common; at += STRIPE) {
 #pragma GCC unroll 4
-                for (unsigned i = 0; i < XXH_LANES; i++) {
-                        accumulators x;
-                        memcpy(&x, m[i].p + at, STRIPE);
-                        x = acc[i] + x * PRIME_2;
-                        acc[i] = (x << 31 | x >> 33) * PRIME_1;
-                }
+                for (unsigned i = 0; i < XXH_LANES; i++)
+                        sums[i] = step(sums[i], stripe_at(m[i].p + at));
         }
-        memcpy(words, acc, sizeof(words));
         for (unsigned i = 0; i < XXH_LANES; i++)
-                ret[i] = finish(words[i], m[i], common);
+                sums[i] = step(sums[i], (words){ 0 });
+        memcpy(acc, sums, sizeof(acc));
+        for (unsigned i = 0; i < XXH_LANES; i++)
+                ret[i] = finish(acc[i], m[i], common);
 }
 
 #endif

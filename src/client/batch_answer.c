@@ -10,7 +10,7 @@
 #include "base/xxh_lanes.h"
 #include "client/priv.h"
 
-#define READ_SIZE ((size_t)256 << 10)
+#define READ_SIZE ((size_t)1 << 20)
 
 /* ---- bytes ---- */
 
@@ -173,8 +173,6 @@ struct err *client__batch_answer(struct http_reply *reply, const struct orlop_bu
         TRY(make_room(&x, &source.size));
         TRY(archive_reader_in_memory(&source, &r));
         for (size_t i = 0; i < part->n; i++) {
-                if (i + 1 < part->n)
-                        __builtin_prefetch(part->items[i + 1].object);
                 TRY(take(&x, r, b, &part->items[i], &part->contents[i]));
                 if (part->contents[i].p)
                         TRY(check(&waiting, part->items[i].object, part->contents[i]));

@@ -183,11 +183,9 @@ static bool sort(struct sorted *s, const struct owners *o, const struct orlop_bu
         err_free(e);
         if (e || !owner || !at || !s->parts || !s->items || !s->contents || !s->places)
                 return false;
-        client__owners_origin(o, &bck);
-        for (size_t i = 0; i < n; i++) {
-                owner[i] = (uint16_t)client__owner_of(o, &bck, items[i].object);
+        client__owners_of(o, bck, items, n, owner);
+        for (size_t i = 0; i < n; i++)
                 at[owner[i] + 1]++;
-        }
         for (unsigned i = 0; i < o->n; i++) {
                 if (at[i + 1] > 0)
                         s->parts[s->nparts++] = (struct client_part){ .target = o->ids[i],

@@ -91,10 +91,23 @@ static bool pause_ns(struct orlop_epoch *e, int64_t ns)
         return !e->quit;
 }
 
+/* Shuffled, each name is far from the last. A batch looks at them several times, and on several
+ * threads: side by side, they miss the processor's caches once. */
+static void gather(struct orlop_item *items, size_t n, struct buf *names)
+{
+        for (size_t i = 0; i < n; i++)
+                buf_add(names, items[i].object, strlen(items[i].object) + 1);
+        for (size_t i = 0, at = 0; i < n && !names->bad; i++) {
+                items[i].object = names->p + at;
+                at += strlen(items[i].object) + 1;
+        }
+}
+
 static void fetch(struct orlop_epoch *e, size_t number, struct slot *s)
 {
         int64_t deadline = clock_mono_ns() + (int64_t)e->o.patience_ms * NS_PER_MS, pause = PAUSE_MIN_NS;
         size_t from = e->first + number * e->o.batch, n = MIN((size_t)e->o.batch, e->n - from);
+        AUTO_BUF struct buf names = BUF_INIT;
         AUTO_FREE struct orlop_item *items = malloc(n * sizeof(*items));
         if (!items) {
                 s->code = client__error(&s->error, ORLOP_NO_MEMORY, "out of memory");
@@ -102,8 +115,9 @@ static void fetch(struct orlop_epoch *e, size_t number, struct slot *s)
         }
         for (size_t i = 0; i < n; i++) {
                 items[i] = e->o.items[e->order[from + i]];
-                __builtin_prefetch(items[i].object); /* shuffled, each is far from the last */
+                __builtin_prefetch(items[i].object);
         }
+        gather(items, n, &names);
         for (;; pause = MIN(2 * pause, PAUSE_MAX_NS)) {
                 s->code = client__batch_get(e->h, &e->bucket, items, n, &e->each, &s->batch,
                                             &s->error);

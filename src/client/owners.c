@@ -91,7 +91,8 @@ void client__owners_forget(struct orlop *h)
         h->owners_until_ns = 0;
 }
 
-void client__owners_origin(const struct owners *o, struct bck *b)
+/* A bucket that was renamed becomes the one that it was at first: by that its objects are placed. */
+static void to_origin(const struct owners *o, struct bck *b)
 {
         char uname[192];
         struct str origin = json_str(json_object_get(json_object_get(o->doc, "renamed"), bck_uname(b, uname)));
@@ -99,10 +100,16 @@ void client__owners_origin(const struct owners *o, struct bck *b)
                 err_free(uname_parse(origin, b, NULL)); /* it only takes longer */
 }
 
-unsigned client__owner_of(const struct owners *o, const struct bck *b, const char *object)
+void client__owners_of(const struct owners *o, struct bck b, const struct orlop_item *items,
+                       size_t n, uint16_t *ret)
 {
-        struct str name = str_of(object);
-        if (name.n > OBJECT_NAME_MAX)
-                return 0; /* the server refuses it */
-        return (unsigned)placement_choose(o->digests, o->n, placement_object_digest(b, name));
+        struct placement_bucket in;
+        to_origin(o, &b);
+        placement_bucket_init(&in, &b);
+        for (size_t i = 0; i < n; i++) {
+                struct str name = str_of(items[i].object);
+                name.n = MIN(name.n, (size_t)OBJECT_NAME_MAX); /* a longer one is refused by any */
+                uint64_t digest = placement_bucket_digest(&in, name);
+                ret[i] = (uint16_t)placement_choose(o->digests, o->n, digest);
+        }
 }

@@ -76,10 +76,9 @@ struct owners *client__owners(struct orlop *h);
 void client__owners_unref(struct owners *o);
 /* They were wrong: the next who wants them asks again. */
 void client__owners_forget(struct orlop *h);
-/* A bucket that was renamed becomes the one that it was at first: by that its objects are placed. */
-void client__owners_origin(const struct owners *o, struct bck *b);
-/* The place of an object's owner among them. */
-unsigned client__owner_of(const struct owners *o, const struct bck *b, const char *object);
+/* The place of each item's owner among them. */
+void client__owners_of(const struct owners *o, struct bck b, const struct orlop_item *items,
+                       size_t n, uint16_t *ret);
 
 /* ---- batch.c ---- */
 

@@ -9,16 +9,25 @@ uint64_t placement_digest(struct str id)
         return hash_xxh64(id.p, id.n, PLACEMENT_SEED);
 }
 
-uint64_t placement_object_digest(const struct bck *bck, struct str object)
+void placement_bucket_init(struct placement_bucket *b, const struct bck *bck)
 {
-        char name[192 + OBJECT_NAME_MAX];
-        bck_uname(bck, name);
-        size_t n = strlen(name);
+        b->n = strlen(bck_uname(bck, b->text));
+}
+
+uint64_t placement_bucket_digest(struct placement_bucket *b, struct str object)
+{
         object = object_name_of(object);
         ASSERT(object.n <= OBJECT_NAME_MAX);
         if (object.n)
-                memcpy(name + n, object.p, object.n);
-        return hash_xxh64(name, n + object.n, PLACEMENT_SEED);
+                memcpy(b->text + b->n, object.p, object.n);
+        return hash_xxh64(b->text, b->n + object.n, PLACEMENT_SEED);
+}
+
+uint64_t placement_object_digest(const struct bck *bck, struct str object)
+{
+        struct placement_bucket b;
+        placement_bucket_init(&b, bck);
+        return placement_bucket_digest(&b, object);
 }
 
 size_t placement_choose(const uint64_t *candidates, size_t n, uint64_t digest)

@@ -11,6 +11,13 @@
 uint64_t placement_digest(struct str id);
 /* Digest of an object: XXH64 of "<provider>/@<uuid>#<ns>/<bucket>/<object>". No allocation. */
 uint64_t placement_object_digest(const struct bck *bck, struct str object);
+/* The same for many objects of one bucket, whose part of the text is written once. */
+struct placement_bucket {
+        char text[192 + OBJECT_NAME_MAX];
+        size_t n;
+};
+void placement_bucket_init(struct placement_bucket *b, const struct bck *bck);
+uint64_t placement_bucket_digest(struct placement_bucket *b, struct str object);
 /* Index of the candidate with the largest hash_mix(candidate ^ digest); n > 0. */
 size_t placement_choose(const uint64_t *candidates, size_t n, uint64_t digest);
 /* Indexes of up to `want` candidates, in order of weight, that of placement_choose() first; returns how many. domains: a number for each
