@@ -72,9 +72,11 @@ AVX2 static words by_halves(words x, uint64_t number)
 AVX2 static words step(words sum, words x)
 {
         words turned = sum << 31 | sum >> 33;
-        words upper = by_halves(x, PRIME_2 >> 32) + by_halves(x >> 32, PRIME_2) +
+        words x_upper = (words)_mm256_srli_epi64((__m256i)x, 32);
+        words upper = by_halves(x, PRIME_2 >> 32) + by_halves(x_upper, PRIME_2) +
                       by_halves(turned, PRIME_1 >> 32) + by_halves(sum >> 1, PRIME_1);
-        return by_halves(x, PRIME_2) + by_halves(turned, PRIME_1) + (upper << 32);
+        return by_halves(x, PRIME_2) + by_halves(turned, PRIME_1) +
+               (words)_mm256_slli_epi64((__m256i)upper, 32);
 }
 
 AVX2 static words stripe_at(const char *p)

@@ -91,7 +91,7 @@ void client__owners_forget(struct orlop *h)
         h->owners_until_ns = 0;
 }
 
-/* A bucket that was renamed becomes the one that it was at first: by that its objects are placed. */
+/* A renamed bucket becomes the one that it was at first: by that its objects are placed. */
 static void to_origin(const struct owners *o, struct bck *b)
 {
         char uname[192];

@@ -16,7 +16,9 @@ struct placement_bucket {
         char text[192 + OBJECT_NAME_MAX];
         size_t n;
 };
+/* Writes that part. */
 void placement_bucket_init(struct placement_bucket *b, const struct bck *bck);
+/* What placement_object_digest() gives. */
 uint64_t placement_bucket_digest(struct placement_bucket *b, struct str object);
 /* Index of the candidate with the largest hash_mix(candidate ^ digest); n > 0. */
 size_t placement_choose(const uint64_t *candidates, size_t n, uint64_t digest);
