@@ -95,8 +95,10 @@ static bool pause_ns(struct orlop_epoch *e, int64_t ns)
  * threads: side by side, they miss the processor's caches once. */
 static void gather(struct orlop_item *items, size_t n, struct buf *names)
 {
-        for (size_t i = 0; i < n; i++)
-                buf_add(names, items[i].object, strlen(items[i].object) + 1);
+        for (size_t i = 0; i < n; i++) {
+                buf_adds(names, str_of(items[i].object));
+                buf_addc(names, '\0');
+        }
         for (size_t i = 0, at = 0; i < n && !names->bad; i++) {
                 items[i].object = names->p + at;
                 at += strlen(items[i].object) + 1;
