@@ -389,11 +389,12 @@ static int read_in_child(const char *letter, struct orlop_epoch *of_parent)
         if (orlop_epoch_next(of_parent, &s, &error) != ORLOP_INVALID || !strstr(error.message, "start = 5"))
                 return 2;
         orlop_epoch_close(of_parent);
-        for (unsigned i = 0; i < SET; i += 10) {
+        /* So few go by one request: ThreadSanitizer lets no such child start a thread. */
+        for (unsigned i = 0; i < SET; i += 5) {
                 struct orlop_batch *x;
-                if (orlop_batch_get(f.h, &bucket, items + i, 10, false, &x, NULL))
+                if (orlop_batch_get(f.h, &bucket, items + i, 5, false, &x, NULL))
                         return 3;
-                for (unsigned k = 0; k < 10; k++) {
+                for (unsigned k = 0; k < 5; k++) {
                         size_t n;
                         const char *p = orlop_batch_item(x, k, &n);
                         if (n != 3 * strlen(names[i + k]) || memcmp(p, names[i + k], strlen(names[i + k])) != 0)
