@@ -188,11 +188,13 @@ static bool sort(struct sorted *s, const struct owners *o, const struct orlop_bu
                 at[owner[i] + 1]++;
         for (unsigned i = 0; i < o->n; i++) {
                 if (at[i + 1] > 0)
-                        s->parts[s->nparts++] = (struct client_part){ .target = o->ids[i],
-                                                               .place = &o->places[i],
-                                                               .items = s->items + at[i],
-                                                               .contents = s->contents + at[i],
-                                                               .n = at[i + 1] };
+                        s->parts[s->nparts++] = (struct client_part){
+                                .target = o->ids[i],
+                                .place = &o->places[i],
+                                .items = s->items + at[i],
+                                .contents = s->contents + at[i],
+                                .n = at[i + 1],
+                        };
                 at[i + 1] += at[i];
         }
         for (size_t i = 0; i < n; i++) {

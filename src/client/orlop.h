@@ -283,7 +283,8 @@ const void *orlop_batch_item(const struct orlop_batch *x, size_t i, size_t *ret_
 void orlop_batch_free(struct orlop_batch *x);
 
 /* The files of an archive in memory, a shard that was read whole: TAR, TGZ, TAR.LZ4 or ZIP.
- * Directories and links are passed over. What is packed takes memory of its own. */
+ * Directories and links are passed over. What is packed takes memory of its own. Contents that
+ * stay in place are not read, so a ZIP's CRC of them is not compared. */
 struct orlop_shard;
 /* The archive lives as long as *ret. INVALID: it is none of these, damaged, or cut off. */
 enum orlop_code orlop_shard_open(const void *archive, size_t size, struct orlop_shard **ret,
