@@ -350,14 +350,14 @@ static struct err *count_left(struct node *n, const struct bucket *b, struct flo
         return store_slices_close(it);
 }
 
-struct err *flow_code_bucket(struct node *n, const struct snapshot *s, const struct bucket *b, unsigned workers,
-                             flow_go_on_fn *go_on, void *arg, struct flow_moved *ret)
+struct err *flow_code_bucket(struct node *n, const struct snapshot *s, const struct bucket *b, struct roll_call *roll,
+                             unsigned workers, flow_go_on_fn *go_on, void *arg, struct flow_moved *ret)
 {
         *ret = (struct flow_moved){ 0, 0, 0 };
         if (n->store == NULL || s->target == NULL)
                 return NULL;
         if (flow__is_replicated(s, b))
-                return flow__replica_pass(n, s, b, workers, go_on, arg, ret);
+                return flow__replica_pass(n, s, b, roll, workers, go_on, arg, ret);
         if (!flow__is_coded(b))
                 return NULL;
         if (!takes_part(s))

@@ -446,10 +446,11 @@ static bool go_on_coding(void *arg, const struct flow_moved *so_far)
 static struct err *code_buckets(struct pass *p, flow_go_on_fn *go_on, void *arg)
 {
         struct coding c = { p, go_on, arg };
+        AUTO_ROLL_CALL struct roll_call roll = { 0 };
         for (size_t i = 0; i < p->snap->bucket_count; i++) {
                 struct flow_moved sum;
                 const struct bucket *b = snapshot_bucket_at(p->snap, i);
-                TRY(flow_code_bucket(p->node, p->snap, b, p->workers, go_on_coding, &c, &sum));
+                TRY(flow_code_bucket(p->node, p->snap, b, &roll, p->workers, go_on_coding, &c, &sum));
                 p->sum.objects += sum.objects;
                 p->sum.bytes += sum.bytes;
                 p->sum.left += sum.left;

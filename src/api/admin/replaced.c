@@ -12,21 +12,22 @@
 #include "flow/replica/health.h"
 #include "cluster/coding.h"
 
-static bool has_other_copies(struct node *n, const struct bucket *b)
+static bool has_other_copies(struct node *n, const struct snapshot *s, const struct bucket *b, struct roll_call *roll)
 {
         char missing[NODE_ID_MAX + 1];
-        AUTO_ERR struct err *e = flow_replica_missing(n, b, missing);
+        AUTO_ERR struct err *e = flow_replica_missing(n, s, b, roll, missing);
         return e == NULL && missing[0] == '\0';
 }
 
 static bool survives(struct node *n, const struct snapshot *s, unsigned lost)
 {
+        AUTO_ROLL_CALL struct roll_call roll = { 0 };
         for (size_t i = 0; i < s->bucket_count; i++) {
                 const struct bucket *b = snapshot_bucket_at(s, i);
                 if (b->bck.provider != PROVIDER_AIS)
                         continue;
                 bool coded = b->props.ec.enabled && bucket_is_coded(b) && !snapshot_is_encoding(s, b->bid) && b->coding.parity >= (int64_t)lost;
-                if (!coded && !(b->props.redundancy > 1 && has_other_copies(n, b)))
+                if (!coded && !(b->props.redundancy > 1 && has_other_copies(n, s, b, &roll)))
                         return false;
         }
         return true;

@@ -209,7 +209,7 @@ static json_t *redundancy_of(const struct snapshot *s, const struct bucket *b)
 }
 
 /* Whether objects may have left no trace on the targets that are up, so that nobody counts them. */
-static bool may_hide_losses(const struct report *r, const struct bucket *b, const char *uri)
+static bool may_hide_losses(const struct report *r, const struct bucket *b, const char *uri, struct roll_call *roll)
 {
         char missing[NODE_ID_MAX + 1] = "", why[256];
         if (b->props.ec.enabled && bucket_is_coded(b))
@@ -217,7 +217,7 @@ static bool may_hide_losses(const struct report *r, const struct bucket *b, cons
                        (r->targets_lost > 0 && snapshot_is_encoding(r->snap, b->bid));
         if (b->props.redundancy <= 1 || r->targets_lost == 0)
                 return false;
-        AUTO_ERR struct err *e = flow_replica_missing(r->api->node, b, missing);
+        AUTO_ERR struct err *e = flow_replica_missing(r->api->node, r->snap, b, roll, missing);
         if (e != NULL)
                 say(r->problems, "%s could not be checked for missing objects: %s", uri, err_text(e, why, sizeof(why)));
         else if (missing[0] != '\0')
@@ -243,7 +243,7 @@ static void add_row(struct report *r, const struct bucket *b, const char *uri, c
         json_array_append_new(r->buckets, row);
 }
 
-static void add_bucket(struct report *r, const struct bucket *b)
+static void add_bucket(struct report *r, const struct bucket *b, struct roll_call *roll)
 {
         struct tally t = { .estimated = false };
         AUTO_JSON json_t *names = json_array();
@@ -251,7 +251,7 @@ static void add_bucket(struct report *r, const struct bucket *b)
         char uri[192];
         bck_text(&b->bck, uri);
         add_shares(r, b, uri, &t, names);
-        bool incomplete = may_hide_losses(r, b, uri);
+        bool incomplete = may_hide_losses(r, b, uri, roll);
         add_row(r, b, uri, &t, names, incomplete);
         if (needed > 1 && r->snap->placement.n < needed)
                 say(r->blockers, "%s requires %u targets and %u are in service: start or add a node%s", uri, needed, r->snap->placement.n,
@@ -268,9 +268,10 @@ static void add_buckets(struct report *r)
                 enum census_class class;
                 const char *text;
         } bad[] = { { CENSUS_UNAVAILABLE, "unavailable" }, { CENSUS_AT_RISK, "at risk" }, { CENSUS_DEGRADED, "degraded" } };
+        AUTO_ROLL_CALL struct roll_call roll = { 0 };
         for (size_t i = 0; i < r->snap->bucket_count; i++)
                 if (!bck_is_removed(&snapshot_bucket_at(r->snap, i)->bck))
-                        add_bucket(r, snapshot_bucket_at(r->snap, i));
+                        add_bucket(r, snapshot_bucket_at(r->snap, i), &roll);
         for (size_t i = 0; i < ARRAY_LEN(bad); i++)
                 if (r->totals[bad[i].class] > 0)
                         say(r->problems, "%llu objects %s %s", (unsigned long long)r->totals[bad[i].class],

@@ -8,6 +8,7 @@
 #define ORLOP_FLOW_OWN_OWNER_H
 
 #include "flow/flow.h"
+#include "flow/replica/roll_call.h"
 
 /* What the flow keeps beside the stores: settling under way, and a thread for what is due later (purges). After
  * cluster_open, before the first flow_follow(). */
@@ -94,8 +95,8 @@ MUST_CHECK struct err *flow_rebalance_pass(struct node *n, uint64_t epoch, unsig
 /* Sees to the slices of an erasure-coded bucket, as far as this node owns the keys: missing ones are made, what only slices
  * have is brought here. A replicated bucket gets its part of a rebalance pass. ret->left counts what failed. s is the
  * newest snapshot; CONFLICT when another epoch begins; errors and go_on as above. */
-MUST_CHECK struct err *flow_code_bucket(struct node *n, const struct snapshot *s, const struct bucket *b, unsigned workers,
-                                        flow_go_on_fn *go_on, void *arg, struct flow_moved *ret);
+MUST_CHECK struct err *flow_code_bucket(struct node *n, const struct snapshot *s, const struct bucket *b, struct roll_call *roll,
+                                        unsigned workers, flow_go_on_fn *go_on, void *arg, struct flow_moved *ret);
 
 struct rpc_server;
 /* The routes "/data/…" by which nodes serve each other (both ends are in flow/peer_*.c); added to the process's server

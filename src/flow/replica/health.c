@@ -132,14 +132,11 @@ unsigned flow_replicas_wanted(const struct snapshot *s, const struct bucket *b)
         return MIN(bucket_copies(&b->props), flow__expected_targets(s));
 }
 
-struct err *flow_replica_missing(struct node *n, const struct bucket *b, char ret_target[static NODE_ID_MAX + 1])
+struct err *flow_replica_missing(struct node *n, const struct snapshot *s, const struct bucket *b, struct roll_call *roll,
+                                 char ret_target[static NODE_ID_MAX + 1])
 {
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        AUTO_ARENA struct arena a;
-        struct survey census;
-        arena_init(&a, 4096, 0);
-        TRY(flow__survey(n, s, b, &STR(""), 1, NULL, false, &a, &census));
-        const char *missing = flow__uncovered(s, b, census.reports, census.targets);
+        TRY(flow__roll_call(n, s, b, roll));
+        const char *missing = flow__uncovered(s, b, roll->reports, roll->targets);
         str_copy(ret_target, NODE_ID_MAX + 1, str_of(missing != NULL ? missing : ""));
         return NULL;
 }
@@ -156,7 +153,8 @@ bool flow_is_at_owners(struct node *n, const struct snapshot *s, uint64_t bid)
         for (unsigned i = 0; i < s->member_count; i++)
                 if (s->members[i].up && snapshot_is_pending(s, str_of(s->members[i].target)))
                         return false;
-        AUTO_ERR struct err *e = flow_replica_missing(n, b, missing);
+        AUTO_ROLL_CALL struct roll_call roll = { 0 };
+        AUTO_ERR struct err *e = flow_replica_missing(n, s, b, &roll, missing);
         return e == NULL && missing[0] == '\0';
 }
 

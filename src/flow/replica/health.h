@@ -4,7 +4,7 @@
 #ifndef ORLOP_FLOW_REPLICA_HEALTH_H
 #define ORLOP_FLOW_REPLICA_HEALTH_H
 
-#include "flow/flow.h"
+#include "flow/replica/roll_call.h"
 
 /* Called for each object, with all of its versions, and the number of targets that have its latest state. */
 typedef void replica_count_fn(void *arg, struct str name, unsigned copies);
@@ -18,8 +18,8 @@ MUST_CHECK struct err *flow_replica_count(struct node *n, const struct snapshot 
 unsigned flow_replicas_wanted(const struct snapshot *s, const struct bucket *b);
 /* Sets ret_target to a target without which some objects of the bucket may be unavailable, or to "" if
  * every object has a copy on a target that is up. Any node may ask. */
-MUST_CHECK struct err *flow_replica_missing(struct node *n, const struct bucket *b,
-                                            char ret_target[static NODE_ID_MAX + 1]);
+MUST_CHECK struct err *flow_replica_missing(struct node *n, const struct snapshot *s, const struct bucket *b,
+                                            struct roll_call *roll, char ret_target[static NODE_ID_MAX + 1]);
 /* Whether the targets that are up, together, have each object of the bucket at its owner. A job that
  * walks its own target's records then misses nothing. That is so in a settled cluster, and in a
  * replicated bucket also when the rebalance around a target that is down has finished. */

@@ -201,29 +201,26 @@ static struct err *run_batch(void *arg, const struct walk_batch *batch)
         return is_current(p) ? NULL : err_new(ERR_CONFLICT, "the set of targets has changed");
 }
 
-struct err *flow__replica_pass(struct node *n, const struct snapshot *s, const struct bucket *b,
+struct err *flow__replica_pass(struct node *n, const struct snapshot *s, const struct bucket *b, struct roll_call *roll,
                                unsigned workers, flow_go_on_fn *go_on, void *arg, struct flow_moved *ret)
 {
-        AUTO_ARENA struct arena a;
         struct pass p = { .node = n, .snap = s, .bucket = b, .workers = workers, .go_on = go_on, .arg = arg,
                           .recount = true };
-        struct survey census;
-        arena_init(&a, 4096, 0);
         for (unsigned i = 0; i < s->member_count; i++)
                 p.recount &= s->members[i].up || !snapshot_is_pending(s, str_of(s->members[i].target));
-        TRY(flow__survey(n, s, b, &STR(""), 1, NULL, false, &a, &census));
-        if (!census.doubtful && flow_repair_begins_in(n, s, b) > 0) {
+        TRY(flow__roll_call(n, s, b, roll));
+        if (!roll->doubtful && flow_repair_begins_in(n, s, b) > 0) {
                 *ret = (struct flow_moved){ .left = 1 };
                 return NULL;
         }
-        TRY(flow__replica_walk(n, s, b, census.doubtful && bucket_versions(&b->props) != VERSIONS_OFF, run_batch, &p));
+        TRY(flow__replica_walk(n, s, b, roll->doubtful && bucket_versions(&b->props) != VERSIONS_OFF, run_batch, &p));
         p.old_slices = flow__needs_old_slices(s, b);
         if (p.old_slices)
                 TRY(flow__coded_walk(n, s, b, run_batch, &p));
         *ret = so_far(&p);
         TRY(flow__slices_pass(n, s, b, workers, go_on, arg, ret));
         /* The other targets' passes restore what this node has lost, but only the names that they have. */
-        const char *missing = census.reports[0].doubtful ? flow__uncovered(s, b, census.reports, census.targets) : NULL;
+        const char *missing = roll->reports[0].doubtful ? flow__uncovered(s, b, roll->reports, roll->targets) : NULL;
         if (missing != NULL) {
                 ret->left++;
                 log_warn("the repair of bucket %s waits for target %s or its disk: some objects may have no other copy",

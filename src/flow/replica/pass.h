@@ -8,7 +8,8 @@
  * this node no longer holds. ret->left counts what failed or has to wait. `s` is the newest snapshot.
  * CONFLICT: another epoch has begun. go_on is as in flow_rebalance_pass(). */
 MUST_CHECK struct err *flow__replica_pass(struct node *n, const struct snapshot *s, const struct bucket *b,
-                                          unsigned workers, flow_go_on_fn *go_on, void *arg, struct flow_moved *ret);
+                                          struct roll_call *roll, unsigned workers, flow_go_on_fn *go_on, void *arg,
+                                          struct flow_moved *ret);
 /* The same for one name. */
 MUST_CHECK struct err *flow__replica_place(struct node *n, const struct snapshot *s, const struct bucket *b,
                                            struct str name);

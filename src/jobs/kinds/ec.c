@@ -46,7 +46,8 @@ static struct err *sweep(struct job *j, uint64_t bid, uint64_t *ret_left)
         const struct bucket *b;
 
         TRY(job__bucket_kept(j, bid, &snap, &b));
-        struct err *e = flow_code_bucket(job_node(j), snap, b, WORKERS, go_on, &p, &done);
+        AUTO_ROLL_CALL struct roll_call roll = { 0 };
+        struct err *e = flow_code_bucket(job_node(j), snap, b, &roll, WORKERS, go_on, &p, &done);
         cluster_unpin(snap);
         TRY(e);
         (void)go_on(&p, &done);
