@@ -7,6 +7,8 @@
 
 /* Set in a bucket's id: who makes an object anew that is bad here excludes others who would, not its writers. */
 #define BID_MENDS (UINT64_C(1) << 61)
+/* Likewise: one repair at a time copies a large name to its holders. */
+#define BID_COPIES (UINT64_C(1) << 59)
 struct flow_stripe;
 struct flow_claim {
         struct list link;

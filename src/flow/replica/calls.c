@@ -178,24 +178,21 @@ struct err *flow__check_row(struct node *n, const struct cluster_member *at, uin
         return flow__peer_err(rpc_call_with(cluster_rpc(n->cluster), &peer, &rq, &body), at->target);
 }
 
-struct err *flow__send_state(struct node *n, const struct snapshot *s, const struct name_state *state,
-                             bool fetch, const struct cluster_member *const *to, unsigned count)
+static struct err *send_to_holders(struct node *n, const char *target, const struct name_state *state, int64_t wait_ns,
+                                   const struct cluster_member *const *to, unsigned count)
 {
         AUTO_BUF struct buf body = BUF_INIT;
         struct rpc_fan calls[BUCKET_COPIES_MAX] = { { .stream = false } };
-        char target[192];
         if (count == 0)
                 return NULL;
         flow__name_state_encode(state, &body);
         TRY(buf_err(&body));
         if (body.n > NAME_STATE_MAX)
                 return err_new(ERR_TOO_LARGE, "the %zu versions of this object are too many to replicate", state->n);
-        snprintf(target, sizeof(target), "/data/replica/%s?epoch=%lu&from=%s&sent=%ld", fetch ? "copy" : "update",
-                 (unsigned long)s->placement.epoch, own_id(s), (long)cluster_time_ns(n->cluster));
         for (unsigned i = 0; i < count; i++) {
                 calls[i].peer = cluster_peer_of(to[i]);
                 calls[i].rq = (struct rpc_request){ .method = "PUT", .target = str_of(target), .body = buf_str(&body),
-                                                    .idle_timeout_ns = fetch || state->ticket != 0 ? COPY_WAIT_NS : WAIT_NS };
+                                                    .idle_timeout_ns = wait_ns };
         }
         rpc_fanout(cluster_rpc(n->cluster), calls, count, 0);
         struct err *e = NULL;
@@ -207,6 +204,24 @@ struct err *flow__send_state(struct node *n, const struct snapshot *s, const str
         }
         end_calls(calls, count);
         return flow__await_failover(e);
+}
+
+struct err *flow__send_state(struct node *n, const struct snapshot *s, const struct name_state *state,
+                             bool fetch, const struct cluster_member *const *to, unsigned count)
+{
+        char target[192];
+        snprintf(target, sizeof(target), "/data/replica/%s?epoch=%lu&from=%s&sent=%ld", fetch ? "copy" : "update",
+                 (unsigned long)s->placement.epoch, own_id(s), (long)cluster_time_ns(n->cluster));
+        return send_to_holders(n, target, state, fetch || state->ticket != 0 ? COPY_WAIT_NS : WAIT_NS, to, count);
+}
+
+struct err *flow__send_prefetch(struct node *n, const struct snapshot *s, const struct name_state *state,
+                                uint64_t ticket, const struct cluster_member *const *to, unsigned count)
+{
+        char target[192];
+        snprintf(target, sizeof(target), "/data/replica/prefetch?epoch=%lu&from=%s&ticket=%lu",
+                 (unsigned long)s->placement.epoch, own_id(s), (unsigned long)ticket);
+        return send_to_holders(n, target, state, COPY_WAIT_NS, to, count);
 }
 
 struct err *flow__send_placeholder(struct node *n, const struct snapshot *s, const struct cluster_member *to,

@@ -43,6 +43,9 @@ MUST_CHECK struct err *flow__check_row(struct node *n, const struct cluster_memb
  * without `fetch`, data. CONFLICT: another epoch has begun, or a holder does not respond. */
 MUST_CHECK struct err *flow__send_state(struct node *n, const struct snapshot *s, const struct name_state *state,
                                         bool fetch, const struct cluster_member *const *to, unsigned count);
+/* Has holders read the data of a state that they lack, and keep it under a ticket (prefetch.h). Errors as above. */
+MUST_CHECK struct err *flow__send_prefetch(struct node *n, const struct snapshot *s, const struct name_state *state,
+                                           uint64_t ticket, const struct cluster_member *const *to, unsigned count);
 /* Has a holder store a placeholder for a name with this revision. Errors as above. */
 MUST_CHECK struct err *flow__send_placeholder(struct node *n, const struct snapshot *s, const struct cluster_member *to,
                                               uint64_t bid, struct str name, struct revision revision);

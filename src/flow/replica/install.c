@@ -21,7 +21,9 @@ struct installing {
         struct node *node;
         const struct name_state *state;
         const struct install_options *o;
+        uint64_t epoch;
         bool backup;
+        bool ahead;             /* a prefetch: the source may change meanwhile */
         struct name_state here; /* the same kind of rows as this node has them; a missing head is all zero */
         struct name_row *rows;  /* what is to be written */
         size_t n;
@@ -30,11 +32,20 @@ struct installing {
 
 /* ---- data ---- */
 
-static struct err *copy_bytes(struct node *n, struct http_reply *reply, const struct parcel *row, struct put *put,
+/* A copy cannot be installed under a later epoch, and must not keep the name locked for nothing. */
+static struct err *check_epoch(const struct installing *in)
+{
+        AUTO_SNAPSHOT const struct snapshot *now = cluster_pin(in->node->cluster);
+        return now->placement.epoch == in->epoch ? NULL : err_new(ERR_CONFLICT, "the set of targets has changed");
+}
+
+static struct err *copy_bytes(const struct installing *in, struct http_reply *reply, const struct parcel *row, struct put *put,
                               struct cksum_ctx *sum, char *step)
 {
+        struct node *n = in->node;
         for (uint64_t left = row->meta.size; left > 0;) {
                 size_t got;
+                TRY(check_epoch(in));
                 struct err *e = http_reply_read(reply, step, (size_t)MIN(left, (uint64_t)STEP), &got);
                 if (e != NULL || got == 0)
                         return err_first(err_new(ERR_UNAVAILABLE, "the transfer of a replica was cut off"), e);
@@ -59,7 +70,7 @@ static struct err *fetch(struct installing *in, const struct parcel *row, struct
                                 ? flow__peer_open(n, &peer, row->bid, row->name, row->meta.stamp, 0, &reply)
                                 : err_static(ERR_NO_MEMORY);
         if (e == NULL)
-                e = copy_bytes(n, reply, row, put, sum, step);
+                e = copy_bytes(in, reply, row, put, sum, step);
         bulk_give(step);
         cksum_free(sum);
         if (e != NULL) {
@@ -79,9 +90,15 @@ static struct err *obtain(struct installing *in, const struct parcel *row, struc
         if (put != NULL && store_put_size(put) == row->meta.size)
                 return store_put_stage(put, &row->meta, false, ret);
         store_put_abort(put);
+        if ((*ret = flow__prefetch_take(in->o->prefetched, &row->meta)) != NULL)
+                return NULL;
         if (in->o->from == NULL)
                 return err_new(ERR_PRECONDITION, "a version's data is missing here");
         struct err *e = fetch(in, row, ret);
+        if (in->ahead) {
+                err_free(e);
+                return check_epoch(in);
+        }
         return e != NULL && in->o->damaged.n == 0 ? flow__stage_if_lost(in->node, in->o->from, row, e, ret) : e;
 }
 
@@ -133,10 +150,13 @@ static struct err *add_row(struct installing *in, const struct parcel *row, cons
 }
 
 /* Walks both lists of rows, which are sorted by key. */
-static struct err *plan_rows(struct installing *in)
+static struct err *plan_rows(struct installing *in, struct arena *a)
 {
         const struct name_state *state = in->state, *here = &in->here;
         size_t at = 1;
+        in->rows = arena_alloc(a, (state->n + here->n) * sizeof(*in->rows));
+        if (in->rows == NULL)
+                return err_static(ERR_NO_MEMORY);
         TRY(add_row(in, &state->rows[0], &here->rows[0].meta));
         for (size_t i = 1; i < state->n; i++) {
                 const struct parcel *row = &state->rows[i], *old = NULL;
@@ -193,12 +213,40 @@ static bool changes_nothing(const struct installing *in, int order)
                old->unconfirmed == new->unconfirmed;
 }
 
+static struct installing installing_of(struct node *n, const struct snapshot *s, const struct bucket *b,
+                                       const struct name_state *state, const struct install_options *o)
+{
+        return (struct installing){ .node = n, .state = state, .o = o, .epoch = s->placement.epoch,
+                                    .backup = !snapshot_owns(s, snapshot_digest(b, state->rows[0].name)) };
+}
+
+static void free_data(const struct installing *in)
+{
+        for (size_t i = 0; i < in->n; i++)
+                store_staged_free(in->rows[i].data);
+}
+
+struct err *flow__replica_prefetch(struct node *n, const struct snapshot *s, const struct bucket *b,
+                                   const struct name_state *state, const struct cluster_member *from, struct prefetch **ret)
+{
+        AUTO_ARENA struct arena a;
+        struct install_options o = { .from = from };
+        struct installing in = installing_of(n, s, b, state, &o);
+        in.ahead = true;
+        arena_init(&a, 4096, NAME_ARENA_MAX);
+        TRY(read_here(&in, b, &a));
+        struct err *e = plan_rows(&in, &a);
+        if (e == NULL && (*ret = flow__prefetch_new(in.rows, in.n)) == NULL)
+                e = err_static(ERR_NO_MEMORY);
+        free_data(&in);
+        return e;
+}
+
 struct err *flow__replica_install(struct node *n, const struct snapshot *s, const struct bucket *b,
                                   const struct name_state *state, const struct install_options *o)
 {
         AUTO_ARENA struct arena a;
-        struct installing in = { .node = n, .state = state, .o = o,
-                                 .backup = !snapshot_owns(s, snapshot_digest(b, state->rows[0].name)) };
+        struct installing in = installing_of(n, s, b, state, o);
         arena_init(&a, 4096, NAME_ARENA_MAX);
         TRY(read_here(&in, b, &a));
         struct revision here = obj_revision(&in.here.rows[0].meta);
@@ -207,14 +255,10 @@ struct err *flow__replica_install(struct node *n, const struct snapshot *s, cons
                 return err_new(ERR_CONFLICT, "a newer revision of the object is here");
         if (order < 0 && !state->whole && revision_cmp(here, state->base) != 0)
                 return err_new(ERR_PRECONDITION, "the previous revision is missing here");
-        in.rows = arena_alloc(&a, (state->n + in.here.n) * sizeof(*in.rows));
-        if (in.rows == NULL)
-                return err_static(ERR_NO_MEMORY);
-        struct err *e = plan_rows(&in);
+        struct err *e = plan_rows(&in, &a);
         if (e == NULL && !changes_nothing(&in, order))
                 e = flow__replica_replace(n, s, b->bid, here, in.rows, in.n);
-        for (size_t i = 0; i < in.n; i++)
-                store_staged_free(in.rows[i].data);
+        free_data(&in);
         return e;
 }
 

@@ -1,15 +1,16 @@
 /* flow/replica/install.h (inside flow): making this node's copy of a name equal to another target's.
- * Threads: workers; the caller holds the name's write lock (own/claim.h). */
+ * Threads: workers; the caller holds the name's write lock (own/claim.h), except for a prefetch. */
 #ifndef ORLOP_FLOW_REPLICA_INSTALL_H
 #define ORLOP_FLOW_REPLICA_INSTALL_H
 
-#include "flow/replica/local.h"
+#include "flow/replica/prefetch.h"
 
 struct install_options {
         const struct cluster_member *from; /* where missing data is read; null: nowhere */
         bool unconfirmed;                  /* the owner is about to send the result to the holders */
         uint64_t checked;                  /* the epoch under which the owner has checked it, or 0 */
         struct str damaged;                /* a row whose data is read again although it is here */
+        struct prefetch *prefetched;       /* data that need not be read again, or null */
 };
 /* Replaces the name here with `state`, atomically, at the gate of the snapshot's epoch. Data is
  * gathered first, outside the gate, so the copy that is here stays intact until the switch. A copy
@@ -17,6 +18,11 @@ struct install_options {
  * there is no source. CONFLICT: a higher revision is here, or another epoch has begun. */
 MUST_CHECK struct err *flow__replica_install(struct node *n, const struct snapshot *s, const struct bucket *b,
                                              const struct name_state *state, const struct install_options *o);
+/* Reads the data that flow__replica_install() would need for `state`, and changes no record. Versions
+ * that cannot be read are left to the install. CONFLICT: another epoch has begun. */
+MUST_CHECK struct err *flow__replica_prefetch(struct node *n, const struct snapshot *s, const struct bucket *b,
+                                              const struct name_state *state, const struct cluster_member *from,
+                                              struct prefetch **ret);
 /* store_name_replace() at the gate of the snapshot's epoch. CONFLICT: the name has another revision
  * than `expect`, or another epoch has begun. */
 MUST_CHECK struct err *flow__replica_replace(struct node *n, const struct snapshot *s, uint64_t bid,

@@ -1,7 +1,7 @@
 /* flow/replica/routes.c: see routes.h and docs/format/replica.md.
  *
- * Routes of the class PEER call no other target. "copy" and "offer" do, and never call each other in
- * a circle: an offer leads to copies, and a copy only reads. */
+ * Routes of the class PEER call no other target. "prefetch", "copy" and "offer" do, and never call each
+ * other in a circle: an offer leads to the other two, which only read. */
 #include "flow/replica/routes.h"
 
 #include "flow/own/ask.h"
@@ -120,7 +120,10 @@ static struct err *install_if_fresh(struct rpc_req *rq, const struct snapshot *s
         TRY(rpc_query_u64(rq, "sent", 0, &sent));
         if (cluster_time_ns(n->cluster) - (int64_t)sent > UPDATE_AGE_MAX_NS)
                 return err_new(ERR_UNAVAILABLE, "a replication message arrived too late");
-        TRY(flow__replica_install(n, s, b, state, &o));
+        o.prefetched = fetch ? flow__prefetched_take(n, state->ticket) : NULL;
+        struct err *e = flow__replica_install(n, s, b, state, &o);
+        flow__prefetch_free(o.prefetched);
+        TRY(e);
         store_put_abort(flow__staged_take(n, state->ticket)); /* the data was here already */
         if (state->small.p != NULL)
                 stat_came(&n->stats, state->small.n);
@@ -154,6 +157,27 @@ static struct err *do_update(struct rpc_req *rq)
 static struct err *do_copy(struct rpc_req *rq)
 {
         return receive_state(rq, true);
+}
+
+static struct err *do_prefetch(struct rpc_req *rq)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = NULL;
+        AUTO_BUF struct buf body = BUF_INIT;
+        AUTO_ARENA struct arena a;
+        const struct bucket *b;
+        struct name_state state;
+        struct prefetch *prefetch;
+        uint64_t ticket;
+        arena_init(&a, 2048, NAME_ARENA_MAX);
+        TRY(rpc_query_u64(rq, "ticket", 0, &ticket));
+        if (ticket == 0)
+                return err_new(ERR_MALFORMED, "staged data needs a ticket");
+        TRY(read_body(rq->http, &body));
+        TRY(flow__name_state_decode(buf_str(&body), &a, &state));
+        TRY(flow__enter_caller_bucket(rq, state.rows[0].bid, &s, &b));
+        TRY(flow__replica_prefetch(rq->ctx, s, b, &state, snapshot_member(s, rpc_query(rq, "from")), &prefetch));
+        TRY(flow__prefetched_keep(rq->ctx, ticket, prefetch));
+        return rpc_reply_bytes(rq, STR(""));
 }
 
 static struct err *do_placeholder(struct rpc_req *rq)
@@ -204,6 +228,7 @@ const struct rpc_route flow__replica_routes[] = {
         { .method = "GET", .path = "/data/replica/check", .cls = POOL_PEER, .handle = do_check },
         { .method = "PUT", .path = "/data/replica/update", .cls = POOL_PEER, .handle = do_update },
         { .method = "PUT", .path = "/data/replica/placeholder", .cls = POOL_PEER, .handle = do_placeholder },
+        { .method = "PUT", .path = "/data/replica/prefetch", .cls = POOL_BACKEND, .handle = do_prefetch },
         { .method = "PUT", .path = "/data/replica/copy", .cls = POOL_BACKEND, .handle = do_copy },
         { .method = "PUT", .path = "/data/replica/offer", .cls = POOL_JOBS, .handle = do_offer },
         { .method = NULL },

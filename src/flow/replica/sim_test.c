@@ -851,8 +851,6 @@ static void finish(void)
         require(held == counted, "quotas do not count each version once");
         require(stored_slices == slices, "unused slices are left");
         require(healthy == objects || sim.narrow, "the health count is wrong");
-        for (unsigned i = 0; i < STORES; i++)
-                assert_ok(store_bucket_drop(w.stores[i], w.bucket.bid));
 }
 
 static uint64_t env_or(const char *name, uint64_t other)
@@ -900,6 +898,7 @@ int main(void)
                 cmocka_unit_test(test_owner_returns_with_a_deleted_version),
                 cmocka_unit_test(test_only_a_placeholder_is_left),
                 cmocka_unit_test(test_large_name_with_two_copies),
+                cmocka_unit_test(test_write_during_the_repair_of_a_large_name),
                 cmocka_unit_test(test_overwrite_of_slices_is_unconfirmed),
                 cmocka_unit_test(test_only_record_of_slices_is_away),
                 cmocka_unit_test(test_sweep_between_slices_and_record),

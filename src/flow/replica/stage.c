@@ -135,39 +135,84 @@ void flow__unstage(struct node *n, const struct staging *staging)
 
 /* ---- at a holder ---- */
 
+/* One of the two is set. */
+struct kept {
+        struct put *put;
+        struct prefetch *prefetch;
+};
 struct staged_put {
         struct list link;
         uint64_t ticket;
         int64_t expires_ns;
-        struct put *put;
+        struct kept kept;
 };
+enum kind { PUTS = 1, PREFETCHES = 2 };
 
-/* Removes the first entry with this ticket, or the first that has expired by `now`. */
-static struct put *take(struct flow_stripe *stripe, uint64_t ticket, int64_t now)
+/* Removes the first entry of these kinds that has this ticket, or has expired by `now`. */
+static struct kept take(struct flow_stripe *stripe, unsigned kinds, uint64_t ticket, int64_t now)
 {
         LOCK_SCOPE(&stripe->lock);
         LIST_FOREACH(at, &stripe->staged) {
                 struct staged_put *entry = LIST_ENTRY(at, struct staged_put, link);
-                if (entry->ticket != ticket && entry->expires_ns > now)
+                struct kept kept = entry->kept;
+                if ((entry->ticket != ticket && entry->expires_ns > now) || !(kinds & (kept.put != NULL ? PUTS : PREFETCHES)))
                         continue;
-                struct put *put = entry->put;
                 list_remove(&entry->link);
                 free(entry);
-                return put;
+                return kept;
         }
+        return (struct kept){ NULL, NULL };
+}
+
+static struct kept take_ticket(struct node *n, unsigned kinds, uint64_t ticket)
+{
+        return ticket != 0 ? take(flow__stripe(n->work, ticket), kinds, ticket, INT64_MIN) : (struct kept){ NULL, NULL };
+}
+
+/* Returns whether there was anything. */
+static bool drop(struct kept kept)
+{
+        bool any = kept.put != NULL || kept.prefetch != NULL;
+        store_put_abort(kept.put);
+        flow__prefetch_free(kept.prefetch);
+        return any;
+}
+
+/* The data is dropped on an error. */
+static struct err *keep(struct node *n, uint64_t ticket, struct kept kept)
+{
+        struct staged_put *entry = malloc(sizeof(*entry));
+        if (entry == NULL) {
+                drop(kept);
+                return err_static(ERR_NO_MEMORY);
+        }
+        *entry = (struct staged_put){ .ticket = ticket, .expires_ns = clock_mono_ns() + KEEP_NS, .kept = kept };
+        struct flow_stripe *stripe = flow__stripe(n->work, ticket);
+        LOCK_SCOPE(&stripe->lock);
+        list_append(&stripe->staged, &entry->link);
         return NULL;
 }
 
 struct put *flow__staged_take(struct node *n, uint64_t ticket)
 {
-        return ticket != 0 ? take(flow__stripe(n->work, ticket), ticket, INT64_MIN) : NULL;
+        return take_ticket(n, PUTS, ticket).put;
+}
+
+struct err *flow__prefetched_keep(struct node *n, uint64_t ticket, struct prefetch *p)
+{
+        return keep(n, ticket, (struct kept){ .prefetch = p });
+}
+
+struct prefetch *flow__prefetched_take(struct node *n, uint64_t ticket)
+{
+        return take_ticket(n, PREFETCHES, ticket).prefetch;
 }
 
 void flow__staged_expire(struct node *n, int64_t now)
 {
-        for (unsigned i = 0; i < FLOW_KEY_LISTS; i++)
-                for (struct put *put; (put = take(&n->work->stripes[i], 0, now)) != NULL;)
-                        store_put_abort(put);
+        for (unsigned i = 0; i < FLOW_KEY_LISTS;)
+                if (!drop(take(&n->work->stripes[i], PUTS | PREFETCHES, 0, now)))
+                        i++;
 }
 
 static struct err *read_exactly(struct http_req *rq, void *p, size_t len)
@@ -204,18 +249,6 @@ struct err *flow__receive_data(struct http_req *rq, struct put *put, uint64_t si
         return e;
 }
 
-static struct err *keep(struct node *n, uint64_t ticket, struct put *put)
-{
-        struct staged_put *entry = malloc(sizeof(*entry));
-        if (entry == NULL)
-                return err_static(ERR_NO_MEMORY);
-        *entry = (struct staged_put){ .ticket = ticket, .expires_ns = clock_mono_ns() + KEEP_NS, .put = put };
-        struct flow_stripe *stripe = flow__stripe(n->work, ticket);
-        LOCK_SCOPE(&stripe->lock);
-        list_append(&stripe->staged, &entry->link);
-        return NULL;
-}
-
 static struct err *do_stage(struct rpc_req *rq)
 {
         struct node *n = rq->ctx;
@@ -231,14 +264,12 @@ static struct err *do_stage(struct rpc_req *rq)
                 return err_new(ERR_MALFORMED, "staged data needs a ticket and a size");
         TRY(store_put_begin(n->store, &key, (int64_t)size, &put));
         struct err *e = flow__receive_data(rq->http, put, size);
-        if (e == NULL) {
-                store_put_write_back(put);
-                e = keep(n, ticket, put);
-        }
         if (e != NULL) {
                 store_put_abort(put);
                 return e;
         }
+        store_put_write_back(put);
+        TRY(keep(n, ticket, (struct kept){ .put = put }));
         stat_came(&n->stats, size);
         return rpc_reply_bytes(rq, STR(""));
 }
@@ -260,11 +291,7 @@ static struct err *do_join(struct rpc_req *rq)
                 return err_new(ERR_MALFORMED, "staged data needs a ticket");
         TRY(flow__parts_receive(rq, &a, &parts));
         TRY(flow__parts_join(n, &parts, &key, &put));
-        struct err *e = keep(n, ticket, put);
-        if (e != NULL) {
-                store_put_abort(put);
-                return e;
-        }
+        TRY(keep(n, ticket, (struct kept){ .put = put }));
         return rpc_reply_bytes(rq, STR(""));
 }
 
@@ -272,7 +299,7 @@ static struct err *do_unstage(struct rpc_req *rq)
 {
         uint64_t ticket;
         TRY(rpc_query_u64(rq, "ticket", 0, &ticket));
-        store_put_abort(flow__staged_take(rq->ctx, ticket));
+        drop(take_ticket(rq->ctx, PUTS | PREFETCHES, ticket));
         return rpc_reply_bytes(rq, STR(""));
 }
 

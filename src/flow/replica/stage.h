@@ -6,6 +6,7 @@
 #define ORLOP_FLOW_REPLICA_STAGE_H
 
 #include "flow/own/source.h"
+#include "flow/replica/prefetch.h"
 #include "net/rpc.h"
 
 /* One write's data at other targets. All zero: nothing is staged. */
@@ -24,6 +25,10 @@ void flow__unstage(struct node *n, const struct staging *staging);
 MUST_CHECK struct err *flow__receive_data(struct http_req *rq, struct put *put, uint64_t size);
 /* At a holder: takes the data with this ticket, or returns null. The caller ends the put. */
 struct put *flow__staged_take(struct node *n, uint64_t ticket);
+/* At a holder: keeps a prefetch under a ticket until it is taken, unstaged or expired. It is freed on an error. */
+MUST_CHECK struct err *flow__prefetched_keep(struct node *n, uint64_t ticket, struct prefetch *p);
+/* Takes the prefetch with this ticket, or returns null. The caller frees it. */
+struct prefetch *flow__prefetched_take(struct node *n, uint64_t ticket);
 /* Drops staged data that has expired by `now` (clock_mono). */
 void flow__staged_expire(struct node *n, int64_t now);
 extern const struct rpc_route flow__stage_routes[];

@@ -10,6 +10,8 @@
 #include "flow/own/claim.h"
 #include "flow/replica/calls.h"
 #include "flow/replica/install.h"
+#include "flow/replica/stage.h"
+#include "os/random.h"
 
 #define RELAY_ABOVE ((uint64_t)4 << 20) /* larger data is not copied while a reader waits */
 #define LOCK_WAIT_NS (10 * NS_PER_SEC)
@@ -152,8 +154,7 @@ static struct err *spread(struct syncing *y, struct revision revision, const str
         if (revision_cmp(obj_revision(&state.rows[0].meta), revision) != 0)
                 return err_new(ERR_CONFLICT, "the mountpaths changed during the copy");
         TRY(flow__local_small(y->node, &y->arena, &state));
-        if (stamp_cmp(rq->staged, revision.stamp) == 0)
-                state.ticket = rq->ticket;
+        state.ticket = stamp_cmp(rq->staged, revision.stamp) == 0 ? rq->ticket : rq->prefetch;
         bool fetch = state.n > 1 || (flow__row_has_data(&state.rows[0].meta) && state.small.p == NULL);
         return flow__send_state(y->node, y->snap, &state, fetch, holders, count);
 }
@@ -200,14 +201,60 @@ static struct err *sync_locked(struct syncing *y, const struct sync_request *rq,
         return NULL;
 }
 
-static struct err *lock_and_sync(struct syncing *y, const char *also, bool everywhere, int64_t deadline,
-                                 struct revision *ret)
+/* All holders get the name, unless the request allows placeholders. */
+static struct err *lock_and_sync(struct syncing *y, const struct sync_request *rq, int64_t deadline, struct revision *ret)
 {
         struct flow_claim claim;
-        unsigned unused;
         TRY(flow__claim(y->node, y->bucket->bid, y->name, deadline, &claim));
-        struct err *e = sync_locked(y, &(struct sync_request){ .also = also, .ret_left_out = everywhere ? NULL : &unused },
-                                    everywhere, ret);
+        struct err *e = sync_locked(y, rq, rq->ret_left_out == NULL, ret);
+        flow__unclaim(y->node, &claim);
+        return e;
+}
+
+static struct err *lock_and_take_over(struct syncing *y, int64_t deadline)
+{
+        struct revision unused;
+        unsigned left_out;
+        return lock_and_sync(y, &(struct sync_request){ .ret_left_out = &left_out }, deadline, &unused);
+}
+
+/* Has the holders that are behind this node read the data that they lack. */
+static struct err *prefetch(const struct syncing *outer, const char *also, struct staging *staging)
+{
+        AUTO_SYNCING struct syncing y; /* with its own arena, because a large name can fill one */
+        const struct cluster_member *holders[BUCKET_COPIES_MAX];
+        struct name_state state;
+        syncing_init(&y, outer->node, outer->snap, outer->bucket, outer->name);
+        TRY(judge(&y, also));
+        if (y.verdict.best == NULL || is_behind(&y.survey.reports[0], y.verdict.best))
+                return NULL;
+        unsigned all = flow__other_holders(y.snap, y.bucket, y.digest, holders);
+        for (unsigned i = 0; i < all; i++) {
+                if (!is_behind(flow__report_from(&y.survey, 0, holders[i]->target), y.verdict.best))
+                        continue;
+                str_copy(staging->at[staging->n], sizeof(staging->at[0]), str_of(holders[i]->target));
+                holders[staging->n++] = holders[i];
+        }
+        if (staging->n == 0)
+                return NULL;
+        TRY(flow__local_rows(y.node, y.bucket->bid, y.name, !has_versions(&y), &y.arena, &state));
+        if (state.rows[0].meta.stamp.hlc == 0) /* its disk has just failed */
+                return NULL;
+        staging->ticket = random_u64() | 1;
+        return flow__send_prefetch(y.node, y.snap, &state, staging->ticket, holders, staging->n);
+}
+
+/* Every holder's rebalance asks for this, and only one of them must make the holders read the data. */
+static struct err *sync_large(struct syncing *y, const char *also, int64_t deadline, struct revision *ret)
+{
+        struct staging staging = { .ticket = 0 };
+        struct flow_claim claim;
+        TRY(flow__claim(y->node, y->bucket->bid | BID_COPIES, y->name, deadline, &claim));
+        struct err *e = prefetch(y, also, &staging);
+        if (e == NULL)
+                e = lock_and_sync(y, &(struct sync_request){ .also = also, .prefetch = staging.ticket },
+                                  clock_mono_ns() + LOCK_WAIT_NS, ret);
+        flow__unstage(y->node, &staging);
         flow__unclaim(y->node, &claim);
         return e;
 }
@@ -233,7 +280,9 @@ struct err *flow__replica_sync(struct node *n, const struct snapshot *s, const s
         if (!flow__is_self(s, s->placement.ids[owner]))
                 return flow__offer(n, s, snapshot_member(s, str_of(s->placement.ids[owner])), b->bid, y.name, ret);
         TRY(cluster_wait_open(n->cluster, s->placement.epoch, deadline));
-        return lock_and_sync(&y, also, true, deadline, ret);
+        if (flow__local_is_large(n, b->bid, y.name))
+                return sync_large(&y, also, deadline, ret);
+        return lock_and_sync(&y, &(struct sync_request){ .also = also }, deadline, ret);
 }
 
 static bool has_checked_head(struct syncing *y)
@@ -247,13 +296,12 @@ struct err *flow__replica_take_over(struct node *n, const struct snapshot *s, co
                                     struct str key, int64_t deadline, const struct cluster_member **ret_source)
 {
         AUTO_SYNCING struct syncing y;
-        struct revision unused;
         syncing_init(&y, n, s, b, key);
         if (flow__replica_is_checked(n, s, b, y.digest, NULL) || has_checked_head(&y))
                 return NULL;
         TRY(judge(&y, NULL));
         if (y.verdict.in_slices)
-                return lock_and_sync(&y, NULL, false, deadline, &unused);
+                return lock_and_take_over(&y, deadline);
         const struct replica_report *best = y.verdict.best;
         if (best == NULL)
                 return NULL;
@@ -265,7 +313,7 @@ struct err *flow__replica_take_over(struct node *n, const struct snapshot *s, co
         const struct cluster_member *source = best_member(&y);
         struct err *e = NULL;
         if (!may_relay || best->size <= RELAY_ABOVE) {
-                e = lock_and_sync(&y, NULL, false, deadline, &unused);
+                e = lock_and_take_over(&y, deadline);
                 if (!may_relay || err_code(e) != ERR_NO_SPACE) /* reads need no free space */
                         return e;
         }

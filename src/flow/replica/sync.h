@@ -28,6 +28,7 @@ struct sync_request {
         const char *also;    /* a further target to ask, or null */
         uint64_t ticket;     /* of data that the holders have staged for the head with the stamp */
         struct stamp staged; /* `staged`, or 0 */
+        uint64_t prefetch;   /* the ticket of what the holders have read ahead, or 0 */
         /* If set, new holders may get a placeholder instead of a large name. The result has a bit for
          * each holder with a placeholder, in the order of flow__other_holders(). */
         unsigned *ret_left_out;
@@ -37,7 +38,8 @@ struct sync_request {
 MUST_CHECK struct err *flow__replica_sync_locked(struct node *n, const struct snapshot *s, const struct bucket *b,
                                                  struct str name, const struct sync_request *rq,
                                                  struct revision *ret);
-/* The same from any holder, without the lock: the owner is asked to do it if it is another target. */
+/* The same from any holder, without the lock: the owner is asked to do it if it is another target.
+ * The holders read the data of a large name before the lock is taken. */
 MUST_CHECK struct err *flow__replica_sync(struct node *n, const struct snapshot *s, const struct bucket *b,
                                           struct str name, const char *also, struct revision *ret);
 

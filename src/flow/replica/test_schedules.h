@@ -334,6 +334,27 @@ static void test_large_name_with_two_copies(void **state)
         end();
 }
 
+static unsigned versions_read;
+
+static bool write_while_copying(const struct transit *t)
+{
+        if (t->from == D && str_starts(t->rq.target, STR("/data/object")) && ++versions_read == 2)
+                must_write(PUT_FILE);
+        return false;
+}
+
+static void test_write_during_the_repair_of_a_large_name(void **state)
+{
+        (void)state;
+        fail_over_with_a_large_name(3);
+        versions_read = 0;
+        w.intercept = write_while_copying;
+        (void)rebalance_all();
+        require(stored_state(D, histories).rows == stored_state(B, histories).rows, "the repair left a version out");
+        require(versions_read == 3, "the repair did not read each version once");
+        end();
+}
+
 /* ---- slices ---- */
 
 static void test_overwrite_of_slices_is_unconfirmed(void **state)

@@ -88,6 +88,8 @@ static struct {
         char root[128];
 } w;
 static _Thread_local bool virtual_time; /* this thread runs a request of a client */
+static _Thread_local int64_t waited_ns; /* for locks, by a read on a thread in real time */
+static _Thread_local bool awaiting;
 
 /* The test's: something else happens while a call is in transit, and while a request waits. */
 static void world_interleave(void);
@@ -304,7 +306,7 @@ const struct cluster_node *snapshot_node(const struct snapshot *s, struct str id
 
 WRAPPED(int64_t, clock_mono_ns, (void))
 {
-        return virtual_time ? atomic_load(&w.elapsed) : __real_clock_mono_ns();
+        return virtual_time ? atomic_load(&w.elapsed) : __real_clock_mono_ns() + waited_ns;
 }
 
 WRAPPED(void, clock_sleep_ns, (int64_t ns))
@@ -325,7 +327,22 @@ WRAPPED(struct err *, flow__claim, (struct node *n, uint64_t bid, struct str nam
         if (flow__try_claim(n, bid, name, ret))
                 return NULL;
         atomic_fetch_add(&w.elapsed, 3 * NS_PER_SEC);
+        waited_ns += awaiting ? 3 * NS_PER_SEC : 0;
         return err_new(ERR_UNAVAILABLE, "the name is locked");
+}
+
+/* A read that another target has asked for would try the lock for ten real seconds. */
+WRAPPED(struct err *, flow__replica_await, (struct node *n, const struct snapshot *s, const struct bucket *b, struct str key,
+                                            int64_t deadline))
+{
+        bool outermost = !awaiting;
+        awaiting = true;
+        struct err *e = __real_flow__replica_await(n, s, b, key, deadline);
+        if (outermost) {
+                awaiting = false;
+                waited_ns = 0;
+        }
+        return e;
 }
 
 /* Slices are visited in the order of their layout ids. */
