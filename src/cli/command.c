@@ -955,8 +955,7 @@ static const struct cli_command commands[] = {
           .examples = "  orlop s3 key ls training",
           .max_args = 1, .run = cli__run_s3_key_ls },
         { .name = "s3 key rm", .synopsis = "ACCESS-KEY...", .summary = "delete S3 access keys on all nodes",
-          .details = "Temporary keys that were obtained with a deleted key stay valid until they expire. If the key has\n"
-                     "leaked, also give its user a new password, which ends them.",
+          .details = "Temporary keys that were obtained with a deleted key end with it.",
           .examples = "  orlop s3 key rm ACCESS-KEY",
           .min_args = 1, .max_args = 1000, .run = cli__run_s3_key_rm },
         { .name = "s3 kms add", .synopsis = "NAME...", .summary = "create named encryption keys for SSE-KMS",

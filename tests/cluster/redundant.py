@@ -30,6 +30,12 @@ def state(c):
         return json.loads(w.expect(w.request("GET", "/v1/orlop/cluster"))[2])
 
 
+def is_rebalanced(c):
+    """Only targets that are down are still pending."""
+    now = state(c)
+    return not any(set(p["pending"]) & set(now["placement"]["targets"]) for p in now["earlier"])
+
+
 def settled(c):
     until("the rebalance to complete", lambda: state(c)["settled"])
 

@@ -172,7 +172,10 @@ static struct err *relay_doc(struct cluster *c, const struct rpc_peer *leader, s
         if (!in || (old && json_object_set_new(in, "old", old->p ? json_stringn(old->p, old->n) : json_null()) != 0))
                 return err_new(ERR_INVALID, "document \"" STR_FMT "\" is not text", STR_ARG(key));
         const char *method = body.p ? "PUT" : "DELETE";
-        TRY(rpc_call_json(c->many->client, leader, method, "/cluster/doc", in, deadline, &out));
+        struct err *e = rpc_call_json(c->many->client, leader, method, "/cluster/doc", in, deadline, &out);
+        if (err_code(e) == ERR_IO || err_code(e) == ERR_CLOSED || err_code(e) == ERR_TIMEOUT || err_code(e) == ERR_CANCELLED)
+                return err_recode(e, ERR_UNAVAILABLE, "the primary did not respond: the change may or may not have taken effect");
+        TRY(e);
         return cluster__wait_index(c, (uint64_t)json_integer_value(json_object_get(out, "index")), deadline);
 }
 

@@ -232,6 +232,18 @@ static void test_any_member_is_asked(void **state)
         assert_int_equal(left, 2);
 }
 
+/* Clients repeat a request that is unavailable, but not one that has an internal error. */
+static void test_change_without_the_primary(void **state)
+{
+        (void)state;
+        nodes[1].role = CLUSTER_ROLE_TARGET;
+        grow(2);
+        assert_settled(2, 15);
+        stop_node(&nodes[0], false);
+        AUTO_ERR struct err *e = cluster_doc_put(nodes[1].c, STR("job/1"), STR("{}"));
+        assert_true(err_code(e) == ERR_UNAVAILABLE || err_code(e) == ERR_NOT_PRIMARY);
+}
+
 /* A voter that comes back elsewhere votes from there: the others need it when one of them ends. */
 static void test_voter_moves(void **state)
 {
@@ -467,7 +479,7 @@ int main(void)
 #define T(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
         const struct CMUnitTest tests[] = {
                 T(test_one_with_a_port), T(test_three), T(test_tokens), T(test_targets_follow),
-                T(test_any_member_is_asked), T(test_voter_moves), T(test_leases_under_overload),
+                T(test_any_member_is_asked), T(test_voter_moves), T(test_leases_under_overload), T(test_change_without_the_primary),
                 cmocka_unit_test(test_who_follows),
                 T(test_leader_dies_and_returns),
         };
