@@ -134,6 +134,9 @@ static void add_nodes(struct report *r)
         }
         if (!cluster_has_lease(r->api->node->cluster, clock_mono_ns()))
                 say(r->problems, "this node has no contact with a primary and serves no requests: start the proxies that are down");
+        if (r->snap->earlier_count >= CLUSTER_EARLIER_MAX)
+                say(r->blockers, "the rebalance of %u membership changes is not complete: a node that has been started can stay down "
+                                 "until it is, or until a waiting time has passed", r->snap->earlier_count);
         if (r->snap->earlier_count > 0 && !config_bool(r->snap->config, "rebalance.enabled"))
                 say(r->blockers, "the rebalance is disabled: enable it with \"orlop config set rebalance.enabled=true\"");
 }

@@ -259,11 +259,11 @@ static struct err *declare_down(struct many *m, const struct batch *b)
         return cluster__change_commit(&ch);
 }
 
-static struct err *bring_back(struct many *m, const struct batch *b)
+static struct err *bring_back(struct many *m, const struct batch *b, bool forced)
 {
         AUTO_CHANGE struct change ch = { .c = NULL };
         TRY(cluster__change_begin(m->c, &ch));
-        TRY(cluster__members_back(&ch.next, b));
+        TRY(cluster__members_back(&ch.next, b, forced));
         TRY(cluster__change_commit(&ch));
         for (unsigned i = 0; i < b->n; i++)
                 log_info("node %s is up", b->ids[i]);
@@ -326,7 +326,7 @@ static void members(struct many *m)
                         a.down.n > 1 ? " and others" : "");
         log_err(LOG_WARN, LOG_FOLDER, write_news(m), "update the descriptions of nodes");
         if (a.back.n > 0)
-                log_err(LOG_WARN, LOG_FOLDER, bring_back(m, &a.back), "node %s%s cannot be marked as up", a.back.ids[0],
+                log_err(LOG_WARN, LOG_FOLDER, bring_back(m, &a.back, a.back_forced), "node %s%s cannot be marked as up yet", a.back.ids[0],
                         a.back.n > 1 ? " and others" : "");
         cluster__agenda_fini(&a);
 }

@@ -28,7 +28,7 @@ struct err *cluster__members_down(struct state *s, const struct batch *b, int64_
         return NULL;
 }
 
-struct err *cluster__members_back(struct state *s, const struct batch *b)
+struct err *cluster__members_back(struct state *s, const struct batch *b, bool forced)
 {
         for (unsigned i = 0; i < b->n; i++) {
                 struct member *x = cluster__state_member(s, str_of(b->ids[i]));
@@ -38,7 +38,7 @@ struct err *cluster__members_back(struct state *s, const struct batch *b)
                         x->since = UINT64_MAX; /* until the epoch is known */
                 }
         }
-        TRY(cluster__state_place(s, cluster__epochs_admit_return(&s->epochs)));
+        TRY(cluster__state_place(s, forced));
         for (unsigned i = 0; i < s->member_count; i++)
                 s->members[i].since = s->members[i].since == UINT64_MAX ? s->epochs.current.epoch : s->members[i].since;
         return NULL;

@@ -10,7 +10,7 @@
 void cluster__members_clean(struct state *s, const struct batch *b, uint64_t epoch);
 /* They are down since then, by the cluster's clock. CONFLICT: too many placements are unsettled. */
 MUST_CHECK struct err *cluster__members_down(struct state *s, const struct batch *b, int64_t time_ns);
-/* They are up. CONFLICT: a rebalance must be completed first. */
-MUST_CHECK struct err *cluster__members_back(struct state *s, const struct batch *b);
+/* They are up. CONFLICT: a rebalance must be completed first; `forced` is the agenda's back_forced. */
+MUST_CHECK struct err *cluster__members_back(struct state *s, const struct batch *b, bool forced);
 
 #endif

@@ -97,7 +97,7 @@ static void duties(void)
         }
         if (a.back.n > 0) {
                 next = begin();
-                commit(&next, cluster__members_back(&next, &a.back));
+                commit(&next, cluster__members_back(&next, &a.back, a.back_forced));
         }
         cluster__agenda_fini(&a);
         (void)cluster__leases_open(&w.leases, w.now_ns, &w.s.epochs);
@@ -306,12 +306,34 @@ static void test_return_at_the_limit(void **state)
         assert_int_equal(counted("all return").refused, 0);
 }
 
+/* No rebalance ends here, as if it needed the target that is away. */
+static void test_return_after_a_crash_loop(void **state)
+{
+        (void)state;
+        w.rebalance_ns = NEVER;
+        w.t[1].stops_ns = w.now_ns;
+        run_until_open(NODES - 1, 5 * NS_PER_SEC);
+        for (struct state next; w.s.epochs.earlier_count < CLUSTER_EARLIER_MAX; commit(&next, cluster__epochs_renew(&next.epochs)))
+                next = begin();
+        w.t[1].starts_ns = w.now_ns;
+        run(9 * NS_PER_SEC);
+        assert_int_equal(w.s.epochs.current.n, NODES - 1);
+        assert_int_equal(counted("a return that waits").refused, 1);
+        run_until_open(NODES, 3 * NS_PER_SEC);
+
+        w.t[1].stops_ns = w.now_ns;
+        w.t[1].starts_ns = w.now_ns + 5 * NS_PER_SEC;
+        run(20 * NS_PER_SEC);
+        assert_int_equal(w.s.epochs.current.n, NODES - 1);
+        run_until_open(NODES, 6 * NS_PER_SEC);
+}
+
 int main(void)
 {
 #define T(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
         const struct CMUnitTest tests[] = {
                 T(test_rack_at_once), T(test_rack_is_shut_down), T(test_rack_within_a_minute), T(test_one_failure_is_not_delayed),
-                T(test_reports), T(test_outdated_reports), T(test_return_at_the_limit),
+                T(test_reports), T(test_outdated_reports), T(test_return_at_the_limit), T(test_return_after_a_crash_loop),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

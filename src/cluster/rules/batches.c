@@ -12,6 +12,7 @@
 #define GATHER_BACK_NS NS_PER_SEC
 #define PACE_DOWN_NS (NS_PER_SEC / 4)
 #define PACE_BACK_NS NS_PER_SEC
+#define BACKOFF_NS (10 * NS_PER_SEC)
 #define REPORT_EACH_NS (10 * NS_PER_MS)
 
 void cluster__batch_fini(struct batch *b)
@@ -103,13 +104,22 @@ static struct err *choose_down(struct batches *b, struct leases *l, const struct
         return NULL;
 }
 
+/* The rebalance that a return waits for may itself need the returning target, so the wait ends. It doubles with every
+ * further failure and return, so a node that keeps crashing takes days to use up the room for other failures. */
+static bool may_return(const struct batches *b, const struct epochs *e, int64_t now_ns)
+{
+        return cluster__epochs_admit_return(e) ||
+               (e->earlier_count < EPOCHS_EARLIER_HARD &&
+                now_ns - b->epoch_ns >= BACKOFF_NS << ((e->earlier_count - CLUSTER_EARLIER_MAX) / 2));
+}
+
 static struct err *choose_back(struct batches *b, const struct leases *l, const struct epochs *e, int64_t now_ns,
                                const char *except, struct batch *ret)
 {
         /* Before its keys' epoch could open, a target that comes back would only take them from who serves them. */
-        bool early = l->spares && !cluster__leases_calm(l, now_ns);
+        bool early = l->spares && !cluster__leases_calm(l, now_ns), refused = !may_return(b, e, now_ns);
         for (unsigned targets = 0; !early && targets < 2; targets++) {
-                if (ret->n > 0 && !cluster__epochs_admit_return(e))
+                if (targets && refused && (ret->n > 0 || now_ns < b->retry_ns))
                         break; /* proxies need no epoch, and must not be refused with the targets */
                 for (unsigned i = 0; i < l->n; i++) {
                         const struct lease_entry *x = &l->list[i];
@@ -122,6 +132,8 @@ static struct err *choose_back(struct batches *b, const struct leases *l, const 
                 cluster__batch_fini(ret);
         else
                 b->back_ns = 0;
+        if (ret->n > 0 && refused)
+                b->retry_ns = now_ns + BACKOFF_NS;
         return NULL;
 }
 
@@ -161,7 +173,8 @@ struct err *cluster__agenda(struct batches *b, struct leases *l, const struct ep
         if (!err)
                 err = choose_back(b, l, e, now_ns, leaving ? self : "", &a.back);
         /* Returns may be refused again and again, until these very reports have completed a rebalance. */
-        bool epoch_ends = a.down.n > 0 || (a.back.n > 0 && cluster__epochs_admit_return(e));
+        a.back_forced = may_return(b, e, now_ns);
+        bool epoch_ends = a.down.n > 0 || (a.back.n > 0 && a.back_forced);
         if (!err)
                 err = choose_clean(b, l, e, now_ns, epoch_ends, &a.clean);
         if (err) {

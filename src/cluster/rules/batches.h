@@ -11,6 +11,7 @@
 /* Since when the primary has been gathering each kind of event; 0: there is none. */
 struct batches {
         int64_t down_ns, back_ns, clean_ns;
+        int64_t retry_ns; /* until then, returns that would be refused are not proposed again */
         uint64_t epoch; /* the current one, */
         int64_t epoch_ns; /* first seen then */
 };
@@ -28,6 +29,7 @@ struct agenda {
         struct batch clean; /* their rebalance in `epoch` is complete */
         struct batch down;  /* they are condemned (cluster__leases_condemn) */
         struct batch back;
+        bool back_forced; /* they may return although a planned change would be refused */
         uint64_t epoch;
 };
 /* Frees and zeroes it. */

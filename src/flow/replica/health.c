@@ -167,6 +167,8 @@ int64_t flow_repair_begins_in(struct node *n, const struct snapshot *s, const st
                 return 0; /* no target could take a further copy, or none is missing */
         if (b->props.ec.enabled || snapshot_bucket_is_converting(s, b))
                 return 0; /* AIStore's clients expect no delay, and a conversion must not wait for one */
+        if (s->earlier_count >= CLUSTER_EARLIER_MAX / 2)
+                return 0; /* no rebalance ends during the delay, and further changes would soon have to wait for one */
         for (unsigned i = 0; i < s->earlier_count; i++)
                 for (unsigned k = 0; k < s->earlier[i].n; k++)
                         if (s->earlier[i].pending[k] && snapshot_member(s, str_of(s->earlier[i].ids[k])) == NULL)
