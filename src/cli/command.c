@@ -341,6 +341,7 @@ static const struct cli_option import_options[] = {
         { 0, "final", NULL, "the last run: implies --delete, and also copies lifecycle rules, notifications and quotas", CLI_NOTHING },
         { 0, "verify", NULL, "also read every version from both sides, and compare the data", CLI_NOTHING },
         { 0, "prefix", "TEXT", "only names with this prefix", CLI_NOTHING },
+        { 0, "old-url", "URL,...", "the URLs by which earlier runs reached the same source", CLI_NOTHING },
         { 0, "no-encryption", NULL, "do not carry over the source's server-side encryption", CLI_NOTHING },
         OPT_DRY_RUN,
         OPT_JOBS,

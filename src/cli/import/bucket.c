@@ -1,9 +1,11 @@
 /* cli/import/bucket.c: creates a bucket, and copies its settings.
  *
  * Lifecycle rules and notifications wait for --final. Until then they would delete versions that the next run copies again,
- * and announce objects a second time. */
+ * and announce objects a second time. These and most other settings are left alone in a bucket that also has objects from
+ * another source, which they could expire or expose. */
 #include "cli/import/import.h"
 #include "cli/import/policy.h"
+#include "cli/import/range.h"
 #include "net/http_client.h"
 #include "s3/setting.h"
 
@@ -140,9 +142,15 @@ static struct err *read_setting(struct import_bucket *b, const char *name, const
         return *ret != NULL && s->root == NULL ? translate_policy(b, ret) : NULL;
 }
 
-/* value null: removes it. */
-static struct err *write_setting(struct import_bucket *b, const char *name, const json_t *value)
+static struct err *shared_error(const struct import_bucket *b)
 {
+        return err_new(ERR_EXISTS, "ais://%s also has objects from another source, so this setting is not changed; set it by hand", b->to.name);
+}
+
+/* value null: removes it. if_alone: only if the bucket has no objects from another source. */
+static struct err *write_setting(struct import_bucket *b, const char *name, const json_t *value, bool if_alone)
+{
+        bool shared = false;
         AUTO_JSON json_t *now = NULL;
         char path[ORLOP_BUCKET_MAX + 16], query[64];
         snprintf(path, sizeof(path), "/v1/settings/%s", b->to.name);
@@ -152,6 +160,10 @@ static struct err *write_setting(struct import_bucket *b, const char *name, cons
         TRY(import_call(b->import, (struct orlop_call){ .method = "GET", .path = path, .query = query }, NULL, &now));
         if (value == NULL ? json_object_get(now, name) == NULL : json_equal(json_object_get(now, name), value))
                 return NULL;
+        if (if_alone)
+                TRY(import_range_is_shared(b, &shared));
+        if (shared)
+                return value != NULL ? shared_error(b) : NULL;
         return import_call(b->import, (struct orlop_call){ .method = value != NULL ? "PUT" : "DELETE", .path = path, .query = query,
                                                            .action = value != NULL ? "set-setting" : NULL, .name = name }, value, NULL);
 }
@@ -184,11 +196,11 @@ struct err *import_bucket_prepare(struct import_bucket *b)
         json_object_del(versioning, "MFADelete");
         TRY(create(b));
         if (b->versioned)
-                TRY(write_setting(b, "versioning", versioning));
+                TRY(write_setting(b, "versioning", versioning, false));
         if (b->locked)
-                TRY(write_setting(b, "object-lock", lock));
+                TRY(write_setting(b, "object-lock", lock, false));
         if (encryption != NULL)
-                TRY_WRAP(write_setting(b, "encryption", encryption), "set up encryption in Orlop first, or give --no-encryption");
+                TRY_WRAP(write_setting(b, "encryption", encryption, false), "set up encryption in Orlop first, or give --no-encryption");
         return NULL;
 }
 
@@ -199,7 +211,7 @@ static struct err *copy_setting(struct import_bucket *b, const char *name, const
         AUTO_JSON json_t *value = NULL;
         TRY(read_setting(b, name, subresource, &value));
         if (!active || b->import->final)
-                return write_setting(b, name, value);
+                return write_setting(b, name, value, true);
         if (value != NULL)
                 report(b, IMPORT_NOTE, name, "this setting is copied by the last run, with --final");
         return NULL;
@@ -241,6 +253,10 @@ static struct err *copy_quota(struct import_bucket *b)
                 report(b, IMPORT_NOTE, "quota", "this setting is copied by the last run, with --final");
                 return NULL;
         }
+        bool shared;
+        TRY(import_range_is_shared(b, &shared));
+        if (shared)
+                return shared_error(b);
         AUTO_JSON json_t *value = json_pack("{s:{s:s, s:s}, s:I}", "bucket", "name", b->to.name, "provider", "ais", "bytes", (json_int_t)bytes);
         return import_call(b->import, (struct orlop_call){ .method = "POST", .path = "/v1/orlop", .action = "set-quota" }, value, NULL);
 }

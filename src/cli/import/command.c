@@ -29,7 +29,7 @@ static struct err *choose(struct str text, struct buf *chosen)
         str_copy(c.to.name, sizeof(c.to.name), to);
         for (size_t at = 0; at < chosen->n; at += sizeof(c))
                 if (strcmp(((const struct choice *)(const void *)(chosen->p + at))->to.name, c.to.name) == 0)
-                        return err_new(ERR_INVALID, "two buckets cannot be imported into ais://%s", c.to.name);
+                        return err_new(ERR_INVALID, "two buckets cannot be imported into ais://%s by one command", c.to.name);
         buf_add(chosen, &c, sizeof(c));
         return buf_err(chosen);
 }
@@ -93,6 +93,7 @@ static void import_bucket(struct import *m, const struct choice *c)
 {
         struct import_bucket b = { .import = m, .from = c->from, .to = c->to };
         char subject[BUCKET_NAME_MAX + 16], text[1024];
+        snprintf(b.source, sizeof(b.source), STR_FMT "/%s", STR_ARG(m->service), c->from);
         struct err *e = import_bucket_prepare(&b);
         if (e == NULL) {
                 e = import_objects(&b);
@@ -125,11 +126,8 @@ static struct err *run(struct import *m, struct buf *chosen)
 static struct err *read_arguments(struct import *m, struct buf *chosen)
 {
         const struct cli_args *a = m->args;
-        struct http_endpoint unused;
         TRY(cli__jobs(a, &m->jobs));
-        TRY_WRAP(http_endpoint_parse(str_of(a->pos[0]), &unused), "expecting the source's URL, such as http://minio:9000");
-        if (unused.base.n > 0 && !str_eq(unused.base, STR("/s3"))) /* as Orlop and AIStore have it */
-                return err_new(ERR_INVALID, "the source's URL must not have a path; name buckets after it");
+        TRY(import_addresses_read(m));
         if (cli_has(a, "iam") && cli_has(a, "iam-file"))
                 return err_new(ERR_INVALID, "give either --iam or --iam-file");
         if (m->prefix.n > OBJECT_NAME_MAX)
@@ -161,8 +159,10 @@ int cli__run_import(struct cli *c, const struct cli_args *a)
         int64_t start = clock_mono_ns();
         arena_init(&arena, 1024, 0);
         struct err *e = read_arguments(&m, &chosen);
-        if (e != NULL)
+        if (e != NULL) {
+                buf_fini(&m.addresses);
                 return cli__usage(a, e);
+        }
         mutex_init(&m.lock, "import", RANK_LEAF);
         e = open_source(&m, &arena);
         if (e == NULL)
@@ -171,6 +171,7 @@ int cli__run_import(struct cli *c, const struct cli_args *a)
                 import_fail(&m, e);
         int code = import_report_end(&m, clock_mono_ns() - start);
         backends_free(m.source);
+        buf_fini(&m.addresses);
         for (unsigned i = 0; i < IMPORT_LISTS; i++)
                 buf_fini(&m.lists[i]);
         mutex_fini(&m.lock);

@@ -1,7 +1,8 @@
 /* cli/import/iam.c: gives the cluster the roles, users and keys of MinIO's IAM export.
  *
- * Imported users have the role MARK, which allows nothing, and imported roles have DESCRIPTION. Others with the same names
- * are never changed: a key of MinIO must not get the permissions of somebody else. */
+ * Imported roles name their source in their description. Imported users have their source's mark, a role that allows
+ * nothing. Others are never changed or removed: a key of MinIO must not get the permissions of somebody else. */
+#include "base/hash.h"
 #include "cli/import/export.h"
 #include "cli/import/import.h"
 #include "net/http_client.h"
@@ -10,13 +11,14 @@
 #include "os/random.h"
 
 #define MARK "imported-from-minio"
-#define DESCRIPTION "imported from MinIO"
+#define DESCRIPTION "imported from MinIO at " /* and "HOST:PORT" */
 
 struct applying {
         struct import *import;
         const json_t *want;           /* cli/import/export.h */
         json_t *roles, *users, *keys; /* what the cluster had, by name */
         json_t *done;                 /* {"roles": {NAME: true}, "users": …}: what is up to date now */
+        char mark[sizeof(MARK) + 9];  /* MARK, with a suffix if another source has that */
 };
 
 static void applying_fini(struct applying *p)
@@ -75,15 +77,60 @@ static struct err *read_cluster(struct applying *p)
 
 static bool is_imported_role(const json_t *role)
 {
-        return strcmp(cli__field(role, "desc"), DESCRIPTION) == 0;
+        return str_starts(str_of(cli__field(role, "desc")), STR(DESCRIPTION));
 }
 
-static bool is_imported_user(const json_t *user)
+/* Whether it was imported from this source. */
+static bool is_our_role(const struct applying *p, const json_t *role)
+{
+        return is_imported_role(role) && import_is_service(p->import, str_skip(str_of(cli__field(role, "desc")), sizeof(DESCRIPTION) - 1));
+}
+
+static bool is_mark(const char *name)
+{
+        return str_starts(str_of(name), STR(MARK));
+}
+
+static void choose_mark(struct applying *p)
+{
+        struct str service = p->import->service;
+        const char *name;
+        json_t *role;
+        json_object_foreach(p->roles, name, role)
+                if (is_mark(name) && is_our_role(p, role) && str_copy(p->mark, sizeof(p->mark), str_of(name)))
+                        return;
+        snprintf(p->mark, sizeof(p->mark), MARK "-%08x", (unsigned)hash_crc32c(0, service.p, service.n));
+        if (json_object_get(p->roles, MARK) == NULL)
+                p->mark[sizeof(MARK) - 1] = '\0';
+}
+
+static bool has_role(const json_t *user, const char *name)
 {
         const json_t *roles = json_object_get(user, "roles");
         for (size_t i = 0; i < json_array_size(roles); i++)
-                if (strcmp(cli__field(json_array_get(roles, i), "name"), MARK) == 0)
+                if (strcmp(cli__field(json_array_get(roles, i), "name"), name) == 0)
                         return true;
+        return false;
+}
+
+static bool is_our_user(const struct applying *p, const json_t *user)
+{
+        const json_t *roles = json_object_get(user, "roles");
+        for (size_t i = 0; i < json_array_size(roles); i++)
+                if (is_mark(cli__field(json_array_get(roles, i), "name")) && is_our_role(p, json_array_get(roles, i)))
+                        return true;
+        return false;
+}
+
+static bool is_used_by_other_imports(const struct applying *p, const char *role)
+{
+        const char *name, *mark;
+        json_t *user, *one;
+        json_object_foreach(p->roles, mark, one)
+                if (is_mark(mark) && is_imported_role(one) && !is_our_role(p, one))
+                        json_object_foreach(p->users, name, user)
+                                if (has_role(user, mark) && has_role(user, role))
+                                        return true;
         return false;
 }
 
@@ -97,11 +144,16 @@ static bool is_done(const struct applying *p, const char *kind, const char *name
 static struct err *put_role(struct applying *p, const char *name, json_t *policy)
 {
         const json_t *old = json_object_get(p->roles, name);
-        AUTO_JSON json_t *body = json_pack("{s:s, s:s, s:O*}", "name", name, "desc", DESCRIPTION, "policy", policy);
-        if (old != NULL && !is_imported_role(old))
-                return err_new(ERR_EXISTS, "Orlop has another role with this name");
-        if (old != NULL && (policy == NULL || json_equal(json_object_get(old, "policy"), policy)))
+        char description[sizeof(DESCRIPTION) + IMPORT_SERVICE_MAX];
+        snprintf(description, sizeof(description), DESCRIPTION STR_FMT, STR_ARG(p->import->service));
+        AUTO_JSON json_t *body = json_pack("{s:s, s:s, s:O*}", "name", name, "desc", description, "policy", policy);
+        /* Two sources can share an equal role, such as "readwrite". */
+        if (policy == NULL ? is_our_role(p, old) : is_imported_role(old) && json_equal(json_object_get(old, "policy"), policy))
                 return NULL;
+        if (old != NULL && !is_our_role(p, old))
+                return err_new(ERR_EXISTS, "Orlop has another role with this name");
+        if (old != NULL && is_used_by_other_imports(p, name))
+                return err_new(ERR_EXISTS, "it has changed, but users from another source have this role too");
         return change(p, old != NULL ? "PUT" : "POST", "authn/roles", old != NULL ? name : NULL, body);
 }
 
@@ -118,7 +170,7 @@ static struct err *roles_of(struct applying *p, const json_t *user, const json_t
         json_array_foreach(json_object_get(old, "roles"), i, role)
                 if (!is_imported_role(role))
                         json_array_append(ret, json_object_get(role, "name"));
-        return json_array_append_new(ret, json_string(MARK)) == 0 ? NULL : err_static(ERR_NO_MEMORY);
+        return json_array_append_new(ret, json_string(p->mark)) == 0 ? NULL : err_static(ERR_NO_MEMORY);
 }
 
 static struct err *put_user(struct applying *p, const char *name, const json_t *user)
@@ -127,7 +179,7 @@ static struct err *put_user(struct applying *p, const char *name, const json_t *
         AUTO_JSON json_t *roles = json_array();
         const char *password = json_string_value(json_object_get(user, "pass"));
         char unknown[41];
-        if (old != NULL && !is_imported_user(old))
+        if (old != NULL && !is_our_user(p, old))
                 return err_new(ERR_EXISTS, "Orlop has another user with this name");
         const char *access_key;
         json_t *key;
@@ -149,7 +201,7 @@ static struct err *put_key(struct applying *p, const char *name, const json_t *k
         AUTO_JSON json_t *value = json_deep_copy(key);
         if (!is_done(p, "users", user))
                 return err_new(ERR_INVALID, "its user %s was not imported", user);
-        if (old != NULL && !is_imported_user(json_object_get(p->users, cli__field(old, "user"))))
+        if (old != NULL && !is_our_user(p, json_object_get(p->users, cli__field(old, "user"))))
                 return err_new(ERR_EXISTS, "Orlop has this access key for another user");
         if (json_object_del(value, "user") != 0 || json_object_set_new(value, "access_key", json_string(name)) != 0)
                 return err_static(ERR_NO_MEMORY);
@@ -197,13 +249,14 @@ static void remove_others(struct applying *p)
         const char *name;
         json_t *one;
         json_object_foreach(p->keys, name, one)
-                if (is_imported_user(json_object_get(p->users, cli__field(one, "user"))) && json_object_get(json_object_get(p->want, "keys"), name) == NULL)
+                if (is_our_user(p, json_object_get(p->users, cli__field(one, "user"))) && json_object_get(json_object_get(p->want, "keys"), name) == NULL)
                         remove_one(p, "access key", "orlop/s3-keys", name, json_object_get(disabled, name) != NULL);
         json_object_foreach(p->users, name, one)
-                if (is_imported_user(one) && json_object_get(json_object_get(p->want, "users"), name) == NULL)
+                if (is_our_user(p, one) && json_object_get(json_object_get(p->want, "users"), name) == NULL)
                         remove_one(p, "user", "authn/users", name, json_object_get(disabled, name) != NULL);
         json_object_foreach(p->roles, name, one)
-                if (is_imported_role(one) && strcmp(name, MARK) != 0 && json_object_get(json_object_get(p->want, "roles"), name) == NULL)
+                if (is_our_role(p, one) && !is_mark(name) && json_object_get(json_object_get(p->want, "roles"), name) == NULL &&
+                    !is_used_by_other_imports(p, name))
                         remove_one(p, "role", "authn/roles", name, false);
 }
 
@@ -237,7 +290,8 @@ struct err *import_iam(struct import *m, const char *path)
         m->minio = true;
         p.want = want;
         TRY_WRAP(read_cluster(&p), "read the cluster's users");
-        TRY_WRAP(put_role(&p, MARK, NULL), "role " MARK);
+        choose_mark(&p);
+        TRY_WRAP(put_role(&p, p.mark, NULL), "role %s", p.mark);
         report_list(m, IMPORT_NOT_CARRIED, json_object_get(want, "not_carried"));
         report_list(m, IMPORT_NOTE, json_object_get(want, "notes"));
         put_all(&p);

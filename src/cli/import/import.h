@@ -10,6 +10,8 @@
 #include "cli/priv.h"
 #include "os/thread.h"
 
+#define IMPORT_SERVICE_MAX 262u /* a host name and a port */
+
 /* X(name, key in JSON) */
 #define IMPORT_COUNTS(X)                                                                              \
         X(LISTED, "listed") /* versions and delete markers at the source */                           \
@@ -20,6 +22,7 @@
         X(DELETED, "deleted")                                                                         \
         X(TO_DELETE, "to_delete")      /* gone at the source, but kept without --delete */            \
         X(OWN, "written_in_orlop")     /* versions in the cluster that were not imported */           \
+        X(FOREIGN, "from_other_sources") /* versions in the cluster that another import brought */    \
         X(MOVING, "changed_meanwhile") /* replaced or deleted between the listing and the read */     \
         X(NO_MD5, "without_md5")       /* copied, but the ETag could not prove the data */            \
         X(COMPARED, "compared")        /* by --verify */
@@ -42,6 +45,8 @@ struct import {
         const struct cli_args *args;
         struct backends *source;
         struct str access_key, prefix;
+        struct str service;   /* the source's "HOST:PORT" */
+        struct buf addresses; /* the same, and those of --old-url, each with its length */
         unsigned jobs;
         bool dry_run, delete, final, verify, plaintext;
         bool minio;       /* main thread: the source has shown that it is MinIO */
@@ -58,13 +63,22 @@ struct import {
 struct import_bucket {
         struct import *import;
         const char *from;
+        char source[IMPORT_SERVICE_MAX + BUCKET_NAME_MAX + 2]; /* "HOST:PORT/BUCKET" */
         struct orlop_bucket to;
         bool exists; /* in the cluster; false only in a dry run */
         bool versioned, locked;
+        bool searched;          /* main thread: IMPORT_FOREIGN also covers the names outside of the prefix */
         atomic_bool no_tagging; /* the source does not implement it */
         atomic_uint_fast64_t counts[IMPORT_COUNT_KINDS];
         struct cli_work work;
 };
+
+/* ---- address.c ---- */
+
+/* Sets `service` and `addresses` from the arguments. INVALID. */
+MUST_CHECK struct err *import_addresses_read(struct import *m);
+/* Whether this "HOST:PORT" is the source's, or was according to --old-url. Any thread. */
+bool import_is_service(const struct import *m, struct str address);
 
 /* ---- call.c; any thread ---- */
 

@@ -36,13 +36,14 @@ static void match(struct import_version *source, size_t nsource, struct import_v
         for (struct import_version *h = have; h != NULL && h < have + nhave; h++) {
                 bool imported = h->id.n > 0;
                 struct import_version *v = imported || !h->has_id ? find(source, nsource, imported ? h->id : STR("null"), &at) : NULL;
-                h->step = imported && (v == NULL || v->twin != NULL) ? IMPORT_EXTRA : IMPORT_KEEP;
+                h->step = imported && !h->foreign && (v == NULL || v->twin != NULL) ? IMPORT_EXTRA : IMPORT_KEEP;
                 h->twin = h->step == IMPORT_EXTRA ? v : NULL;
                 if (v == NULL || v->twin != NULL)
                         continue;
                 v->twin = h;
                 v->born = h->born;
-                v->step = !imported ? IMPORT_CONFLICT : same_data(v, h) ? IMPORT_KEEP : IMPORT_COPY;
+                v->step = imported && same_data(v, h) ? IMPORT_KEEP : imported && !h->foreign ? IMPORT_COPY : IMPORT_CONFLICT;
+                h->foreign = h->foreign && v->step != IMPORT_KEEP;
         }
 }
 

@@ -105,8 +105,25 @@ static void test_leaves_own_versions_alone(void **state)
         assert_int_equal(have[2].step, IMPORT_EXTRA);
 }
 
+static void test_leaves_other_imports_alone(void **state)
+{
+        struct import_version source[] = { { .id = STR("same"), .has_id = true }, { .id = STR("null"), .etag = STR("1") } };
+        struct import_version have[] = { { .id = STR("other"), .has_id = true, .born = 9, .foreign = true },
+                                         { .id = STR("same"), .has_id = true, .born = 8, .foreign = true },
+                                         { .id = STR("null"), .etag = STR("2"), .born = 7, .foreign = true } };
+        (void)state;
+        import_plan(source, ARRAY_LEN(source), have, ARRAY_LEN(have), NOW_NS);
+        assert_int_equal(source[0].step, IMPORT_KEEP);
+        assert_int_equal(source[1].step, IMPORT_CONFLICT);
+        for (size_t i = 0; i < ARRAY_LEN(have); i++) {
+                assert_int_equal(have[i].step, IMPORT_KEEP);
+                assert_int_equal(have[i].foreign, i != 1);
+        }
+}
+
 int main(void)
 {
-        const struct CMUnitTest tests[] = { cmocka_unit_test(test_converges), cmocka_unit_test(test_leaves_own_versions_alone) };
+        const struct CMUnitTest tests[] = { cmocka_unit_test(test_converges), cmocka_unit_test(test_leaves_own_versions_alone),
+                                            cmocka_unit_test(test_leaves_other_imports_alone) };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,7 +1,7 @@
 /* cli/import/range.c: see range.h.
  *
- * A version is deleted only after the source has answered a request for it with 404. A listing alone is not trusted with
- * that: it can be stale or out of order. */
+ * A version is deleted only if it came from this source, and the source has answered a request for it with 404. A listing
+ * alone is not trusted with that: it can be stale or out of order. */
 #include "cli/import/range.h"
 
 #include "base/hash.h"
@@ -20,6 +20,7 @@
 struct cursor {
         struct import_bucket *bucket;
         const struct import_range *range;
+        struct str prefix;
         json_t *next; /* the request for the next page; null: there is none */
         json_t *page;
         size_t at;
@@ -48,7 +49,7 @@ static struct err *cursor_load(struct cursor *c)
         struct import *m = c->bucket->import;
         struct orlop_error error;
         json_int_t max = c->page == NULL ? (json_int_t)MIN(import_range_count(r) + 8, (size_t)PAGE) : PAGE;
-        if (json_object_set_new(c->next, "prefix", text_of(r->single ? r->last : m->prefix)) != 0 ||
+        if (json_object_set_new(c->next, "prefix", text_of(c->prefix)) != 0 ||
             json_object_set_new(c->next, "max", json_integer(max)) != 0)
                 return err_static(ERR_NO_MEMORY);
         json_decref(c->page);
@@ -72,6 +73,12 @@ static struct import_version *group_of(const struct cursor *c, size_t *ret_n)
 {
         *ret_n = c->group.n / sizeof(struct import_version);
         return *ret_n > 0 ? (struct import_version *)(void *)c->group.p : NULL;
+}
+
+static bool is_foreign(const struct import_bucket *b, const struct import_version *v)
+{
+        struct str bucket = v->source, service = str_cut(&bucket, '/');
+        return v->id.n > 0 && !(str_eq(bucket, str_of(b->from)) && import_is_service(b->import, service));
 }
 
 static struct err *cursor_next(struct cursor *c)
@@ -98,9 +105,19 @@ static struct err *cursor_next(struct cursor *c)
                 if (str_eq(name, r->after)) /* its older versions */
                         continue;
                 TRY(import_record_read(record, &c->arena, &v));
+                v.foreign = is_foreign(c->bucket, &v);
                 buf_add(&c->group, &v, sizeof(v));
                 TRY(buf_err(&c->group));
         }
+}
+
+static struct err *cursor_start(struct cursor *c, struct str prefix)
+{
+        c->prefix = prefix;
+        arena_init(&c->arena, 8192, SIZE_MAX / 2);
+        if (c->bucket->exists && (c->next = json_pack("{s:o}", "name", text_of(c->range->after))) == NULL)
+                return err_static(ERR_NO_MEMORY);
+        return cursor_next(c);
 }
 
 typedef void name_fn(struct import_sender *s, struct import_version *source, size_t nsource, struct import_version *have, size_t nhave);
@@ -110,10 +127,7 @@ static struct err *each_name(struct import_sender *s, struct import_range *r, na
 {
         __attribute__((cleanup(cursor_fini))) struct cursor c = { .bucket = s->bucket, .range = r };
         size_t total = import_range_count(r), at = 0;
-        arena_init(&c.arena, 8192, SIZE_MAX / 2);
-        if (s->bucket->exists && (c.next = json_pack("{s:o}", "name", text_of(r->after))) == NULL)
-                return err_static(ERR_NO_MEMORY);
-        TRY(cursor_next(&c));
+        TRY(cursor_start(&c, r->single ? r->last : s->bucket->import->prefix));
         while ((at < total || c.group.n > 0) && !import_stopped(s->bucket->import)) {
                 size_t nsource = 0, nhave;
                 struct import_version *have = group_of(&c, &nhave), *source = at < total ? import_range_at(r, at) : NULL;
@@ -128,6 +142,47 @@ static struct err *each_name(struct import_sender *s, struct import_range *r, na
                 if (order >= 0)
                         TRY(cursor_next(&c));
         }
+        return NULL;
+}
+
+/* ---- versions from other sources ---- */
+
+static void count_foreign(struct import_bucket *b, const struct import_version *have)
+{
+        char subject[ORLOP_BUCKET_MAX + 16];
+        if (atomic_fetch_add(&b->counts[IMPORT_FOREIGN], 1) > 0)
+                return;
+        snprintf(subject, sizeof(subject), "ais://%s", b->to.name);
+        import_report(b->import, IMPORT_NOTE, str_of(subject), STR_NONE,
+                      "it also has objects from \"" STR_FMT "\", which are left alone; if that is this source at another URL, give --old-url",
+                      STR_ARG(have->source));
+}
+
+/* The ranges have seen only the names with the prefix. */
+static struct err *search_outside(struct import_bucket *b)
+{
+        const struct import_range all = { .after = STR("") };
+        __attribute__((cleanup(cursor_fini))) struct cursor c = { .bucket = b, .range = &all };
+        TRY(cursor_start(&c, STR("")));
+        while (c.group.n > 0) {
+                size_t n;
+                const struct import_version *have = group_of(&c, &n);
+                for (size_t i = 0; i < n; i++)
+                        if (have[i].foreign && !str_starts(have[i].name, b->import->prefix)) {
+                                count_foreign(b, &have[i]);
+                                return NULL;
+                        }
+                TRY(import_stopped(b->import) ? err_static(ERR_CANCELLED) : cursor_next(&c));
+        }
+        return NULL;
+}
+
+struct err *import_range_is_shared(struct import_bucket *b, bool *ret)
+{
+        if (!b->searched && b->import->prefix.n > 0 && atomic_load(&b->counts[IMPORT_FOREIGN]) == 0)
+                TRY(search_outside(b));
+        b->searched = true;
+        *ret = atomic_load(&b->counts[IMPORT_FOREIGN]) > 0;
         return NULL;
 }
 
@@ -163,6 +218,9 @@ static void bring(struct import_sender *s, struct import_version *v)
                 atomic_fetch_add(&b->counts[IMPORT_BYTES], v->size);
         } else if (v->step == IMPORT_KEEP) {
                 update(s, v);
+        } else if (v->twin->foreign) {
+                import_give_up(b, v, err_new(ERR_EXISTS, "an object with this name was imported from \"" STR_FMT "\", and is not replaced",
+                                             STR_ARG(v->twin->source)));
         } else {
                 import_give_up(b, v, err_new(ERR_EXISTS, "an object with this name was written in Orlop, and is not replaced"));
         }
@@ -214,6 +272,8 @@ static void send_name(struct import_sender *s, struct import_version *source, si
         for (size_t i = 0; i < nhave && !import_stopped(m); i++)
                 if (have[i].step == IMPORT_EXTRA)
                         remove_extra(s, &have[i]);
+                else if (have[i].foreign)
+                        count_foreign(s->bucket, &have[i]);
                 else if (have[i].id.n == 0)
                         atomic_fetch_add(&s->bucket->counts[IMPORT_OWN], 1);
 }

@@ -21,5 +21,7 @@ static inline struct import_version *import_range_at(const struct import_range *
 }
 /* Compares the range with the cluster, sends what differs, and checks the result. Workers. */
 void import_range_run(struct import_bucket *b, struct import_range *r);
+/* Whether the cluster's bucket has versions from another source. Main thread, after the bucket's ranges have run. */
+MUST_CHECK struct err *import_range_is_shared(struct import_bucket *b, bool *ret);
 
 #endif

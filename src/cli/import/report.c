@@ -144,6 +144,7 @@ static void print_text(struct import *m, int64_t elapsed_ns)
                 { IMPORT_MOVING, "Changed at the source during this run (the next run takes them)" },
                 { IMPORT_TO_DELETE, "Deleted at the source, but kept here (--delete removes them)" },
                 { IMPORT_OWN, "Written in Orlop, and left alone" },
+                { IMPORT_FOREIGN, "Imported from another source, and left alone" },
         };
         char text[32], what[80];
         snprintf(what, sizeof(what), "%u bucket%s in %s", m->buckets, m->buckets == 1 ? "" : "s", cli__elapsed(elapsed_ns, text));

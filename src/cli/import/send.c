@@ -189,7 +189,7 @@ static struct err *add_head(struct copy *c, struct buf *b)
 {
         AUTO_BUF struct buf pairs = BUF_INIT;
         const struct import_version *v = c->version;
-        struct str origin = imported_pair(c->sender->arena, v->born, v->id);
+        struct str origin = imported_pair(c->sender->arena, v->born, v->id, str_of(c->sender->bucket->source));
         if (origin.p == NULL)
                 return err_static(ERR_NO_MEMORY);
         buf_adds(&pairs, buf_str(&c->fetch.pairs));

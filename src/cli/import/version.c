@@ -24,6 +24,7 @@ struct err *import_version_copy(const struct import_version *v, struct arena *a,
         TRY(keep(a, &ret->name));
         TRY(keep(a, &ret->id));
         TRY(keep(a, &ret->etag));
+        TRY(keep(a, &ret->source));
         return keep(a, &ret->labels.tags);
 }
 
@@ -246,6 +247,7 @@ struct err *import_record_read(const json_t *record, struct arena *a, struct imp
         if (!s3_lock_mode_parse(mode, &v.labels.retention.mode) || !str_i64(until, &v.labels.retention.until_ns))
                 v.labels.retention.mode = S3_LOCK_NONE;
         if (v.id.n > 0) {
+                v.source = imported_source(json_str(json_object_get(pairs, IMPORTED_PAIR)));
                 TRY(import_tags_normalize(json_str(json_object_get(pairs, S3_PAIR_TAGS)), a, &v.labels.tags));
                 TRY(other_pairs(pairs, a, &v.pairs));
         }

@@ -26,13 +26,15 @@ struct import_version {
         /* In the cluster: */
         uint64_t born; /* also set by import_plan() for the source's */
         bool has_id, encrypted;
-        struct str pairs; /* packed, except those of the labels and of encryption */
+        struct str source; /* of an imported version: "HOST:PORT/BUCKET" */
+        bool foreign;      /* that is not this run's source. import_plan() clears it if this source has the same version */
+        struct str pairs;  /* packed, except those of the labels and of encryption */
         /* Set by import_plan(): */
         enum import_step {
                 IMPORT_KEEP,     /* the source's: the cluster has it, as `twin`. The cluster's: it stays */
                 IMPORT_COPY,     /* the source's is missing, or `twin` is an outdated version with its ID */
-                IMPORT_CONFLICT, /* the source's would replace an object that was written in the cluster */
-                IMPORT_EXTRA,    /* the cluster's was imported, and the source no longer lists it */
+                IMPORT_CONFLICT, /* the source's would replace one that was written in the cluster, or is foreign */
+                IMPORT_EXTRA,    /* the cluster's was imported from this source, which no longer lists it */
         } step;
         struct import_version *twin; /* of an extra version: the source's, if the cluster has that twice */
         /* Of the source's, while it is imported: */
