@@ -182,6 +182,18 @@ static struct err *create(struct import_bucket *b)
         return import_error(code, &error);
 }
 
+/* MinIO has no object ACLs, and Amazon S3 ignores them if the bucket's owner is enforced. That saves a request per version. */
+static bool lacks_acls(struct import_bucket *b)
+{
+        AUTO_ARENA struct arena a;
+        struct str document;
+        arena_init(&a, 4096, (size_t)64 << 20);
+        if (b->import->minio)
+                return true;
+        AUTO_ERR struct err *unknown = read_subresource(b, "ownershipControls", &a, &document);
+        return unknown == NULL && str_find_str(document, STR(">BucketOwnerEnforced<")) >= 0;
+}
+
 struct err *import_bucket_prepare(struct import_bucket *b)
 {
         AUTO_JSON json_t *versioning = NULL, *lock = NULL, *encryption = NULL;
@@ -194,6 +206,7 @@ struct err *import_bucket_prepare(struct import_bucket *b)
         if (str_eq(json_str(json_object_get(versioning, "MFADelete")), STR("Enabled")))
                 report(b, IMPORT_NOT_CARRIED, "versioning", "Orlop does not support MFA delete");
         json_object_del(versioning, "MFADelete");
+        atomic_store(&b->no_acls, lacks_acls(b));
         TRY(create(b));
         if (b->versioned)
                 TRY(write_setting(b, "versioning", versioning, false));

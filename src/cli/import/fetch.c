@@ -112,6 +112,33 @@ struct err *import_fetch_labels(struct import_bucket *b, struct import_version *
         return NULL;
 }
 
+/* ---- ACLs ---- */
+
+void import_fetch_report_acl(struct import_bucket *b, const struct import_version *v)
+{
+        AUTO_ARENA struct arena a;
+        AUTO_BUF struct buf grants = BUF_INIT;
+        struct import_read rq = { .root = "AccessControlPolicy" };
+        char text[512];
+        arena_init(&a, 4096, 0);
+        if (v->marker || atomic_load(&b->no_acls))
+                return;
+        AUTO_ERR struct err *e = request(b, v, &rq, "acl=", &a, NULL);
+        if (e == NULL) {
+                import_grants_describe(rq.xml, &grants);
+                if (grants.n > 0)
+                        import_report_version(b, v->name, v->id, err_new(ERR_UNSUPPORTED, "the object is imported without its ACL, which grants " STR_FMT,
+                                                                         STR_ARG(buf_str(&grants))));
+        } else if (rq.status == 405 || rq.status == 501) {
+                atomic_store(&b->no_acls, true);
+        } else if (err_code_retry(e->code)) {
+                import_report_version(b, v->name, v->id, err_new(e->code, "its ACL cannot be read: %s", err_text(e, text, sizeof(text))));
+        } else if (rq.status != 404 && !import_stopped(b->import) && !atomic_exchange(&b->no_acls, true)) {
+                import_report(b->import, IMPORT_NOT_CARRIED, str_printf(&a, "object ACLs of bucket %s", b->from), STR_NONE,
+                              "they cannot be read, so they are not listed: %s", err_text(e, text, sizeof(text)));
+        }
+}
+
 /* ---- headers ---- */
 
 static void add_pair(struct import_fetch *f, const char *name, struct str value)

@@ -33,6 +33,8 @@ void import_fetch_close(struct import_fetch *f);
 
 /* Completes the labels of a version without reading its data. */
 MUST_CHECK struct err *import_fetch_labels(struct import_bucket *b, struct import_version *v, struct arena *a);
+/* Lists the version's ACL as not carried if it grants anything to others than the owner. */
+void import_fetch_report_acl(struct import_bucket *b, const struct import_version *v);
 /* Whether the source has a version or delete marker with this name and ID. */
 MUST_CHECK struct err *import_fetch_exists(struct import_bucket *b, const struct import_version *v, bool *ret);
 /* Finds the object or delete marker "a" that makes MinIO leave a name such as "a/b" out of its listings. *ret points into

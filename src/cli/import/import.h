@@ -69,6 +69,7 @@ struct import_bucket {
         bool versioned, locked;
         bool searched;          /* main thread: IMPORT_FOREIGN also covers the names outside of the prefix */
         atomic_bool no_tagging; /* the source does not implement it */
+        atomic_bool no_acls;    /* the source's objects have none, or they cannot be read */
         atomic_uint_fast64_t counts[IMPORT_COUNT_KINDS];
         struct cli_work work;
 };

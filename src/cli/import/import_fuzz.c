@@ -10,10 +10,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 static struct err *try_listing(struct str text, struct arena *a)
 {
         static const struct xml_limits limits = { 1 << 20, 12, 10000 };
+        AUTO_BUF struct buf grants = BUF_INIT;
         const struct xml_node *root;
         struct import_page page;
         struct str tags, again;
         TRY(xml_parse(a, text, &limits, &root));
+        import_grants_describe(root, &grants);
         TRY(import_tags_read(root, a, &tags));
         TRY(import_tags_normalize(tags, a, &again));
         TRY(import_page_read(root, a, &page));

@@ -8,6 +8,7 @@
 
 #define RANGE_VERSIONS 64u
 #define RANGE_BYTES ((uint64_t)8 << 20)
+#define CLASSES_MAX 32u
 #define ETAG_MAX 64u /* what the cluster can show */
 
 struct listing {
@@ -15,6 +16,10 @@ struct listing {
         struct import_range *open, *stray; /* being filled; stray may be null */
         struct buf next, next_id;
         bool plain; /* the source refuses MinIO's parameter "metadata" */
+        struct {
+                char name[48];
+                uint64_t versions;
+        } classes[CLASSES_MAX]; /* of storage, except STANDARD; the last one also counts any further classes */
 };
 
 static void range_free(struct import_range *r)
@@ -73,6 +78,29 @@ static bool is_repeated(const struct import_range *r, const struct import_versio
         return false;
 }
 
+static void count_class(struct listing *l, struct str name)
+{
+        unsigned i = 0;
+        if (name.n == 0 || str_eq(name, STR("STANDARD")))
+                return;
+        name.n = MIN(name.n, sizeof(l->classes[0].name) - 1);
+        while (i + 1 < CLASSES_MAX && l->classes[i].versions > 0 && !str_eq(name, str_of(l->classes[i].name)))
+                i++;
+        str_copy(l->classes[i].name, sizeof(l->classes[i].name), i + 1 < CLASSES_MAX ? name : STR("(others)"));
+        l->classes[i].versions++;
+}
+
+/* One entry for each class, because a class often has most objects of a bucket. */
+static void report_classes(const struct listing *l)
+{
+        char subject[BUCKET_NAME_MAX + 80], count[32];
+        for (unsigned i = 0; i < CLASSES_MAX && l->classes[i].versions > 0; i++) {
+                snprintf(subject, sizeof(subject), "storage class %s of bucket %s", l->classes[i].name, l->bucket->from);
+                import_report(l->bucket->import, IMPORT_NOT_CARRIED, str_of(subject), STR_NONE, "Orlop has only the class STANDARD; versions affected: %s",
+                              cli__count(l->classes[i].versions, count));
+        }
+}
+
 static struct err *add_to(struct listing *l, struct import_range *r, const struct import_version *v)
 {
         struct import_version copy;
@@ -80,6 +108,8 @@ static struct err *add_to(struct listing *l, struct import_range *r, const struc
                 return NULL;
         TRY(import_version_copy(v, &r->arena, &copy));
         buf_add(&r->versions, &copy, sizeof(copy));
+        if (!v->marker)
+                count_class(l, v->storage_class);
         r->last = copy.name;
         r->bytes += v->size;
         atomic_fetch_add(&l->bucket->counts[IMPORT_LISTED], 1);
@@ -193,6 +223,7 @@ struct err *import_objects(struct import_bucket *b)
         struct listing l = { .bucket = b };
         TRY(cli__work_start(&b->work, m->cli, m->args, m->jobs, work, b));
         struct err *e = list_all(&l);
+        report_classes(&l);
         range_free(l.open);
         range_free(l.stray);
         buf_fini(&l.next);

@@ -226,8 +226,10 @@ static void bring(struct import_sender *s, struct import_version *v)
         }
         if (v->step != IMPORT_COPY || v->given_up || b->import->dry_run)
                 atomic_fetch_sub(&b->work.progress.bytes_total, v->size);
-        if (!v->given_up)
-                atomic_fetch_add(&b->work.progress.done, 1);
+        if (v->given_up)
+                return;
+        import_fetch_report_acl(b, v);
+        atomic_fetch_add(&b->work.progress.done, 1);
 }
 
 /* The source has a version that its listing did not show here. Unless the name is hidden, another range or run handles it. */

@@ -25,6 +25,7 @@ struct err *import_version_copy(const struct import_version *v, struct arena *a,
         TRY(keep(a, &ret->id));
         TRY(keep(a, &ret->etag));
         TRY(keep(a, &ret->source));
+        TRY(keep(a, &ret->storage_class));
         return keep(a, &ret->labels.tags);
 }
 
@@ -128,6 +129,30 @@ bool import_retention_same(struct s3_retention a, struct s3_retention b, int64_t
         return a_holds == b_holds && (!a_holds || (a.mode == b.mode && a.until_ns / NS_PER_MS == b.until_ns / NS_PER_MS));
 }
 
+/* ---- ACLs ---- */
+
+/* Empty if the element is missing or names nobody, as in the fixed ACL that MinIO returns. */
+static struct str identity_of(const struct xml_node *parent, const char *element)
+{
+        static const char *const forms[] = { "ID", "URI", "EmailAddress" };
+        const struct xml_node *x = xml_child(parent, element);
+        struct str identity = STR_NONE;
+        for (size_t i = 0; x != NULL && i < ARRAY_LEN(forms) && identity.n == 0; i++)
+                identity = xml_child_text(x, forms[i]);
+        return identity;
+}
+
+void import_grants_describe(const struct xml_node *root, struct buf *text)
+{
+        const struct xml_node *list = xml_child(root, "AccessControlList");
+        struct str owner = identity_of(root, "Owner");
+        for (const struct xml_node *x = list != NULL ? xml_child(list, "Grant") : NULL; x != NULL; x = xml_same(x)) {
+                struct str grantee = identity_of(x, "Grantee");
+                if (grantee.n > 0 && !str_eq(grantee, owner))
+                        buf_printf(text, "%s" STR_FMT " to " STR_FMT, text->n > 0 ? ", " : "", STR_ARG(xml_child_text(x, "Permission")), STR_ARG(grantee));
+        }
+}
+
 /* ---- the source's listing ---- */
 
 static struct err *read_labels(const struct xml_node *entry, struct arena *a, struct import_labels *ret)
@@ -140,7 +165,7 @@ static struct err *read_labels(const struct xml_node *entry, struct arena *a, st
 static struct err *read_entry(const struct xml_node *x, bool encoded, struct arena *a, struct import_version *ret)
 {
         struct import_version v = { .name = xml_child_text(x, "Key"), .id = xml_child_text(x, "VersionId"),
-                                    .marker = str_eq(x->name, STR("DeleteMarker")) };
+                                    .storage_class = xml_child_text(x, "StorageClass"), .marker = str_eq(x->name, STR("DeleteMarker")) };
         if (encoded)
                 TRY(str_percent_decode(a, v.name, true, &v.name));
         if (v.name.n == 0 || !s3_when_iso(xml_child_text(x, "LastModified"), &v.mtime_ns) ||

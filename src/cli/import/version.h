@@ -18,6 +18,7 @@ struct import_version {
         struct str name;
         struct str id; /* at the source, or "null". In the cluster it is empty unless the version was imported */
         struct str etag;
+        struct str storage_class; /* at the source; may be empty */
         uint64_t size;
         int64_t mtime_ns;
         bool marker;
@@ -63,6 +64,8 @@ void import_labels_pack(const struct import_labels *labels, struct buf *pairs);
 MUST_CHECK struct err *import_tags_normalize(struct str query, struct arena *a, struct str *ret);
 /* The same for the result of GetObjectTagging. */
 MUST_CHECK struct err *import_tags_read(const struct xml_node *root, struct arena *a, struct str *ret);
+/* Describes the grants in the result of GetObjectAcl, except those to the owner. Appends nothing if there are none. */
+void import_grants_describe(const struct xml_node *root, struct buf *text);
 /* Takes the value of a header if it is one of Object Lock's, and ignores other headers. MALFORMED. */
 MUST_CHECK struct err *import_lock_read(struct str header, struct str value, struct import_labels *labels);
 /* Whether both protect the version equally from now on. */
