@@ -185,3 +185,8 @@ def test_indexes(client, wire, bck, tmp_path):
     assert (done["shards"], done["archived-objs"], done["stale-indexes"]) == ("2", str(2 * len(MEMBERS)), "0")
     wire.put(bck, "s.tar", pack("python", "tar", tmp_path))
     assert summary()["stale-indexes"] == "1"
+    wire.put(bck, "new.tar", pack("python", "tar", tmp_path))
+    wait_job(client, wire.bucket("POST", bck, "index-shard", {"skip-verify": True}).text)
+    assert (summary()["shards"], summary()["stale-indexes"]) == ("2", "1")
+    wait_job(client, wire.bucket("POST", bck, "index-shard", {}).text)
+    assert (summary()["shards"], summary()["stale-indexes"]) == ("3", "0")

@@ -58,7 +58,7 @@ struct err *api__bucket_archive(struct api_req *r)
 struct shard_msg {
         struct str uuid, prefix;
         int64_t workers;
-        bool skip_verify; /* of no effect: looking at an index that is there costs little */
+        bool skip_verify;
 };
 
 struct err *api__shard_index(struct api_req *r)
@@ -72,7 +72,7 @@ struct err *api__shard_index(struct api_req *r)
         char id[40];
 
         TRY(api_value(r, fields, ARRAY_LEN(fields), "index-shard", &m));
-        TRY(job_start_index_shards(r->api->jobs, r->bucket, m.prefix, m.workers, id));
+        TRY(job_start_index_shards(r->api->jobs, r->bucket, m.prefix, m.workers, m.skip_verify, id));
         return api__reply_id(r, id);
 }
 

@@ -165,9 +165,9 @@ MUST_CHECK struct err *job_start_archive(struct jobs *js, struct job_names *sel,
                                          char ret_id[static 40]);
 
 /* Makes the indexes of a bucket's archives (below a prefix), where they are missing. workers: as
- * in job_limits. */
+ * in job_limits. skip_verify: a stale or damaged index is left for the archive's next reader to replace. */
 MUST_CHECK struct err *job_start_index_shards(struct jobs *js, const struct bucket *b,
-                                              struct str prefix, int64_t workers,
+                                              struct str prefix, int64_t workers, bool skip_verify,
                                               char ret_id[static 40]);
 /* Counts archives and their indexes. */
 MUST_CHECK struct err *job_start_shard_summary(struct jobs *js, const struct bucket *b,

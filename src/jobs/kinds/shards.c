@@ -1,5 +1,5 @@
 /* jobs/kinds/shards.c: index-shard makes the indexes of a bucket's archives before anybody asks for
- * them, and removes those whose archives are gone; summary-shard counts what there is.
+ * them, and, without skip-verify, removes those whose archives are gone; summary-shard counts what there is.
  *
  * An archive that can not be read is noted, and the job goes on. The summary's numbers travel in the snapshot's message, target by target. */
 #include "jobs/core/launch.h"
@@ -12,12 +12,14 @@
 
 struct index_args {
         int64_t workers;
+        bool skip_verify;
 };
 static const struct json_field index_fields[] = {
         JSON_FIELD(struct index_args, "workers", JSON_F_INT, workers),
+        JSON_FIELD(struct index_args, "skip_verify", JSON_F_BOOL, skip_verify),
 };
 
-static struct err *index_one(struct job *j, const struct bucket *b, struct str name)
+static struct err *index_one(struct job *j, const struct bucket *b, struct str name, const struct index_args *g)
 {
         AUTO_ARENA struct arena a;
         AUTO_SHARD struct flow_shard *s = NULL;
@@ -28,7 +30,7 @@ static struct err *index_one(struct job *j, const struct bucket *b, struct str n
         arena_init(&a, 1024, 0);
         TRY(flow_head(job_node(j), b, name, &a, &meta));
         TRY(flow_shard_kept(job_node(j), b, name, &meta, &state, &members));
-        if (state == FLOW_INDEX_GOOD)
+        if (state == FLOW_INDEX_GOOD || (g->skip_verify && state != FLOW_INDEX_NONE))
                 return NULL;
         TRY(flow_shard_open(job_node(j), b, name, STR_NONE, &a, &s));
         job_progress(j, 1, meta.size);
@@ -37,9 +39,8 @@ static struct err *index_one(struct job *j, const struct bucket *b, struct str n
 
 static struct err *index_visit(struct job *j, const struct bucket *b, struct str name, void *arg)
 {
-        struct err *e = archive_format_of_name(name) == ARCHIVE_NONE ? NULL : index_one(j, b, name);
+        struct err *e = archive_format_of_name(name) == ARCHIVE_NONE ? NULL : index_one(j, b, name, arg);
 
-        (void)arg;
         switch (err_code(e)) {
         case ERR_NOT_FOUND: /* deleted meanwhile */
                 err_free(e);
@@ -68,11 +69,12 @@ static struct err *index_shards(struct job *j, void *plan)
         uint64_t removed;
 
         TRY(job__plan_args(p, index_fields, ARRAY_LEN(index_fields), &g, &doc));
-        TRY(job__each(j, &(struct job_walk){ .bid = p->bid, .sel = p->names, .fn = index_visit, .workers = g.workers }));
-        return flow_shard_sweep(job_node(j), go_on, j, &removed);
+        TRY(job__each(j, &(struct job_walk){ .bid = p->bid, .sel = p->names, .fn = index_visit, .arg = &g, .workers = g.workers }));
+        return g.skip_verify ? NULL : flow_shard_sweep(job_node(j), go_on, j, &removed);
 }
 
-struct err *job_start_index_shards(struct jobs *js, const struct bucket *b, struct str prefix, int64_t workers, char ret_id[static 40])
+struct err *job_start_index_shards(struct jobs *js, const struct bucket *b, struct str prefix, int64_t workers, bool skip_verify,
+                                   char ret_id[static 40])
 {
         struct job_plan *p;
         char args[64];
@@ -85,7 +87,7 @@ struct err *job_start_index_shards(struct jobs *js, const struct bucket *b, stru
         p->bck = b->bck;
         p->bid = b->bid;
         snprintf(p->ctlmsg, sizeof(p->ctlmsg), "%s%.*s", prefix.n ? "prefix:" : "", (int)MIN(prefix.n, 200), prefix.p);
-        snprintf(args, sizeof(args), "{\"workers\":%lld}", (long long)workers);
+        snprintf(args, sizeof(args), "{\"workers\":%lld,\"skip_verify\":%s}", (long long)workers, skip_verify ? "true" : "false");
         e = job__plan_text(p, str_of(args), &p->args);
         if (!e && prefix.n)
                 e = job_names_prefix(prefix, &p->names);
