@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "backend/common/common.h"
+#include "backend/proxy.h"
 
 static struct str variable(const char *name)
 {
@@ -135,4 +136,20 @@ void backend_environment(struct arena *a, struct backend_options *ret)
                 .hub_token = variable("HF_TOKEN"),
         };
         ret->endpoint = backend__first(ret->endpoint, variable("S3_ENDPOINT")); /* the wire's */
+}
+
+struct err *backend_environment_https_proxy(struct arena *a, struct http_proxies *ret)
+{
+        struct str https = either("https_proxy", "HTTPS_PROXY"), none = either("no_proxy", "NO_PROXY");
+        struct http_proxies p;
+        *ret = (struct http_proxies){ .none = STR("") };
+        if (https.n == 0)
+                return NULL;
+        https = str_arena(a, https);
+        none = none.n > 0 ? str_arena(a, none) : STR("");
+        if (https.p == NULL || none.p == NULL)
+                return err_static(ERR_NO_MEMORY);
+        TRY(http_proxies_read(a, STR(""), https, none, &p));
+        *ret = p;
+        return NULL;
 }

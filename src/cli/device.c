@@ -2,8 +2,8 @@
  * go and which code to enter there, in any browser; meanwhile this asks for the token, as often as the issuer allows. */
 #include <stdlib.h>
 
+#include "backend/proxy.h"
 #include "cli/priv.h"
-#include "net/http_client.h"
 #include "os/clock.h"
 #include "os/tls.h"
 
@@ -16,6 +16,8 @@
 
 struct device {
         struct http_client *http;
+        struct http_proxies proxies; /* of `http` */
+        bool proxy_works;
         struct arena arena;
         struct str issuer, client, secret, scope;
         const char *begin_url, *token_url; /* of about */
@@ -25,6 +27,21 @@ struct device {
 };
 
 /* ---- calls ---- */
+
+/* A proxy that was set up for other programs may not reach an internal issuer, which is then contacted directly. */
+static struct err *send_request(struct device *d, const struct http_client_request *rq, struct http_reply **ret)
+{
+        char text[256];
+        bool proxied = http_proxy_of(&d->proxies, &rq->endpoint) != NULL;
+        struct err *e = http_client_send(d->http, rq, ret);
+        d->proxy_works = d->proxy_works || (proxied && e == NULL);
+        if (!proxied || d->proxy_works)
+                return e;
+        cli__error("warning: connecting directly, because HTTPS_PROXY does not reach the issuer: %s", err_text(e, text, sizeof(text)));
+        err_free(e);
+        d->proxies = (struct http_proxies){ .none = STR("") };
+        return http_client_send(d->http, rq, ret);
+}
 
 /* body p null: GET. Any status with a JSON object is an answer. */
 static struct err *call(struct device *d, struct str url, struct str body, int *ret_status, json_t **ret)
@@ -38,7 +55,7 @@ static struct err *call(struct device *d, struct str url, struct str body, int *
         TRY(http_url_split(&d->arena, url, &rq.endpoint, &rq.target));
         if (!rq.endpoint.tls)
                 return err_new(ERR_INVALID, "expecting an address that begins with https:");
-        TRY(http_client_send(d->http, &rq, &reply));
+        TRY(send_request(d, &rq, &reply));
         *ret_status = http_reply_status(reply);
         TRY(http_reply_read_all(reply, ANSWER_MAX, &text));
         struct err *e = json_parse(buf_str(&text), ANSWER_MAX, ret);
@@ -218,8 +235,12 @@ int cli__login_device(struct cli *c, const struct cli_args *a)
         if (ca == NULL)
                 ca = environment("ORLOP_CA_FILE").n > 0 ? getenv("ORLOP_CA_FILE") : NULL;
         arena_init(&d.arena, 0, 0);
+        char text[256];
+        AUTO_ERR struct err *unusable = backend_environment_https_proxy(&d.arena, &d.proxies);
+        if (unusable != NULL)
+                cli__error("warning: connecting directly: %s", err_text(unusable, text, sizeof(text)));
         struct err *e = tls_client_new(ca, cli_has(a, "insecure"), &tls);
-        const struct http_client_options o = { .total_timeout_ns = CALL_NS, .max_idle = 2, .tls = tls };
+        const struct http_client_options o = { .total_timeout_ns = CALL_NS, .max_idle = 2, .tls = tls, .proxies = &d.proxies };
         if (e == NULL)
                 e = http_client_new(&o, &d.http);
         if (e == NULL)

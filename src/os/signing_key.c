@@ -8,6 +8,7 @@
 #include <openssl/hmac.h>
 #include <openssl/param_build.h>
 #include <openssl/pem.h>
+#include <openssl/rsa.h>
 #include <openssl/x509.h>
 
 #include "base/hash.h"
@@ -21,12 +22,14 @@ struct method {
         const char *name, *alias;
         enum kind kind;
         const EVP_MD *(*digest)(void);
+        bool pss;
 };
 /* The first of a kind is what such a key is for when nobody says. */
 static const struct method methods[] = {
-        { "HS256", "HMAC", SECRET, EVP_sha256 }, { "HS384", "", SECRET, EVP_sha384 },  { "HS512", "", SECRET, EVP_sha512 },
-        { "RS256", "RSA", RSA_KEY, EVP_sha256 }, { "RS384", "", RSA_KEY, EVP_sha384 }, { "RS512", "", RSA_KEY, EVP_sha512 },
-        { "ES256", "", EC_KEY_P256, EVP_sha256 }, { "EdDSA", "", ED25519_KEY, NULL },
+        { "HS256", "HMAC", SECRET, EVP_sha256, false }, { "HS384", "", SECRET, EVP_sha384, false },  { "HS512", "", SECRET, EVP_sha512, false },
+        { "RS256", "RSA", RSA_KEY, EVP_sha256, false }, { "RS384", "", RSA_KEY, EVP_sha384, false }, { "RS512", "", RSA_KEY, EVP_sha512, false },
+        { "PS256", "", RSA_KEY, EVP_sha256, true },     { "PS384", "", RSA_KEY, EVP_sha384, true },  { "PS512", "", RSA_KEY, EVP_sha512, true },
+        { "ES256", "", EC_KEY_P256, EVP_sha256, false }, { "EdDSA", "", ED25519_KEY, NULL, false },
 };
 
 struct signing_key {
@@ -268,14 +271,14 @@ struct err *signing_key_from_jwk(const json_t *jwk, struct signing_key **ret)
         const struct method *m = alg.n > 0 ? find_method(alg) : NULL;
         EVP_PKEY *p = NULL;
         if (alg.n > 0 && (m == NULL || m->kind == SECRET))
-                return err_new(ERR_INVALID, "keys for \"" STR_FMT "\" are not understood", STR_ARG(alg));
+                return err_new(ERR_INVALID, "the algorithm \"" STR_FMT "\" is not supported", STR_ARG(alg));
         if (str_eq(type, STR("RSA")) && n.n > 0 && e.n > 0)
                 p = rsa_of(n, e);
         else if (str_eq(type, STR("EC")) && str_eq(curve, STR("P-256")) && x.n == ES256_NUMBER && y.n == ES256_NUMBER)
                 p = p256_of(x, y);
         else if (str_eq(type, STR("OKP")) && str_eq(curve, STR("Ed25519")))
                 p = EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, NULL, (const unsigned char *)x.p, x.n);
-        return p != NULL ? new_pair(p, false, m, ret) : err_new(ERR_INVALID, "no public key can be read from the JSON Web Key");
+        return p != NULL ? new_pair(p, false, m, ret) : err_new(ERR_INVALID, "the JSON Web Key is not a valid RSA, P-256 or Ed25519 public key");
 }
 
 void signing_key_free(struct signing_key *k)
@@ -328,10 +331,18 @@ static bool es256_from_der(const unsigned char *der, size_t n, unsigned char out
         return ok;
 }
 
+/* RFC 7518 §3.5: MGF1 uses the signature's hash, as it does by default, and the salt is as long as that hash. */
+static bool set_padding(const struct signing_key *k, EVP_PKEY_CTX *c)
+{
+        return !k->method->pss ||
+               (EVP_PKEY_CTX_set_rsa_padding(c, RSA_PKCS1_PSS_PADDING) > 0 && EVP_PKEY_CTX_set_rsa_pss_saltlen(c, RSA_PSS_SALTLEN_DIGEST) > 0);
+}
+
 static bool verify_pair(const struct signing_key *k, struct str text, const unsigned char *sig, size_t n)
 {
         EVP_MD_CTX *c = EVP_MD_CTX_new();
-        bool ok = c != NULL && EVP_DigestVerifyInit(c, NULL, digest_of(k), NULL, k->pair) == 1 &&
+        EVP_PKEY_CTX *how = NULL; /* c owns it */
+        bool ok = c != NULL && EVP_DigestVerifyInit(c, &how, digest_of(k), NULL, k->pair) == 1 && set_padding(k, how) &&
                   EVP_DigestVerify(c, sig, n, (const unsigned char *)text.p, text.n) == 1;
         EVP_MD_CTX_free(c);
         return ok;
@@ -358,7 +369,8 @@ static size_t sign_pair(const struct signing_key *k, struct str text, unsigned c
 {
         EVP_MD_CTX *c = EVP_MD_CTX_new();
         size_t n = SIGNATURE_MAX;
-        bool ok = c != NULL && EVP_DigestSignInit(c, NULL, digest_of(k), NULL, k->pair) == 1 &&
+        EVP_PKEY_CTX *how = NULL; /* c owns it */
+        bool ok = c != NULL && EVP_DigestSignInit(c, &how, digest_of(k), NULL, k->pair) == 1 && set_padding(k, how) &&
                   EVP_DigestSign(c, out, &n, (const unsigned char *)text.p, text.n) == 1;
         EVP_MD_CTX_free(c);
         return ok ? n : 0;

@@ -1,7 +1,11 @@
 """An OpenID Connect issuer, as far as servers ask one: its description and its keys, by https."""
 
+import contextlib
 import http.server
 import json
+import select
+import socket
+import socketserver
 import ssl
 import subprocess
 import threading
@@ -9,6 +13,31 @@ import time
 import urllib.parse
 
 from lib.tokens import b64
+
+
+class Tunnel(socketserver.ThreadingTCPServer):
+    """An HTTP proxy that connects every caller to the issuer, unless it refuses."""
+    daemon_threads = True
+
+    def __init__(self, issuer):
+        super().__init__(("127.0.0.1", 0), None)
+        self.to, self.heads, self.refuses = issuer.server.server_address, [], False
+        self.url = f"http://me:secret@127.0.0.1:{self.server_address[1]}"
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def finish_request(self, request, client_address):
+        with request.makefile("rb", 0) as lines:
+            self.heads.append(b"".join(iter(lambda: lines.readline().rstrip(), b"")))
+        request.sendall(b"HTTP/1.1 403 No\r\nContent-Length: 0\r\n\r\n" if self.refuses else b"HTTP/1.1 200 OK\r\n\r\n")
+        if self.refuses:
+            return
+        with socket.create_connection(self.to) as there, contextlib.suppress(OSError):
+            while data := (ready := select.select([request, there], [], [])[0][0]).recv(65536):
+                (there if ready is request else request).sendall(data)
+
+    def __exit__(self, *args):
+        self.shutdown()
+        self.server_close()
 
 
 class Issuer:
@@ -65,8 +94,10 @@ class Issuer:
         n = subprocess.run(["openssl", "rsa", "-in", path, "-noout", "-modulus"], check=True, capture_output=True, text=True).stdout.strip().split("=")[1]
         self.keys[kid] = {"path": path, "jwk": {"kty": "RSA", "use": "sig", "alg": "RS256", "kid": kid, "n": b64(bytes.fromhex(n)), "e": "AQAB"}}
 
-    def token(self, kid, named=None, **claims):
+    def token(self, kid, named=None, alg="RS256", **claims):
         claims = {"iss": self.url, "sub": "alice", "exp": int(time.time()) + 600, **claims}
-        text = b64(json.dumps({"alg": "RS256", "kid": named or kid}).encode()) + "." + b64(json.dumps(claims).encode())
-        signed = subprocess.run(["openssl", "dgst", "-sha256", "-sign", self.keys[kid]["path"]], input=text.encode(), check=True, capture_output=True).stdout
+        text = b64(json.dumps({"alg": alg, "kid": named or kid}).encode()) + "." + b64(json.dumps(claims).encode())
+        padding = ["-sigopt", "rsa_padding_mode:pss", "-sigopt", "rsa_pss_saltlen:digest"] if alg.startswith("PS") else []
+        signed = subprocess.run(["openssl", "dgst", f"-sha{alg[2:]}", *padding, "-sign", self.keys[kid]["path"]], input=text.encode(), check=True,
+                                capture_output=True).stdout
         return text + "." + b64(signed)

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from conftest import IS_ORLOP
-from issuer import Issuer
+from issuer import Issuer, Tunnel
 from lib.orlop import BINARY, PATIENCE, Node, make_cert
 
 ORLOP = Path(BINARY).parent / "orlop"
@@ -59,6 +59,15 @@ def test_login(issuer):
         env = {**os.environ, "ORLOP_ENDPOINT": node.url, "ORLOP_TOKEN": token}
         w.expect(w.request("POST", "/v1/tokens", b"{}", {"Authorization": f"Bearer {token}"}))
         subprocess.run([ORLOP, "ls"], env=env, check=True, timeout=4 * PATIENCE)
+
+
+@pytest.mark.parametrize("refuses", [False, True])
+def test_behind_a_proxy(issuer, refuses):
+    offer(issuer, [(200, {"id_token": "a.b.c"})])
+    with Tunnel(issuer) as tunnel:
+        tunnel.refuses = refuses
+        told = login(issuer, "--client", "orlop", https_proxy=tunnel.url, no_proxy="other.example")
+    assert told.stdout == "a.b.c\n" and tunnel.heads and ("connecting directly" in told.stderr) == refuses, told.stderr
 
 
 def test_secret_in_the_form(issuer):

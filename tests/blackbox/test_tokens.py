@@ -13,7 +13,7 @@ import requests
 from aistore.sdk.errors import AISError
 
 from conftest import IS_ORLOP, sdk_client
-from issuer import Issuer
+from issuer import Issuer, Tunnel
 from lib.orlop import BINARY, ROOT, Node, StartFailed, free_port, make_cert, until
 from lib.tokens import ADMIN, CLUSTER_RO, RO, RW, b64, sign, token
 from wire import Wire
@@ -294,6 +294,49 @@ def test_issuer_with_keys_of_its_own(tmp_path):
         assert status(issuer.token("first", admin=True)) == 200  # the keys that are known stay good
         text = requests.get(srv.url + "/metrics", timeout=10).text
         assert re.search(r"auth_invalidiss_count\S+ 2\n", text) and re.search(r"auth_invalidkid_count\S+ [1-9]", text)
+
+
+def trusting(srv, issuer, cert):
+    """Makes the node require the issuer's tokens, and returns a function from a token to the status that it gets."""
+    g = Wire(srv.url)
+    for options in ({"auth.oidc.allowed_iss": f"[{issuer.url}]", "auth.oidc.issuer_ca_bundle": str(cert)}, {"auth.client_auth_required": "true"}):
+        r = g.request("PUT", "/v1/cluster/set-config", params=options, headers={"Authorization": f"Bearer {issuer.token('first', admin=True)}"})
+        assert r.status_code == 200, r.text
+    return lambda t: g.request("GET", "/v1/daemon?what=smap", headers={"Authorization": f"Bearer {t}"}).status_code
+
+
+def test_issuer_algorithms(tmp_path):
+    cert, tls_key = make_cert(tmp_path)
+    issuer = Issuer(tmp_path, cert, tls_key)
+    issuer.add_key("first")
+    first = issuer.keys.pop("first")
+    variants = {"twin": {"alg": "PS256", "kid": "first"}, "first": {}, "PS384": {"alg": "PS384"}, "PS512": {"alg": "PS512"},
+                "odd": {"alg": "XY1"}, "enc": {"use": "enc"}, "weak": {"n": b64(b"\xff" * 128)}}
+    issuer.keys = {kid: {**first, "jwk": {**first["jwk"], "kid": kid, **more}} for kid, more in variants.items()}
+    with Node() as srv:
+        status = trusting(srv, issuer, cert)
+        for kid, alg in (("first", "RS256"), ("first", "PS256"), ("PS384", "PS384"), ("PS512", "PS512")):
+            assert status(issuer.token(kid, alg=alg, admin=True)) == 200, alg
+        assert status(issuer.token("PS384", alg="RS384", admin=True)) == 401
+        signature = issuer.token("first", alg="PS256").rpartition(".")[2]
+        assert status(issuer.token("first", alg="PS256", admin=True).rpartition(".")[0] + "." + signature) == 401
+        for kid, reason in (("odd", "XY1"), ("enc", "not for signatures"), ("weak", "too weak")):
+            until(f"the log names {kid}", lambda k=kid, r=reason: re.search(f'key "{k}" of issuer .* is skipped.*{r}', srv.log()))
+    issuer.close()
+
+
+@pytest.mark.parametrize("way", ["proxy", "excepted", "refused"])
+def test_issuer_behind_a_proxy(tmp_path, way):
+    cert, tls_key = make_cert(tmp_path)
+    issuer = Issuer(tmp_path, cert, tls_key)
+    issuer.add_key("first")
+    with Tunnel(issuer) as tunnel, Node(env={"https_proxy": tunnel.url, "no_proxy": "127.0.0.1" if way == "excepted" else "other.example"}) as srv:
+        tunnel.refuses = way == "refused"
+        assert trusting(srv, issuer, cert)(issuer.token("first", admin=True)) == 200
+        assert bool(tunnel.heads) == (way != "excepted")
+        assert all(head.startswith(b"CONNECT ") and base64.b64encode(b"me:secret") in head for head in tunnel.heads)
+        until("the warning", lambda: ("add it to NO_PROXY" in srv.log()) == tunnel.refuses)
+    issuer.close()
 
 
 def test_issuers_as_they_are(tmp_path):

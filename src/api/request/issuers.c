@@ -10,7 +10,7 @@
 
 #include "api/users/rights.h"
 #include "base/log.h"
-#include "net/http_client.h"
+#include "net/http_proxy.h"
 #include "os/clock.h"
 #include "os/thread.h"
 #include "os/tls.h"
@@ -40,7 +40,8 @@ struct issuer {
 };
 struct issuers {
         struct tls_ctx *tls;
-        struct http_client *client;
+        const struct http_proxies *proxies;
+        struct http_client *direct, *proxied;
         int64_t again_ns, old_ns;
         unsigned n;
         struct issuer list[ISSUERS_MAX];
@@ -58,25 +59,51 @@ static void unref(struct key_set *k)
         free(k);
 }
 
-static struct key_set *read_keys(const json_t *doc)
+static struct err *add_key(struct key_set *set, const json_t *jwk)
+{
+        struct str use = json_str(json_object_get(jwk, "use"));
+        if (use.n > 0 && !str_eq(use, STR("sig")))
+                return err_new(ERR_UNSUPPORTED, "it is not for signatures");
+        if (set->n == KEYS_MAX)
+                return err_new(ERR_TOO_LARGE, "only %u keys of an issuer are used", KEYS_MAX);
+        struct named_key *k = &set->list[set->n];
+        if (!str_copy(k->kid, sizeof(k->kid), json_str(json_object_get(jwk, "kid")))) /* it may be absent (RFC 7517 §4.5) */
+                return err_new(ERR_INVALID, "its ID has more than %u bytes", (unsigned)AUTH_KID_MAX);
+        TRY(signing_key_from_jwk(jwk, &k->key));
+        set->n++;
+        return NULL;
+}
+
+static struct key_set *read_keys(const char *url, const json_t *doc)
 {
         struct key_set *set = calloc(1, sizeof(*set));
         const json_t *keys = json_object_get(doc, "keys"), *jwk;
         size_t i;
         if (set == NULL)
                 return NULL;
-        set->refs = 1; /* a key may have no name (RFC 7517 §4.5) */
+        set->refs = 1;
         json_array_foreach(keys, i, jwk) {
-                struct str use = json_str(json_object_get(jwk, "use")), kid = json_str(json_object_get(jwk, "kid"));
-                struct named_key *k = &set->list[set->n];
-                if (set->n == KEYS_MAX || (use.n > 0 && !str_eq(use, STR("sig"))) || !str_copy(k->kid, sizeof(k->kid), kid))
-                        continue;
-                struct err *e = signing_key_from_jwk(jwk, &k->key);
-                if (e == NULL)
-                        set->n++;
-                err_free(e); /* keys for what is not understood here are no fault */
+                const char *kid = json_string_value(json_object_get(jwk, "kid"));
+                struct err *e = add_key(set, jwk);
+                enum log_level level = err_code(e) == ERR_UNSUPPORTED ? LOG_INFO : LOG_WARN; /* keys for encryption are usual */
+                log_err(level, LOG_FOLDER, e, "key \"%.80s\" of issuer %s is skipped", kid != NULL ? kid : "", url);
         }
         return set;
+}
+
+/* A proxy that was set up for the clouds may not reach an internal issuer, so a direct connection is tried too. */
+static struct err *send_request(struct issuers *s, const struct http_client_request *rq, struct http_reply **ret)
+{
+        char text[256];
+        if (http_proxy_of(s->proxies, &rq->endpoint) == NULL)
+                return http_client_send(s->direct, rq, ret);
+        AUTO_ERR struct err *e = http_client_send(s->proxied, rq, ret);
+        if (e == NULL)
+                return NULL;
+        TRY_WRAP(http_client_send(s->direct, rq, ret), "through HTTPS_PROXY: %s; directly", err_text(e, text, sizeof(text)));
+        log_warn("issuer " STR_FMT " was reached directly, so add it to NO_PROXY; through HTTPS_PROXY: %s", STR_ARG(rq->endpoint.host),
+                 err_text(e, text, sizeof(text)));
+        return NULL;
 }
 
 static struct err *get_json(struct issuers *s, struct str url, json_t **ret)
@@ -89,7 +116,7 @@ static struct err *get_json(struct issuers *s, struct str url, json_t **ret)
         TRY(http_url_split(&a, url, &rq.endpoint, &rq.target));
         if (!rq.endpoint.tls)
                 return err_new(ERR_INVALID, "expecting https");
-        TRY(http_client_send(s->client, &rq, &reply));
+        TRY(send_request(s, &rq, &reply));
         if (http_reply_status(reply) != 200)
                 return err_new(ERR_UNAVAILABLE, "the response has status %d", http_reply_status(reply));
         TRY(http_reply_read_all(reply, ANSWER_MAX, &body));
@@ -109,7 +136,7 @@ static struct err *fetch(struct issuers *s, const char *url, struct key_set **re
         if (!str_eq(json_str(json_object_get(about, "issuer")), str_of(url)))
                 return err_new(ERR_INVALID, "its discovery document names another issuer");
         TRY_WRAP(get_json(s, json_str(json_object_get(about, "jwks_uri")), &keys), "its keys");
-        *ret = read_keys(keys);
+        *ret = read_keys(url, keys);
         return *ret != NULL ? NULL : err_static(ERR_NO_MEMORY);
 }
 
@@ -141,6 +168,11 @@ static void refresh(struct issuers *s, struct issuer *i, int64_t age, bool old_w
 
 /* ---- one token ---- */
 
+static bool fits(const struct named_key *k, const struct auth_parts *p)
+{
+        return str_eq(json_str(json_object_get(p->head, "alg")), str_of(signing_key_method(k->key)));
+}
+
 static enum auth_fault check(struct issuer *i, struct str kid, const struct auth_parts *p, const json_t *audience, int64_t now_s, struct auth_grant **ret)
 {
         struct key_set *keys;
@@ -152,11 +184,15 @@ static enum auth_fault check(struct issuer *i, struct str kid, const struct auth
                         return AUTH_KID;
                 keys->refs++;
         }
-        bool only = keys->n == 1; /* then a token need not name it */
-        for (unsigned k = 0; f == AUTH_KID && k < keys->n; k++)
+        unsigned fitting = 0;
+        for (unsigned k = 0; k < keys->n; k++)
+                fitting += fits(&keys->list[k], p);
+        for (unsigned k = 0; (f == AUTH_KID || f == AUTH_METHOD) && k < keys->n; k++) { /* keys for different algorithms can share an ID */
+                bool only = keys->n == 1 || (fitting == 1 && fits(&keys->list[k], p)); /* then a token need not name it */
                 if ((kid.n == 0 && only) || (kid.n > 0 && str_eq(kid, str_of(keys->list[k].kid))) ||
                     (only && keys->list[k].kid[0] == '\0'))
                         f = auth_parts_check(keys->list[k].key, p, audience, now_s, ret);
+        }
         LOCK_SCOPE(&i->lock);
         unref(keys);
         return f;
@@ -217,7 +253,7 @@ static struct err *add(struct issuers *s, struct str url)
         return NULL;
 }
 
-static struct err *open_all(struct issuers *s, const json_t *list, const struct config *c)
+static struct err *open_all(struct issuers *s, const json_t *list, const struct config *c, const struct http_proxies *proxies)
 {
         const char *ca = config_str_at(c, CONFIG_O_AUTH_OIDC_ISSUER_CA_BUNDLE);
         const json_t *url;
@@ -229,10 +265,12 @@ static struct err *open_all(struct issuers *s, const json_t *list, const struct 
         s->old_ns = old > 0 ? old : OLD_NS;
         TRY_WRAP(tls_client_new(ca[0] != '\0' ? ca : NULL, false, &s->tls), "auth.oidc.issuer_ca_bundle");
         struct http_client_options o = { .connect_timeout_ns = CALL_NS / 2, .total_timeout_ns = CALL_NS, .max_idle = 2, .tls = s->tls };
-        return http_client_new(&o, &s->client);
+        TRY(http_client_new(&o, &s->direct));
+        o.proxies = s->proxies = proxies;
+        return http_client_new(&o, &s->proxied);
 }
 
-struct err *api__issuers_new(const struct config *c, struct issuers **ret)
+struct err *api__issuers_new(const struct config *c, const struct http_proxies *proxies, struct issuers **ret)
 {
         AUTO_JSON json_t *list = NULL;
         struct str text = str_of(config_str_at(c, CONFIG_O_AUTH_OIDC_ALLOWED_ISS));
@@ -241,7 +279,7 @@ struct err *api__issuers_new(const struct config *c, struct issuers **ret)
                 return NULL;
         TRY_WRAP(json_parse(text, SIZE_MAX, &list), "auth.oidc.allowed_iss");
         struct issuers *s = calloc(1, sizeof(*s));
-        struct err *e = s != NULL ? open_all(s, list, c) : err_static(ERR_NO_MEMORY);
+        struct err *e = s != NULL ? open_all(s, list, c, proxies) : err_static(ERR_NO_MEMORY);
         if (e != NULL) {
                 api__issuers_free(s);
                 return e;
@@ -260,7 +298,8 @@ void api__issuers_free(struct issuers *s)
                 mutex_fini(&s->list[i].lock);
                 free(s->list[i].url);
         }
-        http_client_free(s->client);
+        http_client_free(s->direct);
+        http_client_free(s->proxied);
         tls_ctx_free(s->tls);
         free(s);
 }

@@ -7,8 +7,10 @@
 #include "cluster/control.h"
 
 struct issuers;
-/* Those that the configuration allows; *ret null: none. INVALID: an address that is not https, or certificates that can not be read. */
-MUST_CHECK struct err *api__issuers_new(const struct config *c, struct issuers **ret);
+struct http_proxies;
+/* Those that the configuration allows; *ret null: none. INVALID: an address that is not https, or certificates that can not be read.
+ * `proxies` outlives the issuers. */
+MUST_CHECK struct err *api__issuers_new(const struct config *c, const struct http_proxies *proxies, struct issuers **ret);
 /* Null is fine. */
 void api__issuers_free(struct issuers *s);
 /* As auth_token_check, by the key that the token names of its issuer's. Roles of the cluster that have a group of the

@@ -28,6 +28,7 @@
 #include "api/users/token_keys.h"
 #include "auth/authorize.h"
 #include "auth/token.h"
+#include "backend/proxy.h"
 #include "base/digest.h"
 #include "base/log.h"
 #include "base/text.h"
@@ -74,6 +75,8 @@ struct tokens {
         bool always;          /* the native port is beyond loopback: no configuration opens it */
         bool s3_always;       /* the same for the S3 port */
         bool s3_needs_tokens; /* and no access key existed when the node started */
+        struct arena arena;   /* of `proxies` */
+        struct http_proxies proxies; /* for requests to issuers */
         atomic_uint_fast64_t generation;
         struct mutex lock;
         struct rules *rules;  /* guarded by lock */
@@ -155,6 +158,9 @@ struct err *api__tokens_new(const char *file, struct str secret, struct tokens *
                 mutex_init(&t->shards[i].lock, "api.tokens.known", RANK_LEAF);
         for (unsigned i = 0; i < LANES; i++)
                 mutex_init(&t->recent[i].lock, "api.tokens.recent", RANK_LEAF);
+        arena_init(&t->arena, 256, 0);
+        /* Now, because the daemon removes a proxy's password from its environment when it has started. */
+        log_err(LOG_WARN, LOG_FOLDER, backend_environment_https_proxy(&t->arena, &t->proxies), "OpenID Connect issuers are contacted directly");
         t->file = file;
         t->secret = secret.n > 0 ? str_dup(secret) : NULL;
         AUTO_SIGNING_KEY struct signing_key *tried = NULL;
@@ -184,6 +190,7 @@ void api__tokens_free(struct tokens *t)
         }
         mutex_fini(&t->lock);
         rules_unref(t->rules);
+        arena_fini(&t->arena);
         if (t->secret != NULL)
                 explicit_bzero(t->secret, strlen(t->secret));
         free(t->secret);
@@ -210,7 +217,7 @@ void api__tokens_follow(struct tokens *t, const struct config *c)
         }
         log_err(LOG_ERROR, LOG_FOLDER, e, "auth.signature (all tokens are refused)");
         if (r->key == NULL)
-                log_err(LOG_ERROR, LOG_FOLDER, api__issuers_new(c, &r->issuers), "auth.oidc (all tokens are refused)");
+                log_err(LOG_ERROR, LOG_FOLDER, api__issuers_new(c, &t->proxies, &r->issuers), "auth.oidc (all tokens are refused)");
         atomic_init(&r->refs, 1);
         r->audience = config_audience(c);
         {
@@ -624,7 +631,7 @@ struct err *api__tokens_judge_config(struct api_req *r, bool asked, bool admin, 
         if (!config_bool_at(c, CONFIG_O_AUTH_CLIENT_AUTH_REQUIRED) || is_told(r))
                 return NULL;
         TRY_WRAP(config_key(r->api->tokens, c, &key), "auth.signature");
-        TRY(api__issuers_new(c, &issuers));
+        TRY(api__issuers_new(c, &r->api->tokens->proxies, &issuers));
         bool oidc = issuers != NULL;
         api__issuers_free(issuers);
         if (r->api->tokens->file != NULL) /* this node asks already, and has its own key */
