@@ -29,6 +29,8 @@ struct running {
         struct change_pages pages;
         struct flow_gap comparison; /* started_ns 0: this target is making none */
         int64_t saved_ns;
+        char early_after[OBJECT_NAME_MAX + 1]; /* see copy_early() */
+        bool early_done;
         bool tried;   /* this step has contacted the destination */
         bool failing; /* the last step has failed */
 };
@@ -131,12 +133,42 @@ static struct err *drop_backlog(struct running *r)
 
 /* ---- the comparison ---- */
 
+static bool makes_comparisons(const struct running *r, const struct snapshot *s)
+{
+        return snapshot_owns(s, snapshot_digest(r->link.bucket, STR("comparison")));
+}
+
+/* The comparison for a new rule must wait for writes that began without it, but existing objects can be sent meanwhile.
+ * Nothing is recorded: the comparison starts at the first name, and also handles the names that fail here. */
+static struct err *copy_early(struct running *r, const struct snapshot *s, bool *ret_more)
+{
+        AUTO_PAGE struct site_page page = { .n = 0 };
+        struct node *n = r->stream->node;
+        struct flow_gap g;
+        if (r->early_done || !makes_comparisons(r, s))
+                return NULL;
+        TRY(flow__gap_get(n, r->stream->bid, &g));
+        r->early_done = g.clean_ns > r->config.changed_ns || cluster_time_ns(n->cluster) > g.until_ns;
+        if (r->early_done)
+                return NULL;
+        r->tried = true;
+        atomic_store(&r->stream->busy, true);
+        TRY(flow__site_page_after(&r->link, str_of(r->early_after), &page));
+        TRY(flow__site_sync(&r->link, &page));
+        set_error(r->stream, NULL);
+        if (page.more)
+                (void)str_copy(r->early_after, sizeof(r->early_after), page.names[page.n - 1].name);
+        r->early_done = !page.more;
+        *ret_more = page.more;
+        return NULL;
+}
+
 /* Whether this target has a comparison to make now. It goes on from where an earlier one was saved. */
 static struct err *begin_comparison(struct running *r, const struct snapshot *s, bool *ret)
 {
         struct node *n = r->stream->node;
         struct flow_gap g;
-        bool ours = snapshot_owns(s, snapshot_digest(r->link.bucket, STR("comparison")));
+        bool ours = makes_comparisons(r, s);
         if (!ours)
                 r->comparison.started_ns = 0;
         *ret = r->comparison.started_ns != 0;
@@ -188,7 +220,7 @@ static struct err *step(struct running *r, bool *ret_more)
         struct site_stream *s = r->stream;
         AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(s->node->cluster);
         const struct bucket *b = snapshot_bucket_by_id(snap, s->bid);
-        bool compares = false;
+        bool compares = false, early = false;
         *ret_more = false;
         if (b == NULL)
                 return err_static(ERR_CANCELLED);
@@ -200,8 +232,10 @@ static struct err *step(struct running *r, bool *ret_more)
         TRY(begin_comparison(r, snap, &compares));
         if (compares && !is_quiet(r))
                 TRY(compare_page(r));
+        else if (!is_quiet(r))
+                TRY(copy_early(r, snap, &early));
         atomic_store(&s->compared, r->comparison.started_ns != 0 ? r->comparison.names : 0);
-        *ret_more = r->pages.after[0] != '\0' || (r->comparison.started_ns != 0 && !is_quiet(r));
+        *ret_more = early || r->pages.after[0] != '\0' || (r->comparison.started_ns != 0 && !is_quiet(r));
         return NULL;
 }
 
