@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "cli/priv.h"
+#include "meta/rebalance.h"
 #include "os/clock.h"
 
-#define RUNS_PER_EPOCH 100 /* the number of a rebalance is its epoch times this, plus its run */
 #define POLL_NS (500 * NS_PER_MS)
 #define BLOCKERS_NS (15 * NS_PER_SEC) /* after that long, a command that waits says what blocks it */
 
@@ -72,7 +72,7 @@ static int read_moved(struct cli *c, const char *id, struct moved *m)
         if (code)
                 return code;
         uint64_t newest = newest_of(nodes);
-        m->epoch = newest / RUNS_PER_EPOCH;
+        m->epoch = newest / JOB_REBALANCES_PER_EPOCH;
         json_object_foreach(nodes, node, snaps)
         {
                 for (size_t i = 0; i < json_array_size(snaps); i++) {

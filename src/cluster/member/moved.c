@@ -72,7 +72,8 @@ void cluster__moved_forget(struct many *m)
         LOCK_SCOPE(&m->lease);
         for (unsigned i = m->moved_count; i-- > 0;) {
                 const struct cluster_member *member = snapshot_member(s, str_of(m->moved[i].old.id));
-                if (!member || member->port != m->moved[i].old.port || strcmp(member->host, m->moved[i].old.host) != 0)
+                const struct rpc_peer now = member ? cluster_peer_of(member) : (struct rpc_peer){ .port = 0 };
+                if (!member || !same_place(&now, &m->moved[i].old))
                         m->moved[i] = m->moved[--m->moved_count];
         }
 }

@@ -3,6 +3,7 @@
 #define ORLOP_JOBS_CORE_DOCS_H
 
 #include "jobs/core/plan.h"
+#include "meta/rebalance.h"
 
 /* Writes a job's document. Leader: NOT_PRIMARY. */
 MUST_CHECK struct err *jobs__doc_put(struct jobs *js, const struct job_doc *d);
@@ -20,6 +21,5 @@ void jobs__doc_trim(struct jobs *js);
 /* The id of the rebalance that a set of targets brings about, "g<number>": larger for a later one.
  * Those that are started by hand have the numbers in between. */
 const char *job_rebalance_id(uint64_t epoch, unsigned run, char buf[static 40]);
-#define JOB_REBALANCES_PER_EPOCH 100
 
 #endif
