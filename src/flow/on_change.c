@@ -204,6 +204,7 @@ static void stripe_init(struct flow_stripe *s)
         list_init(&s->flights);
         list_init(&s->staged);
         list_init(&s->layout_writes);
+        list_init(&s->changes);
 }
 
 static size_t cursor_bytes(void)
@@ -219,7 +220,6 @@ struct err *flow_start(struct node *n)
                 return err_static(ERR_NO_MEMORY);
         mutex_init(&w->lock, "flow", RANK_FLOW);
         cond_init(&w->changed);
-        list_init(&w->changing);
         w->started_ns = clock_mono_ns();
         w->tend_ns = w->started_ns + TEND_EVERY_NS;
         w->settled_ns = INT64_MAX;

@@ -49,6 +49,8 @@ struct flow_work {
                 struct list flights;       /* struct flight of own/settle.c, by key */
                 struct list staged;        /* struct staged_put of replica/stage.c, by ticket */
                 struct list layout_writes; /* struct layout_write of layout/write.h, by layout */
+                struct list changes;       /* struct flow_change of changes/record.h, by name; oldest first */
+                atomic_uint nchanges;      /* may be read without the lock */
         } stripes[FLOW_KEY_LISTS];
 
         struct mutex lock;   /* RANK_FLOW; guards all below */
@@ -60,7 +62,6 @@ struct flow_work {
                 int64_t since_ns, last_ns;
                 uint64_t epoch; /* of the first failure */
         } failing; /* replica/failing.c */
-        struct list changing; /* struct flow_change of changes/record.h, oldest first */
 
         struct cond changed;     /* for the thread */
         struct thread *keeper;

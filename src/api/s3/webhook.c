@@ -118,8 +118,9 @@ void webhook_logged(const struct change_subscription *to, const struct object_ch
                 e = event_queue_add(&h->own, c->when_ns, buf_str(&message));
         if (e != NULL)
                 count_dropped(h, e);
+        if (atomic_load(&h->has_news) || atomic_exchange(&h->has_news, true))
+                return;
         LOCK_SCOPE(&h->lock);
-        h->has_news = true;
         cond_signal(&h->woken);
 }
 
@@ -218,9 +219,9 @@ static bool wait_for(struct webhook *h, bool news)
 {
         int64_t until = clock_mono_ns() + LOOK_EVERY_NS;
         LOCK_SCOPE(&h->lock);
-        while (!atomic_load(&h->stopping) && !(news && h->has_news) && clock_mono_ns() < until)
+        while (!atomic_load(&h->stopping) && !(news && atomic_load(&h->has_news)) && clock_mono_ns() < until)
                 (void)cond_wait_until(&h->woken, &h->lock, until);
-        h->has_news = false;
+        atomic_store(&h->has_news, false);
         return !atomic_load(&h->stopping);
 }
 

@@ -19,7 +19,7 @@ struct webhook {
         atomic_bool stopping;
         struct mutex lock;
         struct cond woken;
-        bool has_news;                        /* guarded by lock */
+        atomic_bool has_news;                 /* whoever sets it signals `woken` */
         struct thread *thread;
         struct http_client *client;           /* the thread's */
 };

@@ -148,36 +148,56 @@ static bool succeeded(struct node *n, struct err *e)
 
 /* ---- changes in progress ---- */
 
-static void enter(struct flow_change *c)
+/* A change is counted before it takes its stamps. So a stripe without a count gets only stamps that are later than the
+ * clock was, and readers need not lock it. */
+static void enter(struct flow_change *c, struct str name)
 {
-        LOCK_SCOPE(&c->node->work->lock);
+        struct flow_stripe *s = c->stripe = flow__stripe(c->node->work, hash_xxh64(name.p, name.n, 0));
+        LOCK_SCOPE(&s->lock);
+        atomic_fetch_add(&s->nchanges, 1);
         for (unsigned i = 0; i < c->n; i++)
                 c->intents[i] = store_clock_next(c->node->store);
-        list_append(&c->node->work->changing, &c->link);
+        list_append(&s->changes, &c->link);
 }
 
 static void leave(struct flow_change *c)
 {
-        LOCK_SCOPE(&c->node->work->lock);
+        LOCK_SCOPE(&c->stripe->lock);
         list_remove(&c->link);
+        atomic_fetch_sub(&c->stripe->nchanges, 1);
 }
 
 uint64_t flow__changes_horizon(struct node *n)
 {
-        const struct list *all = &n->work->changing;
-        LOCK_SCOPE(&n->work->lock);
-        return list_empty(all) ? store_clock_now(n->store) : LIST_ENTRY(all->next, struct flow_change, link)->intents[0].hlc;
+        uint64_t oldest = store_clock_now(n->store); /* first: see enter() */
+        for (unsigned k = 0; k < FLOW_KEY_LISTS; k++) {
+                struct flow_stripe *s = &n->work->stripes[k];
+                if (atomic_load(&s->nchanges) == 0)
+                        continue;
+                LOCK_SCOPE(&s->lock);
+                if (!list_empty(&s->changes))
+                        oldest = MIN(oldest, LIST_ENTRY(s->changes.next, struct flow_change, link)->intents[0].hlc);
+        }
+        return oldest;
 }
 
-bool flow__change_in_progress(struct node *n, struct stamp intent)
+static bool stripe_has_intent(struct flow_stripe *s, struct stamp intent)
 {
-        LOCK_SCOPE(&n->work->lock);
-        LIST_FOREACH(at, &n->work->changing) {
+        LOCK_SCOPE(&s->lock);
+        LIST_FOREACH(at, &s->changes) {
                 const struct flow_change *c = LIST_ENTRY(at, struct flow_change, link);
                 for (unsigned i = 0; i < c->n; i++)
                         if (stamp_cmp(c->intents[i], intent) == 0)
                                 return true;
         }
+        return false;
+}
+
+bool flow__change_in_progress(struct node *n, struct stamp intent)
+{
+        for (unsigned k = 0; k < FLOW_KEY_LISTS; k++)
+                if (atomic_load(&n->work->stripes[k].nchanges) > 0 && stripe_has_intent(&n->work->stripes[k], intent))
+                        return true;
         return false;
 }
 
@@ -190,7 +210,7 @@ struct err *flow_change_log_append(struct node *n, const struct change_subscript
         arena_init(&a, 256, 0);
         if (n->store == NULL)
                 return err_static(ERR_NOT_OWNER);
-        enter(&c);
+        enter(&c, change->name);
         struct err *e = put_entry(n, to->queue, &(struct change_entry){ false, made, to->detail, *change }, &a, &key);
         leave(&c);
         return e;
@@ -288,7 +308,7 @@ struct err *flow__change_begin(struct node *n, const struct bucket *b, struct st
                 ret->n = 0;
                 return e;
         }
-        enter(ret);
+        enter(ret, name);
         bool writable = true;
         for (unsigned i = 0; i < ret->n; i++) {
                 const struct change_entry intent = { true, ret->intents[i], ret->to[i].detail, ret->change };

@@ -19,7 +19,8 @@ struct flow_change {
         bool replicated;       /* the last of `to` is the queue of replication */
         int64_t began_ns;      /* clock_mono */
         uint64_t epoch;        /* of the placement then */
-        struct list link;      /* flow_work.changing */
+        struct flow_stripe *stripe;
+        struct list link;      /* flow_stripe.changes */
 };
 /* Whether changes of the bucket may have to be logged, or refused because it is a replica. Loops may call it. */
 bool flow__is_watched(struct node *n, const struct snapshot *s, const struct bucket *b);
