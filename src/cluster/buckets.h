@@ -13,6 +13,8 @@ const struct bucket *snapshot_bucket_with_coding(const struct snapshot *s, size_
 bool snapshot_any_lifecycle(const struct snapshot *s);
 /* False if the bucket has no bucket policy. */
 bool snapshot_may_have_policy(const struct snapshot *s, uint64_t bid);
+/* The ID of the i-th bucket whose configuration names this user as its owner; 0 behind the last one. */
+uint64_t snapshot_owned_bucket(const struct snapshot *s, struct str user, size_t i);
 
 /* `old` is null for a new name, and `now` for a name that is gone. A renamed bucket is reported under both names. */
 typedef struct err *bucket_change_fn(void *arg, const struct bucket *old, const struct bucket *now);

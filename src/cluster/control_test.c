@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "cluster/buckets.h"
 #include "meta/placement.h"
 #include "os/clock.h"
 #include "os/thread.h"
@@ -368,6 +369,49 @@ static void test_documents_go_with_their_bucket(void **state)
         cluster_close(c);
 }
 
+static void set_owner(struct cluster *c, uint64_t bid, const char *body)
+{
+        char key[32];
+        snprintf(key, sizeof(key), "s3b/%016llx", (unsigned long long)bid);
+        assert_ok(cluster_doc_put(c, str_of(key), str_of(body)));
+}
+
+/* The user owns exactly a and b, in this order; 0: none. */
+static void assert_owns(const struct snapshot *s, const char *user, uint64_t a, uint64_t b)
+{
+        assert_int_equal(snapshot_owned_bucket(s, str_of(user), 0), a);
+        assert_int_equal(snapshot_owned_bucket(s, str_of(user), 1), b);
+        assert_int_equal(snapshot_owned_bucket(s, str_of(user), 2), 0);
+}
+
+static void test_owned_buckets(void **state)
+{
+        (void)state;
+        struct cluster *c = test_open(dir);
+        const uint64_t one = test_create(c, "one"), two = test_create(c, "two"), three = test_create(c, "three");
+        const struct bck gone = test_bck("three");
+        set_owner(c, two, "{\"owner\":\"ann\"}");
+        set_owner(c, one, "{\"tags\":\"x\",\"owner\":\"ann\"}");
+        set_owner(c, three, "{\"owner\":\"an\"}");
+        const struct snapshot *before = cluster_pin(c);
+        set_owner(c, one, "{\"owner\":\"bob\"}");
+        set_owner(c, two, "{\"owner\":\"ann\",\"acl\":\"private\"}");
+        assert_ok(cluster_bucket_destroy(c, &gone, NULL));
+        assert_owns(before, "ann", MIN(one, two), MAX(one, two));
+        assert_owns(before, "an", three, 0);
+        assert_owns(before, "bob", 0, 0);
+        cluster_unpin(before);
+        for (unsigned restarts = 0; restarts < 2; restarts++) {
+                const struct snapshot *s = cluster_pin(c);
+                assert_owns(s, "ann", two, 0);
+                assert_owns(s, "bob", one, 0);
+                assert_owns(s, "an", 0, 0);
+                cluster_unpin(s);
+                cluster_close(c);
+                c = restarts == 0 ? test_open(dir) : NULL;
+        }
+}
+
 static void test_watch(void **state)
 {
         (void)state;
@@ -591,6 +635,7 @@ int main(void)
                 T(test_first_start_and_reopen), T(test_given_identity), T(test_buckets),     T(test_props),
                 T(test_config),                 T(test_own_config),         T(test_mountpaths_and_map), T(test_watch),
                 T(test_documents_go_with_their_bucket),   T(test_many_buckets),
+                T(test_owned_buckets),
                 T(test_readers_and_changes),    T(test_concurrent_changes), T(test_origin_survives_rename), T(test_documents),
                 T(test_alone),
         };

@@ -439,6 +439,11 @@ bool snapshot_may_have_policy(const struct snapshot *s, uint64_t bid)
         return find_trait(s, TRAIT_POLICY, bid) != NULL;
 }
 
+uint64_t snapshot_owned_bucket(const struct snapshot *s, struct str user, size_t i)
+{
+        return cluster__traits_owned(&view_of(s)->full->traits, user, i);
+}
+
 const char *snapshot_replicated_prefix(const struct snapshot *s, uint64_t bid)
 {
         const struct trait_item *item = find_trait(s, TRAIT_SENDS, bid);

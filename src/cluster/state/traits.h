@@ -22,11 +22,14 @@ struct trait_item {
 /* For each trait, the buckets that have it, by ID. All zero: those of no documents. */
 struct traits {
         struct tree *of[TRAITS];
+        struct tree *owned; /* the buckets that have an owner, by owner and then by ID */
 };
 
 /* Makes the traits of the documents `to` out of those of the documents `from`. NO_MEMORY. The caller frees *ret in any case. */
 MUST_CHECK struct err *cluster__traits_follow(const struct traits *before, const struct docs *from, const struct docs *to,
                                               struct traits *ret);
+/* See snapshot_owned_bucket(). */
+uint64_t cluster__traits_owned(const struct traits *t, struct str user, size_t i);
 /* Frees them. */
 void cluster__traits_fini(struct traits *t);
 

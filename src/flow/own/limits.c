@@ -4,9 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "cluster/buckets.h"
 #include "flow/work.h"
-
-#define S3_RULES "s3b/" /* api/s3/rules.h: {owner}, by the bucket's id */
 
 static struct err *number(const json_t *doc, const char *name, uint64_t *ret)
 {
@@ -123,9 +122,8 @@ struct flow_amount flow__limit_held(struct node *n, const struct limit *x)
 struct reading {
         const struct snapshot *snap;
         struct flow_limits new;
-        json_t *owners; /* {ID: user} */
+        json_t *owners; /* {ID: user}, as the documents of buckets name them */
         unsigned kinds;
-        bool by_owner; /* a user has a quota on space */
 };
 
 static bool has_space(const struct limit *x)
@@ -166,21 +164,8 @@ static struct err *read_limit(void *arg, struct str key, struct str body)
                 return err_static(ERR_NO_MEMORY);
         x.id = hash_xxh64(of.p, of.n, 0) | 1;
         r->kinds |= (has_space(&x) ? LIMITED_SPACE : 0) | (x.is.requests != 0 || x.is.traffic != 0 ? LIMITED_RATE : 0);
-        r->by_owner |= has_space(&x) && str_starts(of, STR(LIMITS_USER));
         l->list[l->n++] = x;
         return NULL;
-}
-
-static struct err *read_owner(void *arg, struct str key, struct str body)
-{
-        struct reading *r = arg;
-        AUTO_JSON json_t *doc = NULL;
-        struct str id = str_skip(key, sizeof(S3_RULES) - 1);
-        char text[20];
-        if (!str_copy(text, sizeof(text), id) || json_object_get(r->owners, text) != NULL)
-                return NULL;
-        TRY(json_parse(body, SIZE_MAX, &doc));
-        return note_owner(r, id, json_str(json_object_get(doc, "owner")));
 }
 
 /* The bucket counts for this limit, if there is one with space. */
@@ -209,48 +194,55 @@ static int by_bid(const void *a, const void *b)
         return (x->bid > y->bid) - (x->bid < y->bid);
 }
 
-/* Enough if only buckets have quotas. The limits are sorted by their IDs already. */
-static struct err *add_limited_buckets(struct reading *r)
+static bool exists(const struct snapshot *s, uint64_t bid)
 {
-        for (size_t i = 0; i < r->new.n; i++) {
-                struct str of = str_of(r->new.list[i].of);
-                uint64_t bid;
-                const struct bucket *b = str_hex64(of, &bid) ? snapshot_bucket_by_id(r->snap, bid) : NULL;
-                if (b != NULL && b->bid == bid && !bck_is_removed(&b->bck))
+        const struct bucket *b = snapshot_bucket_by_id(s, bid);
+        return b != NULL && b->bid == bid && !bck_is_removed(&b->bck);
+}
+
+/* A bucket that has a document counts for its own limit, and for that of the user whom the document names. */
+static struct err *add_limited_bucket(struct reading *r, const char *id)
+{
+        const char *named = json_string_value(json_object_get(r->owners, id));
+        char user[300];
+        uint64_t bid;
+        if (!str_hex64(str_of(id), &bid) || !exists(r->snap, bid))
+                return NULL;
+        TRY(add_bucket(r, bid, str_of(id)));
+        if (named == NULL)
+                return NULL;
+        snprintf(user, sizeof(user), LIMITS_USER "%s", named);
+        return add_bucket(r, bid, str_of(user));
+}
+
+/* Any other bucket counts for its owner. */
+static struct err *add_owned_buckets(struct reading *r, struct str of)
+{
+        const struct str user = str_skip(of, sizeof(LIMITS_USER) - 1);
+        uint64_t bid;
+        for (size_t i = 0; (bid = snapshot_owned_bucket(r->snap, user, i)) != 0; i++) {
+                char id[20];
+                snprintf(id, sizeof(id), "%016llx", (unsigned long long)bid);
+                if (json_object_get(r->owners, id) == NULL && exists(r->snap, bid))
                         TRY(add_bucket(r, bid, of));
         }
         return NULL;
 }
 
-static struct err *add_buckets(struct reading *r)
+/* Looks only at the buckets that a limit applies to. */
+static struct err *read_all(struct node *n, struct reading *r)
 {
-        for (size_t i = 0; i < r->snap->bucket_count; i++) {
-                const struct bucket *b = snapshot_bucket_at(r->snap, i);
-                char id[20], user[300];
-                if (bck_is_removed(&b->bck))
-                        continue;
-                snprintf(id, sizeof(id), "%016llx", (unsigned long long)b->bid);
-                TRY(add_bucket(r, b->bid, str_of(id)));
-                const char *owner = json_string_value(json_object_get(r->owners, id));
-                if (owner == NULL)
-                        continue;
-                snprintf(user, sizeof(user), LIMITS_USER "%s", owner);
-                TRY(add_bucket(r, b->bid, str_of(user)));
+        TRY(cluster_doc_each(n->cluster, STR(LIMITS_DOC), read_limit, r));
+        for (size_t i = 0; i < r->new.n && r->kinds & LIMITED_SPACE; i++) {
+                const struct limit *x = &r->new.list[i];
+                if (!str_starts(str_of(x->of), STR(LIMITS_USER)))
+                        TRY(add_limited_bucket(r, x->of));
+                else if (has_space(x))
+                        TRY(add_owned_buckets(r, str_of(x->of)));
         }
         if (r->new.nbuckets > 0)
                 qsort(r->new.buckets, r->new.nbuckets, sizeof(*r->new.buckets), by_bid);
         return NULL;
-}
-
-static struct err *read_all(struct node *n, struct reading *r)
-{
-        TRY(cluster_doc_each(n->cluster, STR(LIMITS_DOC), read_limit, r));
-        if (!(r->kinds & LIMITED_SPACE))
-                return NULL;
-        if (!r->by_owner)
-                return add_limited_buckets(r);
-        TRY(cluster_doc_each(n->cluster, STR(S3_RULES), read_owner, r));
-        return add_buckets(r);
 }
 
 /* What is going on stays with limits that stay. A quota that has changed is granted anew. */

@@ -50,6 +50,11 @@ uint64_t snapshot_replicated_bucket(const struct snapshot *s, size_t i)
         return (void)s, (void)i, 0;
 }
 
+uint64_t snapshot_owned_bucket(const struct snapshot *s, struct str user, size_t i)
+{
+        return (void)s, (void)user, (void)i, 0;
+}
+
 bool snapshot_is_replica(const struct snapshot *s, uint64_t bid)
 {
         return (void)s, (void)bid, false;
