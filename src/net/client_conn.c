@@ -102,7 +102,6 @@ static struct err *open_tunnel(struct client_conn *c, const struct http_endpoint
         struct client_patience w = { .idle_ns = INT64_MAX / 2, .total_deadline_ns = deadline_ns };
         struct http_response_head head;
         AUTO_BUF struct buf b = BUF_INIT;
-        size_t sent;
 
         buf_adds(&b, STR("CONNECT "));
         client__write_host(at, true, &b);
@@ -112,7 +111,7 @@ static struct err *open_tunnel(struct client_conn *c, const struct http_endpoint
         buf_adds(&b, proxy->head);
         buf_adds(&b, STR("\r\n"));
         TRY(buf_err(&b));
-        TRY(client__conn_send(c, b.p, b.n, false, &w, NULL, &sent));
+        TRY(client__conn_send(c, &(struct iovec){ b.p, b.n }, 1, false, &w, NULL));
         TRY(read_tunnel_head(c, &w, &head));
         if (head.status / 100 == 2)
                 return NULL;
@@ -210,21 +209,21 @@ bool client__conn_readable(const struct client_conn *c)
 }
 
 /* One attempt; *ret_n = 0 with *ret_events set when it must be waited for. */
-static struct err *send_some(struct client_conn *c, const void *p, size_t n, bool more, size_t *ret_n,
+static struct err *send_some(struct client_conn *c, struct iovec *iov, unsigned n, bool more, size_t *ret_n,
                              short *ret_events)
 {
         ssize_t r;
 
         *ret_n = 0;
         if (c->tls) {
-                enum tls_result t = tls_write(c->tls, p, n, ret_n);
+                enum tls_result t = tls_writev(c->tls, iov, n, false, ret_n);
 
                 *ret_events = tls_events(t);
                 if (t == TLS_FAILED || t == TLS_CLOSED)
                         return err_new(ERR_CLOSED, "TLS: %s", tls_failure(c->tls));
                 return NULL;
         }
-        r = send(c->fd, p, n, MSG_NOSIGNAL | (more ? MSG_MORE : 0));
+        r = sendmsg(c->fd, &(struct msghdr){ .msg_iov = iov, .msg_iovlen = n }, MSG_NOSIGNAL | (more ? MSG_MORE : 0));
         *ret_events = POLLOUT;
         if (r >= 0)
                 *ret_n = (size_t)r;
@@ -235,18 +234,20 @@ static struct err *send_some(struct client_conn *c, const void *p, size_t n, boo
         return NULL;
 }
 
-struct err *client__conn_send(struct client_conn *c, const void *p, size_t n, bool more,
-                              const struct client_patience *w, bool *ret_readable, size_t *ret_sent)
+struct err *client__conn_send(struct client_conn *c, struct iovec *iov, unsigned n, bool more,
+                              const struct client_patience *w, bool *ret_readable)
 {
-        const char *at = p;
-
-        *ret_sent = 0;
-        while (*ret_sent < n) {
-                size_t k;
+        for (size_t k = 0;;) {
                 short events, got = 0;
 
-                TRY(send_some(c, at + *ret_sent, n - *ret_sent, more, &k, &events));
-                *ret_sent += k;
+                for (; n > 0 && k >= iov->iov_len; iov++, n--) {
+                        k -= iov->iov_len;
+                        iov->iov_len = 0;
+                }
+                if (n == 0)
+                        return NULL;
+                *iov = client__iov((const char *)iov->iov_base + k, iov->iov_len - k);
+                TRY(send_some(c, iov, n, more, &k, &events));
                 if (k > 0)
                         continue;
                 if (ret_readable && !c->is_tls)
@@ -257,7 +258,6 @@ struct err *client__conn_send(struct client_conn *c, const void *p, size_t n, bo
                         return NULL;
                 }
         }
-        return NULL;
 }
 
 static bool is_crawling(const struct client_patience *w)

@@ -5,8 +5,10 @@
 #include <stdlib.h>
 
 #include "net/priv.h"
+#include "os/bulk.h"
 
 #define KEEP_HEAD ((size_t)8 * 1024)
+#define FIRST_CHUNK ((size_t)16 * 1024) /* of the arena: enough for an S3 read, which then calls no malloc() */
 
 static void drop_large(struct buf *b, size_t keep)
 {
@@ -14,6 +16,14 @@ static void drop_large(struct buf *b, size_t keep)
                 buf_fini(b);
         else
                 buf_clear(b);
+}
+
+static void drop_piece(struct net_out *o)
+{
+        if (o->piece_is_bulk)
+                bulk_give(o->piece.p);
+        else
+                buf_fini(&o->piece);
 }
 
 struct exchange *net__exchange_take(struct net_loop *lp)
@@ -33,7 +43,7 @@ struct exchange *net__exchange_take(struct net_loop *lp)
                 return NULL;
         }
         x->cap = NET_IN_FIRST;
-        arena_init(&x->arena, (size_t)4 * 1024, (size_t)64 << 20);
+        arena_init(&x->arena, FIRST_CHUNK, (size_t)64 << 20);
         x->rq.head = &x->head;
         x->rq.arena = &x->arena;
         return x;
@@ -45,7 +55,7 @@ void net__exchange_free(struct exchange *x)
         arena_fini(&x->arena);
         buf_fini(&x->rs.head);
         buf_fini(&x->out.head);
-        buf_fini(&x->out.piece);
+        drop_piece(&x->out);
         buf_fini(&x->collected);
         free(x);
 }
@@ -69,7 +79,7 @@ void net__exchange_reset(struct exchange *x)
         x->rs.user = NULL;
         drop_large(&x->rs.head, KEEP_HEAD);
         drop_large(&x->out.head, KEEP_HEAD);
-        drop_large(&x->out.piece, 0);
+        drop_piece(&x->out);
         x->out = (struct net_out){ .head = x->out.head };
         x->body = (struct net_body){ .ended = true };
         x->rq.body_mem = STR_NONE;

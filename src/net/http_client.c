@@ -295,20 +295,25 @@ static struct err *answered_early(struct http_reply *r, bool *ret)
         return NULL;
 }
 
-/* Sends n bytes; *ret_stop when a final answer came first. */
-static struct err *send_all(struct http_reply *r, const char *p, size_t n, bool more, bool *ret_stop)
+/* Sends n pieces, and uses them up; *ret_stop when a final answer came first. */
+static struct err *send_pieces(struct http_reply *r, struct iovec *iov, unsigned n, bool more, bool *ret_stop)
 {
-        while (n > 0 && !*ret_stop) {
+        while (!*ret_stop) {
                 bool readable = false;
-                size_t sent;
 
-                TRY(client__conn_send(r->conn, p, n, more, &r->patience, &readable, &sent));
-                p += sent;
-                n -= sent;
-                if (readable)
-                        TRY(answered_early(r, ret_stop));
+                TRY(client__conn_send(r->conn, iov, n, more, &r->patience, &readable));
+                if (!readable)
+                        break;
+                TRY(answered_early(r, ret_stop));
         }
         return NULL;
+}
+
+static struct err *send_all(struct http_reply *r, const char *p, size_t n, bool more, bool *ret_stop)
+{
+        struct iovec iov = client__iov(p, n);
+
+        return send_pieces(r, &iov, 1, more, ret_stop);
 }
 
 /* A body from a callback, as it is or in chunks. 16 bytes before the piece and 8 behind it are room for the chunk's
@@ -551,11 +556,24 @@ bool http_reply_is_here(const struct http_reply *r)
         return r->have_head;
 }
 
+/* Sends what was gathered, and then a chunk's data straight from the caller's memory. */
+static struct err *push_uncopied(struct http_reply *r, const void *p, size_t n)
+{
+        struct iovec iov[] = { client__iov(r->out.p, r->out.n), client__iov(p, n), client__iov("\r\n", 2) };
+        bool stop = false;
+
+        TRY(buf_err(&r->out));
+        buf_clear(&r->out);
+        return send_pieces(r, iov, ARRAY_LEN(iov), true, &stop);
+}
+
 struct err *http_client_push(struct http_reply *r, const void *p, size_t n)
 {
         if (n == 0 || r->have_head)
                 return NULL;
         buf_printf(&r->out, "%zx\r\n", n);
+        if (n >= CLIENT_PIECE)
+                return push_uncopied(r, p, n);
         buf_add(&r->out, p, n);
         buf_add(&r->out, "\r\n", 2);
         return r->out.n < CLIENT_PIECE ? buf_err(&r->out) : push_out(r, true);

@@ -3,6 +3,8 @@
 #ifndef ORLOP_NET_HTTP_CLIENT_PRIV_H
 #define ORLOP_NET_HTTP_CLIENT_PRIV_H
 
+#include <sys/uio.h>
+
 #include "base/list.h"
 #include "net/http_client.h"
 #include "net/http_parse.h"
@@ -50,10 +52,14 @@ void client__conn_untrack(struct client_conn *c);
 void client__conn_abandon(struct client_conn *c);
 /* Whether an idle connection still looks open. Does not wait. */
 bool client__conn_alive(struct client_conn *c);
-/* Sends all n bytes. `more`: further bytes follow at once. With ret_readable, stops early and sets it when the peer
- * has something to say before everything went out; *ret_sent tells how far it got. CLOSED, TIMEOUT. */
-MUST_CHECK struct err *client__conn_send(struct client_conn *c, const void *p, size_t n, bool more,
-                                         const struct client_patience *w, bool *ret_readable, size_t *ret_sent);
+/* Sends n pieces, and cuts what went out off them. `more`: further bytes follow at once. With ret_readable, stops early
+ * and sets it when the peer has something to say before everything went out. CLOSED, TIMEOUT. */
+MUST_CHECK struct err *client__conn_send(struct client_conn *c, struct iovec *iov, unsigned n, bool more,
+                                         const struct client_patience *w, bool *ret_readable);
+static inline struct iovec client__iov(const void *p, size_t n)
+{
+        return (struct iovec){ (void *)(uintptr_t)p, n };
+}
 /* Receives up to n bytes; 0 when the peer ended. CLOSED (reset), TIMEOUT. */
 MUST_CHECK struct err *client__conn_recv(struct client_conn *c, void *p, size_t n, struct client_patience *w,
                                          size_t *ret_n);

@@ -13,6 +13,8 @@
 #include "net/spans.h"
 #include "os/clock.h"
 
+#define AT_ONCE_MAX ((size_t)1 << 20) /* allocated on the strength of Content-Length alone */
+
 struct err *client__reply_fill(struct http_reply *r)
 {
         char *p = buf_reserve(&r->in, 8192);
@@ -206,20 +208,20 @@ struct err *http_reply_read_all(struct http_reply *r, size_t max, struct buf *b)
 
         if (http_reply_length(r) > 0 && !r->is_head && (uint64_t)http_reply_length(r) > max)
                 return err_new(ERR_TOO_LARGE, "the response is longer than %zu bytes", max);
-        for (;;) {
-                char *p = buf_reserve(b, CLIENT_PIECE);
-                size_t n;
+        do {
+                /* A known length is allocated at once, so that the buffer is not copied as it grows. */
+                size_t room = r->body == REPLY_LENGTH ? (size_t)MIN(r->left, (uint64_t)AT_ONCE_MAX) : CLIENT_PIECE, n;
+                char *p = buf_reserve(b, room);
 
                 if (!p)
                         return buf_err(b);
-                TRY(http_reply_read(r, p, CLIENT_PIECE, &n));
-                if (n == 0 && r->ended)
-                        return NULL;
+                TRY(http_reply_read(r, p, room, &n));
                 total += n;
                 if (total > max)
                         return err_new(ERR_TOO_LARGE, "the response is longer than %zu bytes", max);
                 b->n += n;
-        }
+        } while (!r->ended);
+        return NULL;
 }
 
 /* Reads what is left if it is short and already here, so that the connection can serve again. */

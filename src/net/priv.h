@@ -92,6 +92,7 @@ struct net_out {
         unsigned part;
         int64_t part_off;
         struct buf piece; /* of a generated body, or of a file on a TLS connection */
+        bool piece_is_bulk; /* its memory is of os/bulk.h */
         size_t piece_off, piece_content;
         bool gen_end, gen_chunked;
         bool begun; /* by http_req_keep_alive(): `head` has all bytes of the response, with their framing */

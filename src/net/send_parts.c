@@ -12,10 +12,13 @@
 
 #include "base/log.h"
 #include "net/priv.h"
+#include "os/bulk.h"
 #include "os/file.h"
 
 #define PARTS_IOV 512u                /* pieces of memory in one call */
 #define TLS_ALONE ((int64_t)4 * 1024) /* a part of so many bytes is worth records of its own */
+/* Of a file for another node. With its TLS framing it fits two of the kernel's largest packets; 128 KiB would need three. */
+#define NODE_PIECE ((size_t)124 * 1024)
 
 const struct body_part *net__part(struct exchange *x)
 {
@@ -130,16 +133,21 @@ static enum net_sent fill_piece(struct conn *c, bool on_worker)
         struct net_out *o = &x->out;
         buf_clear(&o->piece);
         o->piece_off = 0;
-        char *to = buf_reserve(&o->piece, NET_PIECE);
+        const size_t most = c->who ? NODE_PIECE : NET_PIECE;
+        if (c->who && !o->piece.p && (o->piece.p = bulk_take()) != NULL) {
+                o->piece.cap = most; /* so it never grows */
+                o->piece_is_bulk = true;
+        }
+        char *to = buf_reserve(&o->piece, most);
         if (!to)
                 return NET_SENT_LOST;
         size_t n = 0;
-        for (const struct body_part *p; n < NET_PIECE && (p = net__part(x)) != NULL && !leaves_as_it_lies(c, p);) {
-                ssize_t k = MIN((ssize_t)(NET_PIECE - n), (ssize_t)(p->length - o->part_off));
+        for (const struct body_part *p; n < most && (p = net__part(x)) != NULL && !leaves_as_it_lies(c, p);) {
+                ssize_t k = MIN((ssize_t)(most - n), (ssize_t)(p->length - o->part_off));
                 if (p->mem)
                         memcpy(to + n, p->mem + o->part_off, (size_t)k);
                 else
-                        k = read_part(p, o->part_off, to + n, NET_PIECE - n, on_worker || c->cold_ok);
+                        k = read_part(p, o->part_off, to + n, most - n, on_worker || c->cold_ok);
                 if (k < 0) {
                         log_warn("request %llu: file body cannot be read", (unsigned long long)x->rq.id);
                         return NET_SENT_LOST;

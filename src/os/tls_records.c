@@ -217,10 +217,12 @@ static bool seal_some(struct tls_records *r, const struct iovec *iov, unsigned n
         return true;
 }
 
-static enum tls_result send_sealed(struct tls_records *r)
+/* `more`: the caller has further bytes, which can fill the last TCP segment. */
+static enum tls_result send_sealed(struct tls_records *r, bool more)
 {
+        const int flags = MSG_NOSIGNAL | MSG_DONTWAIT | (more ? MSG_MORE : 0);
         while (r->sealed_at < r->sealed_end) {
-                ssize_t k = send(r->fd, r->sealed + r->sealed_at, r->sealed_end - r->sealed_at, MSG_NOSIGNAL | MSG_DONTWAIT);
+                ssize_t k = send(r->fd, r->sealed + r->sealed_at, r->sealed_end - r->sealed_at, flags);
                 if (k < 0 && errno == EAGAIN)
                         return TLS_WANT_WRITE;
                 if (k < 0 && errno != EINTR)
@@ -250,7 +252,7 @@ enum tls_result os__records_writev(struct tls_records *r, const struct iovec *io
                 all += iov[i].iov_len;
         if (all < r->taken)
                 return fail(r, "a write was not made again as it was");
-        enum tls_result result = send_sealed(r);
+        enum tls_result result = send_sealed(r, r->taken < all);
         if (result == TLS_FAILED)
                 return fail(r, "connection lost");
         if (result == TLS_OK)
@@ -268,7 +270,7 @@ static void send_alert(struct tls_records *r, unsigned char what)
 {
         const char alert[] = { what == ALERT_CLOSE ? 1 : 2, (char)what };
         if (!r->sealed && has_room(r) && seal(r, TYPE_ALERT, alert, sizeof(alert)))
-                (void)send_sealed(r);
+                (void)send_sealed(r, false);
 }
 
 void os__records_shutdown(struct tls_records *r)

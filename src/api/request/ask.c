@@ -25,7 +25,7 @@
 #define VISIBLE_NS (5 * NS_PER_SEC) /* until a change that the leader made is here too */
 #define ANSWER_MAX ((size_t)1 << 20)
 #define WHOLE_MAX ((int64_t)1024 * 1024)
-#define STREAM_STEP ((size_t)64 * 1024)
+#define STREAM_STEP ((size_t)124 * 1024) /* what a node sends at a time */
 
 /* ---- the side that asks ---- */
 
