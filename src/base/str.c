@@ -23,8 +23,13 @@ bool str_eq_nocase(struct str a, struct str b)
 {
         if (a.n != b.n)
                 return false;
-        for (size_t i = 0; i < a.n; i++)
-                if (str_lower(a.p[i]) != str_lower(b.p[i]))
+        size_t i = 0;
+        while (i + 8 <= a.n && memcmp(a.p + i, b.p + i, 8) == 0) /* the case is usually the same */
+                i += 8;
+        if (i > 0 && i + 8 > a.n && memcmp(a.p + a.n - 8, b.p + a.n - 8, 8) == 0)
+                return true;
+        for (; i < a.n; i++)
+                if (a.p[i] != b.p[i] && str_lower(a.p[i]) != str_lower(b.p[i]))
                         return false;
         return true;
 }

@@ -19,6 +19,14 @@ static void test_compare(void **state)
         assert_int_equal(str_cmp(STR_NONE, STR("")), 0);
         assert_true(str_eq_nocase(STR("Content-LENGTH"), STR("content-length")));
         assert_false(str_eq_nocase(STR("[x"), STR("{x")));
+        for (size_t n = 1; n <= 26; n++) /* a difference at each place, whatever is compared in words */
+                for (size_t i = 0; i < n; i++) {
+                        char a[] = "abcdefghijklmnopqrstuvwxyz", b[] = "abcdefghijklmnopqrstuvwxyz";
+                        b[i] = (char)('A' + i);
+                        assert_true(str_eq_nocase((struct str){ a, n }, (struct str){ b, n }));
+                        b[i] = '-';
+                        assert_false(str_eq_nocase((struct str){ a, n }, (struct str){ b, n }));
+                }
         assert_true(str_starts(STR("abc"), STR("ab")) && !str_starts(STR("a"), STR("ab")));
         assert_true(str_ends(STR("a.tar"), STR(".tar")) && !str_ends(STR("ar"), STR(".tar")));
 }

@@ -160,10 +160,10 @@ bool bck_eq(const struct bck *a, const struct bck *b)
 
 int bck_cmp(const struct bck *a, const struct bck *b)
 {
-        int d = strcmp(provider_name(a->provider), provider_name(b->provider));
-        if (d == 0)
+        int d = a->provider == b->provider ? 0 : strcmp(provider_name(a->provider), provider_name(b->provider));
+        if (d == 0 && (a->ns_uuid[0] || b->ns_uuid[0]))
                 d = strcmp(a->ns_uuid, b->ns_uuid);
-        if (d == 0)
+        if (d == 0 && (a->ns_name[0] || b->ns_name[0]))
                 d = strcmp(a->ns_name, b->ns_name);
         return d ? d : strcmp(a->name, b->name);
 }

@@ -3,6 +3,8 @@
 
 #include <stdio.h>
 
+#include "net/chars.h"
+
 struct str http_req_header(const struct http_req *rq, struct str name)
 {
         return http_head_find(rq->head, name);
@@ -29,17 +31,12 @@ bool http_req_add_header(struct http_req *rq, struct str name, struct str value)
         return true;
 }
 
-static bool is_control(char b)
-{
-        return ((unsigned char)b < 0x20 && b != '\t') || b == 0x7f;
-}
-
 /* A value that came from a client must not be able to end its line. */
 static void add_escaped(struct buf *b, struct str value)
 {
         size_t from = 0;
         for (size_t i = 0; i < value.n; i++) {
-                if (!is_control(value.p[i]))
+                if (LIKELY(net__chars[(unsigned char)value.p[i]] & CHAR_FIELD))
                         continue;
                 buf_add(b, value.p + from, i - from);
                 buf_printf(b, "%%%02X", (unsigned)(unsigned char)value.p[i]);
@@ -51,10 +48,12 @@ static void add_escaped(struct buf *b, struct str value)
 void http_resp_header(struct http_resp *rs, const char *name, struct str value)
 {
         buf_adds(&rs->head, str_of(name));
-        buf_adds(&rs->head, STR(": "));
+        buf_addc(&rs->head, ':');
+        buf_addc(&rs->head, ' ');
         if (value.n)
                 add_escaped(&rs->head, value);
-        buf_adds(&rs->head, STR("\r\n"));
+        buf_addc(&rs->head, '\r');
+        buf_addc(&rs->head, '\n');
 }
 
 void http_resp_headerf(struct http_resp *rs, const char *name, const char *fmt, ...)
@@ -81,6 +80,17 @@ void http_resp_headerf(struct http_resp *rs, const char *name, const char *fmt, 
 void http_resp_head_raw(struct http_resp *rs, struct str lines)
 {
         buf_adds(&rs->head, lines);
+}
+
+void http_resp_content_range(struct http_resp *rs, uint64_t offset, uint64_t length, uint64_t size)
+{
+        buf_adds(&rs->head, STR("Content-Range: bytes "));
+        buf_addu(&rs->head, offset);
+        buf_addc(&rs->head, '-');
+        buf_addu(&rs->head, offset + length - 1);
+        buf_addc(&rs->head, '/');
+        buf_addu(&rs->head, size);
+        buf_adds(&rs->head, STR("\r\n"));
 }
 
 /* One body per response: a second one is a bug of the handler. */

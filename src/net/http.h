@@ -55,6 +55,8 @@ bool http_req_add_header(struct http_req *rq, struct str name, struct str value)
 /* Reads the next up to n bytes of the body; *ret_n = 0 at its end. Sends "100 Continue" first if that was asked for. Errors: MALFORMED, CLOSED, TIMEOUT
  * (slower than the minimum rate). Works for body_mem too. */
 MUST_CHECK struct err *http_req_read(struct http_req *rq, void *p, size_t n, size_t *ret_n);
+/* Only if the body is in body_mem: the next read begins at its start again. */
+void http_req_rewind(struct http_req *rq);
 /* The whole body into the arena; longer than max: TOO_LARGE. */
 MUST_CHECK struct err *http_req_read_all(struct http_req *rq, size_t max, struct str *ret);
 
@@ -126,6 +128,8 @@ void http_resp_header(struct http_resp *rs, const char *name, struct str value);
 void http_resp_headerf(struct http_resp *rs, const char *name, const char *fmt, ...) PRINTF_LIKE(3, 4);
 /* Adds ready-made header lines (each with CRLF). */
 void http_resp_head_raw(struct http_resp *rs, struct str lines);
+/* Adds Content-Range for `length` > 0 bytes at `offset` of an object of this size. */
+void http_resp_content_range(struct http_resp *rs, uint64_t offset, uint64_t length, uint64_t size);
 /* A body in memory; release(arg) when done (may be null: static or arena memory). */
 void http_resp_mem(struct http_resp *rs, struct str body, void (*release)(void *), void *arg);
 /* A range of one open file. The descriptor stays the caller's, closed in release if at all. */

@@ -168,6 +168,12 @@ static size_t read_mem(struct http_req *rq, struct net_body *b, void *p, size_t 
         return n;
 }
 
+void http_req_rewind(struct http_req *rq)
+{
+        ASSERT(rq->body_mem.p);
+        CONTAINER_OF(rq, struct exchange, rq)->body.mem_off = 0;
+}
+
 struct err *net__read_some(struct http_req *rq, void *p, size_t n, size_t *ret_n, bool *ret_dry)
 {
         struct net_body *b = &CONTAINER_OF(rq, struct exchange, rq)->body;

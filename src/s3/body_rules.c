@@ -7,10 +7,10 @@ struct headers {
         unsigned n;
 };
 
-static struct str find(const struct headers *h, const char *name)
+static struct str find(const struct headers *h, struct str name)
 {
         for (unsigned i = 0; i < h->n; i++)
-                if (str_eq_nocase(h->h[i].name, str_of(name)))
+                if (h->h[i].name.n == name.n && str_eq_nocase(h->h[i].name, name))
                         return h->h[i].value;
         return STR_NONE;
 }
@@ -27,7 +27,7 @@ static enum s3_code length_of(const struct headers *h, int64_t content_length, s
         r->length = content_length;
         if (!is_chunked(r->payload))
                 return S3_OK;
-        struct str text = find(h, "x-amz-decoded-content-length");
+        struct str text = find(h, STR("x-amz-decoded-content-length"));
         if (text.p == NULL)
                 return s3_fault_set(f, S3_MISSING_CONTENT_LENGTH, NULL);
         if (!str_u64(text, &n) || n > INT64_MAX)
@@ -53,7 +53,7 @@ static enum s3_code promised_cksum(const struct headers *h, struct s3_body_rules
                 r->cksum = k;
                 r->cksum_known = true;
         }
-        struct str trailer = find(h, "x-amz-trailer");
+        struct str trailer = find(h, STR("x-amz-trailer"));
         if (trailer.p == NULL)
                 return S3_OK;
         if (r->payload != S3_PAYLOAD_STREAM_TRAILER && r->payload != S3_PAYLOAD_STREAM_UNSIGNED_TRAILER)
@@ -78,7 +78,7 @@ enum s3_code s3_body_rules_of(const struct s3_sig *sig, const struct http_header
                 c = promised_cksum(&h, &r, f);
         if (c != S3_OK)
                 return c;
-        struct str md5 = find(&h, "content-md5"), algorithm = find(&h, "x-amz-sdk-checksum-algorithm");
+        struct str md5 = find(&h, STR("content-md5")), algorithm = find(&h, STR("x-amz-sdk-checksum-algorithm"));
         unsigned char value[S3_CKSUM_MAX];
         if (md5.p != NULL) {
                 if (!s3_cksum_parse(S3_CKSUM_MD5, md5, value))

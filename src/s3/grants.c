@@ -233,14 +233,13 @@ static enum s3_code read_header(struct buf *b, struct str permission, struct str
 enum s3_code s3_grants_of_headers(struct arena *a, const struct s3_target *t, struct str *ret,
                                   struct s3_fault *f)
 {
-        static const char *const headers[] = { "x-amz-grant-read", "x-amz-grant-write",
-                                               "x-amz-grant-read-acp", "x-amz-grant-write-acp",
-                                               "x-amz-grant-full-control" };
+        const struct str headers[] = { STR("x-amz-grant-read"), STR("x-amz-grant-write"), STR("x-amz-grant-read-acp"),
+                                       STR("x-amz-grant-write-acp"), STR("x-amz-grant-full-control") };
         AUTO_BUF struct buf b = BUF_INIT;
         *ret = STR_NONE;
         for (unsigned i = 0; i < ARRAY_LEN(headers); i++) {
-                enum s3_code c =
-                        read_header(&b, str_of(permissions[i]), s3_target_header(t, headers[i]), f);
+                struct str value = s3_target_find(t, headers[i]);
+                enum s3_code c = value.n > 0 ? read_header(&b, str_of(permissions[i]), value, f) : S3_OK;
                 if (c != S3_OK)
                         return c;
         }

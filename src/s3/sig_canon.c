@@ -3,8 +3,6 @@
  * that is not there, and when the arena is full. */
 #include "s3/priv.h"
 
-#include <stdio.h>
-
 #include "base/digest.h"
 
 #define STAGE 512 /* bytes gathered before they are hashed */
@@ -33,8 +31,14 @@ static void put(struct sink *k, char c)
 
 static void puts_(struct sink *k, struct str s)
 {
-        for (size_t i = 0; i < s.n; i++)
-                put(k, s.p[i]);
+        while (s.n > 0) {
+                if (k->n == STAGE)
+                        flush(k);
+                size_t n = MIN(s.n, STAGE - k->n);
+                memcpy(k->stage + k->n, s.p, n);
+                k->n += n;
+                s = str_skip(s, n);
+        }
 }
 
 static const char digits[] = "0123456789ABCDEF";
@@ -134,17 +138,25 @@ static enum s3__canon_result put_query(struct sink *k, struct arena *a, struct s
 
 /* ---- headers ---- */
 
+static bool is_blank(char c)
+{
+        return c == ' ' || c == '\t';
+}
+
 /* Trimmed, and each run of blanks as one. */
 static void put_value(struct sink *k, struct str v)
 {
         v = str_trim(v);
-        bool blank = false;
-        for (size_t i = 0; i < v.n; i++) {
-                bool b = v.p[i] == ' ' || v.p[i] == '\t';
-                if (b && blank)
-                        continue;
-                blank = b;
-                put(k, b ? ' ' : v.p[i]);
+        while (v.n > 0) {
+                size_t n = 0;
+                while (n < v.n && !is_blank(v.p[n]))
+                        n++;
+                puts_(k, (struct str){ v.p, n });
+                if (n < v.n)
+                        put(k, ' ');
+                while (n < v.n && is_blank(v.p[n]))
+                        n++;
+                v = str_skip(v, n);
         }
 }
 
@@ -154,7 +166,7 @@ static bool put_header(struct sink *k, const struct s3_sig_request *rq, struct s
         puts_(k, name);
         put(k, ':');
         for (unsigned i = 0; i < rq->nheaders; i++) {
-                if (!str_eq_nocase(rq->headers[i].name, name))
+                if (rq->headers[i].name.n != name.n || !str_eq_nocase(rq->headers[i].name, name))
                         continue;
                 if (found++ != 0)
                         put(k, ',');
@@ -175,7 +187,7 @@ enum s3__canon_result s3__canon_digest(const struct s3__canon *c, struct arena *
         if (!put_path(&k, c->rq->path))
                 return CANON_BAD_ESCAPE;
         put(&k, '\n');
-        enum s3__canon_result r = put_query(&k, a, c->rq->query, c->skip_param);
+        enum s3__canon_result r = c->rq->query.n > 0 ? put_query(&k, a, c->rq->query, c->skip_param) : CANON_OK;
         if (r != CANON_OK)
                 return r;
         put(&k, '\n');
@@ -194,12 +206,17 @@ enum s3__canon_result s3__canon_digest(const struct s3__canon *c, struct arena *
 void s3__sign_digest(const struct hash_hmac_key *key, const char *date, const char *scope,
                      const unsigned char digest[static 32], char ret[static S3_SIGNATURE_CHARS + 1])
 {
-        char text[sizeof(SIG_ALGORITHM) + 17 + S3_REGION_MAX + 32 + 2 * HASH_SHA256_BYTES + 8],
-                hex[2 * HASH_SHA256_BYTES + 1];
+        char text[sizeof(SIG_ALGORITHM) + 17 + S3_REGION_MAX + 32 + 2 * HASH_SHA256_BYTES + 8];
         unsigned char mac[HASH_SHA256_BYTES];
-        str_to_hex(digest, HASH_SHA256_BYTES, hex);
-        int n = snprintf(text, sizeof(text), SIG_ALGORITHM "\n%s\n%s\n%s", date, scope, hex);
-        ASSERT(n > 0 && (size_t)n < sizeof(text));
-        hash_hmac(key, text, (size_t)n, mac);
+        const struct str lines[] = { STR(SIG_ALGORITHM), str_of(date), str_of(scope) };
+        size_t n = 0;
+        for (size_t i = 0; i < ARRAY_LEN(lines); i++) {
+                ASSERT(n + lines[i].n + 1 + 2 * HASH_SHA256_BYTES < sizeof(text));
+                memcpy(text + n, lines[i].p, lines[i].n);
+                n += lines[i].n;
+                text[n++] = '\n';
+        }
+        str_to_hex(digest, HASH_SHA256_BYTES, text + n);
+        hash_hmac(key, text, n + 2 * HASH_SHA256_BYTES, mac);
         str_to_hex(mac, sizeof(mac), ret);
 }

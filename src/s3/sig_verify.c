@@ -5,8 +5,6 @@
  * these can fail, with S3's code for it. */
 #include "s3/priv.h"
 
-#include <stdio.h>
-
 #include "s3/when.h"
 
 /* The parts of a signature, as sent. */
@@ -14,24 +12,23 @@ struct parts {
         struct str credential, signed_headers, signature;
         struct str access_key, day, region; /* of the credential */
         struct str date_text;               /* "20130524T000000Z" */
-        const char *service;
         int64_t date_s;
         enum s3_code malformed; /* how a malformed part is called */
 };
 
-static struct str header(const struct s3_sig_request *rq, const char *name)
+static struct str header(const struct s3_sig_request *rq, struct str name)
 {
         for (unsigned i = 0; i < rq->nheaders; i++)
-                if (str_eq_nocase(rq->headers[i].name, str_of(name)))
+                if (rq->headers[i].name.n == name.n && str_eq_nocase(rq->headers[i].name, name))
                         return rq->headers[i].value;
         return STR_NONE;
 }
 
-static unsigned header_count(const struct s3_sig_request *rq, const char *name)
+static unsigned header_count(const struct s3_sig_request *rq, struct str name)
 {
         unsigned n = 0;
         for (unsigned i = 0; i < rq->nheaders; i++)
-                n += str_eq_nocase(rq->headers[i].name, str_of(name));
+                n += rq->headers[i].name.n == name.n && str_eq_nocase(rq->headers[i].name, name);
         return n;
 }
 
@@ -63,9 +60,9 @@ static enum s3_code parse_credential(const struct s3_sig_rules *rules, struct pa
                 return s3_fault_set(
                         f, p->malformed,
                         "The Credential is malformed; expecting \"<access key>/YYYYMMDD/REGION/SERVICE/aws4_request\"");
-        p->service = rules->service != NULL ? rules->service : "s3";
-        if (!str_eq(end, STR("aws4_request")) || !str_eq(service, str_of(p->service)))
-                return s3_fault_set(f, p->malformed, "The Credential's scope must end in \"/%s/aws4_request\"", p->service);
+        const char *wanted = rules->service != NULL ? rules->service : "s3";
+        if (!str_eq(end, STR("aws4_request")) || !str_eq(service, str_of(wanted)))
+                return s3_fault_set(f, p->malformed, "The Credential's scope must end in \"/%s/aws4_request\"", wanted);
         bool known = rules->nregions == 0;
         for (unsigned i = 0; i < rules->nregions && !known; i++)
                 known = str_eq(rules->regions[i], p->region);
@@ -103,9 +100,10 @@ static enum s3_code find_key(const struct s3_sig_rules *rules, const struct part
         return S3_OK;
 }
 
+/* What follows the access key in a credential that check_parts() has accepted. */
 static void scope_text(const struct parts *p, char out[static S3_REGION_MAX + 32])
 {
-        snprintf(out, S3_REGION_MAX + 32, STR_FMT "/" STR_FMT "/%.16s/aws4_request", STR_ARG(p->day), STR_ARG(p->region), p->service);
+        str_copy(out, S3_REGION_MAX + 32, str_skip(p->credential, p->access_key.n + 1));
 }
 
 /* ---- what must be signed ---- */
@@ -239,8 +237,8 @@ static bool parse_authorization(struct str text, struct parts *p)
 static enum s3_code request_date(const struct s3_sig_request *rq, struct arena *a, struct parts *p, struct s3_fault *f)
 {
         static const char text[] = "AWS authentication requires a valid Date or x-amz-date header";
-        struct str date = header(rq, "x-amz-date");
-        if (header_count(rq, "x-amz-date") > 1)
+        struct str date = header(rq, STR("x-amz-date"));
+        if (header_count(rq, STR("x-amz-date")) > 1)
                 return s3_fault_set(f, S3_ACCESS_DENIED, text);
         if (date.p != NULL && s3_when_basic(date, &p->date_s)) {
                 p->date_text = date;
@@ -248,7 +246,7 @@ static enum s3_code request_date(const struct s3_sig_request *rq, struct arena *
         }
         /* The forms of HTTP are taken in either header; what is signed then is the short form. */
         if (date.p == NULL)
-                date = header(rq, "date");
+                date = header(rq, STR("date"));
         if (date.p == NULL || (!s3_when_http(date, &p->date_s) && !s3_when_basic(date, &p->date_s)))
                 return s3_fault_set(f, S3_ACCESS_DENIED, text);
         char basic[17];
@@ -267,7 +265,7 @@ static enum s3_code verify_header(const struct s3_sig_rules *rules, const struct
                                   struct arena *a, struct s3_sig *ret, struct s3_fault *f)
 {
         struct parts p = { .malformed = S3_AUTH_HEADER_MALFORMED };
-        struct str word = header(rq, "x-amz-content-sha256");
+        struct str word = header(rq, STR("x-amz-content-sha256"));
         struct hash_hmac_key key;
         enum s3_code c;
         if (!parse_authorization(text, &p))
@@ -279,7 +277,7 @@ static enum s3_code verify_header(const struct s3_sig_rules *rules, const struct
                 return c;
         if (word.p == NULL && rules->body_sha256.n > 0)
                 word = rules->body_sha256;
-        if (word.p == NULL || header_count(rq, "x-amz-content-sha256") > 1)
+        if (word.p == NULL || header_count(rq, STR("x-amz-content-sha256")) > 1)
                 return s3_fault_set(f, S3_MISSING_SECURITY_HEADER,
                                     "Missing required header for this request: x-amz-content-sha256");
         if ((c = parse_payload(word, ret, f)) == S3_OK)
@@ -379,10 +377,10 @@ static enum s3_code verify_query(const struct s3_sig_rules *rules, const struct 
             (c = check_expiry(rules, q[Q_EXPIRES], p.date_s, f)) != S3_OK ||
             (c = check_signed_headers(rq, &p, f)) != S3_OK)
                 return c;
-        struct str in_header = header(rq, "x-amz-content-sha256");
+        struct str in_header = header(rq, STR("x-amz-content-sha256"));
         struct str word = in_header.p != NULL ? in_header : q[Q_SHA256];
         if ((in_header.p != NULL && q[Q_SHA256].p != NULL && !str_eq(in_header, q[Q_SHA256])) ||
-            header_count(rq, "x-amz-content-sha256") > 1)
+            header_count(rq, STR("x-amz-content-sha256")) > 1)
                 return s3_fault_set(f, S3_INVALID_REQUEST, "x-amz-content-sha256 is given twice");
         if ((c = parse_payload(word, ret, f)) == S3_OK)
                 c = compare(rq, &p, &key, word.p != NULL ? word : STR(SIG_UNSIGNED), true, a, f);
@@ -406,7 +404,7 @@ static enum s3_code refuse_mechanism(struct s3_fault *f)
 
 static enum s3_code verify_anonymous(const struct s3_sig_request *rq, struct s3_sig *ret, struct s3_fault *f)
 {
-        enum s3_code c = parse_payload(header(rq, "x-amz-content-sha256"), ret, f);
+        enum s3_code c = parse_payload(header(rq, STR("x-amz-content-sha256")), ret, f);
         if (c == S3_OK && is_chained(ret->payload))
                 return s3_fault_set(f, S3_INVALID_REQUEST, "Signed chunks require a signed request");
         return c;
@@ -432,15 +430,15 @@ static enum s3_code take_bearer(const struct s3_sig_request *rq, struct str toke
 static enum s3_code verify_any(const struct s3_sig_rules *rules, const struct s3_sig_request *rq, struct arena *a,
                                struct s3_sig *ret, struct s3_fault *f)
 {
-        struct str auth = header(rq, "authorization"), q[Q_COUNT];
+        struct str auth = header(rq, STR("authorization")), q[Q_COUNT];
         enum s3_code c = read_query(rq->query, a, q, f);
         if (c != S3_OK)
                 return c;
         bool in_query = q[Q_ALGORITHM].p != NULL || q[Q_SIGNATURE].p != NULL || q[Q_CREDENTIAL].p != NULL;
         bool v2_query = q[Q_V2_KEY].p != NULL || q[Q_V2_SIGNATURE].p != NULL;
-        if (header_count(rq, "authorization") > 1 || (auth.p != NULL && (in_query || v2_query)))
+        if (header_count(rq, STR("authorization")) > 1 || (auth.p != NULL && (in_query || v2_query)))
                 return s3_fault_set(f, S3_INVALID_ARGUMENT, "Only one auth mechanism allowed");
-        struct str token = header(rq, "x-amz-security-token");
+        struct str token = header(rq, STR("x-amz-security-token"));
         if (token.n > 0 && auth.p == NULL && !in_query && !v2_query && q[Q_TOKEN].p == NULL) /* wire: of a request that is not signed it is a bearer token */
                 return take_bearer(rq, token, ret, f);
         if (token.p != NULL && q[Q_TOKEN].p != NULL)

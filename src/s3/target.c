@@ -431,11 +431,10 @@ enum s3_code s3_target_set_headers(struct s3_target *t, const struct http_header
         return c != S3_OK ? c : check_meaning(&p, S3_OP_POST_OBJECT);
 }
 
-struct str s3_target_header(const struct s3_target *t, const char *name)
+struct str s3_target_find(const struct s3_target *t, struct str name)
 {
-        const struct str wanted = str_of(name);
         for (unsigned i = 0; i < t->nheaders; i++)
-                if (t->headers[i].name.n == wanted.n && str_eq_nocase(t->headers[i].name, wanted))
+                if (t->headers[i].name.n == name.n && str_eq_nocase(t->headers[i].name, name))
                         return t->headers[i].value;
         return STR_NONE;
 }
@@ -459,8 +458,8 @@ static enum s3_code find_op(struct parsing *p)
         struct str sub = p->sub.p != NULL ? p->sub : STR("");
         struct str method = copy && p->head->method == HTTP_PUT ? STR("COPY")
                                                                 : str_of(http_method_name(p->head->method));
-        for (unsigned i = 1; i < S3_OP_PREFLIGHT; i++) {
-                if (ops[i].level != t->level || !str_eq(str_of(ops[i].sub), sub))
+        for (unsigned i = 1; i < S3_OP_PREFLIGHT && t->op == S3_OP_NONE; i++) {
+                if (ops[i].level != t->level || ops[i].sub[0] != sub.p[0] || !str_eq(str_of(ops[i].sub), sub))
                         continue;
                 sub_here = true;
                 if (str_eq(str_of(ops[i].method), method))

@@ -182,7 +182,12 @@ struct str s3_target_bucket(const struct s3_target_rules *rules, const struct ht
 MUST_CHECK enum s3_code s3_target_set_headers(struct s3_target *t, const struct http_header *headers, unsigned n,
                                               struct s3_fault *ret_fault);
 /* First header of this name in t->headers, or STR_NONE. */
-struct str s3_target_header(const struct s3_target *t, const char *name);
+struct str s3_target_find(const struct s3_target *t, struct str name);
+/* The same. Inline, so that the length of a literal is a constant: a read looks for about 20 headers. */
+static inline struct str s3_target_header(const struct s3_target *t, const char *name)
+{
+        return s3_target_find(t, str_of(name));
+}
 /* A parameter that is a count: its default when absent or empty, at most `most`; else InvalidArgument. */
 MUST_CHECK enum s3_code s3_target_count(const struct s3_target *t, enum s3_param p, unsigned fallback, unsigned most,
                                         unsigned *ret, struct s3_fault *ret_fault);

@@ -42,8 +42,7 @@ void api__object_status(struct http_resp *rs, bool partial, uint64_t offset, uin
         http_resp_status(rs, partial ? 206 : 200);
         if (!partial)
                 return;
-        http_resp_headerf(rs, "Content-Range", "bytes %lu-%lu/%lu", (unsigned long)offset, (unsigned long)(offset + length - 1),
-                          (unsigned long)size);
+        http_resp_content_range(rs, offset, length, size);
         http_resp_head_raw(rs, STR("Accept-Ranges: bytes\r\n"));
 }
 

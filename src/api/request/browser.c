@@ -130,11 +130,11 @@ void browser_sandbox(struct http_resp *rs)
         unsigned types = 0;
         bool pdf = false;
         while (rest.n > 0) {
-                struct str value = str_cut(&rest, '\n');
-                if (!str_eq_nocase(str_cut(&value, ':'), STR("Content-Type")))
+                struct str line = str_cut(&rest, '\n'), name = STR("Content-Type:");
+                if (!str_eq_nocase((struct str){ line.p, MIN(line.n, name.n) }, name))
                         continue;
                 types++;
-                pdf = str_eq(value, STR(" application/pdf\r"));
+                pdf = str_eq(str_skip(line, name.n), STR(" application/pdf\r"));
         }
         http_resp_head_raw(rs, STR("X-Content-Type-Options: nosniff\r\n"));
         if (!pdf || types != 1)

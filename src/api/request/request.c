@@ -76,12 +76,21 @@ struct err *api_param_bool(const struct api_req *r, const char *key, bool *ret)
         return NULL;
 }
 
+/* Makes sure that r->params[r->nparams] exists. */
+static struct err *reserve_param(struct api_req *r)
+{
+        if (r->nparams == API_QUERY_MAX)
+                return err_new(ERR_INVALID, "too many query parameters (more than %d)", API_QUERY_MAX);
+        if (r->params == NULL)
+                r->params = arena_alloc(r->arena, API_QUERY_MAX * sizeof(*r->params));
+        return r->params != NULL ? NULL : err_static(ERR_NO_MEMORY);
+}
+
 struct err *api__parse_query(struct api_req *r)
 {
         struct str rest = r->rq->query, key, value;
         while (http_query_next(&rest, &key, &value)) {
-                if (r->nparams == API_QUERY_MAX)
-                        return err_new(ERR_INVALID, "too many query parameters (more than %d)", API_QUERY_MAX);
+                TRY(reserve_param(r));
                 struct api_param *p = &r->params[r->nparams];
                 TRY_WRAP(str_percent_decode(r->arena, key, true, &p->key), "query");
                 TRY_WRAP(str_percent_decode(r->arena, value, true, &p->value), "query parameter " STR_FMT,
@@ -135,8 +144,7 @@ static struct err *parse_path(struct api_req *r)
                 if (!next_item(&path, &item))
                         return NULL;
         } else if (easy_provider(item, &easy)) {
-                if (r->nparams == API_QUERY_MAX)
-                        return err_new(ERR_INVALID, "too many query parameters (more than %d)", API_QUERY_MAX);
+                TRY(reserve_param(r));
                 r->params[r->nparams++] = (struct api_param){ STR("provider"), str_of(easy) };
                 struct str rest = path, bucket, object;
                 bool has_object = next_item(&rest, &bucket) && next_item(&rest, &object);

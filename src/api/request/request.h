@@ -49,7 +49,7 @@ struct api_req {
         struct str items[8];
         struct str object; /* objects: the decoded rest of the path; may be empty */
         unsigned nparams;
-        struct api_param params[API_QUERY_MAX];
+        struct api_param *params; /* in the arena; at most API_QUERY_MAX */
         struct api_envelope env;     /* when the route reads it */
         struct str body;             /* of the envelope, raw; p null: none */
         struct bck bck;              /* of the path and query; empty name if the path has none */

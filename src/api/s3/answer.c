@@ -64,13 +64,12 @@ static struct s3_req *request_new(struct rpc_req *rq)
         struct api *a = rq->ctx;
         const struct snapshot *snap = cluster_pin(a->node->cluster);
         struct api_req *r = api__request_new(a, rq->http, rq->resp, snap);
-        struct s3_req *q = r != NULL ? arena_new(r->arena, struct s3_req) : NULL;
+        struct s3_req *q = r != NULL ? s3_request_new(r) : NULL;
         if (q == NULL) {
                 cluster_unpin(snap);
                 http_resp_reset(rq->resp);
                 return NULL;
         }
-        q->r = r;
         r->internal = true;
         q->answer = answer_edge;
         return q;

@@ -14,20 +14,15 @@
 
 /* ---- the client's key ---- */
 
-static struct str customer(const struct s3_req *q, const char *prefix, const char *name)
-{
-        char full[96];
-        ASSERT(strlen(prefix) + strlen(name) < sizeof(full));
-        (void)stpcpy(stpcpy(full, prefix), name);
-        return s3_header(q, full);
-}
+/* A header of SSE-C, for the object or (with a prefix) for the source of a copy. */
+#define CUSTOMER_HEADER(q, prefix, name) \
+        s3_target_find(&(q)->t, (prefix)[0] != 0 ? STR("x-amz-copy-source-server-side-encryption-customer-" name) : STR(CUSTOMER name))
 
 /* *ret_given false: the request has none. */
 static struct err *customer_key(struct s3_req *q, const char *prefix, bool *ret_given, unsigned char ret[static S3_SEAL_KEY])
 {
-        /* "x-amz-copy-source-" stands for the first "x-amz-" */
-        const char *own = prefix[0] != '\0' ? "x-amz-copy-source-server-side-encryption-customer-" : CUSTOMER;
-        struct str algorithm = customer(q, own, "algorithm"), key = customer(q, own, "key"), md5 = customer(q, own, "key-md5"), raw;
+        struct str algorithm = CUSTOMER_HEADER(q, prefix, "algorithm"), key = CUSTOMER_HEADER(q, prefix, "key");
+        struct str md5 = CUSTOMER_HEADER(q, prefix, "key-md5"), raw;
         unsigned char sum[DIGEST_MAX];
         *ret_given = algorithm.p != NULL || key.p != NULL || md5.p != NULL;
         if (!*ret_given)

@@ -369,15 +369,13 @@ static void answer(struct s3_req *q, struct err *e)
 static struct s3_req *request_new(struct api *a, struct http_req *rq, struct http_resp *rs, const struct snapshot *snap)
 {
         struct api_req *r = api__request_new(a, rq, rs, snap);
-        struct s3_req *q = r != NULL ? arena_new(rq->arena, struct s3_req) : NULL;
+        struct s3_req *q = r != NULL ? s3_request_new(r) : NULL;
         if (q == NULL) {
                 cluster_unpin(snap);
                 return NULL;
         }
-        q->r = r;
         q->read = read_client;
         q->answer = answer;
-        snprintf(q->id, sizeof(q->id), "%016lX", (unsigned long)rq->id);
         return q;
 }
 
@@ -471,13 +469,11 @@ static void refuse_with(struct api *a, struct http_req *rq, struct http_resp *rs
 {
         AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(a->node->cluster);
         struct api_req *r = api__request_new(a, rq, rs, snap);
-        struct s3_req *q = r != NULL ? arena_new(rq->arena, struct s3_req) : NULL;
+        struct s3_req *q = r != NULL ? s3_request_new(r) : NULL;
         if (q == NULL) {
                 err_free(e);
                 return;
         }
-        q->r = r;
-        snprintf(q->id, sizeof(q->id), "%016lX", (unsigned long)rq->id);
         s3_reply_err(q, e);
         r->snap = NULL;
 }

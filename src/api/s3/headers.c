@@ -22,8 +22,21 @@
 
 #define META_MAX 2048 /* bytes of x-amz-meta-* names and values, as S3 has it */
 
-static const char *const kept[] = { "cache-control", "content-disposition", "content-encoding", "content-language", "content-type", "expires",
-                                    "x-amz-website-redirect-location" };
+/* Standard headers that an object keeps, and the query parameter that replaces each in a response (S3_P_COUNT: none). */
+static const struct {
+        struct str name;
+        enum s3_param wish;
+} kept[] = {
+#define ROW(name, wish) { { name, sizeof(name) - 1 }, wish }
+        ROW("cache-control", S3_P_RESPONSE_CACHE_CONTROL),
+        ROW("content-disposition", S3_P_RESPONSE_CONTENT_DISPOSITION),
+        ROW("content-encoding", S3_P_RESPONSE_CONTENT_ENCODING),
+        ROW("content-language", S3_P_RESPONSE_CONTENT_LANGUAGE),
+        ROW("content-type", S3_P_RESPONSE_CONTENT_TYPE),
+        ROW("expires", S3_P_RESPONSE_EXPIRES),
+        ROW("x-amz-website-redirect-location", S3_P_COUNT),
+#undef ROW
+};
 
 static bool is_user_meta(struct str name)
 {
@@ -90,7 +103,7 @@ struct err *s3_pairs_of_request(struct s3_req *q, bool tags, struct buf *ret)
                         if (low[k] >= 'A' && low[k] <= 'Z')
                                 low[k] = (char)(low[k] + ('a' - 'A'));
                 for (size_t k = 0; k < ARRAY_LEN(kept); k++)
-                        keep = keep || str_eq(name, str_of(kept[k]));
+                        keep = keep || str_eq(name, kept[k].name);
                 if (str_eq(name, STR("content-encoding")))
                         value = s3_content_encoding(q->r->arena, value);
                 if (is_user_meta(name)) {
@@ -130,8 +143,9 @@ struct err *s3_pairs_of_request(struct s3_req *q, bool tags, struct buf *ret)
 
 const char *s3_etag(const struct obj_meta *m, char buf[static 80])
 {
-        char bare[FLOW_ETAG_MAX];
-        snprintf(buf, 80, "\"%s\"", flow_etag(m, bare));
+        _Static_assert(FLOW_ETAG_MAX + 2 <= 80, "room for the quotes");
+        buf[0] = '"';
+        memcpy(buf + 1 + strlen(flow_etag(m, buf + 1)), "\"", 2);
         return buf;
 }
 
@@ -157,28 +171,23 @@ static struct str in_ascii(struct s3_req *q, struct str value)
         return str_printf(q->r->arena, "=?UTF-8?B?" STR_FMT "?=", STR_ARG(text));
 }
 
-/* A header line, as it was kept or as the reader wants it. */
-static void kept_header(struct s3_req *q, const struct obj_meta *m, const char *name)
+/* The standard headers, as they were stored or as the reader wants them. */
+static void kept_headers(struct s3_req *q, const struct obj_meta *m)
 {
-        static const struct {
-                const char *name;
-                enum s3_param param;
-        } wishes[] = {
-                { "content-type", S3_P_RESPONSE_CONTENT_TYPE },
-                { "content-language", S3_P_RESPONSE_CONTENT_LANGUAGE },
-                { "expires", S3_P_RESPONSE_EXPIRES },
-                { "cache-control", S3_P_RESPONSE_CACHE_CONTROL },
-                { "content-disposition", S3_P_RESPONSE_CONTENT_DISPOSITION },
-                { "content-encoding", S3_P_RESPONSE_CONTENT_ENCODING },
-        };
-        struct str v = in_ascii(q, store_custom_get(m->custom, str_of(name)));
-        for (size_t i = 0; i < ARRAY_LEN(wishes); i++)
-                if (strcmp(wishes[i].name, name) == 0 && s3_param(q, wishes[i].param).n > 0)
-                        v = s3_param(q, wishes[i].param);
-        if (v.n == 0 && strcmp(name, "content-type") == 0)
-                v = STR("binary/octet-stream");
-        if (v.n > 0)
-                http_resp_header(q->r->rs, name, v);
+        struct str stored[ARRAY_LEN(kept)] = { { NULL, 0 } }, rest = m->custom, key, value;
+        while (store_custom_next(&rest, &key, &value))
+                for (size_t i = 0; i < ARRAY_LEN(kept); i++)
+                        if (stored[i].p == NULL && str_eq(key, kept[i].name))
+                                stored[i] = in_ascii(q, value);
+        for (size_t i = 0; i < ARRAY_LEN(kept); i++) {
+                value = kept[i].wish != S3_P_COUNT ? s3_param(q, kept[i].wish) : STR_NONE;
+                if (value.n == 0)
+                        value = stored[i];
+                if (value.n == 0 && kept[i].wish == S3_P_RESPONSE_CONTENT_TYPE)
+                        value = STR("binary/octet-stream");
+                if (value.n > 0)
+                        http_resp_header(q->r->rs, kept[i].name.p, value);
+        }
 }
 
 void s3_object_headers(struct s3_req *q, const struct obj_meta *m, bool whole)
@@ -192,8 +201,7 @@ void s3_object_headers(struct s3_req *q, const struct obj_meta *m, bool whole)
         s3_version_header(q, m);
         s3_lock_headers(q, m);
         s3_expiration_header(q, m);
-        for (size_t i = 0; i < ARRAY_LEN(kept); i++)
-                kept_header(q, m, kept[i]);
+        kept_headers(q, m);
         while (store_custom_next(&rest, &key, &value))
                 if (is_user_meta(key)) {
                         struct str name = str_arena(q->r->arena, key);
@@ -244,9 +252,9 @@ static struct str conditional(const struct s3_req *q, const char *prefix, const 
 struct err *s3_judge_conditions(struct s3_req *q, const char *prefix, const struct obj_meta *m)
 {
         char text[80];
-        struct str etag = str_of(s3_etag(m, text));
         struct str match = conditional(q, prefix, "if-match"), none = conditional(q, prefix, "if-none-match");
         struct str since = conditional(q, prefix, "if-modified-since"), unmodified = conditional(q, prefix, "if-unmodified-since");
+        struct str etag = match.p != NULL || none.p != NULL ? str_of(s3_etag(m, text)) : STR_NONE;
         int64_t when, changed = m->mtime_ns / NS_PER_SEC;
         bool unchanged = false;
         if (match.p != NULL && !s3_names_etag(match, etag))

@@ -76,14 +76,13 @@ struct err *s3_native_begin(struct api_req *r, enum s3_op op, struct s3_req **re
 
 struct err *s3_native_begin_acl(struct api_req *r, enum s3_op op, struct str canned_acl, struct s3_req **ret)
 {
-        struct s3_req *q = arena_new(r->arena, struct s3_req);
+        struct s3_req *q = s3_request_new(r);
         if (q == NULL)
                 return err_static(ERR_NO_MEMORY);
         if (r->nitems != 2)
                 return err_new(ERR_INVALID, "expecting /v1/" STR_FMT "/BUCKET, and an object's name in the parameter \"object\"",
                                STR_ARG(r->items[0]));
-        *q = (struct s3_req){ .r = r, .t = { .op = op, .bucket = r->items[1] } };
-        snprintf(q->id, sizeof(q->id), "%016lX", (unsigned long)r->rq->id);
+        q->t = (struct s3_target){ .op = op, .bucket = r->items[1] };
         TRY(read_parameters(q, canned_acl));
         TRY(api__parse_bucket(r));
         r->itself = s3_is_about_rights(op);

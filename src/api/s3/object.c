@@ -98,8 +98,7 @@ static struct err *answer_object(struct s3_req *q, struct flow_object *o)
         TRY(flow_object_select(o, w.offset, w.length));
         http_resp_status(rs, w.partial ? 206 : 200);
         if (w.partial)
-                http_resp_headerf(rs, "Content-Range", "bytes %lu-%lu/%lu", (unsigned long)w.offset, (unsigned long)(w.offset + w.length - 1),
-                                  (unsigned long)s3_size(m));
+                http_resp_content_range(rs, w.offset, w.length, s3_size(m));
         s3_object_headers(q, m, !w.partial);
         const char *replication = flow_site_status(q->r->node, q->r->snap, q->r->bucket->bid, q->r->object, m);
         if (replication != NULL)

@@ -8,6 +8,18 @@
 #include "api/s3/sts_xml.h"
 #include "base/log.h"
 
+struct s3_req *s3_request_new(struct api_req *r)
+{
+        struct s3_req *q = arena_alloc(r->arena, sizeof(*q));
+        if (q == NULL)
+                return NULL;
+        memset(q, 0, offsetof(struct s3_req, body.stage));
+        q->r = r;
+        for (unsigned i = 0; i < 16; i++)
+                q->id[i] = "0123456789ABCDEF"[r->rq->id >> (60 - 4 * i) & 15];
+        return q;
+}
+
 struct err *s3_refuse(struct s3_req *q, enum s3_code code, const char *text, ...)
 {
         char full[sizeof(q->fault.text)];
@@ -26,11 +38,6 @@ struct err *s3_judge(struct s3_req *q, enum s3_code code)
                 return NULL;
         q->fault.code = code;
         return err_static(ERR_INVALID);
-}
-
-struct str s3_header(const struct s3_req *q, const char *name)
-{
-        return s3_target_header(&q->t, name);
 }
 
 struct str s3_param(const struct s3_req *q, enum s3_param p)

@@ -23,7 +23,6 @@ struct s3_req {
         /* at the edge, until its handler returns: how buckets are found there */
         const struct s3_target_rules *where;
         struct s3_fault fault; /* of s3_refuse() */
-        struct s3_body body;   /* what undoes the client's encoding, and checks it */
         struct str whole_body; /* what s3_read_all() has read, for a handler that runs again; p null: nothing yet */
         /* the request's body, as it came; its argument is the server's request */
         source_fn *read;
@@ -46,7 +45,10 @@ struct s3_req {
         struct str error_lines; /* header lines that its error has besides */
         /* makes the answer of an operation that ended after its handler had returned; takes e */
         void (*answer)(struct s3_req *q, struct err *e);
+        struct s3_body body; /* what undoes the client's encoding, and checks it. Last, because its buffer is not cleared */
 };
+/* An empty request in r's arena, with the ID of r. Null when out of memory. */
+struct s3_req *s3_request_new(struct api_req *r);
 /* Answers, or ends with an error; q->fault is set if it is S3's. */
 typedef struct err *s3_handler_fn(struct s3_req *q);
 
@@ -56,7 +58,10 @@ struct err *s3_refuse(struct s3_req *q, enum s3_code code, const char *text, ...
  * S3_OK. */
 struct err *s3_judge(struct s3_req *q, enum s3_code code);
 /* A header of the request (or what a presigned query says instead), or STR_NONE. */
-struct str s3_header(const struct s3_req *q, const char *name);
+static inline struct str s3_header(const struct s3_req *q, const char *name)
+{
+        return s3_target_header(&q->t, name);
+}
 /* A parameter, or STR_NONE. */
 struct str s3_param(const struct s3_req *q, enum s3_param p);
 /* Answers without a body. */

@@ -129,25 +129,12 @@ static bool can_send_again(const struct s3_req *q)
         return s3_is_upload(q) && q->r->rq->body_mem.p != NULL && !bck_is_remote(&q->r->bck);
 }
 
-static struct err *read_again(void *rest, void *p, size_t n, size_t *ret_n)
-{
-        struct str *s = rest;
-        *ret_n = MIN(n, s->n);
-        memcpy(p, s->p, *ret_n);
-        *s = str_skip(*s, *ret_n);
-        return NULL;
-}
-
-/* Makes a body that is in memory readable from its start. False: out of memory. */
-static bool rewind_body(struct s3_req *q)
+/* Makes a body that is in memory readable from its start. */
+static void rewind_body(struct s3_req *q)
 {
         const struct s3_body_rules rules = q->body.rules;
-        struct str *rest = arena_new(q->r->arena, struct str);
-        if (rest == NULL)
-                return false;
-        *rest = q->r->rq->body_mem;
-        s3_body_init(&q->body, &rules, read_again, rest);
-        return true;
+        http_req_rewind(q->r->rq);
+        s3_body_init(&q->body, &rules, q->body.source, q->r->rq);
 }
 
 struct passing {
@@ -330,7 +317,9 @@ static struct err *attempt(void *arg, bool *ret_again)
                 return e;
         /* the body must still be whole */
         *ret_again = q->body.got == 0 ? api__did_nothing(e->code, answered)
-                                      : e->code == ERR_NOT_OWNER && can_send_again(q) && rewind_body(q);
+                                      : e->code == ERR_NOT_OWNER && can_send_again(q);
+        if (*ret_again && q->body.got > 0)
+                rewind_body(q);
         return e;
 }
 

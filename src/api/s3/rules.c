@@ -1,7 +1,7 @@
 /* api/s3/rules.c: see rules.h. */
 #include "api/s3/rules.h"
 
-#include <stdio.h>
+#include <endian.h>
 
 #include "api/request/ask.h"
 #include "api/request/loop.h"
@@ -100,21 +100,16 @@ static bool write_rules(const struct s3_rules *r, struct buf *b)
         return b->n > start + sizeof("{}") - 1;
 }
 
-static struct str doc_key(struct s3_req *q, uint64_t bid)
-{
-        return str_printf(q->r->arena, DOC_PREFIX "%016lx", (unsigned long)bid);
-}
-
 struct err *s3_rules_of(struct s3_req *q, uint64_t bid, struct s3_rules *ret)
 {
-        struct str key = doc_key(q, bid), body;
+        char key[sizeof(DOC_PREFIX) + 16] = DOC_PREFIX;
+        struct str body;
         *ret = (struct s3_rules){ .acl = S3_ACL_PRIVATE };
-        if (key.p == NULL)
-                return err_static(ERR_NO_MEMORY);
-        TRY(cluster_doc_first(q->r->node->cluster, key, q->r->arena, &key, &body));
+        str_to_hex(&(uint64_t){ htobe64(bid) }, sizeof(bid), key + sizeof(DOC_PREFIX) - 1);
+        TRY(cluster_doc_get(q->r->node->cluster, (struct str){ key, sizeof(key) - 1 }, q->r->arena, &body));
         if (body.n > LOOP_DOC_MAX)
                 TRY(api__needs_worker());
-        return key.p != NULL ? read_rules(q->r->arena, body, ret) : NULL;
+        return body.p != NULL ? read_rules(q->r->arena, body, ret) : NULL;
 }
 
 struct err *s3_rules_load(struct s3_req *q, struct s3_rules *ret)

@@ -18,8 +18,10 @@ bool s3_signed_for_cloud(const struct s3_req *q, const struct err *e, bool unpro
 {
         const struct http_req *rq = q->r->rq;
         bool unknown = e != NULL ? q->fault.code == S3_INVALID_ACCESS_KEY_ID || q->fault.code == S3_INVALID_TOKEN : unproven;
+        if (!unknown)
+                return false;
         bool is_signed = str_starts(http_req_header(rq, STR("Authorization")), STR("AWS4-HMAC-SHA256")) || str_find_str(rq->query, STR("X-Amz-Signature=")) >= 0;
-        const struct bucket *b = unknown && is_signed && q->t.bucket.n > 0 ? snapshot_bucket_s3(q->r->snap, q->t.bucket) : NULL;
+        const struct bucket *b = is_signed && q->t.bucket.n > 0 ? snapshot_bucket_s3(q->r->snap, q->t.bucket) : NULL;
         return b != NULL && b->bck.provider == PROVIDER_AWS && (b->props.features & FEATURE_S3_PRESIGNED) != 0;
 }
 

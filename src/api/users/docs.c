@@ -13,20 +13,26 @@ static const char *const prefixes[USERS_KINDS] = {
 
 static struct str key_of(struct arena *a, enum users_kind kind, struct str name)
 {
-        return str_printf(a, "%s" STR_FMT, prefixes[kind], STR_ARG(name));
+        struct str prefix = str_of(prefixes[kind]);
+        char *key = arena_alloc(a, prefix.n + name.n + 1);
+        if (key == NULL)
+                return STR_NONE;
+        memcpy(key, prefix.p, prefix.n);
+        str_copy(key + prefix.n, name.n + 1, name);
+        return (struct str){ key, prefix.n + name.n };
 }
 
 struct err *users_get(struct cluster *c, enum users_kind kind, struct str name, json_t **ret)
 {
         AUTO_ARENA struct arena a;
-        struct str have, body;
-        arena_init(&a, 0, 0);
+        struct str body;
+        arena_init(&a, 512, 0); /* every signed request comes here, and malloc() is fastest for small sizes */
         struct str key = key_of(&a, kind, name);
         *ret = NULL;
         if (key.p == NULL)
                 return err_static(ERR_NO_MEMORY);
-        TRY(cluster_doc_first(c, key, &a, &have, &body));
-        return str_eq(have, key) ? json_parse(body, SIZE_MAX, ret) : NULL;
+        TRY(cluster_doc_get(c, key, &a, &body));
+        return body.p != NULL ? json_parse(body, SIZE_MAX, ret) : NULL;
 }
 
 struct all {

@@ -9,8 +9,10 @@ struct str backend_tag_count(struct str tags, char buf[static BACKEND_TAG_COUNT_
         unsigned n = 0;
         while (tags.n > 0 && http_query_next(&tags, &key, &value))
                 n++;
+        if (n == 0)
+                return STR("");
         snprintf(buf, BACKEND_TAG_COUNT_MAX, "%u", n);
-        return n > 0 ? str_of(buf) : STR("");
+        return str_of(buf);
 }
 
 void cloud_add_tag_count(struct pairs *p, struct str count)

@@ -87,8 +87,8 @@ struct err *cluster_doc_first(struct cluster *c, struct str prefix, struct arena
 
 struct err *cluster_doc_get(struct cluster *c, struct str key, struct arena *a, struct str *ret)
 {
-        struct str first, body;
-        TRY(cluster_doc_first(c, key, a, &first, &body));
-        *ret = first.p != NULL && str_eq(first, key) ? body : STR_NONE;
-        return NULL;
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
+        const struct doc_ref *d = cluster__docs_get(cluster__snapshot_docs(s), key);
+        *ret = d != NULL ? str_arena(a, d->body) : STR_NONE;
+        return d == NULL || ret->p != NULL ? NULL : err_static(ERR_NO_MEMORY);
 }

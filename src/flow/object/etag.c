@@ -21,11 +21,11 @@ const char *flow_etag(const struct obj_meta *m, char buf[static FLOW_ETAG_MAX])
         if (own.n == 0 && str_eq(store_custom_get(m->custom, STR("source")), STR("aws")))
                 own = store_custom_get(m->custom, STR("ETag")); /* the cloud's */
         if (own.n > 0 && own.n <= 64)
-                snprintf(buf, FLOW_ETAG_MAX, STR_FMT, STR_ARG(own));
+                str_copy(buf, FLOW_ETAG_MAX, own);
         else if ((foreign = foreign_etag(m)).n > 0) /* clients take an ETag without a dash for an MD5 */
                 snprintf(buf, FLOW_ETAG_MAX, "%.*s%s", (int)MIN(foreign.n, (size_t)64), foreign.p, foreign.n == 32 ? "" : "-0");
         else if (m->cksum_type == CKSUM_MD5 && m->cksum.n == 32)
-                snprintf(buf, FLOW_ETAG_MAX, STR_FMT, STR_ARG(m->cksum));
+                str_copy(buf, FLOW_ETAG_MAX, m->cksum);
         else
                 snprintf(buf, FLOW_ETAG_MAX, "%016lx%016lx-0", (unsigned long)m->born, 0ul);
         return buf;
