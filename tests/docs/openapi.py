@@ -68,7 +68,7 @@ def schemas(properties: list[Json]) -> Json:
         "ShardOptions": record({}, fields("api/buckets/shard_jobs.c", "shard_msg")),
         "PrefetchOptions": record({}, selection | fields("api/buckets/cloud.c", "prefetch_msg")),
         "PromoteOptions": record({}, fields("api/objects/promote.c", "message")),
-        "KeyOptions": record({"user": STRING}, fields("api/s3/key_routes.c", "wanted")),
+        "KeyOptions": record({}, fields("api/s3/key_routes.c", "wanted")),
         "RemovedBucket": record({}, fields("api/buckets/removed.c", "wish")),
         "BatchRequest": record({"in": array(record({}, fields("api/objects/batch_read.c", "batch_in")))},
                                fields("api/objects/batch_read.c", "batch_msg")),
