@@ -45,6 +45,11 @@ static inline struct str str_skip(struct str s, size_t n)
 int str_cmp(struct str a, struct str b);
 /* Equal without regard to ASCII case. */
 bool str_eq_nocase(struct str a, struct str b);
+/* Whether s begins with the prefix, without regard to ASCII case. */
+static inline bool str_starts_nocase(struct str s, struct str prefix)
+{
+        return s.n >= prefix.n && str_eq_nocase((struct str){ s.p, prefix.n }, prefix);
+}
 /* Index of byte c, or -1. */
 ptrdiff_t str_find(struct str s, char c);
 /* Index of `needle`, or -1. */

@@ -28,6 +28,7 @@ static void test_compare(void **state)
                         assert_false(str_eq_nocase((struct str){ a, n }, (struct str){ b, n }));
                 }
         assert_true(str_starts(STR("abc"), STR("ab")) && !str_starts(STR("a"), STR("ab")));
+        assert_true(str_starts_nocase(STR("aBc"), STR("Ab")) && !str_starts_nocase(STR("a"), STR("ab")));
         assert_true(str_ends(STR("a.tar"), STR(".tar")) && !str_ends(STR("ar"), STR(".tar")));
 }
 

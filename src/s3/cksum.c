@@ -58,8 +58,7 @@ bool s3_cksum_from_name(struct str name, enum s3_cksum *ret)
 
 bool s3_cksum_from_header(struct str name, enum s3_cksum *ret)
 {
-        const struct str prefix = STR("x-amz-checksum-");
-        if (name.n <= prefix.n || !str_eq_nocase((struct str){ name.p, prefix.n }, prefix))
+        if (!str_starts_nocase(name, STR("x-amz-checksum-")))
                 return false;
         for (unsigned k = S3_CKSUM_CRC32; k < S3_CKSUM_ETAG; k++) {
                 if (str_eq_nocase(name, str_of(kinds[k].header))) {

@@ -273,12 +273,6 @@ static bool is_signature_param(struct str name)
         return false;
 }
 
-static bool starts_nocase(struct str s, const char *prefix)
-{
-        size_t n = strlen(prefix);
-        return s.n >= n && str_eq_nocase((struct str){ s.p, n }, str_of(prefix));
-}
-
 static enum s3_code add_header(struct parsing *p, struct str name, struct str value)
 {
         if (p->t->nheaders == p->max_headers)
@@ -289,9 +283,9 @@ static enum s3_code add_header(struct parsing *p, struct str name, struct str va
 
 static enum header_kind kind_of(struct str name)
 {
-        if (!starts_nocase(name, "x-amz-"))
+        if (!str_starts_nocase(name, STR("x-amz-")))
                 return UNKNOWN;
-        if (starts_nocase(name, "x-amz-meta-"))
+        if (str_starts_nocase(name, STR("x-amz-meta-")))
                 return LIST;
         for (unsigned i = 0; i < ARRAY_LEN(header_rows); i++)
                 if (name.n == header_rows[i].name.n && str_eq_nocase(name, header_rows[i].name))
@@ -333,7 +327,7 @@ static enum s3_code take_query(struct parsing *p, struct str name, struct str va
         }
         if (is_refused_sub(p, name))
                 return not_implemented(p, name);
-        return starts_nocase(name, "x-amz-") && !is_signature_param(name) ? take_query_header(p, name, value) : S3_OK;
+        return str_starts_nocase(name, STR("x-amz-")) && !is_signature_param(name) ? take_query_header(p, name, value) : S3_OK;
 }
 
 static enum s3_code parse_query(struct parsing *p)
@@ -415,7 +409,7 @@ static enum s3_code check_meaning(struct parsing *p, enum s3_op op)
         for (unsigned i = 0; i < p->t->nheaders; i++) {
                 struct str name = p->t->headers[i].name;
                 if ((op != S3_OP_PUT_OBJECT && str_eq_nocase(name, STR(WRITE_OFFSET))) ||
-                    (op != S3_OP_RENAME_OBJECT && starts_nocase(name, RENAME_SOURCE) && kind_of(name) == OBEYED))
+                    (op != S3_OP_RENAME_OBJECT && str_starts_nocase(name, STR(RENAME_SOURCE)) && kind_of(name) == OBEYED))
                         return bad_argument(p, "A header has no meaning for this request", name);
         }
         return S3_OK;

@@ -131,7 +131,7 @@ void browser_sandbox(struct http_resp *rs)
         bool pdf = false;
         while (rest.n > 0) {
                 struct str line = str_cut(&rest, '\n'), name = STR("Content-Type:");
-                if (!str_eq_nocase((struct str){ line.p, MIN(line.n, name.n) }, name))
+                if (!str_starts_nocase(line, name))
                         continue;
                 types++;
                 pdf = str_eq(str_skip(line, name.n), STR(" application/pdf\r"));

@@ -8,8 +8,8 @@
 
 struct issuers;
 struct http_proxies;
-/* Those that the configuration allows; *ret null: none. INVALID: an address that is not https, or certificates that can not be read.
- * `proxies` outlives the issuers. */
+/* Sets up the issuers that the configuration allows, or sets *ret to null if there are none. `proxies` must outlive them.
+ * Fails with INVALID if a URL is not https, or if the CA bundle cannot be read. */
 MUST_CHECK struct err *api__issuers_new(const struct config *c, const struct http_proxies *proxies, struct issuers **ret);
 /* Null is fine. */
 void api__issuers_free(struct issuers *s);

@@ -1,17 +1,12 @@
 /* cli/doctor/redact.c: see redact.h. */
 #include "cli/doctor/redact.h"
 
-static bool starts_nocase(struct str s, struct str prefix)
-{
-        return s.n >= prefix.n && str_eq_nocase((struct str){ s.p, prefix.n }, prefix);
-}
-
 static bool suggests_secret(struct str name)
 {
         static const char *const words[] = { "secret", "passw", "token", "key", "credential", "signature", "authorization" };
         for (; name.n > 0; name = str_skip(name, 1))
                 for (size_t i = 0; i < ARRAY_LEN(words); i++)
-                        if (starts_nocase(name, str_of(words[i])))
+                        if (str_starts_nocase(name, str_of(words[i])))
                                 return true;
         return false;
 }
@@ -29,7 +24,7 @@ static size_t span_until(struct str s, const char *ends)
 
 static size_t take_url(struct str s, struct buf *out)
 {
-        size_t scheme = starts_nocase(s, STR("https://")) ? 8 : starts_nocase(s, STR("http://")) ? 7 : 0;
+        size_t scheme = str_starts_nocase(s, STR("https://")) ? 8 : str_starts_nocase(s, STR("http://")) ? 7 : 0;
         if (scheme == 0)
                 return 0;
         struct str rest = str_skip(s, scheme);

@@ -114,10 +114,10 @@ static bool may_return(const struct batches *b, const struct epochs *e, int64_t 
 }
 
 static struct err *choose_back(struct batches *b, const struct leases *l, const struct epochs *e, int64_t now_ns,
-                               const char *except, struct batch *ret)
+                               const char *except, bool refused, struct batch *ret)
 {
         /* Before its keys' epoch could open, a target that comes back would only take them from who serves them. */
-        bool early = l->spares && !cluster__leases_calm(l, now_ns), refused = !may_return(b, e, now_ns);
+        bool early = l->spares && !cluster__leases_calm(l, now_ns);
         for (unsigned targets = 0; !early && targets < 2; targets++) {
                 if (targets && refused && (ret->n > 0 || now_ns < b->retry_ns))
                         break; /* proxies need no epoch, and must not be refused with the targets */
@@ -169,11 +169,11 @@ struct err *cluster__agenda(struct batches *b, struct leases *l, const struct ep
                 b->epoch = a.epoch;
                 b->epoch_ns = now_ns;
         }
+        a.back_forced = may_return(b, e, now_ns);
         struct err *err = choose_down(b, l, e, now_ns, self, &a.down);
         if (!err)
-                err = choose_back(b, l, e, now_ns, leaving ? self : "", &a.back);
+                err = choose_back(b, l, e, now_ns, leaving ? self : "", !a.back_forced, &a.back);
         /* Returns may be refused again and again, until these very reports have completed a rebalance. */
-        a.back_forced = may_return(b, e, now_ns);
         bool epoch_ends = a.down.n > 0 || (a.back.n > 0 && a.back_forced);
         if (!err)
                 err = choose_clean(b, l, e, now_ns, epoch_ends, &a.clean);

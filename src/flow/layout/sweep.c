@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "flow/layout/calls.h"
 #include "flow/own/gate.h"
+#include "flow/own/gate.h"
 #include "flow/own/pace.h"
 
 #define LOGGED_MAX 5u /* failures of one pass */
@@ -53,8 +54,7 @@ static struct err *read_batch(struct sweep *w, struct buf *from, struct arena *a
 
 static bool is_current(const struct sweep *w)
 {
-        AUTO_SNAPSHOT const struct snapshot *now = cluster_pin(w->node->cluster);
-        return now->placement.epoch == w->snap->placement.epoch;
+        return flow__is_newest_epoch(w->node, w->snap->placement.epoch);
 }
 
 static struct err *walk(struct node *n, const struct snapshot *s, const struct bucket *b, unsigned workers, batch_fn *fn,

@@ -13,6 +13,12 @@ struct err *flow__enter_epoch(struct node *n, uint64_t epoch, struct gate_pass *
                        err_new(ERR_UNAVAILABLE, "this target has no contact with the cluster's majority");
 }
 
+bool flow__is_newest_epoch(struct node *n, uint64_t epoch)
+{
+        AUTO_SNAPSHOT const struct snapshot *now = cluster_pin(n->cluster);
+        return now->placement.epoch == epoch;
+}
+
 struct err *flow_leave(struct node *n, struct gate_pass pass)
 {
         /* Asked before leaving: outside the gate the epoch may move on. */

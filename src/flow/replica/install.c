@@ -35,8 +35,7 @@ struct installing {
 /* A copy cannot be installed under a later epoch, and must not keep the name locked for nothing. */
 static struct err *check_epoch(const struct installing *in)
 {
-        AUTO_SNAPSHOT const struct snapshot *now = cluster_pin(in->node->cluster);
-        return now->placement.epoch == in->epoch ? NULL : err_new(ERR_CONFLICT, "the set of targets has changed");
+        return flow__is_newest_epoch(in->node, in->epoch) ? NULL : err_new(ERR_CONFLICT, "the set of targets has changed");
 }
 
 static struct err *copy_bytes(const struct installing *in, struct http_reply *reply, const struct parcel *row, struct put *put,

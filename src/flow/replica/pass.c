@@ -12,6 +12,7 @@
 #include "flow/layout/calls.h"
 #include "flow/layout/sweep.h"
 #include "flow/own/claim.h"
+#include "flow/own/gate.h"
 #include "flow/own/pace.h"
 #include "flow/replica/health.h"
 #include "flow/replica/install.h"
@@ -141,8 +142,7 @@ struct err *flow__replica_place(struct node *n, const struct snapshot *s, const 
 
 static bool is_current(const struct pass *p)
 {
-        AUTO_SNAPSHOT const struct snapshot *now = cluster_pin(p->node->cluster);
-        return now->placement.epoch == p->snap->placement.epoch;
+        return flow__is_newest_epoch(p->node, p->snap->placement.epoch);
 }
 
 static struct flow_moved so_far(struct pass *p)
