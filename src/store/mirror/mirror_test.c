@@ -176,6 +176,35 @@ static void flip(struct store *s, const char *name, struct mountpath *mp, int64_
         assert_ok(file_pwrite_full(fd, &byte, 1, at));
 }
 
+static void test_rename_of_damaged_copy(void **state)
+{
+        (void)state;
+        AUTO_BUF struct buf b = BUF_INIT;
+        static const size_t sizes[] = { 3000, 40000, 3000000 };
+        struct obj_key from = test_key("a"), to = test_key("c");
+        struct test_store t;
+        begin(&t, 3, 2);
+        for (unsigned i = 0; i < ARRAY_LEN(sizes); i++) {
+                assert_ok(test_put(t.s, "a", fill(&b, (char)('a' + (char)i), sizes[i])));
+                cache_drop_all(t.s->cache);
+                flip(t.s, "a", place(t.s, "a", 0), (int64_t)sizes[i] / 2);
+                if (sizes[i] > 2000000)
+                        flip(t.s, "a", place(t.s, "a", 1), 100);
+                assert_ok(store_rename(t.s, &from, &to, false));
+                assert_absent(t.s, "a");
+                assert_ok(mirror__check(place(t.s, "c", 0), &to));
+                assert_ok(mirror__check(place(t.s, "c", 1), &to));
+                assert_content(t.s, "c", buf_str(&b));
+        }
+        flip(t.s, "c", place(t.s, "c", 0), 100);
+        flip(t.s, "c", place(t.s, "c", 1), 100);
+        AUTO_ERR struct err *e = store_rename(t.s, &to, &from, false);
+        assert_int_equal(err_code(e), ERR_CORRUPT);
+        assert_absent(t.s, "a");
+        assert_int_equal(holders(t.s, "c"), 2);
+        test_store_end(&t);
+}
+
 /* Readers get right bytes from a copy, and the bad one is put right without anybody asking. */
 static void test_flips(void **state)
 {
@@ -505,7 +534,7 @@ int main(void)
                                             cmocka_unit_test(test_fsck),   cmocka_unit_test(test_failing_disk),
                                             cmocka_unit_test(test_deletes_on_full_disks),
                                             cmocka_unit_test(test_counted), cmocka_unit_test(test_scrub),  cmocka_unit_test(test_made_anew),
-                                            cmocka_unit_test(test_lost_before) };
+                                            cmocka_unit_test(test_lost_before), cmocka_unit_test(test_rename_of_damaged_copy) };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }
 #else

@@ -159,40 +159,58 @@ struct err *store__move(struct mountpath *from, struct mountpath *to, const stru
         return e;
 }
 
-/* *ret_late: a newer write came while the files were copied, and nothing was done. */
+/* Copying the data from `mp` has failed with e, which this takes. Returns null if that copy was damaged or missing, and
+ * has been replaced from another mountpath. */
+static struct err *repair_source(struct mp_set *set, struct mountpath *mp, const struct obj_key *key, struct err *e)
+{
+        if (mirror__number(set, key->bid).most <= 1 || (!mirror__is_bad(e) && e->code != ERR_NOT_FOUND))
+                return e;
+        AUTO_ERR struct err *source = e->code == ERR_IO ? mirror__check(mp, key) : NULL;
+        if (e->code == ERR_IO && !source) /* the destination has failed */
+                return e;
+        err_free(e);
+        return mirror__mend(set, mp, key);
+}
+
+/* *ret_again: nothing was done, because the source had to be repaired or a newer write came during the copy. */
 static struct err *try_copy_as(struct mp_set *set, const struct obj_key *from, const struct obj_key *to,
-                               bool fast, struct stamp *ret_from_stamp, bool *ret_late)
+                               bool fast, struct stamp *ret_from_stamp, bool *ret_again)
 {
         AUTO_BUF struct buf b = BUF_INIT, chunks = BUF_INIT, small = BUF_INIT;
         struct record r;
         struct mountpath *source, *target = store__set_choose(set, obj_key_digest(to));
         TRY(store__record_get(set, from, false, &b, &r, &source));
         *ret_from_stamp = r.stamp;
-        TRY(get_small(source, from, &r, &small));
+        struct err *e = get_small(source, from, &r, &small);
         store__stamp_seen(source->store, r.stamp);
         r.stamp = store__stamp_next(source->store);
         r.epoch = atomic_load(&source->store->epoch);
         r.copy = false;
         if (r.where == RECORD_SMALL)
                 r.id = (struct content_id){ r.stamp.hlc, r.stamp.node };
-        TRY(copy_files(source, target, to, &r, fast, &chunks));
+        if (!e)
+                e = copy_files(source, target, to, &r, fast, &chunks);
+        if (e) {
+                *ret_again = true;
+                return repair_source(set, source, from, e);
+        }
         struct commit_op op = {
                 .kind = COMMIT_PLACE, .fast = fast, .key = *to, .record = &r, .small = buf_str(&small)
         };
-        struct err *e = mirror__commit(set, target, &op, NULL, 0);
+        e = mirror__commit(set, target, &op, NULL, 0);
         settle(target, &r, e, op.result.noop);
-        *ret_late = op.result.noop;
+        *ret_again = op.result.noop;
         return e;
 }
 
 struct err *store__copy_as(struct mp_set *set, const struct obj_key *from, const struct obj_key *to, bool fast,
                            struct stamp *ret_from_stamp)
 {
-        bool late = true;
+        bool again = true;
         /* The newer write may have wanted that nothing is there, so this one can not have come before it. */
-        for (unsigned i = 0; late && i < TRIES; i++)
-                TRY(try_copy_as(set, from, to, fast, ret_from_stamp, &late));
-        return late ? err_new(ERR_BUSY, "the object changes faster than it can be replaced") : NULL;
+        for (unsigned i = 0; again && i < TRIES; i++)
+                TRY(try_copy_as(set, from, to, fast, ret_from_stamp, &again));
+        return again ? err_new(ERR_BUSY, "the object changes faster than it can be replaced") : NULL;
 }
 
 struct err *store__bring(struct mp_set *set, const struct obj_key *key)
