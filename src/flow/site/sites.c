@@ -169,6 +169,14 @@ const struct rpc_route flow__site_routes[] = {
 
 /* ---- all targets ---- */
 
+static bool has_failed(const struct progress *p, uint64_t name_hash)
+{
+        for (unsigned i = 0; i < p->nfailed; i++)
+                if (p->failed[i] == name_hash)
+                        return true;
+        return false;
+}
+
 static void add_share(struct progress *sum, const json_t *share)
 {
         const json_t *failed = json_object_get(share, "failed");
@@ -180,11 +188,15 @@ static void add_share(struct progress *sum, const json_t *share)
         sum->done_before = MIN(sum->done_before, number(share, "done_before"));
         if (sum->error[0] == '\0' && json_str(json_object_get(share, "error")).n > 0)
                 (void)str_copy(sum->error, sizeof(sum->error), json_str(json_object_get(share, "error")));
-        for (size_t i = 0; i < json_array_size(failed); i++)
+        for (size_t i = 0; i < json_array_size(failed); i++) {
+                uint64_t name_hash = (uint64_t)json_integer_value(json_array_get(failed, i));
+                if (has_failed(sum, name_hash)) /* a name can have several entries in the log */
+                        continue;
                 if (sum->nfailed < SITE_FAILED_MAX)
-                        sum->failed[sum->nfailed++] = (uint64_t)json_integer_value(json_array_get(failed, i));
+                        sum->failed[sum->nfailed++] = name_hash;
                 else
                         sum->done_before = MIN(sum->done_before, oldest);
+        }
 }
 
 /* Appends the share of each target in service; null for one that does not respond. */
@@ -273,9 +285,8 @@ const char *flow_site_status(struct node *n, const struct snapshot *s, uint64_t 
                 return "PENDING";
         if (!flow__site_selects(&site->config, name, m->born, m->marker, m->custom))
                 return NULL;
-        for (unsigned i = 0; i < site->all.nfailed; i++)
-                if (site->all.failed[i] == hash)
-                        return "FAILED";
+        if (has_failed(&site->all, hash))
+                return "FAILED";
         return site->gap_since_ns == 0 && m->stamp.hlc < site->all.done_before ? "COMPLETED" : "PENDING";
 }
 
