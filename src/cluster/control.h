@@ -259,6 +259,8 @@ static inline bool snapshot_bucket_is_converting(const struct snapshot *s, const
 bool snapshot_is_pending(const struct snapshot *s, struct str target);
 /* Whether that holds for any target that is here. */
 bool snapshot_is_moving(const struct snapshot *s);
+/* Whether an earlier placement waits for a target that is down. */
+bool snapshot_misses_target(const struct snapshot *s);
 /* The member of this id, or of this node's id; null if unknown. */
 const struct cluster_member *snapshot_member(const struct snapshot *s, struct str id);
 

@@ -40,8 +40,9 @@ static struct err *look(struct cluster *c, int64_t start_mono_ns, bool *ret_over
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
         const struct cluster_member *own = snapshot_member(s, str_of(s->member_id));
         const struct cluster_member *primary = snapshot_member(s, str_of(s->primary->member));
-        /* For objects of a target that is away nobody can do anything, and without a rebalance none move. */
-        bool moving = snapshot_is_moving(s) && config_bool(s->config, "rebalance.enabled");
+        /* While a target is down, the rebalance includes its repair, which is delayed and can take hours. Waiting for that
+         * would take every node that restarts out of the load balancer. */
+        bool moving = snapshot_is_moving(s) && !snapshot_misses_target(s) && config_bool(s->config, "rebalance.enabled");
         *ret_over = own == NULL || own == primary || (own->up && !moving);
         if (*ret_over || primary == NULL)
                 return NULL;

@@ -75,6 +75,14 @@ bool snapshot_is_moving(const struct snapshot *s)
         return false;
 }
 
+bool snapshot_misses_target(const struct snapshot *s)
+{
+        for (unsigned i = 0; i < s->member_count; i++)
+                if (!s->members[i].up && snapshot_is_pending(s, str_of(s->members[i].target)))
+                        return true;
+        return false;
+}
+
 static bool is_id(struct str id, const char *have)
 {
         return id.n > 0 && id.n <= NODE_ID_MAX && memcmp(id.p, have, id.n) == 0 && have[id.n] == '\0';

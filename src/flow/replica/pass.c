@@ -205,9 +205,7 @@ struct err *flow__replica_pass(struct node *n, const struct snapshot *s, const s
                                unsigned workers, flow_go_on_fn *go_on, void *arg, struct flow_moved *ret)
 {
         struct pass p = { .node = n, .snap = s, .bucket = b, .workers = workers, .go_on = go_on, .arg = arg,
-                          .recount = true };
-        for (unsigned i = 0; i < s->member_count; i++)
-                p.recount &= s->members[i].up || !snapshot_is_pending(s, str_of(s->members[i].target));
+                          .recount = !snapshot_misses_target(s) };
         TRY(flow__roll_call(n, s, b, roll));
         if (!roll->doubtful && flow_repair_begins_in(n, s, b) > 0) {
                 *ret = (struct flow_moved){ .left = 1 };
