@@ -24,18 +24,31 @@ static bool run(struct str password, const struct scrypt *s, unsigned char out[s
                               UINT64_C(1) << s->log_n, s->r, s->p, MEMORY, out, HASH) == 1;
 }
 
+static void format(const struct scrypt *s, char ret[static PASSWORD_TEXT_MAX])
+{
+        char salt[2 * SALT + 1], hash[2 * HASH + 1];
+        str_to_hex(s->salt, SALT, salt);
+        str_to_hex(s->hash, HASH, hash);
+        snprintf(ret, PASSWORD_TEXT_MAX, "$scrypt$ln=%u,r=%u,p=%u$%s$%s", s->log_n, s->r, s->p, salt, hash);
+}
+
+void password_unusable(char ret[static PASSWORD_TEXT_MAX])
+{
+        struct scrypt s = { .log_n = LOG_N, .r = R, .p = P };
+        random_bytes(s.salt, SALT);
+        random_bytes(s.hash, HASH);
+        format(&s, ret);
+}
+
 struct err *password_hash(struct str password, char ret[static PASSWORD_TEXT_MAX])
 {
         struct scrypt s = { .log_n = LOG_N, .r = R, .p = P };
-        char salt[2 * SALT + 1], hash[2 * HASH + 1];
         if (password.n == 0 || password.n > PASSWORD_MAX)
                 return err_new(ERR_INVALID, "a password has 1 to %d bytes", PASSWORD_MAX);
         random_bytes(s.salt, SALT);
         if (!run(password, &s, s.hash))
                 return err_static(ERR_NO_MEMORY);
-        str_to_hex(s.salt, SALT, salt);
-        str_to_hex(s.hash, HASH, hash);
-        snprintf(ret, PASSWORD_TEXT_MAX, "$scrypt$ln=%u,r=%u,p=%u$%s$%s", s.log_n, s.r, s.p, salt, hash);
+        format(&s, ret);
         return NULL;
 }
 

@@ -13,6 +13,8 @@
 /* "$scrypt$ln=15,r=8,p=1$SALT$HASH", with a salt of its own each time. INVALID: empty or above
  * PASSWORD_MAX bytes. NO_MEMORY. */
 MUST_CHECK struct err *password_hash(struct str password, char ret[static PASSWORD_TEXT_MAX]);
+/* A random text of the same form, which no known password matches. It does not run scrypt. */
+void password_unusable(char ret[static PASSWORD_TEXT_MAX]);
 /* Whether the text was made of this password; in a time that tells nothing about it. A text that
  * is none is of no password, and takes as long: so does a user whom nobody knows. */
 bool password_check(struct str password, struct str text);

@@ -22,6 +22,10 @@ static void test_again(void **state)
         assert_false(password_check(STR("correct horse "), str_of(first)));
         assert_false(password_check(STR(""), str_of(first)));
         assert_true(str_starts(str_of(first), STR("$scrypt$ln=15,r=8,p=1$")));
+        password_unusable(first);
+        password_unusable(second);
+        assert_string_not_equal(first, second);
+        assert_false(password_check(STR(""), str_of(first)));
 }
 
 /* RFC 7914 has N = 16384, r = 8, p = 1 for "pleaseletmein" with another length of salt; this one

@@ -151,7 +151,7 @@ struct err *authn_whoami(struct api_req *r)
 static struct err *make_user(struct token_keys *k, struct cluster *c, struct str name, struct str password, json_t *roles, json_t *policy)
 {
         AUTO_JSON json_t *own = roles != NULL ? roles : json_array(), *known = NULL;
-        char text[PASSWORD_TEXT_MAX] = "";
+        char text[PASSWORD_TEXT_MAX];
         if (name.n > NAME_MOST || !authn_is_plain(name, "+=,.@_-"))
                 return err_new(ERR_INVALID, "user name \"" STR_FMT "\" is invalid: expecting 1 to %d letters and digits, "
                                             "and characters of +=,.@_- inside", STR_ARG(name), NAME_MOST);
@@ -160,6 +160,8 @@ static struct err *make_user(struct token_keys *k, struct cluster *c, struct str
                 return err_new(ERR_EXISTS, "user " STR_FMT " already exists", STR_ARG(name));
         if (password.n > 0)
                 TRY(password_hash(password, text));
+        else /* the text tells this user from an earlier one of the same name (users/credentials.h) */
+                password_unusable(text);
         if (!users_any(c, USERS_KEY))
                 TRY(authn_make_key(k, c));
         json_t *user = json_pack("{s:s, s:I, s:O, s:O*}", "password", text, "since", (json_int_t)(clock_wall_ns() / NS_PER_SEC), "roles", own,

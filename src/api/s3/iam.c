@@ -190,13 +190,10 @@ static struct err *get_user(struct call *c)
         return write_one(c, "User", write_user, user_name(c), user);
 }
 
-/* The password is known to nobody. It tells this user from an earlier one of the same name (users/credentials.h). */
 static struct err *create_user(struct call *c)
 {
         AUTO_JSON json_t *user = json_pack("{s:I}", "since", (json_int_t)(clock_wall_ns() / NS_PER_SEC));
-        char password[41];
-        random_id(password, sizeof(password) - 1);
-        TRY(authn_make_user(c->q->r->api->token_keys, c->cluster, user_name(c), str_of(password), NULL));
+        TRY(authn_make_user(c->q->r->api->token_keys, c->cluster, user_name(c), STR_NONE, NULL));
         return write_one(c, "User", write_user, user_name(c), user);
 }
 
