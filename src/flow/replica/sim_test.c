@@ -45,6 +45,7 @@ static struct history {
         struct str name;
         struct state states[STATES_MAX]; /* the first is the one at the start */
         int n, told;
+        unsigned copies; /* in the end, of its least protected version; D + k slices count as k + 1 */
 } histories[NAMES];
 static struct {
         uint64_t seed;
@@ -53,7 +54,6 @@ static struct {
         enum write_kind write_kind;
         bool all_large;
         void (*before_lock)(void); /* runs once */
-        bool narrow; /* in the end a layout has more slices than there are targets */
         unsigned depth, interleave_pct, nested;
         unsigned calls;    /* since the last request began */
         unsigned calm_pct; /* of failures are recoveries instead */
@@ -748,7 +748,7 @@ static void begin(void)
 }
 
 /* Returns the number of its slices. */
-static unsigned check_layout(const struct history *h, const struct obj_meta *m)
+static unsigned check_layout(struct history *h, const struct obj_meta *m)
 {
         AUTO_ARENA struct arena a;
         struct cluster *owner = an_owner(h);
@@ -766,7 +766,7 @@ static unsigned check_layout(const struct history *h, const struct obj_meta *m)
         assert_ok(flow_relay_open_slices(&owner->node, &w.bucket, h->name, m, &o.relay));
         require(check_data(&o) == NULL, "a version is unavailable although all targets are up");
         flow_object_close(&o);
-        sim.narrow |= t.n < layout_width(m->layout);
+        h->copies = MIN(h->copies, t.n - layout_data(m->layout) + 1);
         return t.n;
 }
 
@@ -782,10 +782,11 @@ static unsigned count_slices(struct cluster *c)
         return n;
 }
 
-static void check_placement(const struct history *h, uint64_t *counted, unsigned *slices)
+static void check_placement(struct history *h, uint64_t *counted, unsigned *slices)
 {
         const struct snapshot *s = &an_owner(h)->view->pub;
         const struct state *last = &h->states[h->told];
+        h->copies = MIN(w.bucket.props.redundancy, count_up());
         for (struct cluster *c = w.t; c < w.t + TARGETS; c++) {
                 bool holder = flow__holds(&s->placement, &w.bucket, snapshot_digest(&w.bucket, h->name), c->id);
                 uint64_t rows = stored_state(c, h).rows;
@@ -809,18 +810,17 @@ static void check_placement(const struct history *h, uint64_t *counted, unsigned
         }
 }
 
-static void count_healthy(void *arg, struct str name, unsigned copies)
+static void check_health(void *reported, struct str name, unsigned copies)
 {
-        (void)name;
-        *(uint64_t *)arg += copies == MIN(w.bucket.props.redundancy, count_up());
+        require(copies == history_of(name)->copies, "the health report has the wrong number of copies");
+        ++*(uint64_t *)reported;
 }
 
 /* With everything up again, all must be readable and end in its place. */
 static void finish(void)
 {
-        uint64_t counted = 0, held = 0, objects = 0, healthy = 0;
+        uint64_t counted = 0, held = 0, objects = 0, reported = 0;
         unsigned slices = 0, stored_slices = 0;
-        sim.narrow = false;
         w.loss_pct = sim.interleave_pct = 0;
         for (struct cluster *c = w.t; c < w.t + TARGETS; c++) {
                 if (c->member)
@@ -844,13 +844,13 @@ static void finish(void)
                 if (c->member) {
                         stored_slices += count_slices(c);
                         store_held(c->node.store, w.bucket.bid, &share);
-                        assert_ok(flow_replica_count(&c->node, &c->view->pub, &w.bucket, NULL, INT64_MAX, count_healthy, &healthy));
+                        assert_ok(flow_replica_count(&c->node, &c->view->pub, &w.bucket, NULL, INT64_MAX, check_health, &reported));
                 }
                 held += share.objects;
         }
         require(held == counted, "quotas do not count each version once");
         require(stored_slices == slices, "unused slices are left");
-        require(healthy == objects || sim.narrow, "the health count is wrong");
+        require(reported == objects, "the health report does not count each object once");
 }
 
 static uint64_t env_or(const char *name, uint64_t other)
