@@ -8,7 +8,8 @@ import re
 
 from runner.schedule import Attempt, Result
 
-CAUSE = re.compile(r"\*\*\*|^\[  ERROR|^\[   LINE|^ERROR|^FAIL|error: |Error: |Sanitizer:|violation")
+CAUSE = re.compile(r"\*\*\*|^\[  ERROR|^\[   LINE|^ERROR|^FAIL|error: |Error: |Sanitizer:|violation(?<! 0 violation)")
+ASSERTION = re.compile(r"^  File .*\n(?:    .*\n)+AssertionError$", re.M)  # without a message
 CTEST_RESULT = re.compile(r"Test +#\d+: (\S+) \.*\s*(?:\*\*\*)?(.*?) +([\d.]+) sec$", re.M)
 
 
@@ -22,7 +23,9 @@ def tail(attempt: Attempt, count: int) -> list[str]:
 
 def causes(text: str) -> list[str]:
     """The lines that say what failed, wherever they are in a log."""
-    return indented([line for line in text.splitlines() if CAUSE.search(line)][-12:])
+    lines = [line for line in text.splitlines() if CAUSE.search(line)]
+    lines += [line for frame in ASSERTION.findall(text) for line in frame.splitlines()]
+    return indented(lines[-12:])
 
 
 def line_of(result: Result) -> str:
@@ -71,7 +74,7 @@ def summary(results: list[Result], seconds: float) -> str:
     retried = [line for result in results for line in retries(result)]
     lines = ["", *map(line_of, by_outcome["skip"]), *retried]
     for result in by_outcome["FAIL"]:
-        lines += [line_of(result), *causes(result.attempts[-1].text())]
+        lines += [line_of(result), *(causes(result.attempts[-1].text()) or tail(result.attempts[-1], 12))]
     costly = sorted(results, key=lambda r: -r.cpu)[:5]
     lines += [
         "most CPU time: " + ", ".join(f"{r.script.name} {r.cpu:.0f} s" for r in costly),
