@@ -279,6 +279,7 @@ static struct err *beat_once(struct many *m, const struct rpc_peer *peer)
         struct beat_answer a = { .lasts = LEASE_NS }; /* an older leader does not say */
         TRY(json_decode(out, fields, ARRAY_LEN(fields), false, "beat", &a));
         m->hint = *peer;
+        cluster__watch_primary(m, peer);
         mark_take(m, a.term, a.mark);
         if (str_eq(a.lease, STR("given"))) {
                 lease_got(m, sent, a.lasts, a.open, a.time, a.observe);

@@ -2,7 +2,8 @@
  * `from`, or waits until there are some. A watcher that waits holds no thread; it is woken to ask again. Removals are
  * remembered for a while; who asks from before that gets the whole state.
  *
- * The other end is one thread: it follows whoever answers, as long as no engine of this process takes part. */
+ * The other end is one thread: as long as no engine of this process takes part, it follows the node that responds to its
+ * heartbeats. It asks other proxies only while that fails, because they may be following each other and have no news. */
 #define LOG_FOLDER "cluster"
 
 #include "base/log.h"
@@ -253,7 +254,7 @@ static struct err *follow_once(struct many *m, const struct rpc_peer *peer)
         mutex_lock(&m->feed);
         uint64_t generation = m->fed_generation, from = m->fed_index;
         mutex_unlock(&m->feed);
-        TRY(cluster__watch_fetch(m->client, peer, generation, from, clock_mono_ns() + 5 * WATCH_WAIT_NS, &j));
+        TRY(cluster__watch_fetch(m->watch_client, peer, generation, from, clock_mono_ns() + 5 * WATCH_WAIT_NS, &j));
         TRY(answer_decode(j, &d, &docs, &n));
         if (!d.again)
                 cluster__feed(m, d.generation, d.index, d.whole, docs, n);
@@ -279,33 +280,58 @@ static bool takes_part(struct many *m)
         return cluster__engine_feeds(voters, n, m->c->id.voter_id, atomic_load(&m->leader_voter));
 }
 
-static bool choose(struct many *m, unsigned turn, struct rpc_peer *ret)
+/* Its port is 0 if there is no other proxy. */
+static struct rpc_peer any_proxy(struct many *m, unsigned turn)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(m->c);
-        if (turn == 0 && cluster__leader_peer(m->c, ret))
-                return true;
+        struct rpc_peer leader;
+        if (turn == 0 && cluster__leader_peer(m->c, &leader))
+                return leader;
         for (unsigned i = 0; i < s->member_count; i++) {
                 const struct cluster_member *x = &s->members[(i + turn) % s->member_count];
-                if (x->proxy[0] && x->port && strcmp(x->id, s->member_id) != 0) {
-                        *ret = cluster_peer_of(x);
-                        return true;
-                }
+                if (x->proxy[0] && x->port && strcmp(x->id, s->member_id) != 0)
+                        return cluster_peer_of(x);
         }
-        return false;
+        return (struct rpc_peer){ .port = 0 };
+}
+
+/* A primary that has lost its power or its network closes no connection, and its watch would last for seconds. */
+void cluster__watch_primary(struct many *m, const struct rpc_peer *primary)
+{
+        char followed[NODE_ID_MAX + 1];
+        mutex_lock(&m->watch);
+        m->primary = *primary;
+        m->primary_until_ns = clock_mono_ns() + LEASE_NS;
+        memcpy(followed, m->followed, sizeof(followed));
+        mutex_unlock(&m->watch);
+        if (followed[0] && strcmp(followed, primary->id) != 0)
+                rpc_client_cut(m->watch_client, followed);
+}
+
+/* Replaces *peer by the primary, unless the last call to that has failed. Returns false if there is no node to ask. */
+static bool prefer_primary(struct many *m, bool failed, struct rpc_peer *peer)
+{
+        LOCK_SCOPE(&m->watch);
+        if (clock_mono_ns() < m->primary_until_ns && !(failed && strcmp(m->followed, m->primary.id) == 0))
+                *peer = m->primary;
+        str_copy(m->followed, sizeof(m->followed), str_of(peer->id));
+        return peer->port != 0;
 }
 
 static void follower_main(void *arg)
 {
         struct many *m = arg;
         unsigned turn = 0;
+        bool failed = false;
         while (!atomic_load(&m->c->ending)) {
-                struct rpc_peer peer;
-                if (takes_part(m) || !choose(m, turn, &peer)) {
+                struct rpc_peer peer = any_proxy(m, turn);
+                if (takes_part(m) || !prefer_primary(m, failed, &peer)) {
                         clock_sleep_ns(NS_PER_SEC / 5);
                         continue;
                 }
                 struct err *e = follow_once(m, &peer);
-                if (!e)
+                failed = e != NULL;
+                if (!failed)
                         continue;
                 log_err(LOG_DEBUG, LOG_FOLDER, e, "get cluster metadata from %s", peer.id);
                 turn++;

@@ -310,10 +310,11 @@ static struct err *open_credentials(struct many *m, bool founder)
         const struct rpc_client_options o = {
                 .tls = m->tls, .pool = m->pool, .locate = cluster__moved_locate, .locate_arg = m
         };
-        const struct rpc_client_options beats = {
+        const struct rpc_client_options to_primary = {
                 .tls = m->tls, .max_idle = RAFT_VOTERS_MAX, .locate = cluster__moved_locate, .locate_arg = m
         };
-        TRY(rpc_client_new(&beats, &m->beat_client));
+        TRY(rpc_client_new(&to_primary, &m->beat_client));
+        TRY(rpc_client_new(&to_primary, &m->watch_client));
         return rpc_client_new(&o, &m->client);
 }
 
@@ -580,6 +581,7 @@ void cluster__many_close(struct cluster *c)
         pumps_free(m->pumps);
         rpc_client_free(m->client);
         rpc_client_free(m->beat_client);
+        rpc_client_free(m->watch_client);
         tls_ctx_free(m->tls);
         cluster__leases_fini(&m->leases);
         cluster__credentials_fini(&m->cred);

@@ -57,6 +57,7 @@ struct many {
         struct tls_ctx *tls;
         struct rpc_client *client;
         struct rpc_client *beat_client; /* its connections carry only heartbeats */
+        struct rpc_client *watch_client; /* only the follower's, so that its call can be cut off alone */
         struct pumps *pumps;
         uint64_t recoveries; /* how often this voter was made the only one by hand */
         struct engine *engine; /* null: never votes */
@@ -130,6 +131,9 @@ struct many {
         struct { uint64_t index; char key[DOC_KEY_MAX + 1]; } *removed; /* ring */
         unsigned removed_count;
         uint64_t removed_floor;        /* removals up to this index are forgotten */
+        struct rpc_peer primary;       /* guarded by watch: the node that responded to the last heartbeat, */
+        int64_t primary_until_ns;      /* which is followed until then */
+        char followed[NODE_ID_MAX + 1]; /* guarded by watch: the node that was asked last, or "" */
         struct thread *follower;
 
         struct thread *duty;
@@ -274,6 +278,8 @@ void cluster__duty_kick(struct many *m);
 MUST_CHECK struct err *cluster__watch_start(struct many *m);
 /* See cluster__watch_start. */
 void cluster__watch_stop(struct many *m);
+/* This node has responded to a heartbeat as the primary. A watch of any other node ends. */
+void cluster__watch_primary(struct many *m, const struct rpc_peer *primary);
 /* Answers those who wait for news: all (null), or one member. */
 void cluster__watch_wake(struct many *m, const char *peer);
 /* Notes a removal, before it is published. */
