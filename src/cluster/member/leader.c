@@ -381,13 +381,21 @@ void cluster__leader_leaves(struct many *m)
 
 /* ---- voters ---- */
 
-static unsigned candidates(struct many *m, struct voter_candidate *list, char (*addresses)[272], unsigned max)
+typedef char voter_address[272];
+
+/* Lists all proxies and voters. The caller frees both arrays. Returns 0 if there is no memory. */
+static unsigned candidates(struct many *m, struct voter_candidate **ret_list, voter_address **ret_addresses)
 {
         struct raft_voter voters[RAFT_VOTERS_MAX];
         unsigned n = 0, voters_n = engine_voters(m->engine, voters);
         struct cluster *c = m->c;
         LOCK_SCOPE(&c->publish);
-        for (unsigned i = 0; i < c->state.member_count && n < max; i++) {
+        size_t max = (size_t)c->state.member_count + RAFT_VOTERS_MAX;
+        struct voter_candidate *list = *ret_list = calloc(max, sizeof(*list));
+        voter_address *addresses = *ret_addresses = calloc(max, sizeof(*addresses));
+        if (!list || !addresses)
+                return 0;
+        for (unsigned i = 0; i < c->state.member_count; i++) {
                 const struct member *x = &c->state.members[i];
                 if (!x->m.proxy[0] || !x->m.port)
                         continue;
@@ -405,17 +413,16 @@ static unsigned candidates(struct many *m, struct voter_candidate *list, char (*
                         .leader = x->voter_id == c->id.voter_id,
                         .heir = x->voter_id == atomic_load(&m->heir),
                 };
+                memcpy(v->domain, x->m.label, sizeof(v->domain));
         }
         for (unsigned k = 0; k < voters_n; k++) {
                 unsigned i = 0;
                 while (i < n && list[i].id != voters[k].id)
                         i++;
-                if (i == n && n < max) {
+                if (i == n) {
                         str_copy(addresses[n], sizeof(addresses[n]), str_of(voters[k].address));
                         list[n++] = (struct voter_candidate){ .id = voters[k].id };
                 }
-                if (i == n)
-                        continue;
                 list[i].voting = voters[k].voting;
                 list[i].listed = true;
                 list[i].moved = list[i].member && strcmp(voters[k].address, addresses[i]) != 0;
@@ -426,16 +433,15 @@ static unsigned candidates(struct many *m, struct voter_candidate *list, char (*
 /* One step. True: it was made, and there may be another one. */
 static bool voters(struct many *m)
 {
-        enum { MAX_PROXIES = 64 };
         static const char *const words[] = { "", "add", "remove", "transfer the primary role" };
-        struct voter_candidate list[MAX_PROXIES];
-        char(*addresses)[272] = calloc(MAX_PROXIES, sizeof(*addresses));
-        if (!addresses)
-                return false;
+        AUTO_FREE struct voter_candidate *list = NULL;
+        AUTO_FREE voter_address *addresses = NULL;
         struct raft_voter listed[RAFT_VOTERS_MAX];
         if (engine_voters(m->engine, listed) == 1)
                 log_err(LOG_WARN, LOG_FOLDER, cluster__note_alone(m, true), "record that this is the only voter");
-        unsigned n = candidates(m, list, addresses, MAX_PROXIES), at = 0;
+        unsigned n = candidates(m, &list, &addresses), at = 0;
+        if (n == 0)
+                return false;
         uint64_t id = 0;
         enum voter_step step = cluster__voters_step(list, n, &id);
         while (at < n && list[at].id != id)
@@ -454,7 +460,6 @@ static bool voters(struct many *m)
         if (made)
                 log_info("%s voter %s", words[step], addresses[at]);
         log_err(LOG_WARN, LOG_FOLDER, e, "%s voter %s", words[step], at < n ? addresses[at] : "");
-        free(addresses);
         return made;
 }
 

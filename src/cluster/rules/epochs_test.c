@@ -250,7 +250,7 @@ static void test_voters(void **state)
         unsigned steps;
         for (unsigned n = 1; n <= ARRAY_LEN(v); n++) {
                 for (unsigned i = 0; i < n; i++)
-                        v[i] = (struct voter_candidate){ i + 1, (int64_t)i, true, true, i == 0, true, i == 0, false, false, false };
+                        v[i] = (struct voter_candidate){ i + 1, (int64_t)i, true, true, i == 0, true, i == 0, false, false, false, "" };
                 assert_int_equal(settle_voters(v, n, &steps), want[n]);
                 assert_int_equal(steps, want[n] - 1);
                 for (unsigned i = 0; i < n; i++)
@@ -258,7 +258,7 @@ static void test_voters(void **state)
         }
         /* One of three is down: it stays until another can take its place, then it is replaced. */
         for (unsigned i = 0; i < 4; i++)
-                v[i] = (struct voter_candidate){ i + 1, (int64_t)i, i < 3, i != 1, i < 3, true, i == 0, false, false, false };
+                v[i] = (struct voter_candidate){ i + 1, (int64_t)i, i < 3, i != 1, i < 3, true, i == 0, false, false, false, "" };
         assert_int_equal(settle_voters(v, 4, &steps), 3);
         assert_true(steps == 0 && v[1].voting);
         v[3].electable = true;
@@ -274,19 +274,19 @@ static void test_voters(void **state)
         assert_int_equal(settle_voters(v, 4, &steps), 1);
         /* Two of three are down: nothing can be done, and nothing is tried. */
         for (unsigned i = 0; i < 5; i++)
-                v[i] = (struct voter_candidate){ i + 1, (int64_t)i, true, i == 0 || i > 2, i < 3, true, i == 0, false, false, false };
+                v[i] = (struct voter_candidate){ i + 1, (int64_t)i, true, i == 0 || i > 2, i < 3, true, i == 0, false, false, false, "" };
         uint64_t id = 0;
         assert_int_equal(cluster__voters_step(v, 3, &id), VOTER_NOTHING);
         assert_true(cluster__voters_step(v, 5, &id) != VOTER_REMOVE);
         /* A change broke off: who came halfway is brought to its vote, or taken out where it is not wanted (any more). */
         for (unsigned i = 0; i < 4; i++)
-                v[i] = (struct voter_candidate){ i + 1, (int64_t)i, i < 3, true, i < 2, true, i == 0, false, true, false };
+                v[i] = (struct voter_candidate){ i + 1, (int64_t)i, i < 3, true, i < 2, true, i == 0, false, true, false, "" };
         assert_int_equal(settle_voters(v, 4, &steps), 3);
         assert_int_equal(steps, 2);
         assert_true(v[2].voting && !v[3].voting && !v[3].listed);
         /* One votes under an old address: it goes, and comes again; the leader gives way to one that is found. */
         for (unsigned i = 0; i < 3; i++)
-                v[i] = (struct voter_candidate){ i + 1, (int64_t)i, true, true, true, true, i == 0, i == 2, false, false };
+                v[i] = (struct voter_candidate){ i + 1, (int64_t)i, true, true, true, true, i == 0, i == 2, false, false, "" };
         assert_int_equal(cluster__voters_step(v, 3, &id), VOTER_REMOVE);
         assert_int_equal(id, 3);
         v[1].up = false; /* then the leader would be alone */
@@ -299,6 +299,39 @@ static void test_voters(void **state)
         assert_int_equal(cluster__voters_step(v, 3, &id), VOTER_NOTHING);
 }
 
+static void assert_spread(struct voter_candidate *v, unsigned n)
+{
+        unsigned steps, in_zone[3] = { 0, 0, 0 }, voters = settle_voters(v, n, &steps);
+        assert_int_equal(voters, MIN(n - (n % 2 == 0), (unsigned)VOTERS_MAX));
+        for (unsigned i = 0; i < n; i++)
+                in_zone[v[i].domain[0] - 'a'] += v[i].voting;
+        for (unsigned z = 0; z < ARRAY_LEN(in_zone); z++)
+                assert_in_range(in_zone[z], voters / 3, (voters + 2) / 3);
+}
+
+/* Three zones join one after another, and one of them fails and returns. No zone is left with a majority. */
+static void test_voters_in_zones(void **state)
+{
+        (void)state;
+        static const unsigned zone_sizes[] = { 1, 2, 3, 4, 8, 333 };
+        static struct voter_candidate v[999];
+        for (size_t k = 0; k < ARRAY_LEN(zone_sizes); k++) {
+                unsigned size = zone_sizes[k], n = 3 * size, steps;
+                for (unsigned i = 0; i < n; i++)
+                        v[i] = (struct voter_candidate){ .id = i + 1, .joined_ns = i, .electable = true, .up = true, .member = true,
+                                                         .voting = i == 0, .leader = i == 0, .domain = { (char)('a' + i / size) } };
+                (void)settle_voters(v, size, &steps);
+                (void)settle_voters(v, 2 * size, &steps);
+                assert_spread(v, n);
+                for (unsigned i = 2 * size; i < n; i++)
+                        v[i].up = false;
+                (void)settle_voters(v, n, &steps);
+                for (unsigned i = 2 * size; i < n; i++)
+                        v[i].up = true;
+                assert_spread(v, n);
+        }
+}
+
 /* Who is to lead next gets a vote, then the lead; the next leader takes out who is one too many. */
 static void test_heir(void **state)
 {
@@ -308,7 +341,7 @@ static void test_heir(void **state)
         for (unsigned n = 2; n <= ARRAY_LEN(v); n += 2) {
                 uint64_t id = 0;
                 for (unsigned i = 0; i < n; i++)
-                        v[i] = (struct voter_candidate){ i + 1, (int64_t)i, true, true, i < n - 1, true, i == 0, false, false, i == n - 1 };
+                        v[i] = (struct voter_candidate){ i + 1, (int64_t)i, true, true, i < n - 1, true, i == 0, false, false, i == n - 1, "" };
                 assert_int_equal(cluster__voters_step(v, n, &id), VOTER_ADD);
                 assert_int_equal(id, n);
                 v[n - 1].voting = true;
@@ -325,7 +358,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_placements), cmocka_unit_test(test_domains), cmocka_unit_test(test_bounds), cmocka_unit_test(test_leases),
-                cmocka_unit_test(test_openings),   cmocka_unit_test(test_voters), cmocka_unit_test(test_heir),
+                cmocka_unit_test(test_openings),   cmocka_unit_test(test_voters), cmocka_unit_test(test_heir), cmocka_unit_test(test_voters_in_zones),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -23,12 +23,49 @@ static bool better(const struct voter_candidate *a, const struct voter_candidate
         return a->id < b->id;
 }
 
-static unsigned rank_of(const struct voter_candidate *list, unsigned n, const struct voter_candidate *c)
+/* The candidates that should vote. */
+struct chosen {
+        unsigned n;
+        const struct voter_candidate *at[VOTERS_MAX];
+};
+
+static bool is_chosen(const struct chosen *chosen, const struct voter_candidate *c)
 {
-        unsigned rank = 0;
-        for (unsigned i = 0; i < n; i++)
-                rank += &list[i] != c && fit(&list[i]) && better(&list[i], c);
-        return rank;
+        for (unsigned i = 0; i < chosen->n; i++)
+                if (chosen->at[i] == c)
+                        return true;
+        return false;
+}
+
+static unsigned chosen_in_domain(const struct chosen *chosen, const char *domain)
+{
+        unsigned n = 0;
+        for (unsigned i = 0; domain[0] && i < chosen->n; i++)
+                n += strcmp(chosen->at[i]->domain, domain) == 0;
+        return n;
+}
+
+/* Each next voter is the best candidate of the domains that have the fewest so far. */
+static struct chosen choose(const struct voter_candidate *list, unsigned n, unsigned count)
+{
+        struct chosen chosen = { .n = 0 };
+        while (chosen.n < count) {
+                const struct voter_candidate *best = NULL;
+                unsigned fewest = 0;
+                for (const struct voter_candidate *c = list; c < list + n; c++) {
+                        if (!fit(c) || is_chosen(&chosen, c))
+                                continue;
+                        unsigned others = c->leader ? 0 : chosen_in_domain(&chosen, c->domain);
+                        if (!best || others < fewest || (others == fewest && better(c, best))) {
+                                best = c;
+                                fewest = others;
+                        }
+                }
+                if (!best)
+                        break;
+                chosen.at[chosen.n++] = best;
+        }
+        return chosen;
 }
 
 /* Live voters stay a majority when this one goes. */
@@ -79,10 +116,11 @@ enum voter_step cluster__voters_step(const struct voter_candidate *list, unsigne
                 voters += list[i].voting;
                 absent += list[i].voting && list[i].member && list[i].electable && !list[i].up;
         }
+        const struct chosen chosen = choose(list, n, odd(live));
         for (unsigned i = 0; i < n; i++) {
                 const struct voter_candidate *c = &list[i];
                 bool goes = c->voting && may_go(list, n, c);
-                bool wanted = fit(c) && rank_of(list, n, c) < odd(live);
+                bool wanted = is_chosen(&chosen, c);
                 if (c->listed && !c->voting && (c->moved || !wanted)) /* has no say: may go at any time */
                         stray = c;
                 if (!c->voting && wanted && (!add || better(c, add)))
@@ -93,14 +131,14 @@ enum voter_step cluster__voters_step(const struct voter_candidate *list, unsigne
                         moved = c;
                 if (goes && !c->up && (!dead || better(dead, c)))
                         dead = c;
-                if (goes && fit(c) && rank_of(list, n, c) >= odd(live) && (!surplus || better(surplus, c)))
+                if (goes && fit(c) && !wanted && (!surplus || better(surplus, c)))
                         surplus = c;
         }
         /* A voter that is down goes when another can take its place, and before that one comes: the number of those
          * that must answer does not grow. Else it stays: it may come back, and one voter is no better than two of
          * three. */
         const struct voter_candidate *leaves = gone ? gone : add ? dead : moved;
-        if (!leaves && !add && voters > odd(live + absent))
+        if (!leaves && voters > odd(live + absent)) /* also before the next one is added, if several votes move */
                 leaves = surplus;
         leaves = stray ? stray : leaves;
         if (leaves) {

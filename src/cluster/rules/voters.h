@@ -1,15 +1,15 @@
 /* cluster/rules/voters.h (inside cluster): which proxies should vote: a plan of one step. Pure.
  *
  * 1, 3, 5 or 7 vote: the largest odd number of live electable proxies. One change at a time, and never one that leaves
- * the live voters without a majority. Who votes and lives stays; among others the one that joined first. Who is on the way
+ * the live voters without a majority. Voters are spread evenly over the failure domains. Within that rule,
+ * a live voter keeps its vote, and of the others the one that joined first gets one. Who is on the way
  * when a change breaks off is led to its end, or taken out. A voter that is
  * reached elsewhere by now is removed and comes again with its new address; a leader hands over for that. Who is to lead
  * next gets a vote for that, and is handed the lead; the next leader then takes out who is one too many. */
 #ifndef ORLOP_CLUSTER_RULES_VOTERS_H
 #define ORLOP_CLUSTER_RULES_VOTERS_H
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "cluster/control.h"
 
 #define VOTERS_MAX 7
 
@@ -24,6 +24,7 @@ struct voter_candidate {
         bool moved;        /* votes under an address that is no longer its own */
         bool listed;       /* known to the voters without a vote: on its way to one, or from it */
         bool heir;         /* to lead next */
+        char domain[CLUSTER_LABEL_MAX + 1]; /* its label; "": it fails alone */
 };
 enum voter_step { VOTER_NOTHING, VOTER_ADD, VOTER_REMOVE, VOTER_HAND_OVER };
 /* The next step for n candidates (all voters of the moment are among them). *ret_id: whom to add, to remove, or to hand
