@@ -57,7 +57,9 @@ void api__route(struct api *a, const struct snapshot *s, const struct http_req *
                 ret->kind = ROUTE_FORBIDDEN;
         } else if (named != NULL ? !is_this(s, named) : !snapshot_owns(s, digest)) {
                 ret->owner = named != NULL ? named : snapshot_owner_of(s, digest);
-                ret->kind = ret->owner == NULL || ret->hops >= SIGN_HOPS_MAX ? ROUTE_LOST : ROUTE_AWAY;
+                /* A node that no primary has told the time yet would sign a redirect that has expired. */
+                bool can_sign = cluster_time_ns(a->node->cluster) != 0;
+                ret->kind = ret->owner == NULL || ret->hops >= SIGN_HOPS_MAX || !can_sign ? ROUTE_LOST : ROUTE_AWAY;
         }
 }
 
@@ -297,6 +299,8 @@ static struct err *refusal(struct api_req *r, enum route_kind kind)
                 return err_new(ERR_DIRECT_ACCESS, "direct target access denied");
         if (kind == ROUTE_EARLY)
                 return err_new(ERR_UNAVAILABLE, "the key that signed the redirect has not reached this node yet");
+        if (cluster_time_ns(r->node->cluster) == 0)
+                return err_new(ERR_UNAVAILABLE, "this node has not reached a primary since it started");
         return err_new(ERR_UNAVAILABLE, "%s/" STR_FMT ": no target of the cluster owns it at the moment",
                        bck_text(&r->bucket->bck, text), STR_ARG(r->object));
 }
