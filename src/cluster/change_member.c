@@ -58,11 +58,15 @@ struct err *cluster_member_remove(struct cluster *c, struct str id, bool lost)
                 return unknown(id);
         if (strcmp(s->primary, m->m.id) == 0)
                 return err_new(ERR_INVALID, "node %s is the primary: make another proxy the primary first", m->m.proxy);
+        if (may_hold(s, m) && !lost && !m->m.up)
+                return err_new(ERR_CONFLICT, "target %s is down and was not emptied: start it, or declare it lost, which loses "
+                                             "only the objects that \"orlop health\" reports as unavailable", m->m.target);
         if (may_hold(s, m) && !lost)
                 return err_new(ERR_CONFLICT, "target %s may still hold the only copy of some objects: wait for "
                                              "the rebalance, or declare them lost", m->m.target);
         char member[NODE_ID_MAX + 1];
         str_copy(member, sizeof(member), str_of(m->m.id));
+        cluster__epochs_depart(&s->epochs, m->m.target);
         cluster__state_member_remove(s, str_of(member));
         uint64_t epoch = s->epochs.current.epoch;
         TRY(cluster__state_place(s, true));

@@ -71,6 +71,7 @@ struct placement {
         const uint64_t *digests;
         const bool *pending; /* of an earlier placement: this target may still hold something of it; of the current: all false */
         const unsigned *domains; /* a number for each target, the same for those with one label; null: each has its own, or none */
+        const bool *departed; /* it was removed from the cluster when it was no longer pending; null: none was */
 };
 #define CLUSTER_EARLIER_MAX 32 /* placements that are not settled; above it changes that are not forced are refused (CONFLICT) */
 

@@ -97,6 +97,9 @@ static void add_responding_node(struct report *r, const struct cluster_member *m
         if (!running && text(rebalance, "error")[0] != '\0' && snapshot_is_pending(r->snap, str_of(m->target)))
                 say(r->blockers, "the rebalance has stopped on node %s (%s): restart it with \"orlop cluster rebalance start\"", m->id,
                     text(rebalance, "error"));
+        if (text(rebalance, "stuck")[0] != '\0')
+                say(r->blockers, "node %s cannot repair or move some objects of %s, so the repair of no bucket is complete: its log "
+                                 "names them and the cause", m->id, text(rebalance, "stuck"));
         if (number(share, "uploads") > 0)
                 say(r->blockers, "the decommission of node %s waits for %llu appends or multipart uploads in progress: complete or abort them", m->id,
                     (unsigned long long)number(share, "uploads"));

@@ -4,6 +4,7 @@
 #include "api/admin/leave.h"
 #include "api/admin/report.h"
 #include "api/state.h"
+#include "flow/replica/health.h"
 #include "orlop_version.h"
 #include "os/clock.h"
 
@@ -37,7 +38,7 @@ static struct err *add_disks(struct store *store, json_t *share)
         return NULL;
 }
 
-static struct err *add_rebalance(struct api *a, const struct snapshot *s, json_t *share)
+static struct err *add_rebalance(struct api *a, const struct snapshot *s, const struct report_options *o, json_t *share)
 {
         AUTO_ARENA struct arena arena;
         const struct job_query query = { .kind = STR("rebalance") };
@@ -51,7 +52,11 @@ static struct err *add_rebalance(struct api *a, const struct snapshot *s, json_t
         double seconds = (double)MAX(clock_wall_ns() - newest->start_ns, NS_PER_SEC) / NS_PER_SEC;
         double rate = running ? (double)MAX(newest->objects, newest->out_objects) / seconds : 0;
         const char *error = newest->err[0] != '\0' ? newest->err : newest->abort_err;
-        json_object_set_new(share, "rebalance", json_pack("{s:b, s:f, s:s}", "running", running, "rate", rate, "error", error));
+        /* A report without a scan requires no administrator, so it names no bucket. */
+        const struct bucket *stuck = running && o->scan_ns > 0 ? flow_repair_stuck_in(a->node, s) : NULL;
+        char uri[192];
+        json_object_set_new(share, "rebalance", json_pack("{s:b, s:f, s:s, s:s}", "running", running, "rate", rate, "error", error,
+                                                          "stuck", stuck != NULL ? bck_text(&stuck->bck, uri) : ""));
         return NULL;
 }
 
@@ -136,7 +141,7 @@ struct err *report_share(struct api *a, const struct report_options *o, json_t *
                 return err_static(ERR_NO_MEMORY);
         if (a->node->store != NULL && s->target != NULL) {
                 TRY(add_disks(a->node->store, share));
-                TRY(add_rebalance(a, s, share));
+                TRY(add_rebalance(a, s, o, share));
                 add_buckets(a->node, s, o, share);
                 if (s->target->flags & NODE_DECOMMISSION)
                         TRY(api__leave_uploads(a, s, &uploads));

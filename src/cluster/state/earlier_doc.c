@@ -24,6 +24,20 @@ static unsigned predict(struct prediction *p, const struct epoch_target *targets
         return domain;
 }
 
+static void write_departed(struct json_w *w, const struct epoch_set *s)
+{
+        unsigned i = 0;
+        while (i < s->n && !s->targets[i].departed)
+                i++;
+        if (i == s->n)
+                return;
+        jw_array(w, "departed");
+        for (; i < s->n; i++)
+                if (s->targets[i].departed)
+                        jw_uint(w, NULL, i);
+        jw_array_end(w);
+}
+
 void cluster__encode_earlier(struct json_w *w, const struct epoch_set *s, const struct epoch_set *newer)
 {
         struct prediction p = { .newer = newer };
@@ -57,6 +71,7 @@ void cluster__encode_earlier(struct json_w *w, const struct epoch_set *s, const 
                 pending[i / 4] = digits[bits];
         }
         jw_str(w, "pending", (struct str){ pending, (s->n + 3) / 4 });
+        write_departed(w, s);
         jw_object_end(w);
 }
 
@@ -117,9 +132,20 @@ static bool read_pending(struct str text, struct epoch_set *s)
         return true;
 }
 
+static bool read_departed(const json_t *indexes, struct epoch_set *s)
+{
+        for (size_t k = 0; k < json_array_size(indexes); k++) {
+                json_int_t i = number_at(indexes, k);
+                if (i < 0 || i >= (json_int_t)s->n || s->targets[i].pending)
+                        return false;
+                s->targets[i].departed = true;
+        }
+        return true;
+}
+
 struct earlier_doc {
         uint64_t epoch, first_bid, renewals;
-        const json_t *differs, *domains;
+        const json_t *differs, *domains, *departed;
         struct str pending;
 };
 
@@ -132,6 +158,7 @@ struct err *cluster__decode_earlier(const json_t *j, const struct epoch_set *new
                 JSON_FIELD(struct earlier_doc, "differs", JSON_F_ARRAY, differs),
                 JSON_FIELD(struct earlier_doc, "domains", JSON_F_ARRAY, domains),
                 JSON_FIELD(struct earlier_doc, "pending", JSON_F_STR, pending),
+                JSON_FIELD(struct earlier_doc, "departed", JSON_F_ARRAY, departed),
         };
         struct earlier_doc d = { .epoch = 0 };
         TRY(json_decode(j, fields, ARRAY_LEN(fields), true, "placement", &d));
@@ -139,7 +166,7 @@ struct err *cluster__decode_earlier(const json_t *j, const struct epoch_set *new
         if (!s.targets)
                 return err_static(ERR_NO_MEMORY);
         if (d.epoch <= d.renewals || !read_targets(d.differs, newer, &s) || !read_domains(d.domains, newer, &s) ||
-            !read_pending(d.pending, &s)) {
+            !read_pending(d.pending, &s) || !read_departed(d.departed, &s)) {
                 free(s.targets);
                 return err_new(ERR_MALFORMED, "targets of placement %llu", (unsigned long long)d.epoch);
         }

@@ -12,7 +12,7 @@ static struct err *decode(struct str text, const struct epoch_set *newer, struct
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-        static struct epoch_target targets[] = { { "target-a", false, 0 }, { "target-c", false, 1 }, { "target-d", false, 0 } };
+        static struct epoch_target targets[] = { { "target-a", false, 0, false }, { "target-c", false, 1, false }, { "target-d", false, 0, false } };
         const struct epoch_set newer = { .epoch = 8, .n = ARRAY_LEN(targets), .targets = targets };
         struct epoch_set s = { .n = 0 }, again = { .n = 0 };
         AUTO_BUF struct buf b = BUF_INIT;
@@ -29,6 +29,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         for (unsigned i = 0; i < s.n; i++) {
                 const struct epoch_target *x = &s.targets[i], *y = &again.targets[i];
                 ASSERT(strcmp(x->id, y->id) == 0 && x->domain == y->domain && x->pending == y->pending && x->domain <= i);
+                ASSERT(x->departed == y->departed);
                 ASSERT(i == 0 || strcmp(s.targets[i - 1].id, x->id) < 0);
         }
         free(s.targets);

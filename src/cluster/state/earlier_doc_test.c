@@ -4,7 +4,7 @@
 
 #include "base/hash.h"
 
-static struct epoch_target now[] = { { "target-a", false, 0 }, { "target-c", false, 1 }, { "target-d", false, 0 } };
+static struct epoch_target now[] = { { "target-a", false, 0, false }, { "target-c", false, 1, false }, { "target-d", false, 0, false } };
 static const struct epoch_set current = { .epoch = 8, .n = 3, .targets = now };
 
 static struct err *decode(struct str text, const struct epoch_set *newer, struct epoch_set *ret)
@@ -30,6 +30,7 @@ static void round_trip(const struct epoch_set *s, const struct epoch_set *newer,
                 assert_string_equal(got.targets[i].id, s->targets[i].id);
                 assert_int_equal(got.targets[i].domain, s->targets[i].domain);
                 assert_int_equal(got.targets[i].pending, s->targets[i].pending);
+                assert_int_equal(got.targets[i].departed, s->targets[i].departed);
         }
         free(got.targets);
 }
@@ -37,7 +38,7 @@ static void round_trip(const struct epoch_set *s, const struct epoch_set *newer,
 static void test_example(void **state)
 {
         (void)state;
-        struct epoch_target before[] = { { "target-a", false, 0 }, { "target-b", true, 1 }, { "target-c", true, 1 }, { "target-d", false, 0 } };
+        struct epoch_target before[] = { { "target-a", false, 0, false }, { "target-b", true, 1, false }, { "target-c", true, 1, false }, { "target-d", false, 0, false } };
         round_trip(&(struct epoch_set){ .epoch = 7, .n = 4, .targets = before }, &current,
                    "{\"epoch\":\"7\",\"differs\":[\"target-b\"],\"domains\":[2,1],\"pending\":\"6\"}");
 }
@@ -61,6 +62,7 @@ static void make_set(struct epoch_set *s, unsigned of, unsigned labels)
                 unsigned label = below(100) < relabelled_pct ? below(labels) : i % labels;
                 first[label] = first[label] ? first[label] : s->n;
                 *t = (struct epoch_target){ .pending = below(2), .domain = first[label] - 1 };
+                t->departed = !t->pending && below(8) == 0;
                 snprintf(t->id, sizeof(t->id), "target%04u", i);
         }
 }
@@ -86,6 +88,7 @@ static void test_malformed(void **state)
                 "[]", "[],\"pending\":\"00\"", "[],\"pending\":\"g\"", "[],\"pending\":\"1\",\"domains\":[1]",
                 "[],\"pending\":\"1\",\"domains\":[1,2]", "[],\"pending\":\"1\",\"domains\":[3,0]",
                 "[],\"pending\":\"1\",\"domains\":[1,0,2,1]",
+                "[],\"pending\":\"1\",\"departed\":[0]", "[],\"pending\":\"1\",\"departed\":[3]",
         };
         for (size_t i = 0; i < ARRAY_LEN(rests); i++) {
                 char text[200];

@@ -221,7 +221,7 @@ static void fill_placement(struct fake_placement *f, const struct world_placemen
                 f->domains[n] = p->label[i];
                 f->pending[n++] = p->pending[i];
         }
-        *ret = (struct placement){ p->epoch, 0, n, (const char (*)[NODE_ID_MAX + 1])f->ids, f->digests, f->pending, p->labels ? f->domains : NULL };
+        *ret = (struct placement){ p->epoch, 0, n, (const char (*)[NODE_ID_MAX + 1])f->ids, f->digests, f->pending, p->labels ? f->domains : NULL, NULL };
 }
 
 static struct fake_snapshot *snapshot_for(unsigned self)

@@ -187,6 +187,12 @@ int64_t flow_repair_begins_in(struct node *n, const struct snapshot *s, const st
         return MAX(first_down + delay - cluster_time_ns(n->cluster), (int64_t)0);
 }
 
+const struct bucket *flow_repair_stuck_in(struct node *n, const struct snapshot *s)
+{
+        bool current = atomic_load(&n->work->stuck_epoch) == s->placement.epoch;
+        return current ? snapshot_bucket_by_id(s, atomic_load(&n->work->stuck_bid)) : NULL;
+}
+
 bool flow_awaits_replicas(struct node *n, const struct snapshot *s)
 {
         for (size_t i = 0; i < s->bucket_count && n->store != NULL && flow__is_doubtful(n); i++)

@@ -27,6 +27,8 @@ bool flow_is_at_owners(struct node *n, const struct snapshot *s, uint64_t bid);
 /* In how many nanoseconds the copies of a target that is down are replaced, or 0 if nothing is delayed
  * (`redundancy.repair_delay`). */
 int64_t flow_repair_begins_in(struct node *n, const struct snapshot *s, const struct bucket *b);
+/* A bucket with objects that this target's last pass of the current rebalance could not put in place, or null. */
+const struct bucket *flow_repair_stuck_in(struct node *n, const struct snapshot *s);
 /* Whether this target has lost a disk, and replicated buckets are not restored on it yet. */
 bool flow_awaits_replicas(struct node *n, const struct snapshot *s);
 

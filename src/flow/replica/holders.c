@@ -93,19 +93,30 @@ static enum standing standing_of(const struct snapshot *s, const struct placemen
         return r->disk_away && r->revision.stamp.hlc == 0 ? ABSENT : GIVEN_UP;
 }
 
-/* The holder to wait for, or null if the placement has a witness or can never get one. */
+/* Whether the target has completed a rebalance, which carried its names from this placement to a later one. What has
+ * happened to it since does not matter, as long as each later placement has a witness. */
+static bool has_handed_over(const struct snapshot *s, const struct placement *p, unsigned i)
+{
+        if (p == &s->placement || p->pending[i])
+                return false;
+        return (p->departed != NULL && p->departed[i]) || snapshot_member(s, str_of(p->ids[i])) != NULL;
+}
+
+/* The holder to wait for, or null if the placement has a witness or can never get one. *intact says that all later
+ * placements have a witness, and is cleared if this one has none. */
 static const char *missing_in(const struct snapshot *s, const struct placement *p, struct holders h,
-                              const struct replica_report *reports, unsigned n)
+                              const struct replica_report *reports, unsigned n, bool *intact)
 {
         const char *missing = NULL;
         for (unsigned k = 0; k < h.n; k++) {
                 const char *target = p->ids[h.at[k]];
                 enum standing standing = standing_of(s, p, h.at[k], report_of(reports, n, target));
-                if (standing == WITNESS)
+                if (standing == WITNESS || (*intact && has_handed_over(s, p, h.at[k])))
                         return NULL;
                 if (standing == ABSENT)
                         missing = target;
         }
+        *intact = false;
         return missing;
 }
 
@@ -195,6 +206,7 @@ struct replica_verdict flow__judge(const struct snapshot *s, const struct bucket
         /* A revision whose placement is settled was confirmed by that rebalance. */
         struct replica_verdict v = { .best = highest(reports, n), .confirmed = true };
         struct revision revision = v.best != NULL ? v.best->revision : REVISION_NONE;
+        bool intact = true;
         for (unsigned i = 0; i <= s->earlier_count; i++) {
                 const struct placement *p = placement_at(s, b, i);
                 if (p == NULL || p->epoch < revision.epoch || p->n == 0)
@@ -206,7 +218,7 @@ struct replica_verdict flow__judge(const struct snapshot *s, const struct bucket
                         v.in_slices = !is_converted(s, p, b) &&
                                       standing_of(s, p, h.at[0], report_of(reports, n, p->ids[h.at[0]])) != WITNESS;
                 else if (p->epoch >= checked && v.missing == NULL)
-                        v.missing = missing_in(s, p, h, reports, n);
+                        v.missing = missing_in(s, p, h, reports, n, &intact);
         }
         return v;
 }
@@ -214,21 +226,26 @@ struct replica_verdict flow__judge(const struct snapshot *s, const struct bucket
 const char *flow__uncovered(const struct snapshot *s, const struct bucket *b,
                             const struct replica_report *reports, unsigned n)
 {
-        bool weak[EPOCHS_TARGETS_MAX];
+        bool weak[EPOCHS_TARGETS_MAX], intact = true;
         for (unsigned i = 0; i <= s->earlier_count; i++) {
                 const struct placement *p = placement_at(s, b, i);
                 if (p != NULL && was_coded(p, b)) /* it is the oldest */
                         return unconverted_in(s, p, b, reports, n);
                 const char *absent = NULL;
+                bool any_weak = false;
                 for (unsigned k = 0; p != NULL && k < p->n; k++) {
                         enum standing standing = standing_of(s, p, k, report_of(reports, n, p->ids[k]));
-                        weak[k] = standing != WITNESS;
-                        if (standing == ABSENT)
+                        weak[k] = standing != WITNESS && !(intact && has_handed_over(s, p, k));
+                        any_weak |= weak[k];
+                        if (weak[k] && standing == ABSENT)
                                 absent = p->ids[k];
                 }
-                unsigned copies = absent != NULL ? MIN(bucket_copies_at(b, p->epoch), p->n) : 0;
-                if (absent != NULL && placement_spread_lost(p->domains, weak, p->n, copies) >= copies)
+                unsigned copies = any_weak ? MIN(bucket_copies_at(b, p->epoch), p->n) : 0;
+                if (!any_weak || placement_spread_lost(p->domains, weak, p->n, copies) < copies)
+                        continue;
+                if (absent != NULL)
                         return absent;
+                intact = false;
         }
         return NULL;
 }

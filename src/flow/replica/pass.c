@@ -19,6 +19,7 @@
 #include "flow/replica/placeholder.h"
 #include "flow/replica/sync.h"
 #include "flow/replica/walk.h"
+#include "flow/work.h"
 #include "os/clock.h"
 
 #define LOCK_WAIT_NS (10 * NS_PER_SEC)
@@ -201,6 +202,15 @@ static struct err *run_batch(void *arg, const struct walk_batch *batch)
         return is_current(p) ? NULL : err_new(ERR_CONFLICT, "the set of targets has changed");
 }
 
+/* For the health report. */
+static void note_left(struct node *n, const struct snapshot *s, const struct bucket *b, uint64_t left)
+{
+        if (left == 0 && atomic_load(&n->work->stuck_bid) != b->bid)
+                return;
+        atomic_store(&n->work->stuck_bid, left > 0 ? b->bid : 0);
+        atomic_store(&n->work->stuck_epoch, s->placement.epoch);
+}
+
 struct err *flow__replica_pass(struct node *n, const struct snapshot *s, const struct bucket *b, struct roll_call *roll,
                                unsigned workers, flow_go_on_fn *go_on, void *arg, struct flow_moved *ret)
 {
@@ -217,6 +227,7 @@ struct err *flow__replica_pass(struct node *n, const struct snapshot *s, const s
                 TRY(flow__coded_walk(n, s, b, run_batch, &p));
         *ret = so_far(&p);
         TRY(flow__slices_pass(n, s, b, workers, go_on, arg, ret));
+        note_left(n, s, b, ret->left);
         /* The other targets' passes restore what this node has lost, but only the names that they have. */
         const char *missing = roll->reports[0].doubtful ? flow__uncovered(s, b, roll->reports, roll->targets) : NULL;
         if (missing != NULL) {

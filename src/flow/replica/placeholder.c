@@ -1,6 +1,7 @@
 /* flow/replica/placeholder.c: see placeholder.h. */
 #include "flow/replica/placeholder.h"
 
+#include "flow/replica/calls.h"
 #include "flow/replica/install.h"
 
 struct err *flow__placeholder_set(struct node *n, const struct snapshot *s, uint64_t bid, struct str name,
@@ -27,7 +28,14 @@ struct err *flow__placeholder_check_list(struct node *n, uint64_t bid, struct st
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         const struct bucket *b = snapshot_bucket_by_id(s, bid);
-        const char *missing = b != NULL ? flow__missing_beside_placeholder(s, b, snapshot_digest(b, name), doubts) : NULL;
+        if (b == NULL || flow__missing_beside_placeholder(s, b, snapshot_digest(b, name), doubts) == NULL)
+                return NULL;
+        /* The targets that are down do not matter if the name was written in a later epoch. Only its holders know that. */
+        AUTO_ARENA struct arena a;
+        struct survey survey;
+        arena_init(&a, 4096, 0);
+        TRY(flow__survey(n, s, b, &name, 1, NULL, false, &a, &survey));
+        const char *missing = flow__judge(s, b, snapshot_digest(b, name), survey.reports, survey.targets, 0).missing;
         if (missing == NULL)
                 return NULL;
         return err_new(ERR_UNAVAILABLE, "cannot list: target %s is unavailable, and " STR_FMT " may have no other "

@@ -533,6 +533,15 @@ static bool is_removed(const struct cluster *c)
         return !c->member && c->since > 0;
 }
 
+static void remove_member(struct cluster *c)
+{
+        SAY("%s is removed", c->id);
+        c->member = c->up = c->running = c->drained = false;
+        c->since = 1;
+        cluster__epochs_depart(&w.epochs, c->id);
+        world_give_up_removed();
+}
+
 /* One loss at a time: the next comes only when this one is repaired. */
 static void lose(struct cluster *c)
 {
@@ -547,10 +556,7 @@ static void lose(struct cluster *c)
         c->node.store = w.stores[w.stores_used++];
         require(flow_start(&c->node) == NULL, "a target does not start");
         if (!c->up && count_up() >= 3 && rnd(2)) {
-                SAY("%s is removed as lost", c->id);
-                c->member = c->running = c->drained = false;
-                c->since = 1;
-                world_give_up_removed();
+                remove_member(c);
                 return;
         }
         SAY("%s loses its disk", c->id);
@@ -890,6 +896,11 @@ int main(void)
                 cmocka_unit_test(test_all_holders_of_a_write_are_down),
                 cmocka_unit_test(test_last_holder_knows_every_write),
                 cmocka_unit_test(test_disk_is_lost_while_the_other_holder_is_down),
+                cmocka_unit_test(test_repair_outlasts_a_decommission),
+                cmocka_unit_test(test_repair_outlasts_a_lost_disk),
+                cmocka_unit_test(test_all_repaired_copies_are_lost),
+                cmocka_unit_test(test_holder_is_removed_before_the_repair),
+                cmocka_unit_test(test_list_beside_an_outdated_placeholder),
                 cmocka_unit_test(test_update_of_an_earlier_owner_arrives),
                 cmocka_unit_test(test_update_arrives_after_a_purge),
                 cmocka_unit_test(test_all_holders_leave),

@@ -217,6 +217,71 @@ static void test_disk_is_lost_while_the_other_holder_is_down(void **state)
         end();
 }
 
+static void must_read_and_list(void)
+{
+        world_inform_all();
+        for (struct history *h = histories; h < histories + NAMES; h++)
+                require(request(READ, an_owner(h), h), "an object is unavailable although it has a witness");
+        require(request(LIST, an_owner(histories), histories), "a list fails although every name has a witness");
+}
+
+/* A stays down, and the name is on B and C. */
+static void repair_without_the_owner(void)
+{
+        start(5, 2, 0, false);
+        must_write(PUT_SMALL);
+        down(A);
+        (void)rebalance_all();
+        world_inform_all();
+}
+
+static void test_repair_outlasts_a_decommission(void **state)
+{
+        (void)state;
+        repair_without_the_owner();
+        drain(B);
+        (void)rebalance_all();
+        remove_member(B);
+        must_read_and_list();
+        end();
+}
+
+static void test_repair_outlasts_a_lost_disk(void **state)
+{
+        (void)state;
+        repair_without_the_owner();
+        lose_disk(B);
+        must_read_and_list();
+        (void)rebalance_all();
+        require(!B->doubtful, "the repair of a disk waits for a target whose own repair is complete");
+        end();
+}
+
+static void test_all_repaired_copies_are_lost(void **state)
+{
+        (void)state;
+        repair_without_the_owner();
+        lose_disk(B);
+        sim.loss_pending = false;
+        lose_disk(C);
+        read_and_list();
+        (void)rebalance_all();
+        read_and_list();
+        end();
+}
+
+static void test_holder_is_removed_before_the_repair(void **state)
+{
+        (void)state;
+        start(5, 2, 0, false);
+        must_write(PUT_SMALL);
+        down(B);
+        remove_member(B);
+        down(A);
+        read_and_list();
+        end();
+}
+
 static void test_update_of_an_earlier_owner_arrives(void **state)
 {
         (void)state;
@@ -321,6 +386,19 @@ static void test_only_a_placeholder_is_left(void **state)
         read_and_list();
         down(D);
         read_and_list();
+        end();
+}
+
+/* D's placeholder is from a placement whose other holders are down, but A has a later revision. */
+static void test_list_beside_an_outdated_placeholder(void **state)
+{
+        (void)state;
+        fail_over_with_a_large_name(3);
+        up(A);
+        must_write(PUT_SMALL);
+        down(B);
+        down(C);
+        require(request(LIST, A, histories), "a list fails although every name has a witness");
         end();
 }
 

@@ -41,7 +41,7 @@ struct view {
         struct {
                 char ids[TARGETS][NODE_ID_MAX + 1];
                 uint64_t digests[TARGETS];
-                bool pending[TARGETS];
+                bool pending[TARGETS], departed[TARGETS];
         } sets[EPOCHS_EARLIER_HARD + 1];
 };
 struct cluster {
@@ -90,6 +90,7 @@ static struct {
 static _Thread_local bool virtual_time; /* this thread runs a request of a client */
 static _Thread_local int64_t waited_ns; /* for locks, by a read on a thread in real time */
 static _Thread_local bool awaiting;
+static _Thread_local bool in_list; /* this thread's calls belong to a list, which may be reading ahead */
 
 /* The test's: something else happens while a call is in transit, and while a request waits. */
 static void world_interleave(void);
@@ -110,10 +111,11 @@ static struct placement placement_of(struct view *v, unsigned at, const struct e
                 memcpy(v->sets[at].ids[i], set->targets[i].id, sizeof(set->targets[i].id));
                 v->sets[at].digests[i] = placement_digest(str_of(set->targets[i].id));
                 v->sets[at].pending[i] = set->targets[i].pending;
+                v->sets[at].departed[i] = set->targets[i].departed;
         }
         return (struct placement){ .epoch = set->epoch, .n = set->n, .digests = v->sets[at].digests,
                                    .ids = (const char(*)[NODE_ID_MAX + 1]) v->sets[at].ids,
-                                   .pending = v->sets[at].pending };
+                                   .pending = v->sets[at].pending, .departed = v->sets[at].departed };
 }
 
 static struct view *view_of(const struct cluster *self)
@@ -263,7 +265,8 @@ struct err *cluster_sync(struct cluster *c, int64_t deadline_mono_ns)
 /* The product asks for this right before each call, which tells the network who calls. */
 struct rpc_client *cluster_rpc(struct cluster *c)
 {
-        w.caller = c;
+        if (!in_list)
+                w.caller = c;
         return w.client;
 }
 
@@ -342,6 +345,17 @@ WRAPPED(struct err *, flow__replica_await, (struct node *n, const struct snapsho
                 awaiting = false;
                 waited_ns = 0;
         }
+        return e;
+}
+
+WRAPPED(struct err *, flow__placeholder_check_list, (struct node *n, uint64_t bid, struct str name, bool doubts))
+{
+        bool was_virtual = virtual_time;
+        virtual_time = false;
+        in_list = true;
+        struct err *e = __real_flow__placeholder_check_list(n, bid, name, doubts);
+        in_list = false;
+        virtual_time = was_virtual;
         return e;
 }
 
@@ -434,7 +448,7 @@ WRAPPED(struct err *, rpc_call, (struct rpc_client *c, const struct rpc_peer *pe
 
 WRAPPED(void, rpc_fanout, (struct rpc_client *c, struct rpc_fan *calls, size_t n, int64_t deadline_ns))
 {
-        if (n > 0 && !virtual_time && str_starts(calls[0].rq.target, STR("/data/list"))) {
+        if (in_list || (n > 0 && !virtual_time && str_starts(calls[0].rq.target, STR("/data/list")))) {
                 __real_rpc_fanout(c, calls, n, deadline_ns); /* a list reads ahead, on a thread of its own */
                 return;
         }
