@@ -155,6 +155,11 @@ static struct err *check_slices(const struct snapshot *s, struct str id)
                        bucket_width(&b->props));
 }
 
+static bool is_member(const void *member, const struct cluster_member *m)
+{
+        return m == member;
+}
+
 /* A member: with lost=true what only it holds is given up. Or a key. */
 static struct err *delete(struct api_req *r)
 {
@@ -166,6 +171,7 @@ static struct err *delete(struct api_req *r)
         TRY(api_param_bool(r, "lost", &lost));
         if (!lost)
                 TRY(check_slices(r->snap, r->items[2]));
+        TRY(api__leave_check_quorum(r, is_member, snapshot_member(r->snap, r->items[2])));
         TRY(cluster_member_remove(r->node->cluster, r->items[2], lost));
         api_reply_empty(r, 200);
         return NULL;

@@ -119,13 +119,42 @@ static void estimate(struct cli *c, struct cli_progress *p)
         atomic_store(&p->scanning, false);
 }
 
-static unsigned waited_for(struct cli *c)
+static bool is_named(const json_t *member, const char *node)
 {
-        AUTO_BUF struct buf names = BUF_INIT;
+        return strcmp(cli__field(member, "id"), node) == 0 || strcmp(cli__field(member, "proxy"), node) == 0 ||
+               strcmp(cli__field(member, "target"), node) == 0;
+}
+
+/* A command about certain nodes does not wait for other targets that are down: those stay pending until they return. */
+enum awaited { NAMED_NODES, ALSO_NODES_UP };
+
+static bool is_awaited(const struct cli_args *a, enum awaited which, const json_t *members, const char *target)
+{
+        for (size_t i = 0; i < json_array_size(members); i++) {
+                const json_t *m = json_array_get(members, i);
+                if (!is_named(m, target))
+                        continue;
+                for (unsigned k = 0; k < a->npos; k++)
+                        if (is_named(m, a->pos[k]))
+                                return true;
+                return which == ALSO_NODES_UP && json_is_true(json_object_get(m, "up"));
+        }
+        return false;
+}
+
+static bool is_waiting(struct cli *c, const struct cli_args *a, enum awaited which)
+{
         AUTO_JSON json_t *state = cli__cluster_state(c);
-        unsigned n;
-        cli__cluster_pending(state, &names, &n);
-        return n;
+        const json_t *earlier = json_object_get(state, "earlier");
+        for (size_t i = 0; i < json_array_size(earlier); i++) {
+                const json_t *pending = json_object_get(json_array_get(earlier, i), "pending");
+                for (size_t k = 0; k < json_array_size(pending); k++) {
+                        const char *target = json_string_value(json_array_get(pending, k));
+                        if (target && (a->npos == 0 || is_awaited(a, which, json_object_get(state, "members"), target)))
+                                return true;
+                }
+        }
+        return false;
 }
 
 /* Whether the set of targets has changed again, so that another rebalance takes over. */
@@ -154,9 +183,9 @@ static int wait_rebalance(struct cli *c, const struct cli_args *a, const char *i
                         id = "";
                         m->failed = false;
                 }
-                if (code == CLI_NOT_FOUND && waited_for(c) > 0)
+                if (code == CLI_NOT_FOUND && is_waiting(c, a, ALSO_NODES_UP))
                         code = CLI_OK; /* the next part is about to start */
-                else if (code || (!m->running && (m->failed || waited_for(c) == 0)))
+                else if (code || (!m->running && (m->failed || !is_waiting(c, a, ALSO_NODES_UP))))
                         break;
                 atomic_store(&p.done, m->objects);
                 atomic_store(&p.bytes, m->bytes);
@@ -245,9 +274,8 @@ static bool is_in_service(const json_t *state, const char *node)
         const json_t *members = json_object_get(state, "members");
         for (size_t i = 0; i < json_array_size(members); i++) {
                 const json_t *m = json_array_get(members, i);
-                const char *target = cli__field(m, "target");
-                if (strcmp(cli__field(m, "id"), node) == 0 || strcmp(cli__field(m, "proxy"), node) == 0 || strcmp(target, node) == 0)
-                        return target[0] != '\0' && (cli__number(m, "proxy_flags") | cli__number(m, "target_flags")) == 0;
+                if (is_named(m, node))
+                        return cli__field(m, "target")[0] != '\0' && (cli__number(m, "proxy_flags") | cli__number(m, "target_flags")) == 0;
         }
         return false;
 }
@@ -268,9 +296,12 @@ static int report(struct cli *c, const struct cli_args *a, const char *what, con
 {
         struct moved m = { .objects = 0 };
         char count[32], bytes[32];
-        bool wait = cli_has(a, "wait") && id[0];
+        bool decommission = strcmp(what, "decommission") == 0;
+        /* No rebalance is named if it is disabled, if the node is down, or if the command is repeated. */
+        bool unfinished = id[0] || (decommission && !cli_has(a, "no-rebalance") && is_waiting(c, a, NAMED_NODES));
+        bool wait = cli_has(a, "wait") && unfinished;
         int code = wait ? wait_rebalance(c, a, id, &m) : CLI_OK;
-        bool leaves = cli_has(a, "wait") && strcmp(what, "decommission") == 0;
+        bool leaves = cli_has(a, "wait") && decommission;
         if (!code && leaves)
                 code = wait_uploads(c);
         if (!code && leaves)
@@ -280,11 +311,13 @@ static int report(struct cli *c, const struct cli_args *a, const char *what, con
         if (code)
                 return code;
         if (c->json)
-                report_json(c, what, id, wait || !id[0], wait ? &m : NULL);
+                report_json(c, what, id, wait || !unfinished, wait ? &m : NULL);
         else if (wait)
                 cli__say(c, "%s: done, %s objects moved, %s\n", what, cli__count(m.objects, count), cli__bytes(m.bytes, bytes));
         else if (id[0])
                 cli__say(c, "%s: rebalance %s is moving objects; follow it with \"orlop cluster rebalance status\"\n", what, id);
+        else if (unfinished)
+                cli__say(c, "%s: the node stays until its objects have moved; \"orlop cluster rebalance status\" shows the progress\n", what);
         else
                 cli__say(c, "%s: done\n", what);
         return CLI_OK;
@@ -335,6 +368,17 @@ static int cancel_decommission(struct cli *c, const struct cli_args *a)
         return report(c, a, "cancel decommission", id ? id : "");
 }
 
+static void show_losses(struct cli *c, const struct cli_args *a)
+{
+        for (unsigned i = 0; i < a->npos; i++)
+                json_decref(cli__health_loss(c, a->pos[i]));
+        (void)fflush(stdout); /* the report comes before the question */
+        if (a->npos > 1)
+                cli__error("each count is for one node alone. Removing %u nodes at once also loses objects of buckets with at most %u "
+                           "copies or fewer than %u parity slices: remove one at a time, and let the repair finish in between",
+                           a->npos, a->npos, a->npos);
+}
+
 int cli__run_decommission(struct cli *c, const struct cli_args *a)
 {
         if (cli_has(a, "cancel"))
@@ -343,6 +387,8 @@ int cli__run_decommission(struct cli *c, const struct cli_args *a)
                 cli__error("nothing was changed: confirm on a terminal, or use --force");
                 return CLI_FAILED;
         }
+        if (!cli_has(a, "force") && cli_has(a, "no-rebalance"))
+                show_losses(c, a);
         if (!cli_has(a, "force") && cli_has(a, "no-rebalance") && !cli__confirm("Objects that only these nodes store will be lost. Remove the nodes?")) {
                 cli__error("nothing was changed: confirm on a terminal, or use --force");
                 return CLI_FAILED;

@@ -44,7 +44,7 @@ static const struct setting table[] = {
         TEXT("discover", "ORLOP_DISCOVER", discover, "NAME:PORT[,…]",
              "find the other nodes through DNS, then join their cluster or form one; requires --join-secret"),
         TEXT("expect", "ORLOP_EXPECT", expect, "N", "minimum number of nodes for --discover to form a cluster; use a majority of the nodes (default 3)"),
-        TEXT("role", "ORLOP_ROLE", role, "both|proxy|target", "role of a new node (default both)"),
+        TEXT("role", "ORLOP_ROLE", role, "both|proxy|target", "role of this node, the same at every start (default both)"),
         TEXT("label", "ORLOP_LABEL", label, "TEXT", "failure domain of this node, such as zone=a"),
         SWITCH("non-electable", "ORLOP_NON_ELECTABLE", non_electable, "never make this proxy the primary"),
         TEXT("peers", "ORLOP_PEERS", peers, "HOST:PORT[,…]", "after all nodes have changed address at once: the new cluster address of any node"),

@@ -188,6 +188,29 @@ const struct bucket *api__leave_needs_slices(const struct snapshot *s)
         return NULL;
 }
 
+/* A node that leaves gives up its vote first, so only the voters that are down count against those that stay. */
+struct err *api__leave_check_quorum(struct api_req *r, bool (*leaves)(const void *arg, const struct cluster_member *m), const void *arg)
+{
+        const struct cluster_member *leaving = NULL, *absent = NULL;
+        unsigned staying = 0, down = 0;
+        for (const struct cluster_member *m = r->snap->members; m < r->snap->members + r->snap->member_count; m++) {
+                if (!cluster_member_votes(r->node->cluster, m))
+                        continue;
+                if (!m->up) {
+                        absent = m;
+                        down++;
+                } else if (leaves(arg, m)) {
+                        leaving = m;
+                } else {
+                        staying += !(m->proxy_flags & NODE_DECOMMISSION);
+                }
+        }
+        if (leaving == NULL || absent == NULL || staying > down)
+                return NULL;
+        return err_new(ERR_CONFLICT, "without node %s the voters would have no majority, and the cluster would stop: start node %s "
+                                     "first, or remove it if it is lost", leaving->id, absent->id);
+}
+
 /* ---- the process that ends ---- */
 
 struct err *api__leave_tell(struct api *a, const struct cluster_member *m, const struct leave_wish *w)

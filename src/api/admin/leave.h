@@ -27,6 +27,9 @@ bool api__leave_is_clean(const struct snapshot *s, const char *id);
 /* A bucket that may still need slices from a target that is clean, or null. A slice stays on such a
  * target while there are too few others, and until they have rebuilt or converted it. */
 const struct bucket *api__leave_needs_slices(const struct snapshot *s);
+/* CONFLICT if the voters would have no majority without the members for which `leaves` is true. Leader. */
+MUST_CHECK struct err *api__leave_check_quorum(struct api_req *r, bool (*leaves)(const void *arg, const struct cluster_member *m),
+                                               const void *arg);
 /* Writes down that a node is to leave once it is clean. Leader. */
 MUST_CHECK struct err *api__leave_put(struct api *a, const char *id, const struct leave_wish *w);
 /* Forgets it. Leader. */

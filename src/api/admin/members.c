@@ -178,6 +178,15 @@ static struct err *check_redundancy(struct api_req *r, const struct change *c)
         return NULL;
 }
 
+static bool is_subject(const void *change, const struct cluster_member *m)
+{
+        const struct change *c = change;
+        for (unsigned i = 0; i < c->n; i++)
+                if (c->list[i].member == m)
+                        return true;
+        return false;
+}
+
 static struct err *decode_change(struct api_req *r, struct change *ret)
 {
         struct change c = { .action = START_MAINTENANCE };
@@ -201,6 +210,8 @@ static struct err *decode_change(struct api_req *r, struct change *ret)
         TRY(check_last(r, &c));
         TRY(check_readable(r, &c));
         TRY(check_redundancy(r, &c));
+        if (ends_process(c.action))
+                TRY(api__leave_check_quorum(r, is_subject, &c));
         *ret = c;
         return NULL;
 }
