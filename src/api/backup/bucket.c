@@ -13,6 +13,7 @@
 #include "api/route.h"
 #include "cluster/document.h"
 #include "flow/own/limits.h"
+#include "os/clock.h"
 
 #define PAGE 5000u
 #define PAGE_BYTES ((size_t)8 << 20)
@@ -100,6 +101,9 @@ static struct err *show(struct api_req *r)
         struct json_w w;
         if (key.p == NULL)
                 return err_static(ERR_NO_MEMORY);
+        /* A restore leaves out the versions that are newer than "now", so that must be the primary's time. */
+        if (!cluster_has_lease(r->node->cluster, clock_mono_ns()))
+                return err_new(ERR_UNAVAILABLE, "this node has no contact with a primary");
         TRY(cluster_doc_first(r->node->cluster, key, r->arena, &found, &rules));
         char quota_key[32];
         struct str quota;

@@ -186,8 +186,8 @@ static struct err *route(struct api_req *r, const struct batch_msg *m, bool *ret
                 return NULL;
         case ROUTE_LOST: /* sent around too often: any target will do */
                 return r->node->store ? NULL : err_new(ERR_UNAVAILABLE, "the cluster's targets are changing");
-        case ROUTE_EARLY:
-                return err_new(ERR_UNAVAILABLE, "the key that signed the redirect has not reached this node yet");
+        case ROUTE_RETRY:
+                return err_new(ERR_UNAVAILABLE, SIGN_RETRY_TEXT);
         case ROUTE_UNMARKED:
         case ROUTE_FORBIDDEN:
                 break;

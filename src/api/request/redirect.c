@@ -47,10 +47,12 @@ void api__route(struct api *a, const struct snapshot *s, const struct http_req *
         enum sign_result sign = api__sign_of(a, s, rq, &c);
         *ret = (struct route){ .kind = ROUTE_HERE, .hops = c.hops, .smap_version = c.smap_version, .index = c.index };
         bool direct = s->proxy == NULL && !is_read(rq); /* a change, to what is no proxy */
-        if (sign == SIGN_BAD) { /* NOLINT(bugprone-branch-clone): the order counts */
+        if (s->proxy == NULL && s->target == NULL) { /* this node was removed from the cluster, and is about to stop */
+                ret->kind = ROUTE_LOST;
+        } else if (sign == SIGN_BAD) { /* NOLINT(bugprone-branch-clone): the order counts */
                 ret->kind = ROUTE_FORBIDDEN;
-        } else if (sign == SIGN_LATER) {
-                ret->kind = ROUTE_EARLY;
+        } else if (sign == SIGN_RETRY) {
+                ret->kind = ROUTE_RETRY;
         } else if (direct && !is_marked(rq)) {
                 ret->kind = ROUTE_UNMARKED;
         } else if (direct && sign != SIGN_GOOD && s->key_count > 0) {
@@ -297,8 +299,10 @@ static struct err *refusal(struct api_req *r, enum route_kind kind)
                                STR_ARG(r->rq->head->method_text));
         if (kind == ROUTE_FORBIDDEN)
                 return err_new(ERR_DIRECT_ACCESS, "direct target access denied");
-        if (kind == ROUTE_EARLY)
-                return err_new(ERR_UNAVAILABLE, "the key that signed the redirect has not reached this node yet");
+        if (kind == ROUTE_RETRY)
+                return err_new(ERR_UNAVAILABLE, SIGN_RETRY_TEXT);
+        if (api_self(r) == NULL)
+                return err_new(ERR_UNAVAILABLE, "this node was removed from the cluster");
         if (cluster_time_ns(r->node->cluster) == 0)
                 return err_new(ERR_UNAVAILABLE, "this node has not reached a primary since it started");
         return err_new(ERR_UNAVAILABLE, "%s/" STR_FMT ": no target of the cluster owns it at the moment",
@@ -341,7 +345,7 @@ struct err *api__route_object(struct api_req *r, bool *ret_done)
                 return redirect_to(r, w.owner, w.hops);
         case ROUTE_UNMARKED:
         case ROUTE_FORBIDDEN:
-        case ROUTE_EARLY:
+        case ROUTE_RETRY:
         case ROUTE_LOST:
                 break;
         }

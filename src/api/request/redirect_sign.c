@@ -209,18 +209,18 @@ enum sign_result api__sign_check(const struct snapshot *s, const struct sign_req
                 return SIGN_BAD;
         const struct cluster_key *key = find_key(s, id);
         if (key == NULL)
-                return c.index > s->index ? SIGN_LATER : SIGN_BAD;
+                return c.index > s->index ? SIGN_RETRY : SIGN_BAD;
         if (u.n != SIGN_HMAC_CHARS)
                 return SIGN_BAD;
         write_text(&t, rq, rq->query, &count);
         if (t.bad || count != 1)
                 return SIGN_BAD;
         sign(key, &t, expected);
-        if (!hash_equal_ct(expected, u.p, SIGN_HMAC_CHARS))
+        if (!hash_equal_ct(expected, u.p, SIGN_HMAC_CHARS) || c.hops == 0)
                 return SIGN_BAD;
         /* The time is looked at last: until here it is only what somebody claims. */
-        if (now_ns / NS_PER_SEC >= c.expiry_s || c.hops == 0)
-                return SIGN_BAD;
+        if (now_ns / NS_PER_SEC >= c.expiry_s)
+                return SIGN_RETRY;
         *ret = c;
         return SIGN_GOOD;
 }

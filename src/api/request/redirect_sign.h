@@ -40,9 +40,11 @@ enum sign_result {
         SIGN_NONE,
         SIGN_GOOD,
         SIGN_BAD,
-        /* by a key of a later state than s, as it says: whether it is good can not be told yet */
-        SIGN_LATER,
+        /* It permits nothing, but the client may not be at fault: its key is newer than s, or it is genuine and has expired.
+         * That can take only seconds, because every new primary advances the cluster time. */
+        SIGN_RETRY,
 };
+#define SIGN_RETRY_TEXT "the redirect has expired, or its key has not reached this node yet: repeat the original request"
 
 /* Judges a request's signature by the newest two keys of s at this moment of cluster time.
  * SIGN_NONE: it carries none (no parameter u). *ret is set when it is good. */

@@ -63,7 +63,7 @@ static void test_good(void **state)
         assert_int_equal(c.index, 7);
         assert_int_equal(c.expiry_s, NOW / NS_PER_SEC + SIGN_LIFE_S);
         assert_int_equal(api__sign_check(&s, &rq, NOW + (SIGN_LIFE_S - 1) * NS_PER_SEC, &c), SIGN_GOOD);
-        assert_int_equal(api__sign_check(&s, &rq, NOW + SIGN_LIFE_S * NS_PER_SEC, &c), SIGN_BAD);
+        assert_int_equal(api__sign_check(&s, &rq, NOW + SIGN_LIFE_S * NS_PER_SEC, &c), SIGN_RETRY);
         buf_fini(&u.url);
 }
 
@@ -146,7 +146,7 @@ static void test_keys(void **state)
         /* A node that was away meets the new key before it has the state that brought it: not bad, too early. */
         struct snapshot old = snapshot_of(2, 1);
         old.index = now.index - 1;
-        assert_int_equal(check(&old, HTTP_PUT, u.path, u.query, 11, "tgt00001", NOW), SIGN_LATER);
+        assert_int_equal(check(&old, HTTP_PUT, u.path, u.query, 11, "tgt00001", NOW), SIGN_RETRY);
         old.index = now.index;
         assert_int_equal(check(&old, HTTP_PUT, u.path, u.query, 11, "tgt00001", NOW), SIGN_BAD);
         assert_true(str_find_str(u.query, STR("-k2aaaaaa&u=")) > 0);
@@ -237,7 +237,7 @@ static void test_mutations(void **state)
                 enum sign_result r = check(&s, other_method ? m->method : HTTP_PUT, buf_str(&path), buf_str(&query),
                                            m->length != 0 ? m->length : 11, m->target != NULL ? m->target : "tgt00001",
                                            NOW + m->later_s * NS_PER_SEC);
-                if (r != SIGN_BAD)
+                if (r != (m->later_s != 0 ? SIGN_RETRY : SIGN_BAD))
                         fail_msg("mutation %zu was taken: " STR_FMT "?" STR_FMT, i, STR_ARG(buf_str(&path)),
                                  STR_ARG(buf_str(&query)));
         }

@@ -472,8 +472,8 @@ struct err *api__identify(struct api_req *r)
                 return NULL;
         }
         enum sign_result sign = r->internal ? SIGN_NONE : api__route_permits(r->api, r->snap, r->rq, &r->may);
-        if (sign == SIGN_LATER && !token)
-                return err_new(ERR_UNAVAILABLE, "the key that signed the redirect has not reached this node yet");
+        if (sign == SIGN_RETRY && !token)
+                return err_new(ERR_UNAVAILABLE, SIGN_RETRY_TEXT);
         if (r->may != 0)
                 r->user = api__sign_user(r->arena, r->rq->query);
         if (r->may != 0 && !token)
