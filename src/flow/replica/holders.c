@@ -93,13 +93,13 @@ static enum standing standing_of(const struct snapshot *s, const struct placemen
         return r->disk_away && r->revision.stamp.hlc == 0 ? ABSENT : GIVEN_UP;
 }
 
-/* Whether the target has completed a rebalance, which carried its names from this placement to a later one. It has left
- * the cluster since, and counts as long as each later placement has a witness. */
+/* Whether the target has completed a rebalance, which carried its names from this placement to a later one. What has
+ * happened to it since does not matter, as long as each later placement has a witness. */
 static bool has_handed_over(const struct snapshot *s, const struct placement *p, unsigned i)
 {
         if (p == &s->placement || p->pending[i])
                 return false;
-        return (p->departed != NULL && p->departed[i]) && snapshot_member(s, str_of(p->ids[i])) == NULL;
+        return (p->departed != NULL && p->departed[i]) || snapshot_member(s, str_of(p->ids[i])) != NULL;
 }
 
 /* The holder to wait for, or null if the placement has a witness or can never get one. *intact says that all later

@@ -897,6 +897,7 @@ int main(void)
                 cmocka_unit_test(test_last_holder_knows_every_write),
                 cmocka_unit_test(test_disk_is_lost_while_the_other_holder_is_down),
                 cmocka_unit_test(test_repair_outlasts_a_decommission),
+                cmocka_unit_test(test_repair_outlasts_a_lost_disk),
                 cmocka_unit_test(test_all_repaired_copies_are_lost),
                 cmocka_unit_test(test_holder_is_removed_before_the_repair),
                 cmocka_unit_test(test_list_beside_an_outdated_placeholder),

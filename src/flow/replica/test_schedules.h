@@ -246,12 +246,23 @@ static void test_repair_outlasts_a_decommission(void **state)
         end();
 }
 
+static void test_repair_outlasts_a_lost_disk(void **state)
+{
+        (void)state;
+        repair_without_the_owner();
+        lose_disk(B);
+        must_read_and_list();
+        (void)rebalance_all();
+        require(!B->doubtful, "the repair of a disk waits for a target whose own repair is complete");
+        end();
+}
+
 static void test_all_repaired_copies_are_lost(void **state)
 {
         (void)state;
         repair_without_the_owner();
-        down(B);
-        remove_member(B);
+        lose_disk(B);
+        sim.loss_pending = false;
         lose_disk(C);
         read_and_list();
         (void)rebalance_all();
