@@ -59,8 +59,8 @@ struct err *cluster_member_remove(struct cluster *c, struct str id, bool lost)
         if (strcmp(s->primary, m->m.id) == 0)
                 return err_new(ERR_INVALID, "node %s is the primary: make another proxy the primary first", m->m.proxy);
         if (may_hold(s, m) && !lost && !m->m.up)
-                return err_new(ERR_CONFLICT, "target %s is down and was not emptied: start it, or declare it lost, which loses "
-                                             "only the objects that \"orlop health\" reports as unavailable", m->m.target);
+                return err_new(ERR_CONFLICT, "target %s is down and was not emptied: start it, or declare it lost; "
+                                             "\"orlop health\" shows how many objects are unavailable without it", m->m.target);
         if (may_hold(s, m) && !lost)
                 return err_new(ERR_CONFLICT, "target %s may still hold the only copy of some objects: wait for "
                                              "the rebalance, or declare them lost", m->m.target);
