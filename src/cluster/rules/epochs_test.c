@@ -299,6 +299,34 @@ static void test_voters(void **state)
         assert_int_equal(cluster__voters_step(v, 3, &id), VOTER_NOTHING);
 }
 
+/* All addresses change. With a spare proxy, the number of voters never falls. */
+static void test_voters_move(void **state)
+{
+        (void)state;
+        struct voter_candidate v[8];
+        for (unsigned n = 4; n <= ARRAY_LEN(v); n += 2) {
+                unsigned voters = n - 1, steps = 0;
+                uint64_t id = 0;
+                for (unsigned i = 0; i < n; i++)
+                        v[i] = (struct voter_candidate){ .id = i + 1, .joined_ns = i, .electable = true, .up = true, .member = true,
+                                                         .voting = i < voters, .moved = i < voters, .leader = i == 0 };
+                for (enum voter_step step; (step = cluster__voters_step(v, n, &id)) != VOTER_NOTHING;) {
+                        assert_true(++steps <= 2 * n);
+                        for (unsigned i = 0; i < n && step == VOTER_HAND_OVER; i++)
+                                v[i].leader = v[i].id == id;
+                        if (step == VOTER_HAND_OVER)
+                                continue;
+                        v[id - 1].voting = step == VOTER_ADD;
+                        v[id - 1].moved = false;
+                        voters = step == VOTER_ADD ? voters + 1 : voters - 1;
+                        assert_in_range(voters, n - 1, n);
+                }
+                assert_int_equal(voters, n - 1);
+                for (unsigned i = 0; i < n; i++)
+                        assert_false(v[i].moved);
+        }
+}
+
 static void assert_spread(struct voter_candidate *v, unsigned n)
 {
         unsigned steps, in_zone[3] = { 0, 0, 0 }, voters = settle_voters(v, n, &steps);
@@ -359,6 +387,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_placements), cmocka_unit_test(test_domains), cmocka_unit_test(test_bounds), cmocka_unit_test(test_leases),
                 cmocka_unit_test(test_openings),   cmocka_unit_test(test_voters), cmocka_unit_test(test_heir), cmocka_unit_test(test_voters_in_zones),
+                cmocka_unit_test(test_voters_move),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

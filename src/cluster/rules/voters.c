@@ -9,13 +9,16 @@ static bool fit(const struct voter_candidate *c)
         return c->member && c->electable && c->up;
 }
 
-/* Voter before others, leader before voters, the heir before all; then who joined first, then the smaller id. */
+/* The order is: the heir, the leader, voters, others, and voters with an outdated address. A spare proxy thus takes over
+ * such a vote before it is removed. Among equals, the one that joined first wins, then the smaller id. */
 static bool better(const struct voter_candidate *a, const struct voter_candidate *b)
 {
         if (a->heir != b->heir)
                 return a->heir;
         if (a->leader != b->leader)
                 return a->leader;
+        if (a->moved != b->moved)
+                return b->moved;
         if (a->voting != b->voting)
                 return a->voting;
         if (a->joined_ns != b->joined_ns)

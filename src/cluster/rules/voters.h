@@ -3,8 +3,8 @@
  * 1, 3, 5 or 7 vote: the largest odd number of live electable proxies. One change at a time, and never one that leaves
  * the live voters without a majority. Voters are spread evenly over the failure domains. Within that rule,
  * a live voter keeps its vote, and of the others the one that joined first gets one. Who is on the way
- * when a change breaks off is led to its end, or taken out. A voter that is
- * reached elsewhere by now is removed and comes again with its new address; a leader hands over for that. Who is to lead
+ * when a change breaks off is led to its end, or taken out. A voter whose address has changed is replaced by a spare
+ * proxy; without one, it is removed and added again. A leader hands over for that. Who is to lead
  * next gets a vote for that, and is handed the lead; the next leader then takes out who is one too many. */
 #ifndef ORLOP_CLUSTER_RULES_VOTERS_H
 #define ORLOP_CLUSTER_RULES_VOTERS_H
