@@ -152,22 +152,23 @@ static struct err *add_page(struct asking *q, struct str page, const struct clus
         }
 }
 
-/* One that was removed for good counts as long as others are down, who may know of its objects. */
-static bool is_lost(const struct snapshot *s, const struct placement *p, unsigned i)
+/* A target that was removed as lost stays pending while others are down that may know of its objects. With `given_up`
+ * it also counts afterwards, until the placement is settled. */
+static bool is_lost(const struct snapshot *s, const struct placement *p, unsigned i, bool given_up)
 {
         const struct cluster_member *m = snapshot_member(s, str_of(p->ids[i]));
-        return m != NULL ? !m->up : p->pending[i];
+        return m != NULL ? !m->up : p->pending[i] || (given_up && (p->departed == NULL || !p->departed[i]));
 }
 
 /* Targets that are down, of all placements that are not settled. */
-static unsigned all_lost(const struct snapshot *s)
+static unsigned all_lost(const struct snapshot *s, bool given_up)
 {
         struct str seen[CODED_MAX + 1];
         unsigned n = 0;
         for (unsigned k = 0; k < s->earlier_count; k++)
                 for (unsigned i = 0; i < s->earlier[k].n && n <= CODED_MAX; i++) {
                         struct str id = str_of(s->earlier[k].ids[i]);
-                        bool lost = is_lost(s, &s->earlier[k], i);
+                        bool lost = is_lost(s, &s->earlier[k], i, given_up);
                         for (unsigned j = 0; j < n && lost; j++)
                                 lost = !str_eq(seen[j], id);
                         if (lost)
@@ -178,9 +179,9 @@ static unsigned all_lost(const struct snapshot *s)
 
 /* Where targets have labels, those of one label that are lost together may be many, but few of them kept something of the same key. All
  * of a write's slices were made where one placement wanted them, the current one or one that is not settled: the worst of these counts. */
-unsigned flow__coded_lost(const struct snapshot *s, const struct bucket *b)
+static unsigned count_lost(const struct snapshot *s, const struct bucket *b, bool given_up)
 {
-        unsigned all = all_lost(s), most = 0, holders = (unsigned)(b->coding.data + b->coding.parity);
+        unsigned all = all_lost(s, given_up), most = 0, holders = (unsigned)(b->coding.data + b->coding.parity);
         bool labels = false;
         for (unsigned k = 0; k < s->earlier_count; k++)
                 labels = labels || s->earlier[k].domains != NULL;
@@ -192,10 +193,21 @@ unsigned flow__coded_lost(const struct snapshot *s, const struct bucket *b)
                 if (lost == NULL)
                         return all;
                 for (unsigned i = 0; i < p->n; i++)
-                        lost[i] = is_lost(s, p, i);
+                        lost[i] = is_lost(s, p, i, given_up);
                 most = MAX(most, placement_spread_lost(p->domains, lost, p->n, holders));
         }
         return MIN(all, most);
+}
+
+unsigned flow__coded_lost(const struct snapshot *s, const struct bucket *b)
+{
+        return count_lost(s, b, false);
+}
+
+static unsigned count_given_up(const struct snapshot *s, const struct bucket *b, unsigned lost)
+{
+        unsigned all = count_lost(s, b, true);
+        return all - MIN(all, lost);
 }
 
 static struct err *own_rows(struct node *n, const struct snapshot *s, uint64_t bid, struct str names, struct asking *q)
@@ -261,7 +273,7 @@ struct err *flow__coded_ask(struct node *n, const struct snapshot *s, const stru
         unsigned silent = flow__coded_lost(s, b);
         if (rows == NULL || d == NULL)
                 return err_static(ERR_NO_MEMORY);
-        *d = (struct coded_doubt){ .n = 0 };
+        *d = (struct coded_doubt){ .removed = count_given_up(s, b, silent) };
         for (unsigned i = 0; i < count; i++)
                 buf_add_lstr(&body, names[i]);
         TRY(buf_err(&body));
@@ -274,12 +286,12 @@ struct err *flow__coded_ask(struct node *n, const struct snapshot *s, const stru
 
 struct err *flow__coded_check_lost(struct node *n, const struct snapshot *s, const struct bucket *b)
 {
-        struct coded_doubt d = { .n = 0 };
-        struct asking q = { .doubt = &d };
         unsigned silent = flow__coded_lost(s, b);
+        struct coded_doubt d = { .removed = count_given_up(s, b, silent) };
+        struct asking q = { .doubt = &d };
         TRY(ask(n, s, b->coding.id, STR(""), &q, &silent));
         bool here = n->store != NULL && store_losses(n->store) != 0;
-        if (silent + d.lacking + here <= (unsigned)b->coding.parity)
+        if (silent + d.lacking + d.removed + here <= (unsigned)b->coding.parity)
                 return NULL;
         return silent > 0 || d.may_return || own_may_return(n) ? flow__coded_doubtful(b, &d, here) : NULL;
 }

@@ -72,8 +72,11 @@ struct coded_doubt {
         const struct cluster_member *of[CODED_MAX];
         unsigned n;
         unsigned lacking; /* how many of these answer */
+        unsigned removed; /* further targets that were removed as lost, and whose repair is not finished */
         bool may_return;  /* something that is away was not given up */
 };
+/* Whether m is one of them. */
+bool flow__coded_doubts(const struct coded_doubt *d, const struct cluster_member *m);
 /* What all targets that answer have of a key. */
 struct coded_answer {
         const struct coded_row *rows;

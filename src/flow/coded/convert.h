@@ -9,10 +9,11 @@
 #include "flow/replica/walk.h"
 
 /* At the owner, under the name's write lock. If the old slices have an object or a delete that is newer than
- * `newest`, it replaces the revision `here`, as an unconfirmed revision of the snapshot's epoch.
+ * `newest`, it replaces the revision `here`, as an unconfirmed revision of the snapshot's epoch. `unheard` is
+ * the old owner if it has not said what it has, otherwise null.
  * UNAVAILABLE: more targets are missing than the old coding tolerates. CONFLICT: start again. */
 MUST_CHECK struct err *flow__coded_restore(struct node *n, const struct snapshot *s, const struct bucket *b, struct str name,
-                                           struct revision here, struct stamp newest, bool *ret_restored);
+                                           const char *unheard, struct revision here, struct stamp newest, bool *ret_restored);
 /* Replaces the damaged data of this head, and leaves its record as it is. CORRUPT: too few slices are left. */
 MUST_CHECK struct err *flow__coded_restore_data(struct node *n, const struct snapshot *s, const struct bucket *b,
                                                 struct str name, const struct obj_meta *head);

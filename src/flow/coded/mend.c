@@ -194,7 +194,7 @@ static struct err *replace(struct node *n, const struct snapshot *s, const struc
 }
 
 struct err *flow__coded_restore(struct node *n, const struct snapshot *s, const struct bucket *b, struct str name,
-                                struct revision here, struct stamp newest, bool *ret_restored)
+                                const char *unheard, struct revision here, struct stamp newest, bool *ret_restored)
 {
         AUTO_ARENA struct arena a;
         struct coded_answer all;
@@ -202,6 +202,13 @@ struct err *flow__coded_restore(struct node *n, const struct snapshot *s, const 
         arena_init(&a, 4096, 0);
         TRY(flow__coded_ask(n, s, b, &name, 1, &a, &all));
         all.silent += flow__is_doubtful(n); /* the lost disk may have had a slice, or the object */
+        struct coded_doubt doubt = *all.doubt;
+        const struct cluster_member *owner = unheard != NULL ? snapshot_member(s, str_of(unheard)) : NULL;
+        if (owner != NULL && owner->up && !flow__coded_doubts(&doubt, owner)) { /* it responded only about slices */
+                all.silent++;
+                doubt.may_return = true;
+                all.doubt = &doubt;
+        }
         TRY(flow__coded_find(s, b, name, &all, &o));
         *ret_restored = !o.record.absent && stamp_cmp(o.record.meta.stamp, newest) > 0;
         if (!*ret_restored)

@@ -61,7 +61,7 @@ static bool is_same(const struct cluster_member *a, const struct cluster_member 
         return a != NULL && b != NULL && strcmp(a->target, b->target) == 0;
 }
 
-static bool is_doubtful(const struct coded_doubt *d, const struct cluster_member *m)
+bool flow__coded_doubts(const struct coded_doubt *d, const struct cluster_member *m)
 {
         for (unsigned i = 0; i < d->n; i++)
                 if (is_same(d->of[i], m))
@@ -80,7 +80,7 @@ static bool is_newest(const struct snapshot *s, const struct bucket *b, const st
         flow__coded_place_some(s, b, snapshot_digest(b, o->record.name), 0, &place);
         for (unsigned i = 0; i < place.total; i++) {
                 const struct cluster_member *m = place.at[i];
-                bool newer = m == NULL || !m->up || is_doubtful(all->doubt, m);
+                bool newer = m == NULL || !m->up || flow__coded_doubts(all->doubt, m);
                 for (unsigned k = 0; k < o->nrows && !newer; k++)
                         newer = is_same(o->rows[k].at, m) && stamp_cmp(o->rows[k].slice.stamp, found) > 0;
                 if (!newer)
@@ -92,6 +92,9 @@ static bool is_newest(const struct snapshot *s, const struct bucket *b, const st
 struct err *flow__coded_doubtful(const struct bucket *b, const struct coded_doubt *d, bool here)
 {
         AUTO_BUF struct buf names = BUF_INIT;
+        if (d->lacking == 0 && !here)
+                return err_new(ERR_UNAVAILABLE, "more targets are down or were removed as lost than erasure coding with "
+                                                "%ld parity slices tolerates", (long)b->coding.parity);
         for (unsigned i = 0; i < d->n; i++)
                 buf_printf(&names, "%s%s", i > 0 ? ", " : "", d->of[i]->target);
         return err_new(ERR_UNAVAILABLE,
@@ -112,7 +115,8 @@ struct err *flow__coded_find(const struct snapshot *s, const struct bucket *b, s
         if (list == NULL)
                 return err_static(ERR_NO_MEMORY);
         TRY(judge(&o, b->bid, name, list, all->silent));
-        if (all->silent + lacking > parity && all->doubt->may_return && !is_newest(s, b, all, &o))
+        if (all->doubt != NULL && all->silent + lacking + all->doubt->removed > parity && all->doubt->may_return &&
+            !is_newest(s, b, all, &o))
                 return flow__coded_doubtful(b, all->doubt, false);
         *ret = o;
         return NULL;

@@ -7,8 +7,9 @@
 #include "flow/own/begin.h"
 #include "flow/own/owner.h"
 
-bool flow__open_described(struct node *n, const struct bucket *b, struct str name, const struct obj_meta *current,
-                          struct flow_object *ret)
+/* Opens the version `current` from this node's disk, or from its slices. */
+static bool open_described(struct node *n, const struct bucket *b, struct str name, const struct obj_meta *current,
+                           struct flow_object *ret)
 {
         struct flow_object o = { .meta = *current };
         if (current->layout == 0 && n->store == NULL)
@@ -54,5 +55,44 @@ bool flow_open_nearby(struct node *n, const struct bucket *b, struct str name, s
         AUTO_ERR struct err *e = flow__owner_of(s, b, name, &owner);
         if (e == NULL)
                 e = flow__peer_stat(n, owner, b, name, a, &current);
-        return e == NULL && flow__open_described(n, b, name, &current, ret);
+        return e == NULL && open_described(n, b, name, &current, ret);
+}
+
+/* A new owner does not copy a large object for a read, so it may have nothing, or an outdated version. */
+static struct err *open_at_holders(struct node *n, const struct snapshot *s, const struct bucket *b, struct str name,
+                                   const struct cluster_member *owner, struct flow_object *o)
+{
+        AUTO_FREE bool *holds = calloc(s->member_count, sizeof(*holds));
+        if (holds == NULL)
+                return err_static(ERR_NO_MEMORY);
+        flow__mark_holders(s, b, snapshot_digest(b, name), holds);
+        for (unsigned i = 0; i < s->member_count; i++) {
+                if (!holds[i] || &s->members[i] == owner)
+                        continue;
+                AUTO_ERR struct err *e = flow_relay_open_stamp(n, &s->members[i], b, name, &o->meta, &o->relay);
+                if (e == NULL)
+                        return NULL;
+        }
+        return err_new(ERR_CONFLICT, "the object was replaced or moved while it was opened");
+}
+
+struct err *flow__open_away(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct flow_object *ret)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        const struct cluster_member *owner;
+        struct flow_object o = { .content = NULL };
+        TRY(flow__owner_of(s, b, name, &owner));
+        if (bck_is_remote(&b->bck))
+                TRY(flow__peer_fetch(n, owner, b, name));
+        TRY(flow__peer_stat(n, owner, b, name, a, &o.meta));
+        if (o.meta.layout == 0 && (flow__is_replicated(s, b) || s->earlier_count > 0) && open_described(n, b, name, &o.meta, ret))
+                return NULL;
+        struct err *e = flow_relay_open_stamp(n, owner, b, name, &o.meta, &o.relay);
+        if (err_code(e) == ERR_CONFLICT && o.meta.layout == 0) {
+                err_free(e);
+                e = open_at_holders(n, s, flow__bucket_now(s, b), name, owner, &o);
+        }
+        if (e == NULL)
+                *ret = o;
+        return e;
 }

@@ -8,8 +8,9 @@
 /* Opens the stored bytes of a large object if this target has its current copy or one of its slices.
  * False: it has neither, or something failed, which a request to the owner will report. */
 bool flow_open_nearby(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct flow_object *ret);
-/* Inside flow: the same for a version whose metadata `current` has just come from the owner. */
-bool flow__open_described(struct node *n, const struct bucket *b, struct str name, const struct obj_meta *current,
-                          struct flow_object *ret);
+/* Inside flow: opens the stored bytes of any object, on whichever target has the version that the owner names.
+ * CONFLICT, NOT_OWNER: try again. */
+MUST_CHECK struct err *flow__open_away(struct node *n, const struct bucket *b, struct str name, struct arena *a,
+                                       struct flow_object *ret);
 
 #endif

@@ -140,7 +140,11 @@ static struct err *open_read(struct node *n, const struct flow_ownership *own, c
 {
         struct flow_object o = { .content = NULL };
         if (source != NULL) {
-                TRY(flow_relay_open(n, source, b, name, a, &o.meta, &o.relay));
+                struct err *e = flow__confirm_relayed(n, own, b, name, flow_relay_open(n, source, b, name, a, &o.meta, &o.relay));
+                if (e != NULL) {
+                        flow_object_close(&o);
+                        return e;
+                }
         } else {
                 TRY(open_confirmed(n, own, b, name, &o.content));
                 o.meta = *content_meta(o.content);
@@ -269,23 +273,6 @@ struct err *flow__open_unaliased(struct node *n, const struct bucket *b, struct 
         return how != NULL ? open_arriving(n, b, name, how, a, ret) : open_whole(n, b, name, a, ret);
 }
 
-static struct err *open_away(struct node *n, const struct bucket *b, struct str name,
-                             struct arena *a, struct flow_object *ret)
-{
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        const struct cluster_member *owner;
-        struct flow_object o = { .content = NULL };
-        TRY(flow__owner_of(s, b, name, &owner));
-        if (bck_is_remote(&b->bck))
-                TRY(flow__peer_fetch(n, owner, b, name));
-        TRY(flow__peer_stat(n, owner, b, name, a, &o.meta)); /* it has settled then */
-        if (flow__is_replicated(s, b) && flow__open_described(n, b, name, &o.meta, ret))
-                return NULL;
-        TRY(flow_relay_open(n, owner, b, name, a, &o.meta, &o.relay));
-        *ret = o;
-        return NULL;
-}
-
 struct err *flow_open_stored_anywhere(struct node *n, const struct bucket *b, struct str name,
                                       struct arena *a, struct flow_object *ret)
 {
@@ -295,11 +282,11 @@ struct err *flow_open_stored_anywhere(struct node *n, const struct bucket *b, st
                 if (err_code(e) != ERR_NOT_OWNER)
                         return e;
                 err_free(e);
-                e = open_away(n, b, name, a, ret);
+                e = flow__open_away(n, b, name, a, ret);
                 bool again = err_code(e) == ERR_CONFLICT || err_code(e) == ERR_NOT_OWNER;
                 if (again && clock_mono_ns() < deadline)
                         err_free(e);
-                else if (err_code(e) == ERR_NOT_OWNER)
+                else if (again)
                         return err_recode(e, ERR_UNAVAILABLE, "the cluster's targets are changing");
                 else
                         return e;
@@ -387,7 +374,7 @@ struct err *flow_head_present(struct node *n, const struct bucket *b, struct str
                         e = check_copy(n, b, name, &own, false);
                 if (e == NULL)
                         e = source == NULL ? flow__confirm_read(n, &own, b, name, ret, store_head(n->store, &key, a, ret)) :
-                                             flow__peer_head(n, source, b, name, a, ret);
+                                             flow__confirm_relayed(n, &own, b, name, flow__peer_head(n, source, b, name, a, ret));
                 if (!flow__read_again(n, &own, deadline, &e))
                         return flow__object_err(e, b, name);
         }

@@ -19,6 +19,13 @@ bool flow__is_newest_epoch(struct node *n, uint64_t epoch)
         return now->placement.epoch == epoch;
 }
 
+struct err *flow__check_epoch(struct node *n, uint64_t epoch)
+{
+        if (!cluster_has_lease(n->cluster, clock_mono_ns()))
+                return err_new(ERR_CONFLICT, "this target has no contact with the cluster's majority");
+        return flow__is_newest_epoch(n, epoch) ? NULL : err_new(ERR_CONFLICT, "the set of targets has changed");
+}
+
 struct err *flow_leave(struct node *n, struct gate_pass pass)
 {
         /* Asked before leaving: outside the gate the epoch may move on. */

@@ -64,6 +64,9 @@ struct flow_relay;
 MUST_CHECK struct err *flow_relay_open(struct node *n, const struct cluster_member *from, const struct bucket *b,
                                        struct str name, struct arena *a, struct obj_meta *ret_meta,
                                        struct flow_relay **ret);
+/* The same for exactly the version m. CONFLICT: the member does not have it. */
+MUST_CHECK struct err *flow_relay_open_stamp(struct node *n, const struct cluster_member *from, const struct bucket *b,
+                                             struct str name, const struct obj_meta *m, struct flow_relay **ret);
 /* The same for a version whose data is stored as slices (m->layout). `name` may be a version's key. */
 MUST_CHECK struct err *flow_relay_open_slices(struct node *n, const struct bucket *b, struct str name,
                                               const struct obj_meta *m, struct flow_relay **ret);

@@ -41,24 +41,19 @@ struct err *flow_relay_select(struct flow_relay *r, uint64_t offset, uint64_t le
         return r->slices != NULL ? flow__slices_select(r->slices, offset, length) : NULL;
 }
 
-struct err *flow_relay_open(struct node *n, const struct cluster_member *from, const struct bucket *b, struct str name,
-                            struct arena *a, struct obj_meta *ret_meta, struct flow_relay **ret)
+struct err *flow_relay_open_stamp(struct node *n, const struct cluster_member *from, const struct bucket *b, struct str name,
+                                  const struct obj_meta *m, struct flow_relay **ret)
 {
-        struct obj_meta m;
-        TRY(flow__peer_head(n, from, b, name, a, &m));
-        if (m.layout != 0) {
-                TRY(flow_relay_open_slices(n, b, name, &m, ret));
-                *ret_meta = m;
-                return NULL;
-        }
+        if (m->layout != 0)
+                return flow_relay_open_slices(n, b, name, m, ret);
         struct flow_relay *r = calloc(1, sizeof(*r) + name.n);
         if (r == NULL)
                 return err_static(ERR_NO_MEMORY);
         r->node = n;
         r->peer = cluster_peer_of(from);
         r->bid = b->bid;
-        r->size = m.size;
-        r->stamp = m.stamp;
+        r->size = m->size;
+        r->stamp = m->stamp;
         r->name_n = name.n;
         memcpy(r->name, name.p, name.n);
         struct err *e = flow__peer_open(n, &r->peer, r->bid, name, r->stamp, 0, &r->reply); /* pins it there */
@@ -66,8 +61,17 @@ struct err *flow_relay_open(struct node *n, const struct cluster_member *from, c
                 flow_relay_close(r);
                 return e;
         }
-        *ret_meta = m;
         *ret = r;
+        return NULL;
+}
+
+struct err *flow_relay_open(struct node *n, const struct cluster_member *from, const struct bucket *b, struct str name,
+                            struct arena *a, struct obj_meta *ret_meta, struct flow_relay **ret)
+{
+        struct obj_meta m;
+        TRY(flow__peer_head(n, from, b, name, a, &m));
+        TRY(flow_relay_open_stamp(n, from, b, name, &m, ret));
+        *ret_meta = m;
         return NULL;
 }
 
@@ -96,7 +100,7 @@ static struct err *seek(struct flow_relay *r, uint64_t offset)
         r->at = offset;
         struct str name = { r->name, r->name_n };
         struct err *e = flow__peer_open(r->node, &r->peer, r->bid, name, r->stamp, offset, &r->reply);
-        if (err_code(e) != ERR_CONFLICT)
+        if (err_code(e) != ERR_CONFLICT || r->node->store == NULL)
                 return e;
         err_free(e);
         return open_local(r);

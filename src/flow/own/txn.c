@@ -283,6 +283,21 @@ struct err *flow__confirm_read(struct node *n, const struct flow_ownership *o, c
         return err_first(waited, e);
 }
 
+/* Since the takeover, the source may have received a write of this owner, or of a later one. */
+struct err *flow__confirm_relayed(struct node *n, const struct flow_ownership *o, const struct bucket *b,
+                                  struct str key, struct err *e)
+{
+        if (e != NULL || !flow__is_replicated(o->snap, flow__bucket_now(o->snap, b)))
+                return e;
+        AUTO_ARENA struct arena a;
+        struct obj_meta head;
+        arena_init(&a, 512, 0);
+        AUTO_ERR struct err *unreadable = flow__local_row(n, b->bid, key, &a, &head);
+        if (unreadable == NULL && head.revision_epoch == o->snap->placement.epoch)
+                return err_new(ERR_CONFLICT, "the object changed while it was opened");
+        return flow__check_epoch(n, o->snap->placement.epoch);
+}
+
 bool flow__read_again(struct node *n, const struct flow_ownership *o, int64_t deadline, struct err **e)
 {
         if (err_code(*e) != ERR_CONFLICT && (err_code(*e) != ERR_NOT_FOUND || flow__is_current(n, o)))

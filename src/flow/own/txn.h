@@ -45,6 +45,9 @@ bool flow__txn_sends_data(struct node *n, const struct bucket *b);
  * until a client may see that result. CONFLICT: read again. */
 MUST_CHECK struct err *flow__confirm_read(struct node *n, const struct flow_ownership *o, const struct bucket *b,
                                           struct str key, const struct obj_meta *m, struct err *e);
+/* The same after reading it from the source that flow_own() named. */
+MUST_CHECK struct err *flow__confirm_relayed(struct node *n, const struct flow_ownership *o, const struct bucket *b,
+                                             struct str key, struct err *e);
 /* Whether a read that ended with *e must start again, because the key may have moved meanwhile; *e is
  * then freed. After the deadline it becomes UNAVAILABLE instead. */
 bool flow__read_again(struct node *n, const struct flow_ownership *o, int64_t deadline, struct err **e);

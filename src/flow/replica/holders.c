@@ -148,6 +148,12 @@ bool flow__needs_old_slices(const struct snapshot *s, const struct bucket *b)
         return false;
 }
 
+static const char *unless_witness(const struct snapshot *s, const struct placement *p, unsigned i,
+                                  const struct replica_report *reports, unsigned n)
+{
+        return standing_of(s, p, i, report_of(reports, n, p->ids[i])) != WITNESS ? p->ids[i] : NULL;
+}
+
 /* A target whose names may be only in old slices, or null. One that has lost them for good is waited
  * for as long as another target may still find them there. */
 static const char *unconverted_in(const struct snapshot *s, const struct placement *p, const struct bucket *b,
@@ -215,8 +221,7 @@ struct replica_verdict flow__judge(const struct snapshot *s, const struct bucket
                 if (p->epoch == revision.epoch)
                         v.confirmed = is_confirmed_in(p, h, reports, n, revision);
                 if (p->epoch >= checked && was_coded(p, b))
-                        v.in_slices = !is_converted(s, p, b) &&
-                                      standing_of(s, p, h.at[0], report_of(reports, n, p->ids[h.at[0]])) != WITNESS;
+                        v.old_owner = is_converted(s, p, b) ? NULL : unless_witness(s, p, h.at[0], reports, n);
                 else if (p->epoch >= checked && v.missing == NULL)
                         v.missing = missing_in(s, p, h, reports, n, &intact);
         }

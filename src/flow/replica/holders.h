@@ -52,7 +52,7 @@ struct replica_verdict {
         const struct replica_report *best; /* the highest revision; null: no target has any */
         bool confirmed;                    /* all holders of that revision's epoch had it */
         const char *missing;               /* a target that may have a higher one, or null */
-        bool in_slices;                    /* the old slices may have a higher one (coded/convert.h) */
+        const char *old_owner;             /* the old slices must stand in for it (coded/convert.h), or null */
 };
 /* Decides a takeover from the reports of the targets that responded. Of equal copies it prefers one
  * that is not doubtful, then the first. Placements before the epoch `checked` need no witness. */

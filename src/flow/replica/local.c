@@ -101,7 +101,12 @@ static struct err *add_weight(void *arg, struct str key, const struct obj_meta *
         (void)key;
         w->rows++;
         w->bytes += flow__row_has_data(m) ? m->size : 0;
-        return w->rows > LARGE_ROWS || w->bytes > LARGE_BYTES ? err_static(ERR_TOO_LARGE) : NULL;
+        return w->rows > LARGE_ROWS || flow__size_is_large(w->bytes) ? err_static(ERR_TOO_LARGE) : NULL;
+}
+
+bool flow__size_is_large(uint64_t bytes)
+{
+        return bytes > LARGE_BYTES;
 }
 
 bool flow__local_is_large(struct node *n, uint64_t bid, struct str name)

@@ -19,6 +19,8 @@ MUST_CHECK struct err *flow__local_row(struct node *n, uint64_t bid, struct str 
  * missing and doubtful. */
 MUST_CHECK struct err *flow__local_report(struct node *n, uint64_t bid, struct str name, bool deep, struct arena *a,
                                           struct replica_report *ret, struct obj_meta *ret_head);
+/* Whether no request should wait for the copy of so many bytes. */
+bool flow__size_is_large(uint64_t bytes);
 /* Whether a name has so many versions, or so much data, that no request should wait for its copy. */
 bool flow__local_is_large(struct node *n, uint64_t bid, struct str name);
 /* Reads all rows of a name at one moment, or with `flat` only its head. A missing head is all zero. */

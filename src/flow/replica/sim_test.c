@@ -31,7 +31,7 @@
 #include "flow/replica/test_world.h"
 
 enum { NAMES = 3, STATES_MAX = 1024, STEPS = 70, DEPTH_MAX = 2, NO_PARENT = -1, SLICED_SIZE = 9 * SMALL_MAX, RELEASES_MAX = 16,
-       CALLS_MAX = 500 };
+       CALLS_MAX = 500, STALL_STEPS = 12 };
 
 enum write_kind { ANY_WRITE, PUT_SMALL, PUT_FILE, PUT_SLICED, DELETE, DROP_VERSION };
 
@@ -50,6 +50,10 @@ static struct history {
 static struct {
         uint64_t seed;
         bool verbose, may_lose, loss_pending;
+        bool relays;       /* a new owner reads files from their holders, and does not copy them first */
+        bool stalled;      /* a request is held up while many steps pass */
+        unsigned stalls;   /* how many more requests may be */
+        unsigned rebalances; /* in progress */
         /* What a written-out schedule fixes: */
         enum write_kind write_kind;
         bool all_large;
@@ -244,6 +248,11 @@ WRAPPED(bool, flow__local_is_large, (struct node *n, uint64_t bid, struct str na
         sim.large += large;
         return large;
 }
+
+WRAPPED(bool, flow__size_is_large, (uint64_t bytes))
+{
+        return bytes > SMALL_MAX && sim.relays;
+}
 /* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
 
 /* ---- requests ---- */
@@ -312,7 +321,8 @@ static struct err *check_data(const struct flow_object *o)
         return NULL;
 }
 
-static struct err *read_name(struct cluster *c, const struct bucket *b, struct history *h)
+/* `anywhere` reads as a copy or a job does, on any target. */
+static struct err *read_name(struct cluster *c, const struct bucket *b, struct history *h, bool anywhere)
 {
         AUTO_ARENA struct arena a;
         struct flow_object o = { .content = flow_cached_now(&c->node, &c->view->pub, &c->view->bucket, h->name, 0) };
@@ -321,7 +331,7 @@ static struct err *read_name(struct cluster *c, const struct bucket *b, struct h
         arena_init(&a, 4096, 0);
         if (o.content != NULL)
                 o.meta = *content_meta(o.content);
-        struct err *e = o.content != NULL ? NULL : flow_open_stored(&c->node, b, h->name, &a, &o);
+        struct err *e = o.content != NULL ? NULL : (anywhere ? flow_open_stored_anywhere : flow_open_stored)(&c->node, b, h->name, &a, &o);
         if (e == NULL) {
                 tell(h, state_with(h, o.meta.stamp), told_before);
                 e = check_data(&o);
@@ -335,7 +345,7 @@ static struct err *read_name(struct cluster *c, const struct bucket *b, struct h
                         }
                 require(possible > 0, "an acknowledged object was not found");
                 struct stamp stamp = stored_state(c, h).stamp;
-                if (sim.nested == nested && stamp.hlc != 0)
+                if (!anywhere && sim.nested == nested && stamp.hlc != 0)
                         tell(h, state_with(h, stamp), told_before);
                 else if (possible == 1)
                         tell(h, absent, told_before);
@@ -372,11 +382,15 @@ static struct err *list_bucket(struct cluster *c, const struct bucket *b)
         struct flow_list_options o = { .page_size = 2 + rnd(6), .versions = true };
         uint64_t listed[NAMES] = { 0 };
         unsigned nested = sim.nested;
+        int told[NAMES];
+        for (unsigned i = 0; i < NAMES; i++)
+                told[i] = histories[i].told;
         arena_init(&a, 4096, 0);
         for (bool more = true; more;)
                 TRY(flow_list(&c->node, b, &o, add_listed, listed, &a, &more, &o.start_after));
-        for (unsigned i = 0; i < NAMES && sim.nested == nested; i++)
-                require(state_like(&histories[i], histories[i].told, listed[i]) != NO_PARENT, "a list is wrong");
+        for (unsigned i = 0; i < NAMES; i++) /* the pages may show different states of a name that changed meanwhile */
+                if (sim.nested == nested || told[i] == histories[i].n - 1)
+                        require(state_like(&histories[i], told[i], listed[i]) != NO_PARENT, "a list is wrong");
         sim.lists++;
         return NULL;
 }
@@ -387,7 +401,9 @@ static bool rebalance(struct cluster *c)
         struct flow_moved moved = { .left = 1 };
         uint64_t epoch = c->view->pub.placement.epoch;
         bool changed;
+        sim.rebalances++;
         AUTO_ERR struct err *e = flow_rebalance_pass(&c->node, epoch, 1, NULL, NULL, &moved);
+        sim.rebalances--;
         if (e != NULL || moved.left > 0 || !c->running || epoch != w.epochs.current.epoch)
                 return false;
         if (!flow_awaits_replicas(&c->node, &c->view->pub))
@@ -414,12 +430,12 @@ static void send_releases(struct cluster *c, const struct snapshot *s)
         }
 }
 
-enum request { WRITE, READ, LIST, REBALANCE, SWEEP, RELEASE, NEARBY };
+enum request { WRITE, READ, LIST, REBALANCE, SWEEP, RELEASE, NEARBY, ANYWHERE };
 
 /* Returns whether it had a definite result. */
 static bool request(enum request kind, struct cluster *c, struct history *h)
 {
-        static const char *const names[] = { "write", "read", "list", "rebalance", "sweep", "release", "read at a holder" };
+        static const char *const names[] = { "write", "read", "list", "rebalance", "sweep", "release", "read at a holder", "read anywhere" };
         if (c == NULL || !c->running)
                 return false;
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
@@ -445,8 +461,10 @@ static bool request(enum request kind, struct cluster *c, struct history *h)
                 e = list_bucket(c, snapshot_bucket_at(s, 0));
         else if (kind == NEARBY)
                 e = read_nearby(c, snapshot_bucket_at(s, 0), h);
+        else if (kind == WRITE)
+                e = write_name(&c->node, snapshot_bucket_at(s, 0), h);
         else
-                e = kind == WRITE ? write_name(&c->node, snapshot_bucket_at(s, 0), h) : read_name(c, snapshot_bucket_at(s, 0), h);
+                e = read_name(c, snapshot_bucket_at(s, 0), h, kind == ANYWHERE);
         virtual_time = was_virtual;
         c->busy--;
         SAY("%s; told %d", e != NULL ? err_text(e, text, sizeof(text)) : text, h->told);
@@ -632,10 +650,10 @@ static void step(void)
                 what = 45 + rnd(13);
         if (rnd(2) && what >= 70 && an_owner(h) != NULL) /* the worst target */
                 c = an_owner(h);
-        if (what < 34)
+        if (what < 31)
                 (void)request(what < 20 ? WRITE : READ, an_owner(h), h);
         else if (what < 38 && c->member)
-                (void)request(NEARBY, c, h);
+                (void)request(what < 35 ? ANYWHERE : NEARBY, c, h);
         else if (what < 45 && c->member)
                 (void)request(what < 41 ? LIST : REBALANCE, c, h);
         else if (what < 49 && sim.depth == 0)
@@ -666,10 +684,33 @@ static void step(void)
         }
 }
 
+/* Whole failovers and rebalances pass between two actions of one request. */
+static void world_stall(void)
+{
+        unsigned interleave_pct = sim.interleave_pct;
+        if (sim.stalls == 0 || sim.stalled || sim.depth == 0 || rnd(sim.rebalances > 0 ? 200 : 25) > 0)
+                return;
+        SAY("the request stalls");
+        sim.stalls--;
+        sim.nested++;
+        sim.stalled = true;
+        sim.interleave_pct = 0;
+        for (unsigned i = 0; i < STALL_STEPS; i++)
+                step();
+        if (sim.rebalances == 0 && rnd(2))
+                (void)rebalance_all();
+        sim.interleave_pct = interleave_pct;
+        sim.stalled = false;
+        SAY("the request goes on");
+}
+
 static void world_interleave(void)
 {
-        if (++sim.calls > CALLS_MAX) /* a request that retries without a pause must reach its deadline */
+        world_stall();
+        if (++sim.calls > CALLS_MAX) { /* a request that retries without a pause must reach its deadline */
                 atomic_fetch_add(&w.elapsed, NS_PER_SEC);
+                waited_ns += handling ? 3 * NS_PER_SEC : 0;
+        }
         while (sim.depth <= DEPTH_MAX && rnd(100) < sim.interleave_pct) {
                 sim.nested++;
                 step();
@@ -682,6 +723,9 @@ static void world_before_lock(struct cluster *c)
         sim.before_lock = NULL;
         if (once != NULL)
                 once();
+        c->busy++;
+        world_stall();
+        c->busy--;
         if (sim.depth > DEPTH_MAX || rnd(100) >= sim.interleave_pct)
                 return;
         sim.nested++;
@@ -747,6 +791,8 @@ static void begin(void)
         w.loss_pct = rnd(3) * 6;
         sim.interleave_pct = rnd(4) * 8;
         sim.calm_pct = rnd(4) * 30;
+        sim.stalls = sim.interleave_pct <= 8 ? 6 : 0;
+        sim.relays = rnd(2);
         if (coded && rnd(2)) { /* the conversion is soon over */
                 lose(an_owner(histories));
                 declare_down(&w.t[rnd(members)]);
@@ -827,7 +873,7 @@ static void finish(void)
 {
         uint64_t counted = 0, held = 0, objects = 0, reported = 0;
         unsigned slices = 0, stored_slices = 0;
-        w.loss_pct = sim.interleave_pct = 0;
+        w.loss_pct = sim.interleave_pct = sim.stalls = 0;
         for (struct cluster *c = w.t; c < w.t + TARGETS; c++) {
                 if (c->member)
                         bring_up(c);
@@ -907,6 +953,9 @@ int main(void)
                 cmocka_unit_test(test_source_crashes_during_a_copy),
                 cmocka_unit_test(test_holder_returns_with_an_old_copy),
                 cmocka_unit_test(test_owner_returns_with_a_deleted_version),
+                cmocka_unit_test(test_epoch_changes_during_a_takeover),
+                cmocka_unit_test(test_source_of_a_read_gets_a_write),
+                cmocka_unit_test(test_owner_returns_with_an_old_large_object),
                 cmocka_unit_test(test_only_a_placeholder_is_left),
                 cmocka_unit_test(test_large_name_with_two_copies),
                 cmocka_unit_test(test_write_during_the_repair_of_a_large_name),
@@ -915,6 +964,8 @@ int main(void)
                 cmocka_unit_test(test_sweep_between_slices_and_record),
                 cmocka_unit_test(test_slice_has_no_other_place),
                 cmocka_unit_test(test_owner_fails_during_a_conversion),
+                cmocka_unit_test(test_second_failure_during_a_conversion),
+                cmocka_unit_test(test_old_owner_responds_only_about_slices),
                 cmocka_unit_test(test_schedules),
         };
         sim.verbose = getenv("ORLOP_TEST_VERBOSE") != NULL;

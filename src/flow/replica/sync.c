@@ -8,12 +8,12 @@
 
 #include "flow/coded/convert.h"
 #include "flow/own/claim.h"
+#include "flow/own/gate.h"
 #include "flow/replica/calls.h"
 #include "flow/replica/install.h"
 #include "flow/replica/stage.h"
 #include "os/random.h"
 
-#define RELAY_ABOVE ((uint64_t)4 << 20) /* larger data is not copied while a reader waits */
 #define LOCK_WAIT_NS (10 * NS_PER_SEC)
 #define LOOK_AGAIN_NS (20 * NS_PER_MS)
 
@@ -69,6 +69,8 @@ static struct err *judge(struct syncing *y, const char *also)
         TRY(flow__survey(y->node, y->snap, y->bucket, &y->name, 1, also, false, &y->arena, &y->survey));
         if (y->survey.doubtful && has_versions(y))
                 TRY(flow__survey(y->node, y->snap, y->bucket, &y->name, 1, also, true, &y->arena, &y->survey));
+        /* The reports may show the work of a later epoch, which this snapshot cannot judge. */
+        TRY(flow__check_epoch(y->node, y->snap->placement.epoch));
         uint64_t checked = y->survey.reports[0].doubtful ? 0 : y->survey.heads[0].epoch;
         y->verdict = flow__judge(y->snap, y->bucket, y->digest, y->survey.reports, y->survey.targets, checked);
         if (y->verdict.missing != NULL)
@@ -175,8 +177,9 @@ static void remember(struct syncing *y, struct revision revision)
 static struct err *consult_slices(struct syncing *y, const char *also)
 {
         const struct replica_report *best = y->verdict.best;
+        const char *unheard = flow__report_from(&y->survey, 0, y->verdict.old_owner) == NULL ? y->verdict.old_owner : NULL;
         bool restored;
-        TRY(flow__coded_restore(y->node, y->snap, y->bucket, y->name, y->survey.reports[0].revision,
+        TRY(flow__coded_restore(y->node, y->snap, y->bucket, y->name, unheard, y->survey.reports[0].revision,
                                 (best != NULL ? best->revision : REVISION_NONE).stamp, &restored));
         if (restored)
                 TRY(judge(y, also));
@@ -189,7 +192,7 @@ static struct err *sync_locked(struct syncing *y, const struct sync_request *rq,
 {
         struct revision revision = REVISION_NONE;
         TRY(judge(y, rq->also));
-        if (y->verdict.in_slices)
+        if (y->verdict.old_owner != NULL)
                 TRY(consult_slices(y, rq->also));
         if (y->verdict.best != NULL) {
                 TRY(adopt(y, &revision));
@@ -300,7 +303,7 @@ struct err *flow__replica_take_over(struct node *n, const struct snapshot *s, co
         if (flow__replica_is_checked(n, s, b, y.digest, NULL) || has_checked_head(&y))
                 return NULL;
         TRY(judge(&y, NULL));
-        if (y.verdict.in_slices)
+        if (y.verdict.old_owner != NULL)
                 return lock_and_take_over(&y, deadline);
         const struct replica_report *best = y.verdict.best;
         if (best == NULL)
@@ -309,10 +312,11 @@ struct err *flow__replica_take_over(struct node *n, const struct snapshot *s, co
                 remember(&y, best->revision);
                 return NULL;
         }
-        bool may_relay = ret_source != NULL && y.verdict.confirmed && best->object && !object_is_older(key);
+        bool may_relay = ret_source != NULL && y.verdict.confirmed && best->object && !object_is_older(key) &&
+                         y.survey.reports[0].revision.epoch != s->placement.epoch; /* see flow__confirm_relayed() */
         const struct cluster_member *source = best_member(&y);
         struct err *e = NULL;
-        if (!may_relay || best->size <= RELAY_ABOVE) {
+        if (!may_relay || !flow__size_is_large(best->size)) {
                 e = lock_and_take_over(&y, deadline);
                 if (!may_relay || err_code(e) != ERR_NO_SPACE) /* reads need no free space */
                         return e;

@@ -16,7 +16,7 @@ static void start(unsigned members, unsigned copies, unsigned data_slices, bool 
         unsigned at[TARGETS];
         sim.seed = w.random = 0;
         sim.interleave_pct = sim.widest = 0;
-        sim.may_lose = sim.loss_pending = false;
+        sim.may_lose = sim.loss_pending = sim.relays = false;
         memset(sim.releases, 0, sizeof(sim.releases));
         world_reset(seed--, members, copies, versions);
         memset(w.skew, 0, sizeof(w.skew));
@@ -213,6 +213,68 @@ static void test_disk_is_lost_while_the_other_holder_is_down(void **state)
         (void)rebalance_all();
         (void)rebalance_all();
         world_inform_all();
+        read_and_list();
+        end();
+}
+
+static bool write_under_the_next_epoch(const struct transit *t)
+{
+        (void)t;
+        down(E);
+        write_without(C, PUT_SMALL);
+        return false;
+}
+
+static void test_epoch_changes_during_a_takeover(void **state)
+{
+        (void)state;
+        start(5, 2, 0, false);
+        down(A);
+        w.intercept = write_under_the_next_epoch;
+        read_and_list();
+        w.intercept = NULL;
+        down(B);
+        up(A);
+        read_and_list();
+        end();
+}
+
+/* A has an outdated copy, and reads the current one from another holder. */
+static void return_with_an_old_large_object(void)
+{
+        start(5, 3, 0, false);
+        sim.relays = true;
+        must_write(PUT_FILE);
+        down(A);
+        must_write(PUT_FILE);
+        up(A);
+}
+
+static void test_owner_returns_with_an_old_large_object(void **state)
+{
+        (void)state;
+        return_with_an_old_large_object();
+        require(request(ANYWHERE, E, histories), "an object is unavailable although its targets are up");
+        end();
+}
+
+static bool write_before_the_source_is_read(const struct transit *t)
+{
+        if (str_starts(t->rq.target, STR("/data/record")))
+                write_without(t->to == B ? C : B, PUT_FILE);
+        return false;
+}
+
+static void test_source_of_a_read_gets_a_write(void **state)
+{
+        (void)state;
+        return_with_an_old_large_object();
+        down(D);
+        w.intercept = write_before_the_source_is_read;
+        (void)request(READ, A, histories);
+        w.intercept = NULL;
+        down(A);
+        down(deaf == B ? C : B);
         read_and_list();
         end();
 }
@@ -493,17 +555,51 @@ static void test_slice_has_no_other_place(void **state)
         end();
 }
 
-static void test_owner_fails_during_a_conversion(void **state)
+/* The object is on A, and its old slices are on B and C. */
+static void start_conversion(void)
 {
-        (void)state;
-        start(4, 1, 0, false);
+        start(5, 1, 0, false);
         w.bucket.coding = (struct bucket_coding){ w.bucket.bid, 2, 1, SMALL_MAX };
         world_inform_all();
         assert_ok(put(&A->node, &w.bucket, histories->name, PUT_SLICED));
         histories->states[0] = stored_state(A, histories);
         histories->states[0].parent = NO_PARENT;
         change_copies(2);
+}
+
+static void test_owner_fails_during_a_conversion(void **state)
+{
+        (void)state;
+        start_conversion();
         down(A);
+        read_and_list();
+        end();
+}
+
+static void test_second_failure_during_a_conversion(void **state)
+{
+        (void)state;
+        start_conversion();
+        down(A);
+        remove_member(A);
+        down(C);
+        read_and_list();
+        end();
+}
+
+static bool lose_surveys(const struct transit *t)
+{
+        return t->to == deaf && str_starts(t->rq.target, STR("/data/replica/survey"));
+}
+
+static void test_old_owner_responds_only_about_slices(void **state)
+{
+        (void)state;
+        start_conversion();
+        drain(A);
+        down(C);
+        deaf = A;
+        w.intercept = lose_surveys;
         read_and_list();
         end();
 }

@@ -49,6 +49,7 @@ struct cluster {
         char id[8];
         struct view *view; /* under w.lock: the flow's own thread looks at it now and then */
         struct rpc_route routes[ROUTES_MAX];
+        rpc_handler_fn *handlers[ROUTES_MAX];
         struct rpc_server *rpc;
         struct http_server *server;
         uint16_t port;
@@ -88,13 +89,15 @@ static struct {
         char root[128];
 } w;
 static _Thread_local bool virtual_time; /* this thread runs a request of a client */
-static _Thread_local int64_t waited_ns; /* for locks, by a read on a thread in real time */
-static _Thread_local bool awaiting;
+static _Thread_local bool handling;     /* this thread handles a call of another target */
+static _Thread_local int64_t waited_ns; /* by that handler */
 static _Thread_local bool in_list; /* this thread's calls belong to a list, which may be reading ahead */
 
 /* The test's: something else happens while a call is in transit, and while a request waits. */
 static void world_interleave(void);
 static void world_waiting(void);
+/* Now and then, much happens. */
+static void world_stall(void);
 /* The same just before a target takes a name's lock, when a write's slices exist but its record does not. */
 static void world_before_lock(struct cluster *c);
 
@@ -315,6 +318,7 @@ WRAPPED(int64_t, clock_mono_ns, (void))
 WRAPPED(void, clock_sleep_ns, (int64_t ns))
 {
         if (!virtual_time) {
+                waited_ns += handling ? 3 * NS_PER_SEC : 0;
                 __real_clock_sleep_ns(MIN(ns, NS_PER_MS / 10));
                 return;
         }
@@ -330,22 +334,8 @@ WRAPPED(struct err *, flow__claim, (struct node *n, uint64_t bid, struct str nam
         if (flow__try_claim(n, bid, name, ret))
                 return NULL;
         atomic_fetch_add(&w.elapsed, 3 * NS_PER_SEC);
-        waited_ns += awaiting ? 3 * NS_PER_SEC : 0;
+        waited_ns += handling ? 3 * NS_PER_SEC : 0;
         return err_new(ERR_UNAVAILABLE, "the name is locked");
-}
-
-/* A read that another target has asked for would try the lock for ten real seconds. */
-WRAPPED(struct err *, flow__replica_await, (struct node *n, const struct snapshot *s, const struct bucket *b, struct str key,
-                                            int64_t deadline))
-{
-        bool outermost = !awaiting;
-        awaiting = true;
-        struct err *e = __real_flow__replica_await(n, s, b, key, deadline);
-        if (outermost) {
-                awaiting = false;
-                waited_ns = 0;
-        }
-        return e;
 }
 
 WRAPPED(struct err *, flow__placeholder_check_list, (struct node *n, uint64_t bid, struct str name, bool doubts))
@@ -406,7 +396,8 @@ static bool transit_begin(struct transit *t, struct cluster *from, const struct 
         *t = (struct transit){ .from = from, .to = w.t, .rq = *rq, .virtual_time = virtual_time };
         while (t->to->port != peer->port)
                 t->to++;
-        t->rq.deadline_ns = 0;
+        t->rq.deadline_ns = 0; /* after a timeout, two threads would run at once */
+        t->rq.idle_timeout_ns = 600 * NS_PER_SEC;
         world_interleave();
         w.caller = from;
         if (!from->running || (w.intercept != NULL && w.intercept(t)))
@@ -435,7 +426,11 @@ WRAPPED(struct err *, rpc_call_with, (struct rpc_client *c, const struct rpc_pee
         if (!transit_begin(&t, w.caller, peer, rq))
                 return unreachable();
         struct err *e = __real_rpc_call_with(c, peer, &t.rq, b);
-        return transit_end(&t) ? e : err_first(unreachable(), e);
+        if (!transit_end(&t))
+                return err_first(unreachable(), e);
+        world_stall();
+        w.caller = t.from;
+        return e;
 }
 
 WRAPPED(struct err *, rpc_call, (struct rpc_client *c, const struct rpc_peer *peer, const char *method, const char *target,
@@ -514,6 +509,17 @@ static void open_store(unsigned i)
         assert_ok(store_open(&o, &w.stores[i]));
 }
 
+/* Handlers run in real time, but their waits pass at once, so that they retry a fixed number of times. */
+static struct err *handle(struct rpc_req *rq)
+{
+        const struct cluster *c = ((struct node *)rq->ctx)->cluster;
+        handling = true;
+        struct err *e = c->handlers[rq->route - c->routes](rq);
+        handling = false;
+        waited_ns = 0;
+        return e;
+}
+
 static void open_target(struct cluster *c)
 {
         const struct rpc_route *const tables[] = { flow__peer_routes, flow__replica_routes, flow__stage_routes,
@@ -526,7 +532,9 @@ static void open_target(struct cluster *c)
         for (size_t i = 0; i < ARRAY_LEN(tables); i++)
                 for (const struct rpc_route *r = tables[i]; r->method != NULL; r++) {
                         ASSERT(n + 1 < ROUTES_MAX);
+                        c->handlers[n] = r->handle;
                         c->routes[n] = *r;
+                        c->routes[n].handle = handle;
                         c->routes[n++].anonymous = true;
                 }
         assert_ok(rpc_server_new(&c->rpc));
