@@ -142,9 +142,12 @@ static bool is_awaited(const struct cli_args *a, enum awaited which, const json_
         return false;
 }
 
-static bool is_waiting(struct cli *c, const struct cli_args *a, enum awaited which)
+/* `if_unknown` is the result when the cluster's state cannot be read. */
+static bool is_waiting(struct cli *c, const struct cli_args *a, enum awaited which, bool if_unknown)
 {
         AUTO_JSON json_t *state = cli__cluster_state(c);
+        if (!state)
+                return if_unknown;
         const json_t *earlier = json_object_get(state, "earlier");
         for (size_t i = 0; i < json_array_size(earlier); i++) {
                 const json_t *pending = json_object_get(json_array_get(earlier, i), "pending");
@@ -170,6 +173,7 @@ static int wait_rebalance(struct cli *c, const struct cli_args *a, const char *i
 {
         struct cli_progress p;
         int code = CLI_OK;
+        AUTO_JSON json_t *first_state = cli__cluster_state(c); /* AIStore has none */
         cli__progress_init(c, a, &p);
         estimate(c, &p);
         for (int64_t tell_ns = clock_mono_ns() + BLOCKERS_NS;;) {
@@ -183,9 +187,9 @@ static int wait_rebalance(struct cli *c, const struct cli_args *a, const char *i
                         id = "";
                         m->failed = false;
                 }
-                if (code == CLI_NOT_FOUND && is_waiting(c, a, ALSO_NODES_UP))
+                if (code == CLI_NOT_FOUND && is_waiting(c, a, ALSO_NODES_UP, first_state != NULL))
                         code = CLI_OK; /* the next part is about to start */
-                else if (code || (!m->running && (m->failed || !is_waiting(c, a, ALSO_NODES_UP))))
+                else if (code || (!m->running && (m->failed || !is_waiting(c, a, ALSO_NODES_UP, first_state != NULL))))
                         break;
                 atomic_store(&p.done, m->objects);
                 atomic_store(&p.bytes, m->bytes);
@@ -298,7 +302,7 @@ static int report(struct cli *c, const struct cli_args *a, const char *what, con
         char count[32], bytes[32];
         bool decommission = strcmp(what, "decommission") == 0;
         /* No rebalance is named if it is disabled, if the node is down, or if the command is repeated. */
-        bool unfinished = id[0] || (decommission && !cli_has(a, "no-rebalance") && is_waiting(c, a, NAMED_NODES));
+        bool unfinished = id[0] || (decommission && !cli_has(a, "no-rebalance") && is_waiting(c, a, NAMED_NODES, false));
         bool wait = cli_has(a, "wait") && unfinished;
         int code = wait ? wait_rebalance(c, a, id, &m) : CLI_OK;
         bool leaves = cli_has(a, "wait") && decommission;
