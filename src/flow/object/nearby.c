@@ -73,7 +73,7 @@ static struct err *open_at_holders(struct node *n, const struct snapshot *s, con
                 if (e == NULL)
                         return NULL;
         }
-        return err_new(ERR_CONFLICT, "the object was replaced or moved while it was opened");
+        return err_new(ERR_CONFLICT, "no target has this version any more");
 }
 
 struct err *flow__open_away(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct flow_object *ret)
@@ -94,5 +94,5 @@ struct err *flow__open_away(struct node *n, const struct bucket *b, struct str n
         }
         if (e == NULL)
                 *ret = o;
-        return e;
+        return err_code(e) == ERR_CONFLICT ? err_recode(e, ERR_NOT_OWNER, "the object changed while it was opened") : e;
 }

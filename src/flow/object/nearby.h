@@ -9,7 +9,7 @@
  * False: it has neither, or something failed, which a request to the owner will report. */
 bool flow_open_nearby(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct flow_object *ret);
 /* Inside flow: opens the stored bytes of any object, on whichever target has the version that the owner names.
- * CONFLICT, NOT_OWNER: try again. */
+ * NOT_OWNER: try again. */
 MUST_CHECK struct err *flow__open_away(struct node *n, const struct bucket *b, struct str name, struct arena *a,
                                        struct flow_object *ret);
 

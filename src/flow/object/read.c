@@ -276,19 +276,13 @@ struct err *flow__open_unaliased(struct node *n, const struct bucket *b, struct 
 struct err *flow_open_stored_anywhere(struct node *n, const struct bucket *b, struct str name,
                                       struct arena *a, struct flow_object *ret)
 {
-        int64_t deadline = clock_mono_ns() + FLOW_WAIT_NS;
-        for (;;) {
+        for (int64_t deadline = 0;;) {
                 struct err *e = flow_open_stored(n, b, name, a, ret);
                 if (err_code(e) != ERR_NOT_OWNER)
                         return e;
                 err_free(e);
                 e = flow__open_away(n, b, name, a, ret);
-                bool again = err_code(e) == ERR_CONFLICT || err_code(e) == ERR_NOT_OWNER;
-                if (again && clock_mono_ns() < deadline)
-                        err_free(e);
-                else if (again)
-                        return err_recode(e, ERR_UNAVAILABLE, "the cluster's targets are changing");
-                else
+                if (!flow__ask_again(&deadline, &e))
                         return e;
         }
 }
@@ -396,15 +390,16 @@ struct err *flow_head(struct node *n, const struct bucket *b, struct str name, s
 struct err *flow_head_anywhere(struct node *n, const struct bucket *b, struct str name,
                                struct arena *a, struct obj_meta *ret)
 {
-        struct err *e = flow_head(n, b, name, a, ret);
-        if (err_code(e) != ERR_NOT_OWNER)
-                return e;
-        err_free(e);
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        const struct cluster_member *m;
-        TRY(flow__owner_of(s, b, name, &m));
-        e = flow__peer_stat(n, m, b, name, a, ret);
-        return err_code(e) == ERR_NOT_OWNER
-                       ? err_recode(e, ERR_UNAVAILABLE, "the cluster's targets are changing")
-                       : e;
+        for (int64_t deadline = 0;;) {
+                struct err *e = flow_head(n, b, name, a, ret);
+                if (err_code(e) != ERR_NOT_OWNER)
+                        return e;
+                err_free(e);
+                AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+                const struct cluster_member *m;
+                TRY(flow__owner_of(s, b, name, &m));
+                e = flow__peer_stat(n, m, b, name, a, ret);
+                if (!flow__ask_again(&deadline, &e))
+                        return e;
+        }
 }

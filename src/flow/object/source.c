@@ -8,7 +8,6 @@
 #include "os/clock.h"
 
 #define STEP (512u * 1024u) /* bytes per read */
-#define TRIES 5
 
 static struct err *read_object(void *object, uint64_t offset, void *p, size_t n)
 {
@@ -105,17 +104,13 @@ struct err *flow__write_anywhere(struct node *n, const struct bucket *b, struct 
                                  const struct flow_put_options *o, const struct flow_source *source,
                                  uint64_t *ret_bytes)
 {
-        for (unsigned i = 1;; i++) {
+        for (int64_t deadline = 0;;) {
                 struct err *e = flow__check_owner(n, b, name);
                 bool away = e != NULL;
                 err_free(e);
                 e = away ? write_away(n, b, name, o, source, ret_bytes) :
                            flow__write_here(n, b, name, o, source, ret_bytes);
-                if (err_code(e) != ERR_NOT_OWNER)
+                if (!flow__ask_again(&deadline, &e))
                         return e;
-                if (i == TRIES)
-                        return err_recode(e, ERR_UNAVAILABLE, "the cluster's targets are changing");
-                err_free(e);
-                clock_sleep_ns(50 * NS_PER_MS);
         }
 }

@@ -12,16 +12,19 @@
 
 #include "flow/own/ask.h"
 #include "flow/crypt/data_key.h"
+#include "flow/own/begin.h"
 #include "flow/own/cause.h"
 #include "flow/own/install.h"
 #include "flow/own/pace.h"
 #include "flow/own/source.h"
+#include "flow/replica/holders.h"
 #include "net/rpc.h"
 #include "os/clock.h"
 
 #define NEWS_WAIT_NS (5 * NS_PER_SEC)
 #define RECORD_WAIT_NS (5 * NS_PER_SEC)
 #define FETCH_WAIT_NS (600 * NS_PER_SEC) /* a large object out of a cloud */
+#define ASK_AGAIN_NS (20 * NS_PER_MS)
 #define STAT_WAIT_NS (15 * NS_PER_SEC) /* the other may have to settle first */
 #define SILENCE_NS (30 * NS_PER_SEC)   /* of a peer that sends or takes content */
 
@@ -109,16 +112,28 @@ struct err *flow__peer_head(struct node *n, const struct cluster_member *m, cons
         return NULL;
 }
 
-struct err *flow__peer_stat(struct node *n, const struct cluster_member *m, const struct bucket *b, struct str name,
-                            struct arena *a, struct obj_meta *ret)
+/* Takes the result of a call that the owner did not respond to, and that can be repeated. */
+static struct err *expect_failover(struct node *n, const struct bucket *b, struct err *e)
 {
-        AUTO_BUF struct buf target = BUF_INIT;
-        struct parcel p;
-        flow__peer_target(&target, "/data/head", b->bid, name, a);
-        TRY(ask_parcel(n, m, &target, clock_mono_ns() + STAT_WAIT_NS, a, &p));
-        *ret = p.meta;
-        ret->copies = 1;
-        return NULL;
+        if (err_code(e) != ERR_UNAVAILABLE)
+                return e;
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        return flow__is_replicated(s, b) ? err_recode(e, ERR_NOT_OWNER, "no other target has taken over yet") : e;
+}
+
+bool flow__ask_again(int64_t *deadline, struct err **e)
+{
+        if (err_code(*e) != ERR_NOT_OWNER)
+                return false;
+        if (*deadline == 0)
+                *deadline = clock_mono_ns() + FLOW_WAIT_NS;
+        if (clock_mono_ns() >= *deadline) {
+                *e = err_recode(*e, ERR_UNAVAILABLE, "the cluster's targets are changing");
+                return false;
+        }
+        err_free(*e);
+        clock_sleep_ns(ASK_AGAIN_NS);
+        return true;
 }
 
 /* One message about an object, and its answer as it is. */
@@ -133,7 +148,23 @@ static struct err *ask_about(struct node *n, const struct cluster_member *m, con
         TRY(rpc_of(n, &c));
         flow__peer_target(&target, path, b->bid, name, &a);
         TRY(buf_err(&target));
-        return flow__peer_err(rpc_call(c, &peer, method, buf_cstr(&target), STR_NONE, deadline, max, answer), m->id);
+        bool answered = false;
+        struct rpc_request rq = { .method = method, .target = buf_str(&target), .deadline_ns = deadline, .max = max,
+                                  .ret_answered = &answered };
+        struct err *e = flow__peer_err(rpc_call_with(c, &peer, &rq, answer), m->id);
+        return answered ? e : expect_failover(n, b, e);
+}
+
+struct err *flow__peer_stat(struct node *n, const struct cluster_member *m, const struct bucket *b, struct str name,
+                            struct arena *a, struct obj_meta *ret)
+{
+        AUTO_BUF struct buf body = BUF_INIT;
+        struct parcel p = { .bid = 0 };
+        TRY(ask_about(n, m, "GET", "/data/head", b, name, clock_mono_ns() + STAT_WAIT_NS, PARCEL_RECORD_MAX + 4, &body));
+        TRY(flow__peer_err(decode_copy(buf_str(&body), a, &p), m->id));
+        *ret = p.meta;
+        ret->copies = 1;
+        return NULL;
 }
 
 struct err *flow__peer_fetch(struct node *n, const struct cluster_member *m, const struct bucket *b, struct str name)
@@ -179,6 +210,7 @@ struct err *flow__peer_bucket(struct node *n, uint64_t bid, const struct snapsho
 
 /* A body made of parcels, as it is read by the client. */
 struct outgoing {
+        bool begun; /* some of it may have reached the other node */
         struct node *node;
         const struct flow_sending *list;
         unsigned count, at;   /* at: the current one */
@@ -246,6 +278,7 @@ static struct err *outgoing_read(void *arg, void *p, size_t n, size_t *ret_n)
 {
         struct outgoing *o = arg;
         size_t done = 0, piece;
+        o->begun = true;
         while (done < n && o->at < o->count) {
                 TRY(outgoing_piece(o, (char *)p + done, n - done, &piece));
                 done += piece;
@@ -255,7 +288,7 @@ static struct err *outgoing_read(void *arg, void *p, size_t n, size_t *ret_n)
 }
 
 static struct err *send_parcels(struct node *n, const struct cluster_member *m, const char *method, const char *target,
-                                const struct flow_sending *list, unsigned count, size_t max, struct buf *answer)
+                                const struct flow_sending *list, unsigned count, size_t max, struct buf *answer, bool *ret_begun)
 {
         struct outgoing o = { .node = n, .list = list, .count = count };
         struct rpc_client *c;
@@ -273,6 +306,8 @@ static struct err *send_parcels(struct node *n, const struct cluster_member *m, 
         if (e == NULL)
                 e = rpc_call_with(c, &peer, &rq, answer);
         buf_fini(&o.head);
+        if (ret_begun != NULL)
+                *ret_begun = o.begun;
         for (unsigned i = 0; e == NULL && i < count; i++)
                 if (!list[i].parcel.no_content)
                         stat_sent(&n->stats, parcel_content_size(&list[i].parcel));
@@ -287,7 +322,7 @@ struct err *flow__peer_send(struct node *n, const struct cluster_member *m, uint
         char target[128];
         snprintf(target, sizeof(target), "/data/objects?epoch=%lu&from=%s", (unsigned long)epoch,
                  s->target != NULL ? s->target->id : "");
-        TRY(flow__peer_err(send_parcels(n, m, "PUT", target, list, count, (size_t)count * PARCEL_RESULT, &answer), m->id));
+        TRY(flow__peer_err(send_parcels(n, m, "PUT", target, list, count, (size_t)count * PARCEL_RESULT, &answer, NULL), m->id));
         for (unsigned i = 0; i < count; i++)
                 TRY(flow__peer_err(parcel_result_decode(buf_str(&answer), i, &list[i].result), m->id));
         return NULL;
@@ -310,6 +345,7 @@ struct err *flow__peer_write(struct node *n, const struct cluster_member *m, con
         AUTO_ARENA struct arena a;
         struct flow_sending one = { .parcel = { .bid = b->bid, .name = name }, .source = *s };
         struct parcel done;
+        bool begun = false;
         arena_init(&a, 1024, 0);
         one.parcel.meta.size = s->size;
         one.parcel.meta.custom = o->has_custom ? o->custom : STR_NONE;
@@ -326,11 +362,12 @@ struct err *flow__peer_write(struct node *n, const struct cluster_member *m, con
         }
         TRY(buf_err(&target));
         /* Not a PUT, which might be sent again by itself: a write that is done twice could undo another one. */
-        struct err *e = send_parcels(n, m, "POST", buf_cstr(&target), &one, 1, PARCEL_RECORD_MAX + 4, &answer);
+        struct err *e = send_parcels(n, m, "POST", buf_cstr(&target), &one, 1, PARCEL_RECORD_MAX + 4, &answer, &begun);
         enum err_code code = err_code(e);
         if (bck_is_remote(&b->bck) && (code == ERR_FORBIDDEN || code == ERR_NOT_IMPLEMENTED || code == ERR_REMOTE_BUCKET_NOT_FOUND))
                 return e; /* the cloud's refusal, which a retry does not change */
-        TRY(flow__peer_err(e, m->id));
+        e = flow__peer_err(e, m->id);
+        TRY(begun ? e : expect_failover(n, b, e));
         TRY(flow__peer_err(decode_copy(buf_str(&answer), &a, &done), m->id));
         if (ret_bytes != NULL)
                 *ret_bytes = s->size;

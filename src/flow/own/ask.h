@@ -25,6 +25,10 @@ MUST_CHECK struct err *flow__peer_record(struct node *n, const struct cluster_me
 MUST_CHECK struct err *flow__peer_head(struct node *n, const struct cluster_member *m,
                                        const struct bucket *b, struct str name, struct arena *a,
                                        struct obj_meta *ret);
+/* The calls to an owner end with NOT_OWNER if it says that it is none. In a replicated bucket they also do if it does
+ * not respond and has changed nothing. This then frees *e, pauses and returns true, so that the caller tries again.
+ * After ten seconds *e becomes UNAVAILABLE instead. *deadline is 0 at first. */
+bool flow__ask_again(int64_t *deadline, struct err **e);
 /* As flow_head, by the owner. */
 MUST_CHECK struct err *flow__peer_stat(struct node *n, const struct cluster_member *m,
                                        const struct bucket *b, struct str name, struct arena *a,

@@ -17,7 +17,7 @@ static struct err *index_here(struct node *n, const struct bucket *b, struct str
         return NULL;
 }
 
-struct err *flow_shard_index_anywhere(struct node *n, const struct bucket *b, struct str name, struct archive_index **ret)
+static struct err *index_at_owner(struct node *n, const struct bucket *b, struct str name, struct archive_index **ret)
 {
         struct err *e = index_here(n, b, name, ret);
         if (err_code(e) != ERR_NOT_OWNER)
@@ -27,13 +27,19 @@ struct err *flow_shard_index_anywhere(struct node *n, const struct bucket *b, st
         AUTO_BUF struct buf answer = BUF_INIT;
         const struct cluster_member *owner;
         TRY(flow__owner_of(s, b, name, &owner));
-        e = flow__peer_shard_index(n, owner, b, name, 2 * (size_t)ARCHIVE_INDEX_MAX, &answer);
-        if (err_code(e) == ERR_NOT_OWNER)
-                return err_recode(e, ERR_UNAVAILABLE, "the cluster's targets are changing");
-        TRY(e);
+        TRY(flow__peer_shard_index(n, owner, b, name, 2 * (size_t)ARCHIVE_INDEX_MAX, &answer));
         size_t size;
         char *p = buf_take(&answer, &size);
         return archive_index_load(p, size, ret);
+}
+
+struct err *flow_shard_index_anywhere(struct node *n, const struct bucket *b, struct str name, struct archive_index **ret)
+{
+        for (int64_t deadline = 0;;) {
+                struct err *e = index_at_owner(n, b, name, ret);
+                if (!flow__ask_again(&deadline, &e))
+                        return e;
+        }
 }
 
 static void release_index(void *arg)
