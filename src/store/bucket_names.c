@@ -2,6 +2,7 @@
 #include "store/bucket_names.h"
 
 #include "store/engine.h"
+#include "store/slices.h"
 
 void store_set_bucket_names(struct store *s, store_bucket_name_fn *fn, void *arg)
 {
@@ -11,6 +12,12 @@ void store_set_bucket_names(struct store *s, store_bucket_name_fn *fn, void *arg
 
 const char *store__object_text(const struct store *s, const struct obj_key *key, struct buf *out)
 {
+        struct obj_key object = { .bid = key->bid & ~(BID_SLICES | BID_LAYOUTS) };
+        uint64_t write;
+        if (key->bid & BID_SLICES && store_slice_of(key, &object.name, &write)) {
+                buf_adds(out, STR("a slice of "));
+                key = &object;
+        }
         if (s->bucket_name != NULL && s->bucket_name(s->bucket_name_arg, key->bid, out))
                 buf_printf(out, "/" STR_FMT, STR_ARG(key->name));
         else

@@ -31,6 +31,7 @@ struct scrub {
         struct store *store;
         struct pass *pass;
         struct scrub_report report; /* what the pass does not know yet */
+        uint64_t unrepaired;
 };
 
 static struct err *repair(struct scrub *w, struct mp_set *set, struct mountpath *mp, const struct obj_key *key,
@@ -64,6 +65,7 @@ static void make_anew(struct scrub *w, const struct mountpath *mp, const struct 
                 return;
         }
         AUTO_BUF struct buf text = BUF_INIT;
+        w->unrepaired++;
         log_err(LOG_ERROR, LOG_FOLDER, e, "%s: %s is corrupt, and no intact copy exists", mp->path,
                 store__object_text(w->store, key, &text));
 }
@@ -141,14 +143,30 @@ static struct err *walk_bucket(struct scrub *w, struct mountpath *mp, uint64_t b
         return walk(w, mp, record_key_bound(bid, STR_NONE, from), record_key_bound(bid + 1, STR_NONE, to));
 }
 
+/* For the health report, also after a restart. */
+static struct err *note_unrepaired(struct mountpath *mp, uint64_t count)
+{
+        struct commit_row row = { RECORDS_META, STR("unrepaired"), { (char *)&count, sizeof count }, count == 0 };
+        if (!mountpath_enter(mp))
+                return NULL;
+        bool changed = atomic_exchange(&mp->unrepaired, count) != count;
+        struct err *e = changed && atomic_load(&mp->state) == MOUNTPATH_ACTIVE ? store__commit_rows(mp, &row, 1, true) : NULL;
+        mountpath_leave(mp);
+        return e;
+}
+
 static struct err *walk_mountpath(struct pass *p, struct mountpath *mp)
 {
         struct scrub w = { .store = p->store, .pass = p };
-        if (!p->bid)
-                return walk(&w, mp, STR_NONE, STR_NONE);
+        if (!p->bid) {
+                TRY(walk(&w, mp, STR_NONE, STR_NONE));
+                return note_unrepaired(mp, w.unrepaired);
+        }
         TRY(walk_bucket(&w, mp, p->bid));
         TRY(walk_bucket(&w, mp, p->bid | BID_SLICES));
-        return walk_bucket(&w, mp, p->bid | BID_SLICES | BID_LAYOUTS);
+        TRY(walk_bucket(&w, mp, p->bid | BID_SLICES | BID_LAYOUTS));
+        uint64_t before = atomic_load(&mp->unrepaired);
+        return note_unrepaired(mp, MAX(w.unrepaired, before));
 }
 
 static void walk_mountpaths(void *arg)

@@ -377,6 +377,7 @@ struct mountpath_info {
         bool unopened; /* DISABLED by no one's will: it could not be opened, or has failed */
         bool full;     /* FAILED for want of space alone */
         int64_t hangs_ns; /* for how long its disk has not answered; 0: it does */
+        uint64_t unrepaired; /* corrupt objects and slices that a scrub could not repair; only a full scrub lowers it */
 };
 /* All mountpaths; n <= max. */
 MUST_CHECK struct err *store_mountpaths(struct store *s, struct mountpath_info *ret, unsigned max, unsigned *ret_n);

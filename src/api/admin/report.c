@@ -85,6 +85,10 @@ static void add_responding_node(struct report *r, const struct cluster_member *m
                 json_array_append_new(r->disks, json_pack("{s:s, s:s, s:s}", "node", m->id, "path", text(d, "path"), "state", text(d, "state")));
                 say(r->problems, "mountpath %s of node %s: %s", text(d, "path"), m->id, text(d, "state"));
         }
+        long long unrepaired = json_integer_value(json_object_get(share, "unrepaired"));
+        if (unrepaired > 0)
+                say(r->problems, "a scrub could not repair %lld corrupt objects on node %s, whose log names them: overwrite or "
+                                 "delete them, and run \"orlop job start scrub\"", unrepaired, m->id);
         if (json_object_size(share) == 0)
                 say(r->notes, "node %s runs an earlier release, which does not report its disks and objects", m->id);
         r->targets_lost += json_array_size(disks) > 0;

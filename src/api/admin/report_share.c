@@ -26,14 +26,18 @@ static struct err *add_disks(struct store *store, json_t *share)
                 return err_static(ERR_NO_MEMORY);
         TRY(store_mountpaths(store, disks, CLUSTER_MOUNTPATHS_MAX, &n));
         json_t *down = json_array();
+        uint64_t unrepaired = 0;
         for (unsigned i = 0; i < n; i++) {
                 const struct mountpath_info *d = &disks[i];
                 const char *state = d->full ? "full" : d->hangs_ns > 0 ? "not responding" : "failed";
                 if (d->unopened || d->state == MOUNTPATH_FAILED || d->hangs_ns > 0)
                         json_array_append_new(down, json_pack("{s:s, s:s}", "path", d->path, "state", state));
+                else if (d->state == MOUNTPATH_ACTIVE)
+                        unrepaired += d->unrepaired;
         }
         store_usage(store, &usage);
         json_object_set_new(share, "disks", down);
+        json_object_set_new(share, "unrepaired", json_integer((json_int_t)unrepaired));
         json_object_set_new(share, "full", json_boolean(usage.state == SPACE_OUT));
         return NULL;
 }

@@ -39,7 +39,11 @@ static bool go_on(void *arg, const struct scrub_report *now)
 
 static struct err *scrub(struct job *j, void *plan)
 {
-        return job__scrub_bucket(j, ((const struct job_plan *)plan)->bid);
+        struct err *e = job__scrub_bucket(j, ((const struct job_plan *)plan)->bid);
+        if (err_code(e) != ERR_CORRUPT)
+                return e;
+        job_note_error(j, e); /* returning it would abort the scrubs of the other targets */
+        return NULL;
 }
 
 struct err *job__scrub_bucket(struct job *j, uint64_t bid)

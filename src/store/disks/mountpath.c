@@ -24,6 +24,17 @@ static struct err *load_hlc(struct mountpath *mp)
         return NULL;
 }
 
+static struct err *load_unrepaired(struct mountpath *mp)
+{
+        AUTO_RECORDS_VALUE struct records_value v = { STR_NONE, NULL };
+        uint64_t count = 0;
+        struct err *e = records_get(mp->records, RECORDS_META, STR("unrepaired"), &v);
+        if (!e && v.data.n == sizeof count)
+                memcpy(&count, v.data.p, sizeof count);
+        atomic_store(&mp->unrepaired, count);
+        return err_code(e) == ERR_NOT_FOUND ? NULL : e;
+}
+
 static struct err *open_parts(struct mountpath *mp)
 {
         char dir[600];
@@ -40,6 +51,7 @@ static struct err *open_parts(struct mountpath *mp)
         TRY(content_dir_open(mp->orlop_fd, &mp->contents));
         content_dir_stop_by(mp->contents, &mp->store->stopping);
         TRY(load_hlc(mp));
+        TRY(load_unrepaired(mp));
         TRY(counts_load(mp));
         return committer_start(mp, &mp->committer);
 }

@@ -484,6 +484,7 @@ struct err *store_mountpaths(struct store *s, struct mountpath_info *ret, unsign
                 info->full = atomic_load(&mp->full);
                 int64_t hangs = atomic_load(&mp->hangs_ns);
                 info->hangs_ns = hangs ? clock_mono_ns() - hangs : 0;
+                info->unrepaired = atomic_load(&mp->unrepaired);
                 if (!mountpath_enter(mp))
                         continue;
                 err_free(fs_usage(mp->orlop_fd, &info->fs)); /* zero then */
