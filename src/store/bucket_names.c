@@ -13,8 +13,9 @@ void store_set_bucket_names(struct store *s, store_bucket_name_fn *fn, void *arg
 const char *store__object_text(const struct store *s, const struct obj_key *key, struct buf *out)
 {
         struct obj_key object = { .bid = key->bid & ~(BID_SLICES | BID_LAYOUTS) };
-        uint64_t write;
-        if (key->bid & BID_SLICES && store_slice_of(key, &object.name, &write)) {
+        if (key->bid & BID_SLICES) {
+                struct str rest = key->name;
+                object.name = str_cut(&rest, SLICE_SEPARATOR);
                 buf_adds(out, STR("a slice of "));
                 key = &object;
         }

@@ -156,12 +156,43 @@ static void test_a_returning_disk_brings_no_deleted_version_back(void **state)
         test_store_end(&t);
 }
 
+static void test_a_cached_name_changes_after_its_disk_returns(void **state)
+{
+        struct test_store t;
+        AUTO_ARENA struct arena a;
+        struct content *cached;
+        uint64_t bid = BID;
+        bool changed;
+        (void)state;
+        arena_init(&a, 0, 0);
+        test_store_begin(&t, 2);
+        assert_ok(store_set_replicated(t.s, &bid, 1));
+        struct name_row row = version(t.s, STR("a"), 'A', 100, true);
+        replace(t.s, REVISION_NONE, &row, 1);
+        const struct obj_meta head = head_of(t.s, &a);
+        const char *path = store_mountpath_path(t.s, head.mountpath);
+        assert_ok(store_mountpath_disable(t.s, path, true, &changed));
+        row = version(t.s, STR("a"), 'A', 100, true); /* the repair */
+        replace(t.s, REVISION_NONE, &row, 1);
+        for (int i = 0; i < 2; i++) {
+                assert_ok(store_open_object(t.s, &(struct obj_key){ BID, STR("a") }, &cached));
+                content_unref(cached);
+        }
+
+        assert_ok(store_mountpath_enable(t.s, path, &changed));
+        row = version(t.s, STR("a"), 'B', 100, true);
+        replace(t.s, obj_revision(&head), &row, 1);
+        assert_births(t.s, "B");
+        test_store_end(&t);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_a_change_makes_an_unconfirmed_revision),
                 cmocka_unit_test(test_versions_change_places_with_their_data),
                 cmocka_unit_test(test_a_returning_disk_brings_no_deleted_version_back),
+                cmocka_unit_test(test_a_cached_name_changes_after_its_disk_returns),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -8,15 +8,14 @@
 
 #include "store/change.h"
 
-#define BEHIND_NAME '\001'
-#define SUFFIX 17u /* that byte and 16 digits */
+#define SUFFIX 17u /* the separator and 16 digits */
 #define ABOUT STR("slice")
 
 struct obj_key store_slice_key(uint64_t bid, struct str name, uint64_t write, char buf[static SLICE_NAME_MAX])
 {
         ASSERT(name.n + SUFFIX < SLICE_NAME_MAX);
         memcpy(buf, name.p, name.n);
-        snprintf(buf + name.n, SUFFIX + 1, "%c%016lx", BEHIND_NAME, (unsigned long)write);
+        snprintf(buf + name.n, SUFFIX + 1, "%c%016lx", SLICE_SEPARATOR, (unsigned long)write);
         return (struct obj_key){ bid | BID_SLICES, { buf, name.n + SUFFIX } };
 }
 
@@ -58,7 +57,7 @@ struct err *store_slices_open(struct store *s, uint64_t bid, struct str from, bo
 /* Splits a record's name. */
 static bool parse(struct str name, struct str *ret_name, uint64_t *ret_write)
 {
-        if (name.n <= SUFFIX || name.p[name.n - SUFFIX] != BEHIND_NAME)
+        if (name.n <= SUFFIX || name.p[name.n - SUFFIX] != SLICE_SEPARATOR)
                 return false;
         *ret_name = (struct str){ name.p, name.n - SUFFIX };
         return str_hex64(str_skip(name, name.n - SUFFIX + 1), ret_write);

@@ -12,6 +12,7 @@
 
 #include "store/store.h"
 
+#define SLICE_SEPARATOR '\001' /* ends the object's name in the key of a slice */
 #define SLICE_NAME_MAX (1024u + 18u)
 
 #define SLICES_KEEP UINT64_MAX

@@ -1,4 +1,4 @@
-/* Replication under seeded schedules of crashes, lost disks, late messages, joins, removals, maintenance,
+/* Replication under seeded schedules of crashes, lost and returning disks, late messages, joins, removals, maintenance,
  * rebalances, purges, sweeps, changes of the redundancy between copies and slices, and the conversion from the
  * erasure coding of earlier releases (test_world.h).
  *
@@ -63,7 +63,7 @@ static struct {
         unsigned calm_pct; /* of failures are recoveries instead */
         struct cluster *committer;
         int committed; /* the state that the innermost request made, or 0 */
-        unsigned acknowledged, refused, reads, lists, losses, purges, conversions, swept, drains, restored, large;
+        unsigned acknowledged, refused, reads, lists, losses, purges, conversions, swept, drains, restored, large, returns;
         unsigned widest; /* of the redundancies that the bucket has had */
         struct release {
                 struct cluster *by; /* null: none */
@@ -480,6 +480,8 @@ static bool request(enum request kind, struct cluster *c, struct history *h)
 
 /* ---- failures and operators ---- */
 
+#include "flow/replica/test_disks.h"
+
 static unsigned count_members(void)
 {
         unsigned n = 0;
@@ -566,13 +568,15 @@ static void lose(struct cluster *c)
         bool unprotected = w.bucket.coding.id == 0 && w.epochs.earlier_count > 0 &&
                            bucket_copies_at(&w.bucket, w.epochs.earlier[w.epochs.earlier_count - 1].epoch) == 1;
         if (!sim.may_lose || sim.loss_pending || unprotected || !c->member || c->busy > 0 || w.stores_used == STORES ||
-            count_members() < sim.widest)
+            count_members() < sim.widest || (c == disks.target && disks.away != NULL))
                 return;
         sim.loss_pending = true;
         sim.losses++;
-        flow_stop(&c->node);
-        c->node.store = w.stores[w.stores_used++];
-        require(flow_start(&c->node) == NULL, "a target does not start");
+        if (c == disks.target) {
+                disk_fails();
+                return;
+        }
+        replace_store(c, w.stores[w.stores_used++]);
         if (!c->up && count_up() >= 3 && rnd(2)) {
                 remove_member(c);
                 return;
@@ -587,6 +591,8 @@ static bool rebalance_all(void)
 {
         bool done = true, doubtful[TARGETS];
         uint64_t epoch = w.epochs.current.epoch;
+        uint64_t disk_losses = disks.target != NULL && disks.target->up ? store_lacks(disks.store).losses : 0;
+        unsigned losses = sim.losses, returns = sim.returns;
         world_inform_all();
         for (unsigned i = 0; i < TARGETS; i++)
                 doubtful[i] = w.t[i].doubtful && w.t[i].up;
@@ -594,10 +600,13 @@ static bool rebalance_all(void)
                 if (c->member && c->up)
                         done = request(REBALANCE, c, &histories[0]) && done;
         done = done && epoch == w.epochs.current.epoch;
-        bool repaired = done && w.epochs.earlier_count == 0;
+        bool undisturbed = losses == sim.losses && returns == sim.returns;
+        if (done && undisturbed && disk_losses != 0 && store_losses(disks.store) == 0)
+                require(store_losses_mended(disks.store, disk_losses) == NULL, "a repair cannot be recorded");
+        bool repaired = done && undisturbed && w.epochs.earlier_count == 0;
         for (unsigned i = 0; i < TARGETS; i++) {
                 w.t[i].doubtful &= !(done && doubtful[i]);
-                repaired &= !w.t[i].doubtful && !(sim.loss_pending && w.t[i].drained);
+                repaired &= !flow__is_doubtful(&w.t[i].node) && !(sim.loss_pending && w.t[i].drained);
         }
         sim.loss_pending &= !repaired;
         return repaired;
@@ -606,7 +615,7 @@ static bool rebalance_all(void)
 static void purge(struct cluster *c)
 {
         uint64_t removed = 0;
-        if (w.epochs.earlier_count > 0 || !c->running)
+        if (w.epochs.earlier_count > 0 || !c->running || disks.given_up)
                 return;
         SAY("%s purges", c->id);
         atomic_fetch_add(&w.elapsed, 30 * NS_PER_SEC);
@@ -640,8 +649,23 @@ static void change_copies(unsigned copies)
         w.bucket.props.redundancy = copies;
 }
 
+static void disk_step(void)
+{
+        unsigned what = rnd(4);
+        if (what == 0)
+                resilver();
+        else if (disks.away == NULL)
+                lose(disks.target);
+        else if (what == 1)
+                disk_is_given_up();
+        else if (what == 2)
+                disk_returns();
+}
+
 static void step(void)
 {
+        if (disks.target != NULL && disks.target->busy == 0 && rnd(6) == 0)
+                disk_step();
         struct cluster *c = &w.t[rnd(TARGETS)];
         struct history *h = &histories[rnd(4) ? 0 : rnd(NAMES)];
         unsigned what = rnd(100);
@@ -768,6 +792,8 @@ static void begin(void)
         sim.loss_pending = false;
         sim.may_lose = rnd(2);
         sim.widest = 0;
+        if (sim.may_lose && rnd(2) == 0)
+                disks_open(rnd(2) ? an_owner(&(struct history){ .name = STR("a") }) : &w.t[rnd(members)]);
         memset(sim.releases, 0, sizeof(sim.releases));
         w.bucket.props.data_slices = choose_slices(copies);
         if (coded)
@@ -874,6 +900,10 @@ static void finish(void)
         uint64_t counted = 0, held = 0, objects = 0, reported = 0;
         unsigned slices = 0, stored_slices = 0;
         w.loss_pct = sim.interleave_pct = sim.stalls = 0;
+        if (disks.away != NULL)
+                disk_returns();
+        if (disks.target != NULL)
+                resilver();
         for (struct cluster *c = w.t; c < w.t + TARGETS; c++) {
                 if (c->member)
                         bring_up(c);
@@ -903,6 +933,7 @@ static void finish(void)
         require(held == counted, "quotas do not count each version once");
         require(stored_slices == slices, "unused slices are left");
         require(reported == objects, "the health report does not count each object once");
+        disks_close();
 }
 
 static uint64_t env_or(const char *name, uint64_t other)
@@ -917,7 +948,7 @@ static void test_schedules(void **state)
         uint64_t first = env_or("ORLOP_TEST_SEED", 1), seeds = env_or("ORLOP_TEST_SEEDS", 60);
         (void)state;
         sim.acknowledged = sim.refused = sim.reads = sim.lists = sim.losses = sim.purges = 0;
-        sim.conversions = sim.swept = sim.drains = sim.restored = sim.large = 0;
+        sim.conversions = sim.swept = sim.drains = sim.restored = sim.large = sim.returns = 0;
         for (sim.seed = first; sim.seed < first + seeds; sim.seed++) {
                 w.random = hash_mix(sim.seed);
                 begin();
@@ -926,9 +957,9 @@ static void test_schedules(void **state)
                 finish();
         }
         printf("%llu seeds: %u writes, %u reads, %u lists, %u unavailable, %u losses, %u purges, %u conversions, %u slices swept, "
-               "%u drains, %u rebuilt from old slices, %u large names\n",
+               "%u drains, %u rebuilt from old slices, %u large names, %u disks returned\n",
                (unsigned long long)seeds, sim.acknowledged, sim.reads, sim.lists, sim.refused, sim.losses, sim.purges,
-               sim.conversions, sim.swept, sim.drains, sim.restored, sim.large);
+               sim.conversions, sim.swept, sim.drains, sim.restored, sim.large, sim.returns);
         assert_true(seeds < 20 || (sim.acknowledged > seeds && sim.reads > seeds && sim.losses > 0 && sim.conversions > 0));
 }
 
@@ -953,6 +984,7 @@ int main(void)
                 cmocka_unit_test(test_source_crashes_during_a_copy),
                 cmocka_unit_test(test_holder_returns_with_an_old_copy),
                 cmocka_unit_test(test_owner_returns_with_a_deleted_version),
+                cmocka_unit_test(test_disk_returns_with_a_deleted_version),
                 cmocka_unit_test(test_epoch_changes_during_a_takeover),
                 cmocka_unit_test(test_source_of_a_read_gets_a_write),
                 cmocka_unit_test(test_owner_returns_with_an_old_large_object),

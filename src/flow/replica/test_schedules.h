@@ -217,6 +217,25 @@ static void test_disk_is_lost_while_the_other_holder_is_down(void **state)
         end();
 }
 
+static void test_disk_returns_with_a_deleted_version(void **state)
+{
+        (void)state;
+        start(4, 2, 0, true);
+        disks_open(A);
+        world_inform_all();
+        for (int i = 0; i < 3; i++)
+                must_write(PUT_FILE);
+        lose_disk(A);
+        down(A);
+        for (int i = 0; i < 3; i++)
+                must_write(DROP_VERSION);
+        up(A);
+        must_write(PUT_FILE);
+        disk_returns();
+        read_and_list();
+        end();
+}
+
 static bool write_under_the_next_epoch(const struct transit *t)
 {
         (void)t;

@@ -355,12 +355,20 @@ WRAPPED(uint64_t, random_u64, (void))
         return hash_mix(atomic_fetch_add(&w.ids, 1));
 }
 
+/* The ids of a target's disks decide which of them gets a name. */
+WRAPPED(void, random_id, (char *out, size_t len))
+{
+        for (size_t i = 0; i < len; i++)
+                out[i] = (char)('a' + __wrap_random_u64() % 26);
+        out[len] = '\0';
+}
+
 WRAPPED(struct store_lack, store_lacks, (const struct store *s))
 {
         for (const struct cluster *c = w.t; c < w.t + TARGETS; c++)
                 if (c->node.store == s && c->doubtful)
                         return (struct store_lack){ .losses = 1 };
-        return (struct store_lack){ .losses = 0 };
+        return __real_store_lacks(s);
 }
 
 /* This write is not synced, so a crash may undo it. */
@@ -498,15 +506,21 @@ static int64_t store_time(void *skew)
         return cluster_time_ns(NULL) + *(const int64_t *)skew;
 }
 
+static struct store *open_store_on(unsigned i, const char **paths, unsigned npaths)
+{
+        struct store *store = NULL;
+        struct store_options o = { .paths = paths, .npaths = npaths, .cluster_uuid = "uuid", .target_id = "target",
+                                   .node = i + 1, .small_max = SMALL_MAX, .cache_bytes = 1 << 20,
+                                   .clock = { store_time, &w.skew[i] } };
+        assert_ok(store_open(&o, &store));
+        return store;
+}
+
 static void open_store(unsigned i)
 {
         char dir[160];
-        const char *paths[] = { dir };
         snprintf(dir, sizeof(dir), "%s/%u", w.root, i);
-        struct store_options o = { .paths = paths, .npaths = 1, .cluster_uuid = "uuid", .target_id = "target",
-                                   .node = i + 1, .small_max = SMALL_MAX, .cache_bytes = 1 << 20,
-                                   .clock = { store_time, &w.skew[i] } };
-        assert_ok(store_open(&o, &w.stores[i]));
+        w.stores[i] = open_store_on(i, (const char *[]){ dir }, 1);
 }
 
 /* Handlers run in real time, but their waits pass at once, so that they retry a fixed number of times. */
@@ -594,9 +608,8 @@ static int world_close(void **state)
 /* A new cluster of so many members with an empty bucket, on the same stores. */
 static void world_reset(uint64_t seed, unsigned members, unsigned copies, bool versions)
 {
-        static uint64_t runs;
         atomic_fetch_add(&w.elapsed, 3600 * NS_PER_SEC);
-        w.bucket = (struct bucket){ .bid = UINT64_C(1) << 63 | ++runs, .bck = { .provider = PROVIDER_AIS } };
+        w.bucket = (struct bucket){ .bid = UINT64_C(1) << 63 | (seed % (UINT64_C(1) << 48) + 1), .bck = { .provider = PROVIDER_AIS } };
         snprintf(w.bucket.bck.name, sizeof(w.bucket.bck.name), "b%llu", (unsigned long long)seed);
         w.bucket.origin = w.bucket.bck;
         w.bucket.props.checksum.type = CKSUM_XXHASH2;

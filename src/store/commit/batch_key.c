@@ -105,7 +105,8 @@ static void count_here(struct entry *en, bool present, const struct record *r)
 static struct err *load(struct committer *c, struct entry *en, const struct mp_set *set)
 {
         struct content *x = set ? cache_peek(c->mp->store->cache, &en->key, en->digest) : NULL;
-        if (x && x->record.copy) { /* read from there, but decided here */
+        /* It was read on another mountpath, and this one may have the same record: as a mirror, or since its return. */
+        if (x && (x->record.copy || (set->mixed && x->mp != c->mp))) {
                 content_unref(x);
                 x = NULL;
         }
