@@ -121,6 +121,28 @@ static bool add_slice_blocker(struct report *r, const struct cluster_member *m, 
         return true;
 }
 
+static bool has_replicas_in(const struct snapshot *s, const struct placement *p)
+{
+        for (size_t i = 0; i < s->bucket_count; i++)
+                if (placement_concerns(p, snapshot_bucket_at(s, i)->bid) && bucket_copies_at(snapshot_bucket_at(s, i), p->epoch) > 1)
+                        return true;
+        return false;
+}
+
+/* No other target can tell what has changed while this one was alone. */
+static void add_only_witness(struct report *r)
+{
+        const struct snapshot *s = r->snap;
+        for (const struct placement *p = s->earlier; p < s->earlier + s->earlier_count && s->placement.n > 1; p++) {
+                const struct cluster_member *m = p->n == 1 && p->pending[0] ? snapshot_member(s, str_of(p->ids[0])) : NULL;
+                if (m != NULL && m->up && has_replicas_in(s, p)) {
+                        say(r->problems, "node %s was the only target for a while: replicated buckets are unavailable if it stops "
+                                         "before its rebalance is complete", m->id);
+                        return;
+                }
+        }
+}
+
 static void add_nodes(struct report *r)
 {
         const struct bucket *needs = api__leave_needs_slices(r->snap);
@@ -139,6 +161,7 @@ static void add_nodes(struct report *r)
                 else
                         add_silent_node(r, m);
         }
+        add_only_witness(r);
         if (!cluster_has_lease(r->api->node->cluster, clock_mono_ns()))
                 say(r->problems, "this node has no contact with a primary and serves no requests: start the proxies that are down");
         if (r->snap->earlier_count >= CLUSTER_EARLIER_MAX)

@@ -371,7 +371,7 @@ void cluster__leader_leaves(struct many *m)
         for (unsigned i = 0; i < s->placement.n; i++)
                 owns |= strcmp(s->placement.ids[i], m->c->id.target) == 0;
         mutex_lock(&m->lease);
-        bool spares = m->leases.spares;
+        bool spares = m->leases.spares && !cluster__leases_one_stays(&m->leases, m->c->id.member);
         mutex_unlock(&m->lease);
         if (!owns || s->placement.n < 2 || !spares)
                 return;

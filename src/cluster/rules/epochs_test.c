@@ -218,6 +218,26 @@ static void test_openings(void **state)
         cluster__leases_fini(&l);
 }
 
+/* The first of three targets that stop is declared down quickly, the second is not. */
+static void test_whole_cluster_stops(void **state)
+{
+        (void)state;
+        const struct lease_member all[] = { { "m-a", "a", true, 1, false }, { "m-b", "b", true, 1, false }, { "m-c", "c", true, 1, false } };
+        struct leases l = { .spares = true, .replicated = true };
+        int64_t t = 1000 * NS_PER_SEC;
+        assert_ok(cluster__leases_state(&l, all, ARRAY_LEN(all), t));
+        cluster__leases_lead(&l, t, true);
+        assert_true(cluster__leases_goodbye(&l, "m-c", 1));
+        tick(&l, t, t + NS_PER_SEC);
+        assert_string_equal(cluster__leases_dead(&l, t + NS_PER_SEC, "m-a", 0), "m-c");
+        cluster__leases_condemn(&l, "m-c");
+        assert_true(cluster__leases_goodbye(&l, "m-b", 1));
+        assert_null(cluster__leases_dead(&l, t + NS_PER_SEC, "m-a", 0));
+        tick(&l, t + NS_PER_SEC, t + LEASE_BACK_NS + 1);
+        assert_string_equal(cluster__leases_dead(&l, t + LEASE_BACK_NS + 1, "m-a", 0), "m-b");
+        cluster__leases_fini(&l);
+}
+
 /* Performs steps until there are none; returns the number of voters. Live voters must keep a majority throughout. */
 static unsigned settle_voters(struct voter_candidate *list, unsigned n, unsigned *ret_steps)
 {
@@ -387,7 +407,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_placements), cmocka_unit_test(test_domains), cmocka_unit_test(test_bounds), cmocka_unit_test(test_leases),
                 cmocka_unit_test(test_openings),   cmocka_unit_test(test_voters), cmocka_unit_test(test_heir), cmocka_unit_test(test_voters_in_zones),
-                cmocka_unit_test(test_voters_move),
+                cmocka_unit_test(test_voters_move), cmocka_unit_test(test_whole_cluster_stops),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

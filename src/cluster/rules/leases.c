@@ -168,10 +168,29 @@ void cluster__leases_clean(struct leases *l, const char *id, uint64_t epoch)
                 x->clean = MAX(x->clean, epoch);
 }
 
+bool cluster__leases_one_stays(const struct leases *l, const char *leaving)
+{
+        unsigned targets = 0, staying = 0;
+        for (const struct lease_entry *x = l->list; x < l->list + l->n && staying < 2; x++) {
+                targets += x->target[0] != '\0';
+                staying += x->target[0] != '\0' && x->up && !x->gone && strcmp(x->id, leaving) != 0;
+        }
+        return l->replicated && targets >= 3 && staying < 2;
+}
+
+static int64_t patience_for(const struct leases *l, const struct lease_entry *x)
+{
+        if (!x->gone)
+                return LEASE_DOWN_NS;
+        if (x->up && cluster__leases_one_stays(l, x->id))
+                return LEASE_BACK_NS;
+        return l->replicated ? LEASE_BACK_REPLICATED_NS : l->spares ? LEASE_BACK_SPARED_NS : LEASE_BACK_NS;
+}
+
 bool cluster__leases_is_dead(const struct leases *l, const struct lease_entry *x, int64_t now_ns, const char *self)
 {
-        int64_t patience = !x->gone ? LEASE_DOWN_NS : l->replicated ? LEASE_BACK_REPLICATED_NS : l->spares ? LEASE_BACK_SPARED_NS : LEASE_BACK_NS;
-        bool silent = now_ns - x->heard_ns > patience || (x->gone ? x->waited : x->led);
+        bool silent = now_ns - x->heard_ns > patience_for(l, x) ||
+                      (x->gone ? x->up && x->waited && !cluster__leases_one_stays(l, x->id) : x->led);
         return x->up && silent && strcmp(x->id, self) != 0 && l->leading && cluster__leases_calm(l, now_ns) &&
                now_ns - l->last_tick_ns <= LEASE_ELECTION_NS;
 }

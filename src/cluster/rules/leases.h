@@ -115,6 +115,9 @@ bool cluster__leases_goodbye(struct leases *l, const char *id, uint64_t incarnat
 void cluster__leases_clean(struct leases *l, const char *id, uint64_t epoch);
 /* Whether this entry of the list may be declared down now. `self` never is. */
 bool cluster__leases_is_dead(const struct leases *l, const struct lease_entry *x, int64_t now_ns, const char *self);
+/* Whether at most one of three or more targets stays if this member shuts down too. The whole cluster is probably
+ * stopping. A quick failover would allow no replicated write, and would make that target the only witness of an epoch. */
+bool cluster__leases_one_stays(const struct leases *l, const char *leaving);
 /* The i-th such member, or null. */
 const char *cluster__leases_dead(const struct leases *l, int64_t now_ns, const char *self, unsigned i);
 /* Before the command that declares it down: it gets no lease any more. If the command fails, the next
