@@ -438,6 +438,7 @@ static struct err *read_cause(struct rpc_req *rq, struct change_cause *ret)
         TRY(rpc_query_u64(rq, "via", VIA_PLAIN, &via));
         *ret = (struct change_cause){ .via = via <= VIA_MAINTENANCE ? (enum change_via)via : VIA_PLAIN,
                                       .user = rpc_query(rq, "user"), .address = rpc_query(rq, "from") };
+        TRY(rpc_query_u64(rq, "fence", 0, &ret->fence));
         return rpc_query_u64(rq, "request", 0, &ret->request);
 }
 

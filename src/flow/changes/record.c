@@ -78,6 +78,14 @@ static struct err *choose_key(const struct snapshot *s, struct str queue, struct
         return err_static(ERR_NOT_OWNER);
 }
 
+/* A change that has passed its job's fence is logged, whatever has happened since. */
+static struct err *begin_in_log(struct node *n, const struct bucket *log, struct str key, enum flow_use use,
+                                const struct flow_source *data, struct flow_txn *ret)
+{
+        CAUSE_SCOPE((struct change_cause){ .fence = 0 });
+        return flow__txn_begin(n, log, key, use, data, ret);
+}
+
 static struct err *put_bytes(struct node *n, const struct bucket *log, struct str key, struct str bytes)
 {
         char cksum[CKSUM_HEX_MAX];
@@ -90,7 +98,7 @@ static struct err *put_bytes(struct node *n, const struct bucket *log, struct st
         TRY(store_put_begin(n->store, &(struct obj_key){ log->bid, key }, (int64_t)bytes.n, &put));
         struct err *e = store_put_write(put, bytes.p, bytes.n);
         if (e == NULL)
-                e = flow__txn_begin(n, log, key, FLOW_REPLACES, &data, &txn);
+                e = begin_in_log(n, log, key, FLOW_REPLACES, &data, &txn);
         if (e != NULL) {
                 store_put_abort(put);
                 return e;
@@ -125,7 +133,7 @@ static void withdraw(struct node *n, struct str key)
         struct flow_txn txn;
         if (log == NULL)
                 return;
-        struct err *e = flow__txn_begin(n, log, key, FLOW_DELETES, NULL, &txn);
+        struct err *e = begin_in_log(n, log, key, FLOW_DELETES, NULL, &txn);
         if (e == NULL)
                 e = flow__txn_end(&txn, store_delete(n->store, &(struct obj_key){ log->bid, key }, NULL, true));
         err_free(e);

@@ -97,6 +97,7 @@ static struct err *write_away(struct node *n, const struct bucket *b, struct str
                 return err_new(ERR_UNAVAILABLE, "no target is active");
         if (flow_key_exists(o->key) && snap->feature_level < FEATURE_LEVEL_REDUNDANCY) /* the owner might store plaintext */
                 return err_new(ERR_UNSUPPORTED, "an encrypted result requires a finished upgrade: run orlop cluster upgrade finish");
+        TRY(flow__check_fence(n, snap));
         return flow__peer_write(n, m, b, name, o, s, ret_bytes);
 }
 

@@ -328,11 +328,12 @@ struct err *flow__peer_send(struct node *n, const struct cluster_member *m, uint
         return NULL;
 }
 
-/* For the owner's change log. */
+/* For the owner's change log. The fence also stops a write that waits in the socket of a paused owner. */
 static void add_cause(struct buf *target)
 {
         const struct change_cause cause = flow_cause();
-        buf_printf(target, "&via=%u&request=%lu&user=", (unsigned)cause.via, (unsigned long)cause.request);
+        buf_printf(target, "&via=%u&request=%lu&fence=%lu&user=", (unsigned)cause.via, (unsigned long)cause.request,
+                   (unsigned long)cause.fence);
         buf_add_percent(target, cause.user, false);
         buf_adds(target, STR("&from="));
         buf_add_percent(target, cause.address, false);

@@ -1,4 +1,4 @@
-/* flow/own/cause.h: who causes the changes that this thread makes, for the change log. Workers. */
+/* flow/own/cause.h: who causes the changes that this thread makes, for the change log and for fencing jobs. Workers. */
 #ifndef ORLOP_FLOW_OWN_CAUSE_H
 #define ORLOP_FLOW_OWN_CAUSE_H
 
@@ -18,6 +18,7 @@ struct change_cause {
         enum change_via via;
         struct str user, address; /* borrowed */
         uint64_t request;
+        uint64_t fence; /* if not 0, changes are refused unless this is snapshot_owners_epoch() */
 };
 /* This thread's. */
 struct change_cause flow_cause(void);

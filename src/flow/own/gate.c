@@ -1,6 +1,7 @@
 /* flow/own/gate.c: see gate.h. */
 #include "flow/own/gate.h"
 
+#include "flow/own/cause.h"
 #include "flow/own/owner.h"
 #include "os/clock.h"
 
@@ -24,6 +25,16 @@ struct err *flow__check_epoch(struct node *n, uint64_t epoch)
         if (!cluster_has_lease(n->cluster, clock_mono_ns()))
                 return err_new(ERR_CONFLICT, "this target has no contact with the cluster's majority");
         return flow__is_newest_epoch(n, epoch) ? NULL : err_new(ERR_CONFLICT, "the set of targets has changed");
+}
+
+struct err *flow__check_fence(struct node *n, const struct snapshot *s)
+{
+        uint64_t fence = flow_cause().fence;
+        if (fence == 0)
+                return NULL;
+        if (!cluster_has_lease(n->cluster, clock_mono_ns()))
+                return err_new(ERR_UNAVAILABLE, "this target has no contact with the cluster's majority");
+        return fence == snapshot_owners_epoch(s) ? NULL : err_new(ERR_UNAVAILABLE, "the set of targets has changed");
 }
 
 struct err *flow_leave(struct node *n, struct gate_pass pass)

@@ -4,6 +4,7 @@
  * looked at after it: what a later owner writes by then is concurrent with the read. A write is good when all of that
  * still holds inside the gate of the same epoch. A new snapshot in between starts it all over, until the deadline. */
 #include "flow/coded/coded.h"
+#include "flow/own/gate.h"
 #include "flow/own/settle.h"
 #include "flow/replica/sync.h"
 #include "store/slices.h"
@@ -84,6 +85,8 @@ static struct err *own_under(struct node *n, struct flow_ownership *o, const str
         }
         if (!cluster_has_lease(n->cluster, clock_mono_ns()))
                 return await_lease(n, deadline);
+        if (use != FLOW_READS && !bck_is_remote(&b->bck)) /* a cache must follow what the cloud has accepted */
+                TRY(flow__check_fence(n, s));
         if (all)
                 return NULL;
         if (!is_open(n, s, o->digest)) {

@@ -76,9 +76,11 @@ static struct err *ask_some(struct jobs *js, const struct snapshot *snap, const 
         for (unsigned i = 0; i < n; i++)
                 buf_fini(&calls[i].message);
         for (unsigned i = 0; i < nfans && !e; i++) {
-                calls[i].answer->body = fans[i].body;
-                calls[i].answer->err = fans[i].err;
-                calls[i].answer->answered = calls[i].answer->answered || !fans[i].err;
+                struct job_answer *a = calls[i].answer;
+
+                a->body = fans[i].body;
+                a->answered = a->answered || !fans[i].err;
+                a->err = a->answered ? fans[i].err : err_recode(fans[i].err, ERR_UNAVAILABLE, "target %s does not respond", a->target->id);
         }
         return e;
 }

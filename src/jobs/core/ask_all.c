@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "jobs/core/core.h"
 #include "jobs/core/docs.h"
+#include "jobs/core/outcome.h"
 #include "jobs/core/snap_json.h"
 #include "os/clock.h"
 
@@ -69,7 +70,7 @@ struct err *jobs__ask_all(struct jobs *js, const struct job_ask *ask,
                         return NULL;
                 }
                 if (who && clock_mono_ns() > until) {
-                        e = err_recode(who->err, ERR_UNAVAILABLE, "target %s does not respond", who->target->id);
+                        e = who->answered ? err_recode(who->err, ERR_UNAVAILABLE, "target %s is not ready", who->target->id) : who->err;
                         who->err = NULL;
                 }
                 jobs__answers_free(a, n);
@@ -151,6 +152,7 @@ struct err *jobs_query_all(struct jobs *js, const struct job_query *q, struct ar
         }
         jobs__answers_free(answers, n);
         TRY(e);
+        TRY(jobs__add_outcomes(js, snap, q, all, n));
         *ret = all;
         *ret_n = n;
         return NULL;
@@ -266,7 +268,7 @@ struct err *jobs_stop(struct jobs *js, const struct job_query *q, const char *wh
 
         if (!js->peers)
                 return jobs_abort(js, q, why);
-        if (!cluster_is_leader(js->node->cluster) && (!st.kind || st.kind->trait != JOB_DEMAND))
+        if (!cluster_is_leader(js->node->cluster) && (!st.kind || st.kind->trait != JOB_DEMAND || job__has_document(st.kind)))
                 return err_static(ERR_NOT_PRIMARY);
         TRY(jobs__doc_each(js, false, stop_one, &st));
         snap = cluster_pin(js->node->cluster);

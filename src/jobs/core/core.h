@@ -12,6 +12,7 @@
 #define JOBS_LINGER_NS (20 * NS_PER_SEC) /* wire: a demand kind stays for a while, idle, before it is seen to end */
 
 struct job {
+        bool obsolete; /* lock: the job has ended without this part, whose result no longer counts */
         struct pool_task task; /* the pool's */
         struct list link;      /* lock */
         struct jobs *js;

@@ -74,8 +74,17 @@ static struct err *copy_text(void *arg, struct str key, struct str body)
 
 struct err *jobs__doc_each(struct jobs *js, bool ended, struct err *(*fn)(void *arg, struct job_doc *d), void *arg)
 {
+        return jobs__doc_each_with(js, STR(""), ended, fn, arg);
+}
+
+struct err *jobs__doc_each_with(struct jobs *js, struct str id_prefix, bool ended, struct err *(*fn)(void *arg, struct job_doc *d),
+                                void *arg)
+{
         struct copies c = { .ended = ended };
-        struct err *e = cluster_doc_each(js->node->cluster, STR("job/"), copy_text, &c);
+        char prefix[40], key[48];
+
+        str_copy(prefix, sizeof(prefix), id_prefix);
+        struct err *e = cluster_doc_each(js->node->cluster, key_of(prefix, key), copy_text, &c);
 
         for (size_t i = 0; i < c.n; i++) {
                 AUTO_JOB_DOC struct job_doc d = { .plan = NULL };

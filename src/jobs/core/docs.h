@@ -13,6 +13,14 @@ MUST_CHECK struct err *jobs__doc_remove(struct jobs *js, const char *id);
  * can not be read is logged and left out. */
 MUST_CHECK struct err *jobs__doc_each(struct jobs *js, bool ended,
                                       struct err *(*fn)(void *arg, struct job_doc *d), void *arg);
+/* The same for the jobs whose ids begin with a prefix. */
+MUST_CHECK struct err *jobs__doc_each_with(struct jobs *js, struct str id_prefix, bool ended,
+                                           struct err *(*fn)(void *arg, struct job_doc *d), void *arg);
+/* Whether jobs of this kind have documents. Those that a change of the targets concerns need one to notice it. */
+static inline bool job__has_document(const struct job_kind *kind)
+{
+        return kind->change != JOB_CHANGE_NOTHING || (kind->trait != JOB_DEMAND && kind->trait != JOB_ASKED);
+}
 /* Whether a document is there, of whatever state. */
 bool jobs__doc_exists(struct jobs *js, const char *id);
 /* Forgets the oldest of those that have ended, beyond a number. Leader. */

@@ -159,7 +159,7 @@ static void job_end(struct job *j, struct err *e)
         mutex_lock(&js->lock);
         js->held -= j->held;
         j->snap.end_ns = MAX(clock_wall_ns(), j->snap.start_ns + 1);
-        if (e && !(j->snap.aborted && err_code(e) == ERR_CANCELLED)) {
+        if (e && !j->obsolete && !(j->snap.aborted && err_code(e) == ERR_CANCELLED)) {
                 snprintf(j->snap.err, sizeof(j->snap.err), "%s", text);
                 if (!j->snap.aborted)
                         snprintf(j->snap.abort_err, sizeof(j->snap.abort_err), "%s", text);

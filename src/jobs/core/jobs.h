@@ -24,7 +24,7 @@ enum job_change { JOB_CHANGE_NOTHING, JOB_CHANGE_AGAIN, JOB_CHANGE_ENDS };
 enum job_trait {
         JOB_QUIET,    /* by questions to its targets */
         JOB_NOTIFIES, /* it appears in status and status_all, too (wire: IC) */
-        JOB_DEMAND,   /* it is there as long as requests of it come, and has no document */
+        JOB_DEMAND,   /* it is there as long as requests of it come */
         JOB_ASKED,    /* only its starter looks at it: it has no document */
 };
 struct job_work;

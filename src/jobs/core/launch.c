@@ -1,6 +1,6 @@
 /* jobs/core/launch.c: starting a job as its plan says.
  *
- * Without a cluster port: the only part, here. Else the job's document first (not for kinds that live on demand, nor
+ * Without a cluster port: the only part, here. Else the job's document first (not for archives, nor
  * for summaries, which only whoever asked looks at), then the message to all targets that take part. What a target
  * refuses ends the start: the others are told to stop, the document is removed. A target that does not answer finds
  * the document in the state and starts its part by itself; where there is none, or it does not hold the names, the
@@ -50,11 +50,6 @@ struct err *jobs__start_part(struct jobs *js, struct job_plan *plan, bool again)
         e = jobs__note_done(js, &spec, id);
         job__plan_free(plan);
         return e;
-}
-
-static bool has_document(const struct job_kind *kind)
-{
-        return kind->trait != JOB_DEMAND && kind->trait != JOB_ASKED;
 }
 
 static void make_id(struct job_plan *p)
@@ -230,12 +225,12 @@ static struct err *launch_all(struct jobs *js, struct job_plan *plan)
         struct err *e;
 
         TRY(job__plan_check(plan));
-        if (has_document(plan->kind) && !cluster_is_leader(js->node->cluster))
+        if (job__has_document(plan->kind) && !cluster_is_leader(js->node->cluster))
                 return err_static(ERR_NOT_PRIMARY);
         if (plan->kind->work->part)
                 TRY(check_rivals(js, plan));
         plan->spread = large && !plan->copy.synchronize && s.bucket; /* what is pruned has other owners */
-        if (has_document(plan->kind))
+        if (job__has_document(plan->kind))
                 return start_documented(js, &s, large);
         e = start_everywhere(js, &s, false);
         if (e)

@@ -23,7 +23,7 @@ bool job__same_end(const struct job_part_end *a, const struct job_part_end *b)
         return a->epoch == b->epoch && a->failed == b->failed && strcmp(a->err, b->err) == 0;
 }
 
-static const struct job_part_end *end_of(const struct job_whole_view *v, const char *target)
+const struct job_part_end *job__end_of(const struct job_whole_view *v, const char *target)
 {
         for (unsigned i = 0; i < v->nends; i++)
                 if (strcmp(v->ends[i].target, target) == 0)
@@ -40,7 +40,7 @@ static bool counts(const struct job_whole_view *v, const struct job_part_end *e)
 static bool all_ended(const struct job_whole_view *v)
 {
         for (unsigned i = 0; i < v->ntargets; i++) {
-                const struct job_part_end *e = end_of(v, v->targets[i]);
+                const struct job_part_end *e = job__end_of(v, v->targets[i]);
 
                 if (!e || (v->doc == JOB_DOC_RUNNING && !counts(v, e)))
                         return false;
@@ -64,7 +64,7 @@ enum job_whole_step job__whole_step(const struct job_whole_view *v, const struct
                         *ret_why = &v->ends[i];
                         return JOB_WHOLE_STOP;
                 }
-        if (v->superseded || v->gone)
+        if (v->superseded || v->gone || (v->moved && v->change == JOB_CHANGE_ENDS))
                 return JOB_WHOLE_STOP;
         return all_ended(v) ? JOB_WHOLE_END : JOB_WHOLE_WAIT;
 }

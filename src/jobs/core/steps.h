@@ -47,11 +47,14 @@ struct job_whole_view {
         int64_t since_ns;   /* how long it has been stopping */
         bool superseded;    /* there is a newer one of its kind that takes its place */
         bool gone;          /* the only target that takes part has left the cluster */
+        bool moved;         /* all targets take part, and their set has changed since the start */
         const char *const *targets; /* those that take part, of the present map */
         unsigned ntargets;
         const struct job_part_end *ends;
         unsigned nends;
 };
+/* The end of a target's part, or null. */
+const struct job_part_end *job__end_of(const struct job_whole_view *v, const char *target);
 enum job_whole_step { JOB_WHOLE_WAIT, JOB_WHOLE_STOP, JOB_WHOLE_END };
 /* for parts that are asked to stop, on targets that do not answer */
 #define JOB_STOP_PATIENCE_NS (15 * INT64_C(1000000000))

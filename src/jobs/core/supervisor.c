@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "jobs/core/docs.h"
 #include "jobs/core/launch.h"
+#include "jobs/core/running.h"
 #include "os/clock.h"
 
 #define LOOK_NS NS_PER_SEC
@@ -100,6 +101,28 @@ static struct err *step_part(struct look *l, struct job_doc *d)
         return NULL;
 }
 
+/* A target that was cut off may still run its part of a job that has ended meanwhile. */
+static struct err *stop_obsolete_parts(struct jobs *js)
+{
+        AUTO_ARENA struct arena a;
+        struct job_snap *parts;
+        unsigned n;
+
+        arena_init(&a, 4096, 0);
+        TRY(jobs_query(js, &(struct job_query){ .only_running = true }, &a, &parts, &n));
+        for (unsigned i = 0; i < n; i++) {
+                if (parts[i].idle || !jobs__doc_exists(js, parts[i].id) || jobs_is_running(js, parts[i].id))
+                        continue;
+                LOCK_SCOPE(&js->lock);
+                struct job *j = jobs__find_locked(js, parts[i].id);
+                if (j && j->snap.end_ns == 0 && j->snap.kind->conflict != JOB_MOVES) { /* a rebalance minds the epoch itself */
+                        j->obsolete = true;
+                        atomic_store(&j->abort, true);
+                }
+        }
+        return NULL;
+}
+
 /* ---- the leader's view of the whole ---- */
 
 static unsigned ends_of(struct peers *p, const char *job, struct job_part_end *ret, unsigned max)
@@ -182,7 +205,7 @@ static unsigned targets_of(const struct look *l, const struct job_plan *p, const
         return n;
 }
 
-static void set_stopped(const struct look *l, struct job_doc *d, const struct job_part_end *why, bool gone)
+static void set_stopped(const struct look *l, struct job_doc *d, const struct job_part_end *why, const struct job_whole_view *v)
 {
         const struct job_plan *p = d->plan;
 
@@ -192,8 +215,11 @@ static void set_stopped(const struct look *l, struct job_doc *d, const struct jo
                 snprintf(d->err, sizeof(d->err), "%s", why->err);
                 snprintf(d->abort_err, sizeof(d->abort_err), "%s[%s] aborted on target %s: %.128s", p->kind->name,
                          p->id, why->target, why->err);
-        } else if (gone) {
+        } else if (v->gone) {
                 snprintf(d->abort_err, sizeof(d->abort_err), "%s[%s] aborted: its target has left the cluster",
+                         p->kind->name, p->id);
+        } else if (!v->superseded) {
+                snprintf(d->abort_err, sizeof(d->abort_err), "%s[%s] aborted because the set of targets has changed: start it again",
                          p->kind->name, p->id);
         } else {
                 snprintf(d->abort_err, sizeof(d->abort_err), "%s[%s] aborted: superseded by %s", p->kind->name, p->id,
@@ -208,6 +234,17 @@ static void set_ended(struct job_doc *d, const struct job_part_end *ends, unsign
         for (unsigned i = 0; i < n && d->err[0] == '\0'; i++) /* what did not end the job: the first is shown */
                 if (!ends[i].failed)
                         snprintf(d->err, sizeof(d->err), "%s", ends[i].err);
+}
+
+/* For kinds in which no other target takes over the part of one that goes down. */
+static void note_missing_part(const struct snapshot *s, struct job_doc *d, const struct job_whole_view *v)
+{
+        for (const struct placement *p = s->earlier; p < s->earlier + s->earlier_count && p->epoch >= d->plan->epoch; p++)
+                for (unsigned i = 0; i < p->n; i++)
+                        if (p->pending[i] && !job__end_of(v, p->ids[i])) {
+                                snprintf(d->err, sizeof(d->err), "target %s went down, and may not have finished its part", p->ids[i]);
+                                return;
+                        }
 }
 
 static struct err *step_whole(struct look *l, struct job_doc *d)
@@ -228,6 +265,7 @@ static struct err *step_whole(struct look *l, struct job_doc *d)
         v.since_ns = clock_wall_ns() - d->changed_ns;
         v.superseded = job__plan_moves_all(p) && strcmp(p->id, l->newest_rebalance) != 0;
         v.gone = p->node[0] != '\0' && !snapshot_member(l->snap, str_of(p->node));
+        v.moved = p->node[0] == '\0' && p->epoch != v.epoch_now;
         switch (job__whole_step(&v, &why)) {
         case JOB_WHOLE_WAIT:
                 return NULL;
@@ -237,11 +275,13 @@ static struct err *step_whole(struct look *l, struct job_doc *d)
 
                         *due = MAX(*due, clock_mono_ns() + p->kind->work->stopped(p));
                 }
-                set_stopped(l, d, why, v.gone);
+                set_stopped(l, d, why, &v);
                 break;
         case JOB_WHOLE_END:
                 if (d->state == JOB_DOC_RUNNING && p->kind->work->end)
                         TRY(p->kind->work->end(l->js, p)); /* else it is looked at again */
+                if (d->state == JOB_DOC_RUNNING && v.moved && v.change == JOB_CHANGE_NOTHING && !job__plan_moves_all(p))
+                        note_missing_part(l->snap, d, &v);
                 set_ended(d, ends, v.nends);
                 break;
         }
@@ -318,6 +358,8 @@ static void look(struct jobs *js)
         e = l.leads ? jobs__doc_each(js, false, find_newest, &l) : NULL;
         if (!e)
                 e = jobs__doc_each(js, false, look_at, &l);
+        if (!e && l.works)
+                e = stop_obsolete_parts(js);
         log_err(LOG_WARN, LOG_FOLDER, e, "documents of jobs");
         if (l.leads)
                 jobs__doc_trim(js);

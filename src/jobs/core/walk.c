@@ -6,6 +6,7 @@
  * walk: then it begins again, or ends, as the kind says; see enum job_change. */
 #include "flow/replica/health.h"
 #include "jobs/core/names.h"
+#include "jobs/core/running.h"
 #include "jobs/core/walk.h"
 #include "os/clock.h"
 
@@ -307,6 +308,8 @@ struct err *job__each(struct job *j, const struct job_walk *walk)
                 if (first != 0 && epoch != first && (change == JOB_CHANGE_ENDS || walk->spread))
                         return err_new(ERR_CONFLICT, "%s stopped because the set of targets has changed",
                                        job__kind(j)->name);
+                if (first != 0 && epoch != first && walk->fenced && !jobs_is_running(job__jobs(j), job__id(j)))
+                        return NULL; /* the others have finished it */
                 job__set_epoch(j, epoch);
                 first = epoch;
                 e = one_walk(j, walk, epoch);
@@ -322,6 +325,9 @@ struct err *job__passed_by(struct job *j, const struct job_plan *p, struct err *
                 err_free(e); /* deleted a moment ago */
                 return NULL;
         }
+        if (job__kind(j)->change != JOB_CHANGE_NOTHING && (err_code(e) == ERR_NOT_OWNER || err_code(e) == ERR_UNAVAILABLE) &&
+            !job__same_targets(j, job__epoch(j)))
+                return err_first(err_static(ERR_NOT_OWNER), e); /* job__each() decides */
         if (err_code(e) != ERR_NOT_FOUND && !p->copy.limits.continue_on_error)
                 return e;
         job_note_error(j, e);

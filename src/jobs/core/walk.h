@@ -19,6 +19,9 @@ struct job_walk {
         bool here; /* of a bucket that lives in a cloud: only what lies here; else all that the cloud has */
         /* Not null: visits the keys of all versions that it accepts, given `arg`; also in a removed bucket that is retained. */
         bool (*versions)(void *arg, const struct obj_meta *m);
+        /* It deletes or overwrites objects. No such change is made once the set of targets has changed: this target may
+         * have been cut off while the others finished the job, and clients may have written the names since. */
+        bool fenced;
 };
 /* Visits the objects of a bucket that w->sel means and that this node owns, page by page, until
  * an error of fn or an abort (CANCELLED). Again, or CONFLICT, when the set of targets changes

@@ -169,9 +169,11 @@ static struct err *copy(struct job *j, void *plan)
 
         TRY(job__plan_args(p, fields, ARRAY_LEN(fields), &args, &doc));
         p->copy.etl = args.etl;
-        TRY(job__each(j, &(struct job_walk){ .bid = p->bid, .sel = p->names, .fn = visit, .arg = plan, .workers = workers, .spread = p->spread, .total = true }));
+        TRY(job__each(j, &(struct job_walk){ .bid = p->bid, .sel = p->names, .fn = visit, .arg = plan, .fenced = true,
+                                             .workers = workers, .spread = p->spread, .total = true }));
         if (p->copy.synchronize && !p->copy.dry_run)
-                TRY(job__each(j, &(struct job_walk){ .bid = p->to_bid, .sel = p->names, .fn = prune, .arg = plan, .workers = workers, .spread = p->spread }));
+                TRY(job__each(j, &(struct job_walk){ .bid = p->to_bid, .sel = p->names, .fn = prune, .arg = plan, .fenced = true,
+                                                     .workers = workers, .spread = p->spread }));
         return NULL;
 }
 

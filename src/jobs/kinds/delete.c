@@ -9,6 +9,10 @@ static struct err *visit(struct job *j, const struct bucket *b, struct str name,
 {
         struct err *e = flow_delete(job_node(j), b, name);
 
+        if (err_code(e) == ERR_NOT_FOUND && job__epoch(j) != ((const struct job_plan *)arg)->epoch) {
+                err_free(e); /* the walk before the targets changed may have deleted it */
+                return NULL;
+        }
         if (e)
                 return job__passed_by(j, arg, e);
         stat_add_of(&job_node(j)->stats, stat_series(&job_node(j)->stats, b->bid, NULL), STAT_JOB_DEL_N, 1);
@@ -20,7 +24,8 @@ static struct err *delete_all(struct job *j, void *plan)
 {
         const struct job_plan *p = plan;
 
-        return job__each(j, &(struct job_walk){ .bid = p->bid, .sel = p->names, .fn = visit, .arg = plan, .workers = p->copy.limits.workers, .spread = p->spread, .total = true });
+        return job__each(j, &(struct job_walk){ .bid = p->bid, .sel = p->names, .fn = visit, .arg = plan, .workers = p->copy.limits.workers,
+                                                .spread = p->spread, .total = true, .fenced = true });
 }
 
 struct err *job_start_delete(struct jobs *js, const struct bucket *b, struct job_names *sel, const struct job_limits *l,
