@@ -178,20 +178,19 @@ bool cluster__leases_one_stays(const struct leases *l, const char *leaving)
         return l->replicated && targets >= 3 && staying < 2;
 }
 
-static int64_t patience_for(const struct leases *l, const struct lease_entry *x)
+static bool is_silent(const struct leases *l, const struct lease_entry *x, int64_t now_ns)
 {
+        int64_t silence = now_ns - x->heard_ns;
         if (!x->gone)
-                return LEASE_DOWN_NS;
-        if (x->up && cluster__leases_one_stays(l, x->id))
-                return LEASE_BACK_NS;
-        return l->replicated ? LEASE_BACK_REPLICATED_NS : l->spares ? LEASE_BACK_SPARED_NS : LEASE_BACK_NS;
+                return x->led || silence > LEASE_DOWN_NS;
+        if (cluster__leases_one_stays(l, x->id))
+                return silence > LEASE_BACK_NS;
+        return x->waited || silence > (l->replicated ? LEASE_BACK_REPLICATED_NS : l->spares ? LEASE_BACK_SPARED_NS : LEASE_BACK_NS);
 }
 
 bool cluster__leases_is_dead(const struct leases *l, const struct lease_entry *x, int64_t now_ns, const char *self)
 {
-        bool silent = now_ns - x->heard_ns > patience_for(l, x) ||
-                      (x->gone ? x->up && x->waited && !cluster__leases_one_stays(l, x->id) : x->led);
-        return x->up && silent && strcmp(x->id, self) != 0 && l->leading && cluster__leases_calm(l, now_ns) &&
+        return x->up && is_silent(l, x, now_ns) && strcmp(x->id, self) != 0 && l->leading && cluster__leases_calm(l, now_ns) &&
                now_ns - l->last_tick_ns <= LEASE_ELECTION_NS;
 }
 
