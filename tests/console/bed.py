@@ -12,6 +12,7 @@ import axe_playwright_python
 from playwright.sync_api import expect
 
 import samples
+from lib.namespaces import etl_rules
 from lib.orlop import BINARY, Cluster, Follower, scratch
 
 BIN = pathlib.Path(BINARY).parent
@@ -35,7 +36,7 @@ class Bed:
         self.folder, self.token = scratch("orlop-console-"), ""
         (self.folder / "keys").touch(0o600)
         (self.folder / "keys").write_text("ab" * 32 + "\n")
-        (self.folder / "etl.json").write_text(json.dumps({"commands": ["tr", "false"]}))
+        (self.folder / "etl.json").write_text(json.dumps(etl_rules("tr", "false")))
         args = ["--loops", 1, "--s3-seal-keys", self.folder / "keys", "--etl", self.folder / "etl.json"]
         self.cluster = Cluster(proxies=0, targets=0, both=3, copies=None, args=args, root=self.folder).start()
         self.cluster.rebalanced()
