@@ -250,7 +250,7 @@ static void come_back(void *arg)
         struct cluster_port *p = arg;
         bool going = catch_up(p);
         while (going && !settling_is_over(p->node->cluster, p->node->stats.start_mono_ns))
-                going = wait_again(p);
+                going = wait_again(p) && !ends_taken_out(p);
         atomic_store(&p->node->settling, false);
         while (going && wait_again(p))
                 going = !ends_taken_out(p);
