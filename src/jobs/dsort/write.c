@@ -6,6 +6,7 @@
  * when it is first needed, and anew where it was cut off: one that has to wait for the others may be. */
 #include "jobs/dsort/dsort.h"
 
+#include "flow/own/cause.h"
 #include "jobs/core/walk.h"
 
 #define PIECE (256u << 10)
@@ -206,7 +207,10 @@ static struct err *put_shard(const struct writing *w, const struct item *item, c
         struct obj_meta meta;
         struct err *e;
         bool noop;
+        struct change_cause cause = flow_cause();
 
+        cause.fence = job__epoch(w->job); /* a paused target must not write after the job was aborted */
+        CAUSE_SCOPE(cause);
         arena_init(&a, 512, 0);
         TRY(flow_put_begin(job_node(w->job), w->out, item->name, &o, &put));
         e = write_members(w, list, item->n, streams, put);
