@@ -349,7 +349,8 @@ int cli__run_mountpath_change(struct cli *c, const struct cli_args *a)
                 if (strcmp(changes[i].verb, verb) != 0)
                         continue;
                 bool give_up = cli_has(a, "give-up");
-                const char *query = cli_has(a, "anew") ? "anew=true" : NULL;
+                const char *query = cli_has(a, "force") ? "outdated=true" : NULL;
+                query = cli_has(a, "anew") ? "anew=true" : query;
                 query = give_up ? "dntres=true" : query;
                 code = cli__act(c, changes[i].method, "/v1/reverse/daemon/mountpaths", query, node,
                                 changes[i].action, "", buf_cstr(&path), NULL);

@@ -125,8 +125,11 @@ static const struct cli_option bucket_ls_options[] = {
 };
 static const struct cli_option rotate_options[] = { { 0, "no-wait", NULL, "start the rotation and return", CLI_NOTHING }, { 0 } };
 static const struct cli_option node_options[] = { OPT_NODE, { 0 } };
+#define OPT_OUTDATED { 0, "force", NULL, "use an outdated disk, although deleted objects can come back", CLI_NOTHING }
+static const struct cli_option enable_options[] = { OPT_NODE, OPT_OUTDATED, { 0 } };
 static const struct cli_option attach_options[] = {
         OPT_NODE,
+        OPT_OUTDATED,
         { 0, "anew", NULL, "attach as an empty disk; existing data is moved to orlop/old-SECONDS", CLI_NOTHING },
         { 0 },
 };
@@ -744,7 +747,7 @@ static const struct cli_command commands[] = {
           .options = detach_options, .min_args = 1, .max_args = 1, .complete = CLI_DIR, .run = cli__run_mountpath_change },
         { .name = "mountpath enable", .synopsis = "PATH", .summary = "return a disabled disk to service",
           .examples = "  orlop mountpath enable /data/disk3 --node NODE",
-          .options = node_options, .min_args = 1, .max_args = 1, .complete = CLI_DIR, .run = cli__run_mountpath_change },
+          .options = enable_options, .min_args = 1, .max_args = 1, .complete = CLI_DIR, .run = cli__run_mountpath_change },
         { .name = "mountpath disable", .synopsis = "PATH", .summary = "move a disk's objects to the other disks and stop using it",
           .examples = "  orlop mountpath disable /data/disk3 --node NODE",
           .options = node_options, .min_args = 1, .max_args = 1, .complete = CLI_DIR, .run = cli__run_mountpath_change },

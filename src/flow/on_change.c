@@ -30,6 +30,7 @@
 #define PURGE_AGAIN_NS (60 * NS_PER_SEC) /* after one that failed */
 #define TEND_EVERY_NS (30 * NS_PER_SEC)
 #define NAME_PURGE_EVERY_NS (300 * NS_PER_SEC) /* at least; it takes at most a hundredth of the time */
+#define NAME_PURGE_IDLE_NS (24 * NS_PER_SEC * 3600) /* without new tombstones: old ones may have waited for a disk */
 #define SWEEP_EVERY_NS (6 * NS_PER_SEC * 3600)
 _Static_assert(SETTLED_DELAY_NS > UPDATE_AGE_MAX_NS, "a tombstone outlives the updates that it must reject");
 
@@ -76,7 +77,8 @@ static void purge_names(struct node *n, struct name_purge *p, int64_t settled_ns
 {
         int64_t began = clock_mono_ns();
         uint64_t tombstones = store_name_tombstones(n->store), removed;
-        if (began < p->next_ns || began - SETTLED_DELAY_NS < settled_ns || (tombstones == p->tombstones && !p->again))
+        bool idle = tombstones == p->tombstones && !p->again;
+        if (began < p->next_ns + (idle ? NAME_PURGE_IDLE_NS : 0) || began - SETTLED_DELAY_NS < settled_ns)
                 return;
         uint64_t before = (uint64_t)(cluster_time_ns(n->cluster) - SETTLED_DELAY_NS);
         struct err *e = store_purge_names(n->store, before, go_on, n, &removed);

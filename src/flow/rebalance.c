@@ -17,6 +17,7 @@
 #include "flow/replica/holders.h"
 #include "flow/replica/pass.h"
 #include "flow/work.h"
+#include "store/names.h"
 #include "store/slices.h"
 #include "os/clock.h"
 #include "os/crew.h"
@@ -479,14 +480,22 @@ static struct err *mend_buckets(struct pass *p, uint64_t losses, flow_go_on_fn *
 }
 
 /* What lies on a disk that is away belongs elsewhere now, and others keep tombstones until it has come back or was given up. */
-static void await_disk(struct pass *p)
+static struct err *account_for_disks(struct pass *p, uint64_t joined)
 {
         char path[STORE_PATH_MAX];
         const struct cluster_node *own = p->snap->target;
-        if (own == NULL || !snapshot_is_pending(p->snap, str_of(own->id)) || !store_away(p->node->store, path))
-                return;
+        if (own == NULL || !snapshot_is_pending(p->snap, str_of(own->id)))
+                return NULL;
+        if (store_away(p->node->store, path)) {
+                p->sum.left++;
+                log_warn("the rebalance waits for the disk at %s: bring it back, or declare it lost (orlop mountpath detach %s)", path, path);
+        }
+        struct err *e = p->sum.left == 0 ? store_rebalanced(p->node->store, joined) : NULL;
+        if (err_code(e) != ERR_BUSY)
+                return e;
+        err_free(e);
         p->sum.left++;
-        log_warn("the rebalance waits for the disk at %s: bring it back, or declare it lost (orlop mountpath detach %s)", path, path);
+        return NULL;
 }
 
 struct err *flow_rebalance_pass(struct node *n, uint64_t epoch, unsigned workers, flow_go_on_fn *go_on, void *arg,
@@ -513,12 +522,12 @@ struct err *flow_rebalance_pass(struct node *n, uint64_t epoch, unsigned workers
         mutex_init(&p->lock, "rebalance", RANK_FLOW);
         cond_init(&p->changed);
         list_init(&p->queue);
-        uint64_t losses = store_losses(n->store);
+        uint64_t losses = store_losses(n->store), joined = store_disks_joined(n->store);
         struct err *e = run_pass(p, go_on, arg);
         if (e == NULL)
                 e = mend_buckets(p, losses, go_on, arg);
         if (e == NULL)
-                await_disk(p);
+                e = account_for_disks(p, joined);
         if (e == NULL)
                 *ret = p->sum;
         pass_fini(p);

@@ -5,6 +5,7 @@
  * tombstone only where no older copy can be left on a mountpath, else the next resilver would find that one alive. */
 #include "store/change.h"
 #include "store/commit/commit.h"
+#include "store/disks/outdated.h"
 #include "store/engine.h"
 #include "store/mirror/mirror.h"
 
@@ -149,13 +150,27 @@ struct err *store_confirm(struct store *s, const struct obj_key *key, struct sta
 
 /* ---- purge ---- */
 
+#define LOST_DISK_GRACE_NS (NS_PER_SEC * 7 * 24 * 3600)
+
 struct purge {
         struct store *store;
         uint64_t before, n, seen;
-        bool replicated; /* only in buckets that are */
+        bool replicated; /* only in buckets that are, and among their slices */
         bool (*go_on)(void *arg);
         void *arg;
 };
+
+/* A replaced disk is absent for ever, so tombstones cannot wait for it. The lock keeps the disk from
+ * being checked against a tombstone that is about to go. */
+static struct err *purge_despite_absence(struct store *s, struct mountpath *mp, struct commit_op *op)
+{
+        LOCK_SCOPE(&s->lock);
+        const struct mp_set *set = atomic_load(&s->set);
+        if (set->mixed || set->nunopened > 0 || set->losses != 0)
+                return err_static(ERR_NOT_FOUND);
+        TRY(outdated__mark(s));
+        return store__commit(mp, op);
+}
 
 static struct err *purge_one(struct purge *p, struct mountpath *mp, struct str k, struct str v)
 {
@@ -164,13 +179,16 @@ static struct err *purge_one(struct purge *p, struct mountpath *mp, struct str k
         TRY(record_key_parse(k, &key));
         TRY(record_decode_brief(k, v, &r));
         if (record_kept(&r) || r.stamp.hlc >= p->before || store__dropped(p->store, key.bid) ||
-            (p->replicated && !store__is_replicated(p->store, key.bid)))
+            (p->replicated && !(key.bid & BID_LAYOUTS) && !store__is_replicated(p->store, key.bid)))
                 return NULL;
         struct obj_cond cond = { .kind = COND_STAMP, .stamp = r.stamp };
         struct commit_op op = { .kind = COMMIT_PURGE, .fast = true, .key = key, .cond = &cond };
         struct mp_set *set = store__set_enter(p->store);
-        struct err *e = set->mixed || set->tombstones ? err_static(ERR_NOT_FOUND) : store__commit(mp, &op);
+        bool absent = set->tombstones;
+        struct err *e = set->mixed || absent ? err_static(ERR_NOT_FOUND) : store__commit(mp, &op);
         store__set_leave(set);
+        if (absent && p->replicated && p->before - r.stamp.hlc > LOST_DISK_GRACE_NS)
+                e = purge_despite_absence(p->store, mp, &op);
         if (err_code(e) == ERR_NOT_FOUND) /* replaced meanwhile, or not to be removed now */
                 return NULL;
         TRY(e);

@@ -91,6 +91,7 @@ struct mp_set {
         unsigned nall;   /* those from n on are being emptied: they are only looked at */
         bool mixed; /* objects may lie on another mountpath than the chosen one: look on all, the largest stamp wins */
         bool tombstones; /* a mountpath is away that may come back: deletes leave a tombstone */
+        bool unmarked;   /* one of those is not marked as outdated (disks/outdated.h) */
         const struct mountpath *unopened; /* one that could not be opened, or null: what is not found may lie there */
         unsigned nunopened;
         uint64_t losses; /* store_losses() */
@@ -145,6 +146,7 @@ struct store {
         _Atomic unsigned nname_changes;
         _Atomic uint64_t name_tombstones;
         _Atomic uint64_t losses, whole; /* whole: of which losses this node's own keys are here again */
+        _Atomic uint64_t joined;        /* store_disks_joined() */
         _Atomic bool may_return;        /* a disk that is away was not given up */
         _Atomic int64_t losses_ns;      /* wall clock: when the last of them was met */
         store_mend_fn *mend; /* null: nobody can; set once */

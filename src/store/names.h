@@ -20,7 +20,13 @@ MUST_CHECK struct err *store_set_replicated(struct store *s, const uint64_t *bid
 MUST_CHECK struct err *store_bucket_replicated(struct store *s, uint64_t bid, bool replicated);
 /* Returns how many tombstones replicated buckets have left here since the store was opened. */
 uint64_t store_name_tombstones(struct store *s);
-/* As store_purge(), in the replicated buckets only. */
+/* Returns how often a disk was attached or enabled since the store was opened. */
+uint64_t store_disks_joined(struct store *s);
+/* Must succeed before the node reports a complete rebalance, which outdates its absent disks. `joined` is
+ * store_disks_joined() from before the pass. BUSY: the pass may have missed a disk and must be repeated. */
+MUST_CHECK struct err *store_rebalanced(struct store *s, uint64_t joined);
+/* As store_purge(), in the replicated buckets only. While a disk that was declared lost is absent,
+ * tombstones stay seven days longer. */
 MUST_CHECK struct err *store_purge_names(struct store *s, uint64_t hlc_before, bool (*go_on)(void *arg), void *arg,
                                          uint64_t *ret_n);
 

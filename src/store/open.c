@@ -15,6 +15,7 @@
 #include "store/disks/background.h"
 #include "store/disks/health.h"
 #include "store/disks/openings.h"
+#include "store/disks/outdated.h"
 #include "store/disks/pulses.h"
 #include "store/disks/reserve.h"
 #include "store/disks/room.h"
@@ -123,6 +124,7 @@ static struct err *first_set(struct store *s)
         struct peers p;
         struct mp_set *set;
         TRY(openings__begin(s));
+        TRY(outdated__disable(s));
         TRY(peers__load(s, &p));
         TRY(peers__save(s, &p));
         TRY(peers__set(s, &p, &set));

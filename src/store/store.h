@@ -388,7 +388,9 @@ const char *store_mountpath_disk(struct store *s, unsigned index);
 /* Before an attach: what lies in a directory that is not in use is set aside. INVALID, FOREIGN,
  * IN_USE. */
 MUST_CHECK struct err *store_mountpath_anew(struct store *s, const char *path);
-/* Adds a directory. NOT_FOUND (absent), INVALID (nested, duplicate), FOREIGN, IN_USE. */
+/* Before an attach or an enable: accepts the disk even if it is outdated (disks/outdated.h). */
+MUST_CHECK struct err *store_mountpath_trust(struct store *s, const char *path);
+/* Adds a directory. NOT_FOUND (absent), INVALID (nested, duplicate), FOREIGN, IN_USE, CONFLICT (outdated). */
 MUST_CHECK struct err *store_mountpath_attach(struct store *s, const char *path, const char *label);
 /* Takes it out: disable keeps what it holds for a later enable; detach moves its objects to the others first (blocks;
  * progress by store_mountpaths) unless no_resilver. MOUNTPATH_NOT_FOUND; the last active one: INVALID. *ret_changed

@@ -326,6 +326,14 @@ static struct err *after_mountpath(struct api_req *r, bool changed, bool resilve
         return NULL;
 }
 
+static struct err *trust_if_forced(struct api_req *r, const char *path)
+{
+        bool force;
+
+        TRY(api_param_bool(r, "outdated", &force));
+        return force ? store_mountpath_trust(r->node->store, path) : NULL;
+}
+
 static struct err *put_mountpath(struct api_req *r)
 {
         struct str label = str_arena(r->arena, api_param(r, "mountpath_label"));
@@ -343,6 +351,7 @@ static struct err *put_mountpath(struct api_req *r)
         TRY(api_param_bool(r, "anew", &anew));
         if (anew)
                 TRY(store_mountpath_anew(r->node->store, path));
+        TRY(trust_if_forced(r, path));
         TRY(store_mountpath_attach(r->node->store, path, label.p ? label.p : ""));
         return after_mountpath(r, true, !no_resilver);
 }
@@ -354,9 +363,10 @@ static struct err *post_mountpath(struct api_req *r)
 
         TRY(mountpath_path(r, &path));
         TRY(api_param_bool(r, "dntres", &no_resilver));
-        if (str_eq(r->env.action, STR("enable-mp")))
+        if (str_eq(r->env.action, STR("enable-mp"))) {
+                TRY(trust_if_forced(r, path));
                 TRY(store_mountpath_enable(r->node->store, path, &changed));
-        else if (str_eq(r->env.action, STR("disable-mp")))
+        } else if (str_eq(r->env.action, STR("disable-mp")))
                 TRY(store_mountpath_disable(r->node->store, path, no_resilver, &changed));
         else if (str_eq(r->env.action, STR("rescan-mp")))
                 TRY(known_mountpath(r, path)); /* disks are looked up at each question: nothing to scan */

@@ -615,7 +615,7 @@ static bool rebalance_all(void)
 static void purge(struct cluster *c)
 {
         uint64_t removed = 0;
-        if (w.epochs.earlier_count > 0 || !c->running || disks.given_up)
+        if (w.epochs.earlier_count > 0 || !c->running)
                 return;
         SAY("%s purges", c->id);
         atomic_fetch_add(&w.elapsed, 30 * NS_PER_SEC);
@@ -985,6 +985,8 @@ int main(void)
                 cmocka_unit_test(test_holder_returns_with_an_old_copy),
                 cmocka_unit_test(test_owner_returns_with_a_deleted_version),
                 cmocka_unit_test(test_disk_returns_with_a_deleted_version),
+                cmocka_unit_test(test_disk_returns_after_its_name_has_moved),
+                cmocka_unit_test(test_disk_returns_after_a_purge),
                 cmocka_unit_test(test_epoch_changes_during_a_takeover),
                 cmocka_unit_test(test_source_of_a_read_gets_a_write),
                 cmocka_unit_test(test_owner_returns_with_an_old_large_object),

@@ -12,7 +12,7 @@ static struct {
         struct store *store;
         char dir[160], paths[2][170];
         const char *away; /* one of the paths, or null */
-        bool given_up;    /* no purge follows then: docs/promises.md has that limit */
+        bool given_up;    /* of that one */
 } disks;
 
 static void replace_store(struct cluster *c, struct store *store)
@@ -43,7 +43,6 @@ static void disks_close(void)
         store_close(disks.store);
         assert_ok(file_remove_tree(AT_FDCWD, disks.dir));
         disks.target = NULL;
-        disks.given_up = false;
 }
 
 /* The one that has the first name, if any has. */
@@ -68,14 +67,29 @@ static void disk_is_given_up(void)
         disks.given_up = true;
 }
 
+static void disk_is_replaced(void)
+{
+        bool changed;
+        SAY("it is outdated, and is replaced");
+        assert_ok(store_mountpath_detach(disks.store, disks.away, true, &changed));
+        assert_ok(file_remove_tree(AT_FDCWD, disks.away));
+        assert_ok(file_mkdir_all(disks.away, 0700));
+        assert_ok(store_mountpath_attach(disks.store, disks.away, ""));
+}
+
 static void disk_returns(void)
 {
         SAY("the disk of %s returns", disks.target->id);
         for (bool changed = false; !changed;) { /* the store's own threads may still use it */
                 store__mountpaths_close_idle(disks.store);
                 AUTO_ERR struct err *e = store_mountpath_enable(disks.store, disks.away, &changed);
+                if (disks.given_up && err_code(e) == ERR_CONFLICT) {
+                        disk_is_replaced();
+                        break;
+                }
                 require(e == NULL || e->code == ERR_BUSY, "a disk cannot return");
         }
+        disks.given_up = false;
         disks.away = NULL;
         sim.returns++;
 }

@@ -236,6 +236,43 @@ static void test_disk_returns_with_a_deleted_version(void **state)
         end();
 }
 
+static void start_with_a_disk_given_up(void)
+{
+        start(4, 2, 0, false);
+        disks_open(A);
+        world_inform_all();
+        must_write(PUT_FILE);
+        lose_disk(A);
+        disk_is_given_up();
+        require(rebalance_all(), "the loss of a disk is not repaired");
+}
+
+static void test_disk_returns_after_its_name_has_moved(void **state)
+{
+        (void)state;
+        start_with_a_disk_given_up();
+        drain(A);
+        (void)rebalance_all();
+        world_inform_all();
+        must_write(DELETE);
+        purge(B);
+        purge(C);
+        end();
+}
+
+static void test_disk_returns_after_a_purge(void **state)
+{
+        (void)state;
+        start_with_a_disk_given_up();
+        resilver();
+        must_write(DELETE);
+        unsigned purges = sim.purges;
+        purge(A);
+        purge(B);
+        require(sim.purges == purges + 2, "tombstones wait for a disk that was given up");
+        end();
+}
+
 static bool write_under_the_next_epoch(const struct transit *t)
 {
         (void)t;

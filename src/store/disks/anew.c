@@ -55,7 +55,7 @@ struct err *store_mountpath_anew(struct store *s, const char *path)
                 bool changed;
                 if (strcmp(have[i].path, path) != 0)
                         continue;
-                if (!have[i].unopened)
+                if (!have[i].unopened && atomic_load(&s->mp[have[i].index]->open))
                         return err_new(ERR_INVALID, "%s is in use: detach it before you attach it as an empty disk", path);
                 TRY(store_mountpath_detach(s, path, true, &changed));
         }

@@ -28,10 +28,16 @@ struct peers {
         unsigned nabsent;
         char mended[STORE_MOUNTPATHS_MAX][32]; /* of these: their loss was made good by others */
         unsigned nmended;
+        char outdated[STORE_MOUNTPATHS_MAX][32]; /* of the absent ones: see outdated.h */
+        unsigned noutdated;
         bool mixed;
 };
 /* Reads what the active mountpaths remember and makes of it what holds now. */
 MUST_CHECK struct err *peers__load(struct store *s, struct peers *ret);
+/* Adds the disks that this one has marked as outdated. */
+MUST_CHECK struct err *peers__load_outdated(struct mountpath *mp, struct peers *p);
+/* Saves `p` and publishes its set. The caller has withdrawn the old set, which is restored after an error. */
+MUST_CHECK struct err *peers__publish(struct store *s, const struct peers *p);
 /* Has all active mountpaths remember it, durably. */
 MUST_CHECK struct err *peers__save(struct store *s, const struct peers *p);
 /* Whether it is active, or absent and may come back. */

@@ -162,6 +162,23 @@ struct err *openings__check(struct store *s, struct mountpath *mp)
                        mp->path, (unsigned long long)number, (unsigned long long)known->number, mp->path);
 }
 
+struct err *openings__newest(struct store *s, struct mountpath **ret)
+{
+        uint64_t highest = 0;
+        *ret = NULL;
+        for (unsigned i = 0; i < s->nmp; i++) {
+                uint64_t number = 0;
+                bool blank;
+                if (is_open(s->mp[i]))
+                        TRY(own_number(s->mp[i], &number, &blank));
+                if (number > highest) {
+                        highest = number;
+                        *ret = s->mp[i];
+                }
+        }
+        return NULL;
+}
+
 /* The same disk in two places: the copy that was opened last stays, or the one that was named first. */
 static struct err *drop_copies(struct store *s)
 {

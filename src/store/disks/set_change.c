@@ -12,6 +12,7 @@
 #include "store/disks/background.h"
 #include "store/disks/given_up.h"
 #include "store/disks/openings.h"
+#include "store/disks/outdated.h"
 #include "store/disks/reserve.h"
 #include "store/engine.h"
 #include "store/mirror/mirror.h"
@@ -44,22 +45,6 @@ static unsigned count_active(struct store *s)
         for (unsigned i = 0; i < atomic_load(&s->nmp); i++)
                 n += atomic_load(&s->mp[i]->state) == MOUNTPATH_ACTIVE;
         return n;
-}
-
-/* Leaves the old set in force when the new one can not be made. The set is withdrawn. */
-static struct err *publish(struct store *s, struct peers *p)
-{
-        struct mp_set *set;
-        struct err *e = peers__save(s, p);
-        if (!e)
-                e = peers__set(s, p, &set);
-        if (e) {
-                struct mp_set *old = s->sets;
-                atomic_store(&s->set, old);
-                return e;
-        }
-        store__set_publish(s, set);
-        return NULL;
 }
 
 /* A set changed: everything may lie elsewhere now. `gone`: an id that may not come back with anything. */
@@ -95,7 +80,7 @@ static struct err *join(struct store *s, struct mountpath *mp)
                 e = remember_change(s, NULL, &p);
         if (!e) {
                 p.mixed = true; /* what it holds was placed by another set */
-                e = publish(s, &p);
+                e = peers__publish(s, &p);
         }
         if (e) {
                 atomic_store(&mp->state, MOUNTPATH_DISABLED);
@@ -110,7 +95,9 @@ static struct err *join(struct store *s, struct mountpath *mp)
 /* Withdraws, joins, publishes; on error the old set goes on. */
 static struct err *join_withdrawn(struct store *s, struct mountpath *mp)
 {
+        TRY(outdated__check(s, mp->path));
         store__set_withdraw(s);
+        atomic_fetch_add(&s->joined, 1);
         struct err *e = join(s, mp);
         if (!atomic_load(&s->set))
                 atomic_store(&s->set, s->sets);
@@ -190,7 +177,7 @@ struct err *store_losses_mended(struct store *s, uint64_t losses)
         memcpy(p.mended, p.absent, sizeof p.mended);
         p.nmended = p.nabsent;
         store__set_withdraw(s);
-        return publish(s, &p);
+        return peers__publish(s, &p);
 }
 
 static void close_if_idle(struct mountpath *mp)
@@ -209,7 +196,7 @@ static struct err *stop_placing(struct store *s, struct mountpath *mp)
         struct err *e = remember_change(s, NULL, &p);
         if (!e) {
                 p.mixed = true;
-                e = publish(s, &p);
+                e = peers__publish(s, &p);
         }
         if (e) {
                 atomic_store(&mp->state, MOUNTPATH_ACTIVE);
@@ -221,7 +208,7 @@ static struct err *stop_placing(struct store *s, struct mountpath *mp)
 /* It holds nothing any more, so what it remembers of the others is of no use: it may come back as a new one. */
 static struct err *forget_peers(struct mountpath *mp)
 {
-        static const char *const names[] = { "peers", "absent", "mended",
+        static const char *const names[] = { "peers", "absent", "mended", "outdated",
                                              "mixed", "opened", "openings" };
         struct commit_row rows[ARRAY_LEN(names)];
         for (unsigned i = 0; i < ARRAY_LEN(names); i++)
@@ -242,7 +229,7 @@ static struct err *leave(struct store *s, struct mountpath *mp, bool emptied)
         if (!e)
                 e = remember_change(s, emptied ? mp->id : NULL, &p);
         if (!e)
-                e = publish(s, &p);
+                e = peers__publish(s, &p);
         if (e) {
                 atomic_store(&mp->closing, false);
                 atomic_store(&s->set, s->sets);
@@ -265,7 +252,7 @@ static struct err *give_up(struct store *s, struct mountpath *mp)
         store__set_withdraw(s);
         struct err *e = remember_change(s, NULL, &p);
         if (!e)
-                e = publish(s, &p);
+                e = peers__publish(s, &p);
         if (e) {
                 atomic_store(&mp->unopened, true);
                 atomic_store(&s->set, s->sets);
@@ -285,7 +272,7 @@ static struct err *lose(struct store *s, struct mountpath *mp)
         struct err *e = remember_change(s, NULL, &p);
         if (!e) {
                 p.mixed = true;
-                e = publish(s, &p);
+                e = peers__publish(s, &p);
         }
         if (e) {
                 atomic_store(&mp->state, state);
@@ -447,7 +434,7 @@ static void revive(struct store *s, struct mountpath *mp)
         atomic_store(&mp->unopened, true);
         e = remember_change(s, NULL, &p);
         if (!e)
-                e = publish(s, &p);
+                e = peers__publish(s, &p);
         if (e) {
                 log_err(LOG_ERROR, LOG_FOLDER, e, "no mountpath is left");
                 abort();

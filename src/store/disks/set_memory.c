@@ -57,6 +57,12 @@ static bool lacks_one(const struct store *s)
         return false;
 }
 
+struct err *peers__load_outdated(struct mountpath *mp, struct peers *p)
+{
+        bool found;
+        return get_ids(mp, STR("outdated"), p->outdated, &p->noutdated, &found);
+}
+
 static struct err *load_one(struct mountpath *mp, struct peers *p, char (*known)[32], unsigned *nknown,
                             unsigned *nwith_peers)
 {
@@ -79,7 +85,17 @@ static struct err *load_one(struct mountpath *mp, struct peers *p, char (*known)
                 TRY(get_ids(mp, STR("absent"), p->mended, &p->nmended, &found));
         TRY(get_ids(mp, STR("mixed"), unused, &nunused, &mixed));
         p->mixed |= mixed;
-        return NULL;
+        return peers__load_outdated(mp, p);
+}
+
+/* Removes the disks that have returned from a list. */
+static void keep_absent(struct peers *p, char (*ids)[32], unsigned *n)
+{
+        unsigned kept = 0;
+        for (unsigned i = 0; i < *n; i++)
+                if (has(p->absent, p->nabsent, ids[i]))
+                        memmove(ids[kept++], ids[i], sizeof ids[0]);
+        *n = kept;
 }
 
 struct err *peers__load(struct store *s, struct peers *ret)
@@ -98,11 +114,8 @@ struct err *peers__load(struct store *s, struct peers *ret)
         for (unsigned i = 0; i < nknown; i++)
                 if (!has(ret->active, ret->nactive, known[i]))
                         add(ret->absent, &ret->nabsent, known[i]);
-        unsigned mended = 0; /* one that came back may be lost anew */
-        for (unsigned i = 0; i < ret->nmended; i++)
-                if (has(ret->absent, ret->nabsent, ret->mended[i]))
-                        memmove(ret->mended[mended++], ret->mended[i], sizeof ret->mended[0]);
-        ret->nmended = mended;
+        keep_absent(ret, ret->mended, &ret->nmended);
+        keep_absent(ret, ret->outdated, &ret->noutdated);
         return NULL;
 }
 
@@ -123,10 +136,12 @@ static void add_ids(struct buf *b, const char (*ids)[32], unsigned n)
 
 struct err *peers__save(struct store *s, const struct peers *p)
 {
-        AUTO_BUF struct buf active_ids = BUF_INIT, absent_ids = BUF_INIT, mended_ids = BUF_INIT;
+        AUTO_BUF struct buf active_ids = BUF_INIT, absent_ids = BUF_INIT, mended_ids = BUF_INIT, outdated_ids = BUF_INIT;
         add_ids(&active_ids, p->active, p->nactive);
         add_ids(&absent_ids, p->absent, p->nabsent);
         add_ids(&mended_ids, p->mended, p->nmended);
+        add_ids(&outdated_ids, p->outdated, p->noutdated);
+        TRY(buf_err(&outdated_ids));
         TRY(buf_err(&active_ids));
         TRY(buf_err(&absent_ids));
         TRY(buf_err(&mended_ids));
@@ -134,6 +149,7 @@ struct err *peers__save(struct store *s, const struct peers *p)
                 { RECORDS_META, STR("peers"), buf_str(&active_ids), false },
                 { RECORDS_META, STR("absent"), buf_str(&absent_ids), p->nabsent == 0 },
                 { RECORDS_META, STR("mended"), buf_str(&mended_ids), false },
+                { RECORDS_META, STR("outdated"), buf_str(&outdated_ids), p->noutdated == 0 },
                 { RECORDS_META, STR("mixed"), STR(""), !p->mixed }
         };
         for (unsigned i = 0; i < s->nmp; i++)
@@ -167,6 +183,7 @@ struct err *peers__set(struct store *s, const struct peers *p, struct mp_set **r
                         set->mp[set->nall++] = s->mp[i];
         set->mixed = p->mixed || set->nall > set->n;
         set->tombstones = p->nabsent > 0;
+        set->unmarked = p->noutdated < p->nabsent;
         set->losses = peers__losses(p);
         for (unsigned i = 0; i < s->nmp; i++)
                 if (atomic_load(&s->mp[i]->unopened)) {
@@ -178,5 +195,20 @@ struct err *peers__set(struct store *s, const struct peers *p, struct mp_set **r
                 return err_new(ERR_INVALID, "no mountpath is active");
         }
         *ret = set;
+        return NULL;
+}
+
+struct err *peers__publish(struct store *s, const struct peers *p)
+{
+        struct mp_set *set;
+        struct err *e = peers__save(s, p);
+        if (!e)
+                e = peers__set(s, p, &set);
+        if (e) {
+                struct mp_set *old = s->sets;
+                atomic_store(&s->set, old);
+                return e;
+        }
+        store__set_publish(s, set);
         return NULL;
 }

@@ -263,22 +263,13 @@ static struct err *corrupt_left(const struct walk *w)
 static struct err *settle(struct store *s, const struct mp_set *walked)
 {
         struct peers p;
-        struct mp_set *set;
         LOCK_SCOPE(&s->lock);
         if (atomic_load(&s->set) != walked)
                 return NULL; /* the next resilver will */
         TRY(peers__load(s, &p));
         p.mixed = false;
         store__set_withdraw(s);
-        struct err *e = peers__save(s, &p);
-        if (!e)
-                e = peers__set(s, &p, &set);
-        if (e) {
-                atomic_store(&s->set, s->sets);
-                return e;
-        }
-        store__set_publish(s, set);
-        return NULL;
+        return peers__publish(s, &p);
 }
 
 struct err *store_resilver(struct store *s, bool (*go_on)(void *arg, uint64_t objects, uint64_t bytes), void *arg)

@@ -1,0 +1,159 @@
+/* store/disks/outdated.c: see outdated.h. */
+#include "store/disks/outdated.h"
+
+#include <stdio.h>
+
+#include "store/bucket_names.h"
+#include "store/content/identity.h"
+#include "store/disks/openings.h"
+#include "store/names.h"
+
+struct err *outdated__mark(struct store *s)
+{
+        struct peers p;
+        if (!atomic_load(&s->set)->unmarked)
+                return NULL;
+        TRY(peers__load(s, &p));
+        memcpy(p.outdated, p.absent, sizeof(p.outdated));
+        p.noutdated = p.nabsent;
+        store__set_withdraw(s);
+        return peers__publish(s, &p);
+}
+
+uint64_t store_disks_joined(struct store *s)
+{
+        return atomic_load(&s->joined);
+}
+
+struct err *store_rebalanced(struct store *s, uint64_t joined)
+{
+        LOCK_SCOPE(&s->lock);
+        if (joined != store_disks_joined(s))
+                return err_new(ERR_BUSY, "a disk was added during the rebalance");
+        return atomic_load(&s->nreplicated) > 0 ? outdated__mark(s) : NULL;
+}
+
+/* The place of a disk in p->outdated, or -1. */
+static int find_mark(const struct peers *p, const char *id)
+{
+        for (unsigned i = 0; i < p->noutdated; i++)
+                if (strcmp(p->outdated[i], id) == 0)
+                        return (int)i;
+        return -1;
+}
+
+/* The same for the disk at `path`. *ret_lock keeps other processes away from it. */
+static struct err *identify(struct store *s, const struct peers *p, const char *path, int *ret_lock, int *ret)
+{
+        struct mountpath_identity id;
+        *ret = -1;
+        if (p->noutdated == 0)
+                return NULL;
+        struct err *e = mountpath_lock(path, false, s->cluster_uuid, s->target_id, ret_lock, &id);
+        if (e == NULL)
+                *ret = find_mark(p, id.id);
+        else if (e->code != ERR_NOT_FOUND)
+                return e;
+        err_free(e);
+        return NULL;
+}
+
+/* Whether a disk in use has a version or a tombstone under this key. */
+static bool is_known(const struct mp_set *set, struct str key)
+{
+        for (unsigned i = 0; i < set->nall; i++) {
+                AUTO_RECORDS_VALUE struct records_value v = { STR_NONE, NULL };
+                struct record r;
+                AUTO_ERR struct err *e = records_get(set->mp[i]->records, RECORDS_OBJECTS, key, &v);
+                if (e == NULL)
+                        e = record_decode_brief(key, v.data, &r);
+                if (e == NULL && !r.moved)
+                        return true;
+        }
+        return false;
+}
+
+static struct err *check_record(struct store *s, const char *path, struct str k, struct str v)
+{
+        AUTO_BUF struct buf text = BUF_INIT;
+        struct obj_key key;
+        struct record r;
+        TRY(record_key_parse(k, &key));
+        TRY(record_decode_brief(k, v, &r));
+        if (!record_kept(&r) || key.bid & BID_SLICES || object_is_older(key.name) || store__dropped(s, key.bid))
+                return NULL;
+        /* The bucket may have been reduced to one copy since. */
+        bool replicated = r.revision_epoch != 0 || r.backup || store__is_replicated(s, key.bid);
+        if (!replicated || is_known(atomic_load(&s->set), k))
+                return NULL;
+        return err_new(ERR_CONFLICT,
+                       "%s is outdated and could bring deleted objects back. Attach it as an empty disk (orlop mountpath "
+                       "attach --anew), or add --force to use its data anyway. The node no longer has a record of %s",
+                       path, store__object_text(s, &key, &text));
+}
+
+static struct err *check_records(struct store *s, const char *path, struct records *records)
+{
+        struct records_iter *it;
+        struct err *e = NULL;
+        TRY(records_iter_new(records, RECORDS_OBJECTS, STR_NONE, STR_NONE, true, &it));
+        for (records_iter_seek(it, STR_NONE); e == NULL && records_iter_valid(it); records_iter_next(it))
+                e = check_record(s, path, records_iter_key(it), records_iter_value(it));
+        e = err_first(e, records_iter_error(it));
+        records_iter_free(it);
+        return e;
+}
+
+struct err *outdated__check(struct store *s, const char *path)
+{
+        AUTO_FD int lock = -1;
+        struct records *records;
+        struct peers p;
+        char dir[600];
+        int mark;
+        TRY(peers__load(s, &p));
+        TRY(identify(s, &p, path, &lock, &mark));
+        if (mark < 0)
+                return NULL;
+        log_info("%s is outdated: comparing its objects with those on the other disks", path);
+        (void)snprintf(dir, sizeof(dir), "%s/orlop/records", path);
+        TRY_WRAP(records_open(s->env, dir, true, &records), "mountpath %s", path);
+        struct err *e = check_records(s, path, records);
+        records_close(records);
+        return e;
+}
+
+struct err *store_mountpath_trust(struct store *s, const char *path)
+{
+        AUTO_FD int lock = -1;
+        struct peers p;
+        int mark;
+        LOCK_SCOPE(&s->lock);
+        TRY(peers__load(s, &p));
+        TRY(identify(s, &p, path, &lock, &mark));
+        if (mark < 0)
+                return NULL;
+        log_warn("%s is used although it is outdated: deleted objects can come back", path);
+        memmove(p.outdated[mark], p.outdated[--p.noutdated], sizeof(p.outdated[0]));
+        store__set_withdraw(s);
+        return peers__publish(s, &p);
+}
+
+struct err *outdated__disable(struct store *s)
+{
+        struct peers p = { .noutdated = 0 };
+        struct mountpath *newest; /* the marks on a disk that was absent are themselves outdated */
+        TRY(openings__newest(s, &newest));
+        if (newest != NULL)
+                TRY(peers__load_outdated(newest, &p));
+        for (unsigned i = 0; i < s->nmp; i++) {
+                struct mountpath *mp = s->mp[i];
+                if (!atomic_load(&mp->open) || find_mark(&p, mp->id) < 0)
+                        continue;
+                log_warn("%s was declared lost and is outdated, so it stays disabled. To check it and use it again, "
+                         "run `orlop mountpath enable %s`", mp->path, mp->path);
+                atomic_store(&mp->state, MOUNTPATH_DISABLED);
+                mountpath__close(mp);
+        }
+        return NULL;
+}

@@ -1,0 +1,23 @@
+/* store/disks/outdated.h (inside store): keeps a disk that was declared lost from bringing deleted objects back.
+ *
+ * While a disk is absent, its node keeps tombstones, so the disk can return. That protection ends when
+ * the node completes a rebalance without it, because other nodes then hold some of its names and purge
+ * their tombstones. It also ends when the node purges its own. The disk is marked as outdated first.
+ *
+ * An outdated disk returns only if the other disks have a record of each of its replicated names. Any
+ * other name was either deleted or lost, and only the operator can know which.
+ *
+ * The caller holds store.lock, or is alone. */
+#ifndef ORLOP_STORE_DISKS_OUTDATED_H
+#define ORLOP_STORE_DISKS_OUTDATED_H
+
+#include "store/engine.h"
+
+/* Marks all absent disks as outdated, durably. */
+MUST_CHECK struct err *outdated__mark(struct store *s);
+/* Checks the disk at `path`, which is not open. CONFLICT: it could bring a deleted object back. */
+MUST_CHECK struct err *outdated__check(struct store *s, const char *path);
+/* At startup: disables the outdated disks. They cannot be checked yet, because the buckets are unknown. */
+MUST_CHECK struct err *outdated__disable(struct store *s);
+
+#endif
