@@ -160,13 +160,12 @@ struct purge {
         void *arg;
 };
 
-/* A replaced disk is absent for ever, so tombstones cannot wait for it. The lock keeps the disk from
- * being checked against a tombstone that is about to go. */
+/* A replaced disk is absent for ever, so tombstones cannot wait for it. */
 static struct err *purge_despite_absence(struct store *s, struct mountpath *mp, struct commit_op *op)
 {
         LOCK_SCOPE(&s->lock);
         const struct mp_set *set = atomic_load(&s->set);
-        if (set->mixed || set->nunopened > 0 || set->losses != 0)
+        if (set->mixed || set->nunopened > 0 || set->losses != 0 || s->returning > 0)
                 return err_static(ERR_NOT_FOUND);
         TRY(outdated__mark(s));
         return store__commit(mp, op);

@@ -2,6 +2,7 @@
 #include "store/disks/outdated.h"
 
 #include <stdio.h>
+#include <unistd.h>
 
 #include "store/bucket_names.h"
 #include "store/content/identity.h"
@@ -28,7 +29,7 @@ uint64_t store_disks_joined(struct store *s)
 struct err *store_rebalanced(struct store *s, uint64_t joined)
 {
         LOCK_SCOPE(&s->lock);
-        if (joined != store_disks_joined(s))
+        if (joined != store_disks_joined(s) || s->returning > 0)
                 return err_new(ERR_BUSY, "a disk was added during the rebalance");
         return atomic_load(&s->nreplicated) > 0 ? outdated__mark(s) : NULL;
 }
@@ -42,35 +43,73 @@ static int find_mark(const struct peers *p, const char *id)
         return -1;
 }
 
-/* The same for the disk at `path`. *ret_lock keeps other processes away from it. */
-static struct err *identify(struct store *s, const struct peers *p, const char *path, int *ret_lock, int *ret)
+struct err *outdated__refuse(const struct peers *p, const struct mountpath *mp)
 {
-        struct mountpath_identity id;
-        *ret = -1;
-        if (p->noutdated == 0)
+        if (find_mark(p, mp->id) < 0)
                 return NULL;
-        struct err *e = mountpath_lock(path, false, s->cluster_uuid, s->target_id, ret_lock, &id);
-        if (e == NULL)
-                *ret = find_mark(p, id.id);
-        else if (e->code != ERR_NOT_FOUND)
-                return e;
-        err_free(e);
+        return err_new(ERR_BUSY, "%s is outdated, and its check was disturbed: try again", mp->path);
+}
+
+/* A disk that is not open, and that an operator wants to use. */
+struct candidate {
+        struct mountpath_identity identity;
+        int lock;
+        bool marked;
+};
+
+/* Until end_return(), no tombstone is purged and no rebalance completes, so a check stays true. A disk
+ * that cannot be identified counts as unmarked: opening it reports the cause. */
+static struct err *begin_return(struct store *s, const char *path, struct candidate *ret)
+{
+        struct peers p;
+        LOCK_SCOPE(&s->lock);
+        ret->marked = false;
+        TRY(peers__load(s, &p));
+        if (p.noutdated == 0)
+                return NULL;
+        AUTO_ERR struct err *e = mountpath_lock(path, false, s->cluster_uuid, s->target_id, &ret->lock, &ret->identity);
+        if (e != NULL)
+                return NULL;
+        ret->marked = find_mark(&p, ret->identity.id) >= 0;
+        if (ret->marked)
+                s->returning++;
+        else
+                close(ret->lock);
         return NULL;
 }
 
-/* Whether a disk in use has a version or a tombstone under this key. */
-static bool is_known(const struct mp_set *set, struct str key)
+/* For a marked disk. Removes the mark, unless there is a refusal, which it returns. */
+static struct err *end_return(struct store *s, const struct candidate *c, struct err *refusal)
 {
-        for (unsigned i = 0; i < set->nall; i++) {
+        struct peers p;
+        LOCK_SCOPE(&s->lock);
+        s->returning--;
+        close(c->lock);
+        TRY(refusal);
+        TRY(peers__load(s, &p));
+        int mark = find_mark(&p, c->identity.id);
+        if (mark < 0)
+                return NULL;
+        memmove(p.outdated[mark], p.outdated[--p.noutdated], sizeof(p.outdated[0]));
+        store__set_withdraw(s);
+        return peers__publish(s, &p);
+}
+
+/* Whether a disk in use has a version or a tombstone under this key. */
+static bool is_known(struct store *s, struct str key)
+{
+        struct mp_set *set = store__set_enter(s);
+        bool known = false;
+        for (unsigned i = 0; i < 2 * set->nall && !known; i++) { /* twice, because a resilver may be moving it */
                 AUTO_RECORDS_VALUE struct records_value v = { STR_NONE, NULL };
                 struct record r;
-                AUTO_ERR struct err *e = records_get(set->mp[i]->records, RECORDS_OBJECTS, key, &v);
+                AUTO_ERR struct err *e = records_get(set->mp[i % set->nall]->records, RECORDS_OBJECTS, key, &v);
                 if (e == NULL)
                         e = record_decode_brief(key, v.data, &r);
-                if (e == NULL && !r.moved)
-                        return true;
+                known = e == NULL && !r.moved;
         }
-        return false;
+        store__set_leave(set);
+        return known;
 }
 
 static struct err *check_record(struct store *s, const char *path, struct str k, struct str v)
@@ -84,7 +123,7 @@ static struct err *check_record(struct store *s, const char *path, struct str k,
                 return NULL;
         /* The bucket may have been reduced to one copy since. */
         bool replicated = r.revision_epoch != 0 || r.backup || store__is_replicated(s, key.bid);
-        if (!replicated || is_known(atomic_load(&s->set), k))
+        if (!replicated || is_known(s, k))
                 return NULL;
         return err_new(ERR_CONFLICT,
                        "%s is outdated and could bring deleted objects back. Attach it as an empty disk (orlop mountpath "
@@ -106,37 +145,30 @@ static struct err *check_records(struct store *s, const char *path, struct recor
 
 struct err *outdated__check(struct store *s, const char *path)
 {
-        AUTO_FD int lock = -1;
+        struct candidate c;
         struct records *records;
-        struct peers p;
         char dir[600];
-        int mark;
-        TRY(peers__load(s, &p));
-        TRY(identify(s, &p, path, &lock, &mark));
-        if (mark < 0)
+        TRY(begin_return(s, path, &c));
+        if (!c.marked)
                 return NULL;
         log_info("%s is outdated: comparing its objects with those on the other disks", path);
         (void)snprintf(dir, sizeof(dir), "%s/orlop/records", path);
-        TRY_WRAP(records_open(s->env, dir, true, &records), "mountpath %s", path);
-        struct err *e = check_records(s, path, records);
-        records_close(records);
-        return e;
+        struct err *e = records_open(s->env, dir, true, &records);
+        if (e == NULL) {
+                e = check_records(s, path, records);
+                records_close(records);
+        }
+        return end_return(s, &c, e);
 }
 
 struct err *store_mountpath_trust(struct store *s, const char *path)
 {
-        AUTO_FD int lock = -1;
-        struct peers p;
-        int mark;
-        LOCK_SCOPE(&s->lock);
-        TRY(peers__load(s, &p));
-        TRY(identify(s, &p, path, &lock, &mark));
-        if (mark < 0)
+        struct candidate c;
+        TRY(begin_return(s, path, &c));
+        if (!c.marked)
                 return NULL;
         log_warn("%s is used although it is outdated: deleted objects can come back", path);
-        memmove(p.outdated[mark], p.outdated[--p.noutdated], sizeof(p.outdated[0]));
-        store__set_withdraw(s);
-        return peers__publish(s, &p);
+        return end_return(s, &c, NULL);
 }
 
 struct err *outdated__disable(struct store *s)

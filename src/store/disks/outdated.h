@@ -5,18 +5,20 @@
  * their tombstones. It also ends when the node purges its own. The disk is marked as outdated first.
  *
  * An outdated disk returns only if the other disks have a record of each of its replicated names. Any
- * other name was either deleted or lost, and only the operator can know which.
- *
- * The caller holds store.lock, or is alone. */
+ * other name was either deleted or lost, and only the operator can know which. */
 #ifndef ORLOP_STORE_DISKS_OUTDATED_H
 #define ORLOP_STORE_DISKS_OUTDATED_H
 
+#include "store/disks/mountpath.h"
 #include "store/engine.h"
 
-/* Marks all absent disks as outdated, durably. */
+/* Marks all absent disks as outdated, durably. The caller holds store.lock. */
 MUST_CHECK struct err *outdated__mark(struct store *s);
-/* Checks the disk at `path`, which is not open. CONFLICT: it could bring a deleted object back. */
+/* Checks the disk at `path` if it is marked, and removes the mark. CONFLICT: it could bring a deleted object
+ * back. This reads all of its records, so the caller must not hold store.lock. */
 MUST_CHECK struct err *outdated__check(struct store *s, const char *path);
+/* BUSY if a disk that was just opened is still marked in `p`, which was loaded before. */
+MUST_CHECK struct err *outdated__refuse(const struct peers *p, const struct mountpath *mp);
 /* At startup: disables the outdated disks. They cannot be checked yet, because the buckets are unknown. */
 MUST_CHECK struct err *outdated__disable(struct store *s);
 

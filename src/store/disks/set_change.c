@@ -64,8 +64,11 @@ static struct err *remember_change(struct store *s, const char *gone, struct pee
 static struct err *join(struct store *s, struct mountpath *mp)
 {
         struct peers p;
+        TRY(peers__load(s, &p));
         TRY(mountpath__open(mp, MOUNTPATH_MAKE_INSIDE));
         struct err *e = openings__check(s, mp);
+        if (!e)
+                e = outdated__refuse(&p, mp);
         if (!e)
                 e = store__drop_load(s, mp);
         if (!e)
@@ -95,7 +98,6 @@ static struct err *join(struct store *s, struct mountpath *mp)
 /* Withdraws, joins, publishes; on error the old set goes on. */
 static struct err *join_withdrawn(struct store *s, struct mountpath *mp)
 {
-        TRY(outdated__check(s, mp->path));
         store__set_withdraw(s);
         atomic_fetch_add(&s->joined, 1);
         struct err *e = join(s, mp);
@@ -125,6 +127,7 @@ static struct err *check_attach(struct store *s, const char *path)
 struct err *store_mountpath_attach(struct store *s, const char *path, const char *label)
 {
         ASSERT_MAY_BLOCK();
+        TRY(outdated__check(s, path));
         LOCK_SCOPE(&s->lock);
         TRY_WRAP(check_attach(s, path), "attach mountpath %s", path);
         struct mountpath *mp = find_any(s, path);
@@ -146,6 +149,7 @@ struct err *store_mountpath_attach(struct store *s, const char *path, const char
 struct err *store_mountpath_enable(struct store *s, const char *path, bool *ret_changed)
 {
         ASSERT_MAY_BLOCK();
+        TRY(outdated__check(s, path));
         LOCK_SCOPE(&s->lock);
         struct mountpath *mp = find(s, path);
         if (!mp)
