@@ -365,6 +365,24 @@ static void a_large_batch_is_not_repeated_with_each_heartbeat(void **state)
         assert_in_range(st.bytes_sent / ((uint64_t)ENTRIES * SIZE), 1, allowed);
 }
 
+/* It receives commands and changes of the voters in one message. */
+static void a_voter_that_caught_up_can_change_the_voters(void **state)
+{
+        (void)state;
+        grow_to(3);
+        uint64_t late = the_leader() % 3 + 1;
+        node_close(late);
+        for (unsigned i = 0; i < 10; i++)
+                put_anywhere("key", "before the change");
+        add_node(4);
+        clock_sleep_ns(NS_PER_MS * 10 * heartbeat_ms); /* newer messages displace those that wait for its connection */
+        node_open(late, false);
+        assert_all_agree();
+        for (uint64_t leader; (leader = the_leader()) != late;)
+                err_free(engine_transfer(nodes[leader].e, late, soon(10)));
+        assert_ok(engine_voter_remove(nodes[late].e, 4, soon(20)));
+}
+
 #define T(f) cmocka_unit_test_setup_teardown(f, nodes_setup, nodes_teardown)
 
 int main(void)
@@ -378,6 +396,7 @@ int main(void)
                 T(grow_hand_over_and_shrink_under_load),
                 T(one_that_is_far_behind_gets_a_snapshot),
                 T(a_large_batch_is_not_repeated_with_each_heartbeat),
+                T(a_voter_that_caught_up_can_change_the_voters),
                 T(closing_ends_what_waits),
                 T(the_lost_quorum_is_recovered_on_purpose),
                 T(it_can_be_looked_at_without_being_changed),

@@ -2,7 +2,7 @@
  * calls in front of its raft_io.
  *
  *   - what arrives is counted for freshness; a snapshot is verified before libraft stores it, and waits while our own is being
- *     written (libraft 0.22.1 would follow a null pointer);
+ *     written (libraft 0.22.1 would follow a null pointer); a change of the voters is delivered as the first entry of a message;
  *   - what is sent is counted, and refused once we close (a snapshot that was being read would meet an assertion);
  *     a large batch of entries is repeated only after a while. */
 #include <unistd.h>
@@ -229,6 +229,28 @@ void raft__release_held(struct raft_core *c)
         c->recv(&c->io, &m);
 }
 
+/* libraft 0.22.1 records a change of the voters under the index of its message's first new entry. With a wrong
+ * index the change never counts as committed: snapshots get the previous voters, and as the leader this voter
+ * can make no further change. So the message ends before such an entry, and the leader sends the rest again.
+ *
+ * It also forgets a change if the next one arrives in the message that commits it. A heartbeat commits it first. */
+static void receive_entries(struct raft_core *c, struct raft_io *io, struct raft_message *m)
+{
+        struct raft_append_entries *a = &m->append_entries;
+        raft_index committed = raft_commit_index(&c->raft);
+
+        for (unsigned i = 1; i < a->n_entries; i++)
+                if (a->entries[i].type == RAFT_CHANGE && a->prev_log_index + i >= committed)
+                        a->n_entries = i;
+        if (a->n_entries > 0 && a->entries[0].type == RAFT_CHANGE && a->prev_log_index > committed) {
+                struct raft_message heartbeat = *m;
+                heartbeat.append_entries.entries = NULL;
+                heartbeat.append_entries.n_entries = 0;
+                c->recv(io, &heartbeat);
+        }
+        c->recv(io, m);
+}
+
 static void receive(struct raft_io *io, struct raft_message *m)
 {
         struct raft_core *c = CONTAINER_OF(io, struct raft_core, io);
@@ -237,6 +259,8 @@ static void receive(struct raft_io *io, struct raft_message *m)
                 raft_fresh_heard(&c->fresh, m->server_id, clock_mono_ns());
         if (m->type == RAFT_INSTALL_SNAPSHOT && !c->closing)
                 receive_install(c, io, m);
+        else if (m->type == RAFT_APPEND_ENTRIES && !c->closing)
+                receive_entries(c, io, m);
         else
                 c->recv(io, m);
         if (!c->closing)
