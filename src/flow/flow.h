@@ -102,6 +102,11 @@ struct flow_put_options {
          * has CUSTOM_SEALED at the begin: then the bytes are ciphertext already. Borrowed until the begin returns. */
         const struct data_key *key;
 };
+/* What a write has stored, on this node or another. */
+struct flow_written {
+        uint64_t size;
+        struct stamp stamp;
+};
 struct flow_put;
 /* Begins a write. NO_SPACE. */
 MUST_CHECK struct err *flow_put_begin(struct node *n, const struct bucket *b, struct str name, const struct flow_put_options *o, struct flow_put **ret);
@@ -201,7 +206,7 @@ bool flow_uploads_are_replicated(const struct snapshot *s, const struct bucket *
 /* The packed pairs that it was started with; in the arena. */
 MUST_CHECK struct err *flow_upload_custom(struct node *n, const struct bucket *b, struct str name, struct str id, struct arena *a, struct str *ret);
 /* Makes the listed parts (ascending) the object, here or at its owner. Of o (may be null) custom, merged into the pairs of the upload, cond and parts_suffice count.
- * On error the upload stays. *ret_stamp (may be null): of the object, 0 when another node has it. */
+ * On error the upload stays. *ret_stamp (may be null): of the object. */
 MUST_CHECK struct err *flow_upload_complete(struct node *n, const struct bucket *b, struct str name, struct str id, const unsigned *parts, unsigned nparts,
                                             const struct flow_put_options *o, struct stamp *ret_stamp);
 /* Drops it. UPLOAD_NOT_FOUND, NOT_OWNER. */

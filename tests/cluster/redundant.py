@@ -9,6 +9,8 @@ import time
 
 from lib.orlop import BINARY, until
 
+VERSIONING = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
+
 
 def orlop(c, *args, check=True):
     member = next(m for m in c.proxies if m.alive())

@@ -271,13 +271,16 @@ static struct err *complete_here(struct completion *c, struct stamp *ret_stamp)
         return NULL;
 }
 
-static struct err *complete_away(struct completion *c)
+static struct err *complete_away(struct completion *c, struct stamp *ret_stamp)
 {
+        struct flow_written written;
         AUTO_BUF struct buf pairs = BUF_INIT;
         TRY(all_pairs(c, false, &pairs));
         struct flow_put_options o = { .size = (int64_t)c->source.size, .custom = buf_str(&pairs), .has_custom = true,
                                       .custom_replace = true, .cond = c->cond };
-        return flow__write_anywhere(c->node, c->bucket, c->upload.key.name, &o, &c->source, NULL);
+        TRY(flow__write_anywhere(c->node, c->bucket, c->upload.key.name, &o, &c->source, &written));
+        *ret_stamp = written.stamp;
+        return NULL;
 }
 
 static struct err *complete(struct completion *c, unsigned n, bool parts_suffice, struct stamp *ret_stamp)
@@ -295,7 +298,7 @@ static struct err *complete(struct completion *c, unsigned n, bool parts_suffice
         /* A replicated upload has moved with its object, and only the new owner may finish it. */
         if (err_code(e) == ERR_NOT_OWNER && (!here || !c->upload.replicated)) {
                 err_free(e);
-                e = complete_away(c);
+                e = complete_away(c, ret_stamp);
         }
         TRY(e);
         log_err(LOG_WARN, LOG_FOLDER, flow__upload_drop(&c->upload), "a completed upload could not be removed from the list");

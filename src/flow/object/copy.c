@@ -180,13 +180,13 @@ struct err *flow_promote_file(struct node *n, const struct bucket *b, struct str
         if (!overwrite)
                 o.cond.kind = COND_ABSENT;
         struct flow_source source = { .size = (uint64_t)st.st_size, .fd = fd };
-        uint64_t bytes = 0;
-        struct err *e = flow__write_anywhere(n, b, name, &o, &source, &bytes);
+        struct flow_written written = { .size = 0 };
+        struct err *e = flow__write_anywhere(n, b, name, &o, &source, &written);
         bool kept = !overwrite && err_code(e) == ERR_PRECONDITION;
         if (e != NULL && !kept)
                 return e;
         err_free(e);
         *ret_stored = !kept;
-        *ret_bytes = kept ? 0 : bytes;
+        *ret_bytes = written.size;
         return NULL;
 }

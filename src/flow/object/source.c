@@ -61,7 +61,7 @@ static struct err *to_put(void *put, const void *p, size_t n)
 }
 
 struct err *flow__write_here(struct node *n, const struct bucket *b, struct str name,
-                             const struct flow_put_options *o, const struct flow_source *s, uint64_t *ret_bytes)
+                             const struct flow_put_options *o, const struct flow_source *s, struct flow_written *ret)
 {
         struct flow_put *put;
         TRY(flow_put_begin(n, b, name, o, &put));
@@ -75,14 +75,14 @@ struct err *flow__write_here(struct node *n, const struct bucket *b, struct str 
         struct obj_meta done;
         bool noop;
         TRY(flow_put_commit(put, &a, &done, &noop));
-        if (ret_bytes != NULL)
-                *ret_bytes = done.size;
+        if (ret != NULL)
+                *ret = (struct flow_written){ done.size, done.stamp };
         return NULL;
 }
 
 /* NOT_OWNER: it is ours by now, or the other does not think that it is his. */
 static struct err *write_away(struct node *n, const struct bucket *b, struct str name,
-                              const struct flow_put_options *o, const struct flow_source *s, uint64_t *ret_bytes)
+                              const struct flow_put_options *o, const struct flow_source *s, struct flow_written *ret)
 {
         AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(n->cluster);
         uint64_t digest = snapshot_digest(b, name);
@@ -98,19 +98,19 @@ static struct err *write_away(struct node *n, const struct bucket *b, struct str
         if (flow_key_exists(o->key) && snap->feature_level < FEATURE_LEVEL_REDUNDANCY) /* the owner might store plaintext */
                 return err_new(ERR_UNSUPPORTED, "an encrypted result requires a finished upgrade: run orlop cluster upgrade finish");
         TRY(flow__check_fence(n, snap));
-        return flow__peer_write(n, m, b, name, o, s, ret_bytes);
+        return flow__peer_write(n, m, b, name, o, s, ret);
 }
 
 struct err *flow__write_anywhere(struct node *n, const struct bucket *b, struct str name,
                                  const struct flow_put_options *o, const struct flow_source *source,
-                                 uint64_t *ret_bytes)
+                                 struct flow_written *ret)
 {
         for (int64_t deadline = 0;;) {
                 struct err *e = flow__check_owner(n, b, name);
                 bool away = e != NULL;
                 err_free(e);
-                e = away ? write_away(n, b, name, o, source, ret_bytes) :
-                           flow__write_here(n, b, name, o, source, ret_bytes);
+                e = away ? write_away(n, b, name, o, source, ret) :
+                           flow__write_here(n, b, name, o, source, ret);
                 if (!flow__ask_again(&deadline, &e))
                         return e;
         }

@@ -6,15 +6,14 @@
 #include "base/stream.h"
 #include "flow/own/source.h"
 
-/* An ordinary write of this key by its owner, be it this node or another. ret (may be null) gets
- * the size stored. */
+/* An ordinary write of this key by its owner, be it this node or another. ret may be null. */
 MUST_CHECK struct err *flow__write_anywhere(struct node *n, const struct bucket *b, struct str name,
                                             const struct flow_put_options *o,
-                                            const struct flow_source *source, uint64_t *ret_bytes);
+                                            const struct flow_source *source, struct flow_written *ret);
 /* The same by this node, which owns the key: NOT_OWNER. */
 MUST_CHECK struct err *flow__write_here(struct node *n, const struct bucket *b, struct str name,
                                         const struct flow_put_options *o,
-                                        const struct flow_source *source, uint64_t *ret_bytes);
+                                        const struct flow_source *source, struct flow_written *ret);
 /* Makes a write, whose key may be that of an older version, keep the born, has_id, mtime_ns and version of `as`, which is
  * borrowed until the end. It gets no default retention. The commit can fail with PRECONDITION (put_attrs.born). */
 void flow__put_date(struct flow_put *p, const struct obj_meta *as);

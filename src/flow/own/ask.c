@@ -340,7 +340,7 @@ static void add_cause(struct buf *target)
 }
 
 struct err *flow__peer_write(struct node *n, const struct cluster_member *m, const struct bucket *b, struct str name,
-                             const struct flow_put_options *o, const struct flow_source *s, uint64_t *ret_bytes)
+                             const struct flow_put_options *o, const struct flow_source *s, struct flow_written *ret)
 {
         AUTO_BUF struct buf target = BUF_INIT, answer = BUF_INIT;
         AUTO_ARENA struct arena a;
@@ -370,8 +370,8 @@ struct err *flow__peer_write(struct node *n, const struct cluster_member *m, con
         e = flow__peer_err(e, m->id);
         TRY(begun ? e : expect_failover(n, b, e));
         TRY(flow__peer_err(decode_copy(buf_str(&answer), &a, &done), m->id));
-        if (ret_bytes != NULL)
-                *ret_bytes = s->size;
+        if (ret != NULL)
+                *ret = (struct flow_written){ s->size, done.meta.stamp };
         return NULL;
 }
 

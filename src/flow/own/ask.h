@@ -43,7 +43,7 @@ MUST_CHECK struct err *flow__peer_open(struct node *n, const struct rpc_peer *pe
 MUST_CHECK struct err *flow__peer_write(struct node *n, const struct cluster_member *m,
                                         const struct bucket *b, struct str name,
                                         const struct flow_put_options *o,
-                                        const struct flow_source *s, uint64_t *ret_bytes);
+                                        const struct flow_source *s, struct flow_written *ret);
 /* One object on its way. */
 struct flow_sending {
         struct parcel parcel;

@@ -144,7 +144,11 @@ struct err *flow_spool_store(struct node *n, const struct flow_spool *s, const s
                 TRY(flow_key_new(n, &s->protection, NULL, false, &key));
                 o.key = &key;
         }
-        return flow__write_anywhere(n, b, name, &o, &source, ret_bytes);
+        struct flow_written written;
+        TRY(flow__write_anywhere(n, b, name, &o, &source, &written));
+        if (ret_bytes != NULL)
+                *ret_bytes = written.size;
+        return NULL;
 }
 
 void flow_spool_free(struct flow_spool *s)
