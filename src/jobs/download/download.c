@@ -15,6 +15,7 @@
 #include "flow/hub/hub.h"
 #include "jobs/core/job.h"
 #include "jobs/core/launch.h"
+#include "jobs/core/repeat.h"
 #include "jobs/kinds/kinds.h"
 #include "os/clock.h"
 #include "os/crew.h"
@@ -257,6 +258,8 @@ static struct err *store(struct fetch *f, struct body *r, enum download_outcome 
         TRY(job__bucket(f->d->job, f->d->plan->bid, &snap, &b));
         TRY(describe(r, &seen, &custom));
         TRY(is_there(f, b, buf_str(&seen), &same));
+        if (!same)
+                TRY(job__must_not_repeat(f->d->job, f->d->plan, b, f->link->name, &same));
         *ret = same ? DOWNLOAD_SKIPPED : DOWNLOAD_STORED;
         if (same)
                 return NULL;

@@ -13,6 +13,7 @@
 
 #include "jobs/core/job.h"
 #include "jobs/core/launch.h"
+#include "jobs/core/repeat.h"
 #include "jobs/kinds/kinds.h"
 
 #define SYNC_MAX 16
@@ -31,6 +32,7 @@ struct walk {
         struct err *(*visit)(struct walk *w, const char *path, struct str below);
         struct node *node;
         struct job *job; /* null: synchronous */
+        const struct job_plan *plan;
         unsigned count, depth;
         struct buf path; /* the directory being read, absolute */
         /* In a cluster: files that owners are asked about together. */
@@ -132,12 +134,16 @@ static struct err *store_file(struct walk *w, const char *path, struct str name)
         AUTO_FD int dir = -1;
         const char *base;
         uint64_t bytes = 0;
-        bool stored = false;
+        bool stored = false, skip = false;
         struct err *e;
 
         if (!b)
                 return err_new(ERR_BUCKET_NOT_FOUND, "the bucket was destroyed meanwhile");
         TRY(object_name_check(name));
+        if (w->job && w->p->overwrite)
+                TRY(job__must_not_repeat(w->job, w->plan, b, name, &skip));
+        if (skip)
+                return NULL;
         e = open_parent(path, &dir, &base);
         if (!e)
                 e = flow_promote_file(w->node, b, name, dir, base, w->p->overwrite, &stored, &bytes);
@@ -361,7 +367,7 @@ static struct err *promote(struct job *j, void *arg)
         const struct job_promote_options *o = &plan->promote;
         struct promote p = { .bid = plan->bid, .recursive = o->recursive, .overwrite = o->overwrite,
                              .delete_source = o->delete_source };
-        struct walk w = { .p = &p, .visit = visit_store, .node = job_node(j), .job = j };
+        struct walk w = { .p = &p, .visit = visit_store, .node = job_node(j), .job = j, .plan = plan };
         struct stat st;
 
         struct err *e = check_source(o->source);
