@@ -426,6 +426,15 @@ int cli__run_props_show(struct cli *c, const struct cli_args *a)
         return cli__print_settings(c, DESCRIBE_BUCKET, json, a->npos > 1 ? a->pos[1] : NULL, cli_has(a, "all"));
 }
 
+/* A rebalance converts the objects then, and the response names no job. */
+static bool sets_redundancy(const struct cli_args *a)
+{
+        for (unsigned i = 1; i < a->npos; i++)
+                if (strstr(a->pos[i], "redundancy") != NULL)
+                        return true;
+        return false;
+}
+
 int cli__run_props_set(struct cli *c, const struct cli_args *a)
 {
         struct cli_uri u;
@@ -453,8 +462,10 @@ int cli__run_props_set(struct cli *c, const struct cli_args *a)
         cli__keys_warn(DESCRIBE_BUCKET, a->pos + 1, a->npos - 1);
         if (job[0])
                 return cli__job_started(c, a, "change of properties", job);
-        cli__done(c, uri, "changed");
-        return CLI_OK;
+        code = cli_has(a, "wait") && sets_redundancy(a) ? cli__wait_rebalance(c, a) : CLI_OK;
+        if (!code)
+                cli__done(c, uri, "changed");
+        return code;
 }
 
 int cli__run_props_reset(struct cli *c, const struct cli_args *a)

@@ -160,6 +160,23 @@ static bool is_waiting(struct cli *c, const struct cli_args *a, enum awaited whi
         return false;
 }
 
+/* Whether the health report has this flag for any node. */
+static bool any_node_has(struct cli *c, const char *flag)
+{
+        AUTO_JSON json_t *health = cli__health_of_nodes(c);
+        const json_t *nodes = json_object_get(health, "nodes");
+        for (size_t i = 0; i < json_array_size(nodes); i++)
+                if (json_is_true(json_object_get(json_array_get(nodes, i), flag)))
+                        return true;
+        return false;
+}
+
+/* Whether a rebalance is still to come. A command about certain nodes does not wait for the disks of others. */
+static bool is_due(struct cli *c, const struct cli_args *a, bool is_orlop)
+{
+        return (is_orlop && a->npos == 0 && any_node_has(c, "rebalance_due")) || is_waiting(c, a, ALSO_NODES_UP, is_orlop);
+}
+
 /* Whether the set of targets has changed again, so that another rebalance takes over. */
 static bool is_superseded(struct cli *c, const struct moved *m)
 {
@@ -187,9 +204,9 @@ static int wait_rebalance(struct cli *c, const struct cli_args *a, const char *i
                         id = "";
                         m->failed = false;
                 }
-                if (code == CLI_NOT_FOUND && is_waiting(c, a, ALSO_NODES_UP, first_state != NULL))
+                if (code == CLI_NOT_FOUND && is_due(c, a, first_state != NULL))
                         code = CLI_OK; /* the next part is about to start */
-                else if (code || (!m->running && (m->failed || !is_waiting(c, a, ALSO_NODES_UP, first_state != NULL))))
+                else if (code || (!m->running && (m->failed || !is_due(c, a, first_state != NULL))))
                         break;
                 atomic_store(&p.done, m->objects);
                 atomic_store(&p.bytes, m->bytes);
@@ -208,6 +225,12 @@ static int wait_rebalance(struct cli *c, const struct cli_args *a, const char *i
                 code = CLI_FAILED;
         }
         return code;
+}
+
+int cli__wait_rebalance(struct cli *c, const struct cli_args *a)
+{
+        struct moved m = { .objects = 0 };
+        return is_waiting(c, a, ALSO_NODES_UP, true) ? wait_rebalance(c, a, "", &m) : CLI_OK;
 }
 
 /* ---- what a change reports ---- */
@@ -253,12 +276,7 @@ static int wait_uploads(struct cli *c)
 /* Whether a decommissioned node stays in the cluster because it may store slices that are needed. */
 static bool slices_awaited(struct cli *c)
 {
-        AUTO_JSON json_t *health = cli__health_of_nodes(c);
-        const json_t *nodes = json_object_get(health, "nodes");
-        for (size_t i = 0; i < json_array_size(nodes); i++)
-                if (json_is_true(json_object_get(json_array_get(nodes, i), "slices")))
-                        return true;
-        return false;
+        return any_node_has(c, "slices");
 }
 
 static int wait_slices(struct cli *c)

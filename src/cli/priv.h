@@ -293,6 +293,8 @@ void cli__cluster_pending(const json_t *state, struct buf *names, unsigned *ret_
 
 /* The health report without buckets; null when the server has none. The caller json_decref()s, here and below. */
 json_t *cli__health_of_nodes(struct cli *c);
+/* Waits until all targets that are up have completed their rebalance. Returns an exit code. */
+int cli__wait_rebalance(struct cli *c, const struct cli_args *a);
 /* Prints what keeps a rebalance or a decommission from completing, and returns those texts; null when it is not known. */
 json_t *cli__health_blockers(struct cli *c);
 /* Prints which objects are unavailable without a node, and returns the report's rows of their buckets; null when it is not known. */

@@ -350,6 +350,8 @@ void cluster_set_stamps(struct cluster *c, uint64_t (*largest)(void *arg), void 
 
 /* This target has nothing that is not its own under this epoch (rule 4). Told to the leader; another epoch by now: CONFLICT. */
 MUST_CHECK struct err *cluster_report_clean(struct cluster *c, uint64_t epoch);
+/* Has the primary begin an epoch with the same targets, so that all of them rebalance. Requires a finished upgrade. */
+MUST_CHECK struct err *cluster_renew_epoch(struct cluster *c);
 
 /* Leader: a token for one joiner or several; text in an arena string of the caller's buffer. ttl_ns > 0; uses 1 to 1,000. */
 MUST_CHECK struct err *cluster_token_new(struct cluster *c, int64_t ttl_ns, unsigned uses, struct buf *ret_text);

@@ -148,6 +148,8 @@ struct store {
         _Atomic uint64_t losses, whole; /* whole: of which losses this node's own keys are here again */
         _Atomic uint64_t joined;        /* store_disks_joined() */
         unsigned returning;             /* under lock: outdated disks that are being checked */
+        unsigned accepted;              /* under lock: those that have passed, and have not joined yet */
+        _Atomic uint64_t returns;       /* store_outdated_returns() */
         _Atomic bool may_return;        /* a disk that is away was not given up */
         _Atomic int64_t losses_ns;      /* wall clock: when the last of them was met */
         store_mend_fn *mend; /* null: nobody can; set once */

@@ -25,6 +25,10 @@ uint64_t store_disks_joined(struct store *s);
 /* Must succeed before the node reports a complete rebalance, which outdates its absent disks. `joined` is
  * store_disks_joined() from before the pass. BUSY: the pass may have missed a disk and must be repeated. */
 MUST_CHECK struct err *store_rebalanced(struct store *s, uint64_t joined);
+/* Returns how many outdated disks have returned, less those that were announced to the cluster. */
+uint64_t store_outdated_returns(struct store *s);
+/* Subtracts from that number. */
+void store_returns_announced(struct store *s, uint64_t count);
 /* As store_purge(), in the replicated buckets only. While a disk that was declared lost is absent,
  * tombstones stay seven days longer. */
 MUST_CHECK struct err *store_purge_names(struct store *s, uint64_t hlc_before, bool (*go_on)(void *arg), void *arg,

@@ -150,9 +150,10 @@ static void add_nodes(struct report *r)
                 const struct cluster_member *m = &r->snap->members[i];
                 const json_t *share = json_array_get(r->shares, i);
                 const char *state = json_is_object(share) ? "up" : m->up ? "unreachable" : "down";
-                json_array_append_new(r->nodes, json_pack("{s:s, s:s, s:s, s:s, s:I, s:s, s:I, s:b}", "id", m->id, "proxy", m->proxy, "target", m->target,
+                json_array_append_new(r->nodes, json_pack("{s:s, s:s, s:s, s:s, s:I, s:s, s:I, s:b, s:b}", "id", m->id, "proxy", m->proxy, "target", m->target,
                                                           "state", state, "down_since_ns", (json_int_t)m->down_ns, "version", text(share, "version"),
                                                           "uploads", (json_int_t)number(share, "uploads"),
+                                                          "rebalance_due", json_is_true(json_object_get(share, "rebalance_due")),
                                                           "slices", add_slice_blocker(r, m, needs)));
                 json_t *known = !json_is_object(share) && may_store(r->snap, m) ? report_recall(r->api->counts, m->target) : NULL;
                 json_array_append_new(r->recalled, known != NULL ? known : json_null());

@@ -5,6 +5,7 @@
 #include "api/admin/report.h"
 #include "api/state.h"
 #include "flow/replica/health.h"
+#include "jobs/kinds/kinds.h"
 #include "orlop_version.h"
 #include "os/clock.h"
 
@@ -49,6 +50,7 @@ static struct err *add_rebalance(struct api *a, const struct snapshot *s, const 
         struct job_snap *newest;
         unsigned n;
         arena_init(&arena, 0, 0);
+        json_object_set_new(share, "rebalance_due", json_boolean(jobs_disks_await_rebalance(a->jobs, s)));
         TRY(jobs_query(a->jobs, &query, &arena, &newest, &n));
         if (n == 0 || newest->epoch != s->placement.epoch)
                 return NULL;

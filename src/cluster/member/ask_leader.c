@@ -8,6 +8,7 @@
 #include "cluster/state/change_frame.h"
 #include "cluster/state/instance.h"
 #include "cluster/state/publish.h"
+#include "cluster/state/redundancy.h"
 #include "cluster/unreachable.h"
 #include "os/clock.h"
 #include "os/random.h"
@@ -99,6 +100,37 @@ static struct err *handle_clean(struct rpc_req *rq)
         uint64_t epoch = (uint64_t)json_integer_value(json_object_get(j, "epoch"));
         /* A target of an earlier release takes the response to mean that its report is recorded. */
         TRY(json_is_true(json_object_get(j, "gather")) ? gather_report(m, x->id, epoch) : clean(m->c, x->target, epoch));
+        return rpc_reply_json(rq, json_object());
+}
+
+static struct err *renew(struct cluster *c)
+{
+        AUTO_CHANGE struct change ch = { .c = NULL };
+        TRY(cluster__change_begin(c, &ch));
+        TRY(cluster__redundancy_begin_epoch(&ch.next));
+        return cluster__change_commit(&ch);
+}
+
+struct err *cluster_renew_epoch(struct cluster *c)
+{
+        int64_t deadline = clock_mono_ns() + RELAY_WAIT_NS;
+        struct rpc_peer p;
+        if (c->many == NULL || cluster__many_leads(c->many))
+                return renew(c);
+        if (!cluster__leader_peer(c, &p))
+                return err_new(ERR_UNAVAILABLE, "no primary is known");
+        TRY(rpc_call(c->many->client, &p, "POST", "/cluster/new-epoch", STR("{}"), deadline, 0, NULL));
+        return cluster_sync(c, deadline);
+}
+
+static struct err *handle_new_epoch(struct rpc_req *rq)
+{
+        struct many *m = rq->ctx;
+        AUTO_JSON json_t *unused = NULL;
+        if (!cluster__many_leads(m))
+                return cluster__not_leader(m, rq);
+        TRY(rpc_read_json(rq, &unused));
+        TRY(renew(m->c));
         return rpc_reply_json(rq, json_object());
 }
 
@@ -263,6 +295,7 @@ static struct err *handle_seen(struct rpc_req *rq)
 
 const struct rpc_route cluster__relay_routes[] = {
         { .method = "POST", .path = "/cluster/clean", .cls = POOL_CONTROL, .handle = handle_clean },
+        { .method = "POST", .path = "/cluster/new-epoch", .cls = POOL_CONTROL, .handle = handle_new_epoch },
         { .method = "POST", .path = "/cluster/unreachable", .cls = POOL_CONTROL, .handle = handle_unreachable },
         { .method = "GET", .path = "/cluster/index", .cls = POOL_CONTROL, .handle = handle_index },
         { .method = "PUT", .path = "/cluster/doc", .cls = POOL_CONTROL, .handle = handle_doc },

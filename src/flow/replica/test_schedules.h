@@ -243,8 +243,8 @@ static void start_with_a_disk_given_up(void)
         world_inform_all();
         must_write(PUT_FILE);
         lose_disk(A);
-        disk_is_given_up();
         require(rebalance_all(), "the loss of a disk is not repaired");
+        disk_is_given_up();
 }
 
 static void test_disk_returns_after_its_name_has_moved(void **state)

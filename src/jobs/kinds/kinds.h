@@ -187,6 +187,8 @@ bool job_query_means_rebalance(const struct job_query *q);
 /* The id of the rebalance that the newest set of targets has brought about: "" if there is
  * nothing to move, or rebalance.enabled is false. Leader: NOT_PRIMARY. */
 MUST_CHECK struct err *jobs_rebalance_of_change(struct jobs *js, char ret_id[static 40]);
+/* Whether the loss or return of a disk of this node requires a rebalance that is not complete yet. */
+bool jobs_disks_await_rebalance(struct jobs *js, const struct snapshot *snap);
 /* Starts a resilver here after a change of this node's mountpaths, in place of one that runs.
  * Nothing happens if resilver.enabled is false, or this node is no target. */
 MUST_CHECK struct err *jobs_resilver_of_change(struct jobs *js, const char *why);

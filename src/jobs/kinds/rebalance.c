@@ -15,6 +15,7 @@
 #include "jobs/core/launch.h"
 #include "jobs/kinds/kinds.h"
 #include "os/clock.h"
+#include "store/names.h"
 #include "store/slices.h"
 
 #define RUNS_ALONE 50 /* rebalances of one epoch that begin without a person */
@@ -189,6 +190,40 @@ static bool is_coded(const struct snapshot *snap)
         return false;
 }
 
+static bool may_rebalance(struct jobs *js, const struct snapshot *snap)
+{
+        return jobs__node(js)->store && jobs__has_peers(js) && config_bool(snap->config, "rebalance.enabled");
+}
+
+static bool has_loss_to_repair(struct node *n, const struct snapshot *snap)
+{
+        return store_lacks(n->store).losses != 0 && (is_coded(snap) || flow_awaits_replicas(n, snap));
+}
+
+/* An outdated disk can return with objects of other targets, which accept them only in a new epoch. */
+static uint64_t returns_to_announce(struct node *n, const struct snapshot *snap)
+{
+        return snap->feature_level >= FEATURE_LEVEL_REDUNDANCY ? store_outdated_returns(n->store) : 0;
+}
+
+bool jobs_disks_await_rebalance(struct jobs *js, const struct snapshot *snap)
+{
+        struct node *n = jobs__node(js);
+
+        return may_rebalance(js, snap) && (has_loss_to_repair(n, snap) || returns_to_announce(n, snap) > 0);
+}
+
+static struct err *announce_returns(struct node *n, const struct snapshot *snap)
+{
+        uint64_t returns = returns_to_announce(n, snap);
+
+        if (returns == 0)
+                return NULL;
+        TRY(cluster_renew_epoch(n->cluster));
+        store_returns_announced(n->store, returns);
+        return NULL;
+}
+
 /* At the target that has lost a disk: what lay there is made anew from other targets, and theirs
  * from what is left here. */
 static struct err *look(struct jobs *js, const struct snapshot *snap)
@@ -199,15 +234,15 @@ static struct err *look(struct jobs *js, const struct snapshot *snap)
         AUTO_ARENA struct arena a;
         struct job_snap *snaps;
         struct last_run last = { .epoch = snap->placement.epoch };
-        struct store_lack lack = { 0, false, 0 };
         unsigned n, run = 1;
         char id[40];
 
         arena_init(&a, 16 * 1024, 0);
-        if (s)
-                lack = store_lacks(s);
-        if (lack.losses == 0 || !(is_coded(snap) || flow_awaits_replicas(jobs__node(js), snap)) ||
-            !jobs__has_peers(js) || !config_bool(snap->config, "rebalance.enabled"))
+        if (!may_rebalance(js, snap))
+                return NULL;
+        TRY(announce_returns(jobs__node(js), snap));
+        struct store_lack lack = store_lacks(s);
+        if (!has_loss_to_repair(jobs__node(js), snap))
                 return NULL;
         TRY(jobs__doc_each(js, true, find_last, &last));
         if (last.well_start_ns > lack.since_ns && store_losses(s) == 0)

@@ -21,6 +21,25 @@ struct err *outdated__mark(struct store *s)
         return peers__publish(s, &p);
 }
 
+void outdated__joined(struct store *s)
+{
+        atomic_fetch_add(&s->joined, 1);
+        if (s->accepted > 0) {
+                s->accepted--;
+                atomic_fetch_add(&s->returns, 1);
+        }
+}
+
+uint64_t store_outdated_returns(struct store *s)
+{
+        return atomic_load(&s->returns);
+}
+
+void store_returns_announced(struct store *s, uint64_t count)
+{
+        atomic_fetch_sub(&s->returns, count);
+}
+
 uint64_t store_disks_joined(struct store *s)
 {
         return atomic_load(&s->joined);
@@ -31,7 +50,7 @@ struct err *store_rebalanced(struct store *s, uint64_t joined)
         LOCK_SCOPE(&s->lock);
         if (joined != store_disks_joined(s) || s->returning > 0)
                 return err_new(ERR_BUSY, "a disk was added during the rebalance");
-        return atomic_load(&s->nreplicated) > 0 ? outdated__mark(s) : NULL;
+        return outdated__mark(s);
 }
 
 /* The place of a disk in p->outdated, or -1. */
@@ -90,14 +109,17 @@ static struct err *end_return(struct store *s, const struct candidate *c, struct
         int mark = find_mark(&p, c->identity.id);
         if (mark < 0)
                 return NULL;
+        s->accepted++;
         memmove(p.outdated[mark], p.outdated[--p.noutdated], sizeof(p.outdated[0]));
         store__set_withdraw(s);
         return peers__publish(s, &p);
 }
 
-/* Whether a disk in use has a version or a tombstone under this key. */
-static bool is_known(struct store *s, struct str key)
+/* Whether a disk in use has a version or a tombstone under this key. A `born` other than 0 asks for that version. */
+static bool is_known(struct store *s, uint64_t bid, struct str name, uint64_t born)
 {
+        char memory[RECORD_KEY_MAX];
+        struct str key = record_key_bound(bid, name, memory);
         struct mp_set *set = store__set_enter(s);
         bool known = false;
         for (unsigned i = 0; i < 2 * set->nall && !known; i++) { /* twice, because a resilver may be moving it */
@@ -106,10 +128,21 @@ static bool is_known(struct store *s, struct str key)
                 AUTO_ERR struct err *e = records_get(set->mp[i % set->nall]->records, RECORDS_OBJECTS, key, &v);
                 if (e == NULL)
                         e = record_decode_brief(key, v.data, &r);
-                known = e == NULL && !r.moved;
+                known = e == NULL && !r.moved && (born == 0 || record_born(&r) == born);
         }
         store__set_leave(set);
         return known;
+}
+
+/* An unknown name would come back. An unknown version would be destroyed, because the newer name replaces it. */
+static bool is_accounted_for(struct store *s, const struct obj_key *key, const struct record *r)
+{
+        char older[OBJECT_KEY_MAX];
+        struct str name = object_name_of(key->name);
+        if (!is_known(s, key->bid, name, 0))
+                return false;
+        return !r->has_id || is_known(s, key->bid, name, record_born(r)) ||
+               is_known(s, key->bid, object_version_key(name, record_born(r), older), 0);
 }
 
 static struct err *check_record(struct store *s, const char *path, struct str k, struct str v)
@@ -119,16 +152,16 @@ static struct err *check_record(struct store *s, const char *path, struct str k,
         struct record r;
         TRY(record_key_parse(k, &key));
         TRY(record_decode_brief(k, v, &r));
-        if (!record_kept(&r) || key.bid & BID_SLICES || object_is_older(key.name) || store__dropped(s, key.bid))
+        if (!record_kept(&r) || key.bid & BID_SLICES || store__dropped(s, key.bid))
                 return NULL;
         /* The bucket may have been reduced to one copy since. */
         bool replicated = r.revision_epoch != 0 || r.backup || store__is_replicated(s, key.bid);
-        if (!replicated || is_known(s, k))
+        if (!replicated || is_accounted_for(s, &key, &r))
                 return NULL;
         return err_new(ERR_CONFLICT,
-                       "%s is outdated and could bring deleted objects back. Attach it as an empty disk (orlop mountpath "
-                       "attach --anew), or add --force to use its data anyway. The node no longer has a record of %s",
-                       path, store__object_text(s, &key, &text));
+                       "%s is outdated: it has objects or versions that were deleted, moved or lost since, such as %s. "
+                       "Set its data aside with `orlop mountpath attach --anew`. If it has last copies, read about --force in "
+                       "docs/disks.md first", path, store__object_text(s, &key, &text));
 }
 
 static struct err *check_records(struct store *s, const char *path, struct records *records)

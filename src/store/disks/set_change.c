@@ -99,11 +99,11 @@ static struct err *join(struct store *s, struct mountpath *mp)
 static struct err *join_withdrawn(struct store *s, struct mountpath *mp)
 {
         store__set_withdraw(s);
-        atomic_fetch_add(&s->joined, 1);
         struct err *e = join(s, mp);
         if (!atomic_load(&s->set))
                 atomic_store(&s->set, s->sets);
         if (!e) {
+                outdated__joined(s);
                 e = store__rename_recover(s, mp); /* what cannot be ended now is ended by the next start */
                 if (e)
                         log_err(LOG_WARN, LOG_FOLDER, e, "%s: renames that a crash interrupted", mp->path);
@@ -181,7 +181,9 @@ struct err *store_losses_mended(struct store *s, uint64_t losses)
         memcpy(p.mended, p.absent, sizeof p.mended);
         p.nmended = p.nabsent;
         store__set_withdraw(s);
-        return peers__publish(s, &p);
+        TRY(peers__publish(s, &p));
+        bool declared_lost = !atomic_load(&s->may_return);
+        return declared_lost && atomic_load(&s->nreplicated) > 0 ? outdated__mark(s) : NULL;
 }
 
 static void close_if_idle(struct mountpath *mp)

@@ -59,8 +59,15 @@ static bool lacks_one(const struct store *s)
 
 struct err *peers__load_outdated(struct mountpath *mp, struct peers *p)
 {
+        char marked[STORE_MOUNTPATHS_MAX][32], absent[STORE_MOUNTPATHS_MAX][32];
+        unsigned nmarked = 0, nabsent = 0;
         bool found;
-        return get_ids(mp, STR("outdated"), p->outdated, &p->noutdated, &found);
+        TRY(get_ids(mp, STR("outdated"), marked, &nmarked, &found));
+        TRY(get_ids(mp, STR("absent"), absent, &nabsent, &found));
+        for (unsigned i = 0; i < nmarked; i++)
+                if (has(absent, nabsent, marked[i])) /* an earlier release attaches a disk and leaves its mark */
+                        add(p->outdated, &p->noutdated, marked[i]);
+        return NULL;
 }
 
 static struct err *load_one(struct mountpath *mp, struct peers *p, char (*known)[32], unsigned *nknown,
