@@ -53,17 +53,28 @@ static struct err *get_one(struct mountpath *mp, struct str k, struct buf *b, st
         return e ? err_wrap(e, "metadata record on %s", mp->path) : NULL;
 }
 
+/* Dropping a replica leaves a moved marker, and tombstones for its older versions. Where the same revision
+ * outranks the marker, those tombstones must not hide its versions. */
+bool store__head_is_void(struct store *s, uint64_t bid, const struct record *head, const struct record *other)
+{
+        return record_is_outdated(head, other) ||
+               (head->moved && !other->moved && record_cmp(head, other) < 0 && store__is_replicated(s, bid));
+}
+
 bool store__is_void_version(struct mountpath *const *all, unsigned n, struct mountpath *mp, struct str k)
 {
         AUTO_BUF struct buf own = BUF_INIT, other = BUF_INIT;
         struct record head, r;
+        struct obj_key key;
         if (!object_is_older(str_skip(k, 8)))
                 return false;
         k.n -= OBJECT_VERSION_TAIL;
         AUTO_ERR struct err *no_head = get_one(mp, k, &own, &head);
+        if (!no_head)
+                no_head = record_key_parse(k, &key);
         for (unsigned i = 0; !no_head && i < n; i++) {
                 AUTO_ERR struct err *e = all[i] != mp ? get_one(all[i], k, &other, &r) : err_static(ERR_NOT_FOUND);
-                if (!e && record_is_outdated(&head, &r))
+                if (!e && store__head_is_void(mp->store, key.bid, &head, &r))
                         return true;
         }
         return false;

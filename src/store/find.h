@@ -15,6 +15,8 @@ MUST_CHECK struct err *store__not_found(const struct mp_set *set, const struct o
  * encoded bytes in b, which *ret borrows. NOT_FOUND for tombstones and moved markers too, unless want_dead. */
 MUST_CHECK struct err *store__record_get(struct mp_set *set, const struct obj_key *key, bool want_dead,
                                          struct buf *b, struct record *ret, struct mountpath **ret_mp);
+/* Whether a head on one disk, with its older rows, gives way to `other` on another disk. */
+bool store__head_is_void(struct store *s, uint64_t bid, const struct record *head, const struct record *other);
 /* Whether the encoded key `k` on `mp` is an older version that belongs to an outdated copy of a replicated
  * name. A disk that comes back has such rows until the resilver removes them. */
 bool store__is_void_version(struct mountpath *const *all, unsigned n, struct mountpath *mp, struct str k);

@@ -121,11 +121,25 @@ static struct err *check_rows(const struct name_row *rows, size_t n, const struc
         return NULL;
 }
 
+/* A disk that has returned may have the same head, which would outrank a moved marker. */
+static struct err *merge_duplicates(struct mp_set *set, struct mountpath *home, const struct obj_key *key)
+{
+        for (unsigned i = 0; set->mixed && mirror__number(set, key->bid).most <= 1 && i < set->nall; i++) {
+                struct err *e = set->mp[i] != home ? store__move(set->mp[i], home, key, NULL) : NULL;
+                if (e && e->code != ERR_NOT_FOUND)
+                        return e;
+                err_free(e);
+        }
+        return NULL;
+}
+
 static struct err *replace_in(struct mp_set *set, struct commit_op *op)
 {
         struct mountpath *home = store__set_choose(set, obj_key_digest(&op->key));
         TRY(check_rows(op->name_rows, op->nname_rows, home));
         TRY(gather(set, &op->key));
+        if (op->name_rows[0].meta.moved)
+                TRY(merge_duplicates(set, home, &op->key));
         struct err *e = mirror__commit(set, home, op, NULL, 0);
         for (size_t i = 0; i < op->nname_rows; i++)
                 if (op->name_rows[i].data)

@@ -247,6 +247,7 @@ static struct err *choose_parts(struct node *n, const struct snapshot *s, const 
         p->part.strict = replicated && !o->local && !doubtful;
         if (l->replicated) {
                 p->part.revisions = true;
+                p->part.all = true; /* even a target that is alone must see its placeholders */
                 p->part.dirs = false;
                 p->part.prefix = up_to_version(o->prefix);
         }

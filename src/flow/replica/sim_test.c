@@ -987,6 +987,8 @@ int main(void)
                 cmocka_unit_test(test_disk_returns_with_a_deleted_version),
                 cmocka_unit_test(test_disk_returns_after_its_name_has_moved),
                 cmocka_unit_test(test_disk_returns_after_a_purge),
+                cmocka_unit_test(test_name_is_dropped_from_one_of_two_disks),
+                cmocka_unit_test(test_list_at_the_last_target),
                 cmocka_unit_test(test_epoch_changes_during_a_takeover),
                 cmocka_unit_test(test_source_of_a_read_gets_a_write),
                 cmocka_unit_test(test_owner_returns_with_an_old_large_object),

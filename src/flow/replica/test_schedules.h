@@ -273,6 +273,26 @@ static void test_disk_returns_after_a_purge(void **state)
         end();
 }
 
+/* Both disks of A have the same revision. A drops the name, and then holds it again. */
+static void test_name_is_dropped_from_one_of_two_disks(void **state)
+{
+        (void)state;
+        for (int returns_first = 0; returns_first < 2; returns_first++) {
+                start(4, 2, 0, true);
+                disks_open(A);
+                world_inform_all();
+                for (int i = 0; i < 3; i++)
+                        must_write(PUT_FILE);
+                lose_disk(A);
+                require(rebalance_all(), "the loss of a disk is not repaired");
+                if (returns_first)
+                        disk_returns();
+                drain(A);
+                (void)rebalance_all();
+                end();
+        }
+}
+
 static bool write_under_the_next_epoch(const struct transit *t)
 {
         (void)t;
@@ -503,6 +523,21 @@ static void test_only_a_placeholder_is_left(void **state)
         up(A);
         read_and_list();
         down(D);
+        read_and_list();
+        end();
+}
+
+static void test_list_at_the_last_target(void **state)
+{
+        (void)state;
+        start(3, 3, 0, false);
+        sim.all_large = true;
+        write_without(C, PUT_SMALL);
+        down(B);
+        up(B);
+        read_and_list();
+        down(A);
+        down(B);
         read_and_list();
         end();
 }

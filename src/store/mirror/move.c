@@ -141,17 +141,23 @@ struct err *store__record_here(struct mountpath *mp, const struct obj_key *key, 
 struct err *store__move(struct mountpath *from, struct mountpath *to, const struct obj_key *key, uint64_t *ret_bytes)
 {
         AUTO_BUF struct buf b = BUF_INIT, chunks = BUF_INIT, small = BUF_INIT;
-        struct record r;
+        AUTO_BUF struct buf again = BUF_INIT;
+        struct record r, still;
         TRY(store__record_here(from, key, &b, &r));
         struct stamp stamp = r.stamp;
         r.copy = false;
         TRY(get_small(from, key, &r, &small));
         TRY(copy_files(from, to, key, &r, false, &chunks));
         LOCK_SCOPE(&from->store->move_lock);
+        struct err *e = store__record_here(from, key, &again, &still);
+        if (e) { /* another thread has moved it, and it may have been dropped since */
+                settle(to, &r, NULL, true);
+                return e;
+        }
         TRY(store__place(to, key, &r, buf_str(&small), (struct placing){ .again = false }));
         struct obj_cond cond = { .kind = COND_STAMP, .stamp = stamp };
         struct commit_op op = { .kind = COMMIT_FORGET, .key = *key, .cond = &cond };
-        struct err *e = store__commit(from, &op);
+        e = store__commit(from, &op);
         if (err_code(e) == ERR_NOT_FOUND) /* changed or forgotten meanwhile by a newer write */
                 e = NULL;
         if (!e && ret_bytes)

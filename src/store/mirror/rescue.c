@@ -13,6 +13,7 @@
 #include "store/mirror/rescue.h"
 
 #include "store/commit/commit.h"
+#include "store/find.h"
 #include "store/mirror/mirror.h"
 #include "store/mirror/move.h"
 
@@ -134,7 +135,7 @@ static struct err *forget_stale_name(struct mp_set *set, struct mountpath *mp, c
         struct record head;
         bool found;
         TRY(look(mp, key, &head, &found));
-        if (!found || !record_is_outdated(&head, top))
+        if (!found || !store__head_is_void(mp->store, key->bid, &head, top))
                 return NULL;
         TRY(store__each_older(set, mp, key, forget_version));
         TRY(store__commit_rows(mp, NULL, 0, false));
@@ -163,7 +164,7 @@ struct err *store__rescue(struct mp_set *set, const struct obj_key *key, bool mi
                 struct record r;
                 bool here, overlooked;
                 TRY(look(set->mp[i], key, &r, &here));
-                if (here && record_is_outdated(&r, &top))
+                if (here && store__head_is_void(set->mp[i]->store, key->bid, &r, &top))
                         TRY(forget_stale_name_alone(set, set->mp[i], key, &top, mirrored));
                 if (!here || top.revision_epoch != 0)
                         continue;
