@@ -121,6 +121,9 @@ def join(w: World) -> Steps:
 
 
 def decommission(w: World) -> Steps:
+    if w.cluster.primary() is w.victim:  # the primary cannot be decommissioned
+        heir = next(m for m in w.cluster.up() if m is not w.victim)
+        w.insist("PUT", f"/v1/cluster/proxy/{heir.ids()['proxy']}")
     w.ports.remove(w.victim.port)
     w.insist("PUT", "/v1/cluster", {"action": "decommission-node",
                                     "value": {"sid": w.victim_id, "rm_user_data": True}})
