@@ -45,6 +45,14 @@ static struct shard *shard_of(struct cache *c, uint64_t digest)
         return &c->shards[digest >> (64 - c->bits)];
 }
 
+/* Chooses one of n chains. All versions of a name have one digest, and so do their slices, but they must not
+ * share a chain: reading 100,000 of them would take quadratic time. */
+static size_t chain_of(const struct obj_key *key, uint64_t digest, size_t n)
+{
+        bool shares_digest = key->bid & BID_LAYOUTS || object_is_older(key->name);
+        return (shares_digest ? digest ^ hash_xxh3(key->name.p, key->name.n) : digest) & (n - 1);
+}
+
 static struct slot *slot_of(struct shard *sh, uint64_t digest)
 {
         return &sh->slots[(digest >> 40) % SLOTS];
@@ -94,7 +102,7 @@ void cache_free(struct cache *c)
 
 static struct content **find_locked(struct shard *sh, const struct obj_key *key, uint64_t digest)
 {
-        struct content **pp = &sh->buckets[digest & (sh->nbuckets - 1)];
+        struct content **pp = &sh->buckets[chain_of(key, digest, sh->nbuckets)];
         while (*pp && ((*pp)->digest != digest || (*pp)->key.bid != key->bid || !str_eq((*pp)->key.name, key->name)))
                 pp = &(*pp)->hash_next;
         return pp;
@@ -215,8 +223,9 @@ static void grow_locked(struct shard *sh)
         for (size_t i = 0; i < sh->nbuckets; i++)
                 for (struct content *x = sh->buckets[i], *next; x; x = next) {
                         next = x->hash_next;
-                        x->hash_next = buckets[x->digest & (n - 1)];
-                        buckets[x->digest & (n - 1)] = x;
+                        size_t chain = chain_of(&x->key, x->digest, n);
+                        x->hash_next = buckets[chain];
+                        buckets[chain] = x;
                 }
         free(sh->buckets);
         sh->buckets = buckets;
@@ -274,7 +283,7 @@ static void insert_locked(struct cache *c, struct shard *sh, struct content *x, 
 {
         if (sh->entries >= sh->nbuckets)
                 grow_locked(sh);
-        struct content **head = &sh->buckets[x->digest & (sh->nbuckets - 1)];
+        struct content **head = &sh->buckets[chain_of(&x->key, x->digest, sh->nbuckets)];
         x->hash_next = *head;
         *head = x;
         x->cached = x->was_cached = true;
