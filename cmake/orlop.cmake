@@ -81,15 +81,16 @@ if(ORLOP_COVERAGE)
   add_compile_options(--coverage -fprofile-update=atomic -O0) # branches as they are written, and a header's functions counted there
   add_link_options(--coverage)
 endif()
+# Instrumented or barely optimized code confuses gcc's flow analysis: the plain builds keep these warnings errors.
+set(flow_warnings_off -Wno-maybe-uninitialized -Wno-format-truncation -Wno-format-overflow -Wno-stringop-overflow
+  -Wno-stringop-overread -Wno-stringop-truncation -Wno-array-bounds -Wno-nonnull -Wno-restrict)
 if(ORLOP_SANITIZE)
   set(san ${ORLOP_SANITIZE})
   if(san STREQUAL address)
     set(san address,undefined)
   endif()
-  # Instrumented code confuses gcc's flow analysis: the plain builds keep these warnings errors.
   if(CMAKE_C_COMPILER_ID STREQUAL GNU)
-    add_compile_options(-Wno-maybe-uninitialized -Wno-format-truncation -Wno-format-overflow -Wno-stringop-overflow
-      -Wno-stringop-overread -Wno-stringop-truncation -Wno-array-bounds -Wno-nonnull -Wno-restrict)
+    add_compile_options(${flow_warnings_off})
   endif()
   if(san STREQUAL fuzzer)
     add_compile_options(-fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=undefined)
@@ -134,6 +135,20 @@ if(ORLOP_SANITIZE STREQUAL fuzzer)
   add_custom_target(fuzzers) # all fuzz targets, without the unit tests
 endif()
 
+# There are hundreds of test programs, so they are built for a short build time. The libraries that they test are not affected.
+if(NOT CMAKE_CROSSCOMPILING)
+  include(CheckLinkerFlag)
+  check_linker_flag(C -fuse-ld=mold HAVE_MOLD)
+endif()
+function(orlop_build_quickly program)
+  if(HAVE_MOLD)
+    target_link_options(${program} PRIVATE -fuse-ld=mold)
+  endif()
+  if(CMAKE_BUILD_TYPE STREQUAL Release AND CMAKE_C_COMPILER_ID STREQUAL GNU)
+    target_compile_options(${program} PRIVATE -Og -g1 ${flow_warnings_off})
+  endif()
+endfunction()
+
 # orlop_library(NAME [USES folder...] [LIBS target...])
 #   A static library of all .c files of the current folder and its rooms (sub-folders); every x_test.c becomes a test
 #   linked with this library and those it uses, and nothing else: room/x_test.c is the test NAME/room/x_test and the
@@ -162,6 +177,7 @@ function(orlop_library name)
     add_executable(${name}_${n} ${t})
     target_link_libraries(${name}_${n} PRIVATE orlop-${name} PkgConfig::CMOCKA)
     set_target_properties(${name}_${n} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+    orlop_build_quickly(${name}_${n})
     orlop_test(${name}/${path} ${name}_${n})
   endforeach()
   if(ORLOP_SANITIZE STREQUAL fuzzer)
@@ -173,6 +189,7 @@ function(orlop_library name)
       target_link_libraries(${name}_${n} PRIVATE orlop-${name})
       target_link_options(${name}_${n} PRIVATE -fsanitize=fuzzer)
       set_target_properties(${name}_${n} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/fuzz)
+      orlop_build_quickly(${name}_${n})
       add_dependencies(fuzzers ${name}_${n})
     endforeach()
   endif()

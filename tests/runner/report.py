@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import collections
 import os
 import re
 
@@ -10,7 +9,6 @@ from runner.schedule import Attempt, Result
 
 CAUSE = re.compile(r"\*\*\*|^\[  ERROR|^\[   LINE|^ERROR|^FAIL|error: |Error: |Sanitizer:|violation(?<! 0 violation)")
 ASSERTION = re.compile(r"^  File .*\n(?:    .*\n)+AssertionError$", re.M)  # without a message
-CTEST_RESULT = re.compile(r"Test +#\d+: (\S+) \.*\s*(?:\*\*\*)?(.*?) +([\d.]+) sec$", re.M)
 
 
 def indented(lines: list[str]) -> list[str]:
@@ -31,6 +29,8 @@ def causes(text: str) -> list[str]:
 def line_of(result: Result) -> str:
     if result.blocked_by:
         note = f"needs {result.blocked_by}, which did not pass"
+    elif skips := result.attempts[-1].unexpected_skips:
+        note = f"a skip that tests/skips.txt does not expect: {'; '.join(skips)}"
     elif result.outcome == "FAIL":
         note = f"status {result.attempts[-1].status}; log: {result.attempts[-1].log}"
     else:
@@ -41,24 +41,13 @@ def line_of(result: Result) -> str:
 
 
 def retries(result: Result) -> list[str]:
-    """Describes each second try, of the script itself and of the unit tests that ctest ran in it."""
-    lines = []
-    if len(result.attempts) > 1:
-        first = result.attempts[0]
-        lines += [f"retry {result.script.name}: status {first.status} after {first.wall:.0f} s, "
-                  f"then {result.outcome}; first log: {first.log}",
-                  *(causes(first.text()) or tail(first, 12))]
-    for attempt in result.attempts:
-        text, tries = attempt.text(), collections.defaultdict(list)
-        for match in CTEST_RESULT.finditer(text):
-            tries[match[1]].append(match)
-        for test, (first_try, *later) in tries.items():
-            if later:
-                output = CTEST_RESULT.split(text[first_try.end():], maxsplit=1)[0]
-                lines += [f"retry {result.script.name}: {test}: {first_try[2]} after "
-                          f"{float(first_try[3]):.0f} s, then {later[-1][2]}; log: {attempt.log}",
-                          *causes(output)]
-    return lines
+    """Describes the first try of a script that had two."""
+    if len(result.attempts) < 2:
+        return []
+    first = result.attempts[0]
+    return [f"retry {result.script.name}: status {first.status} after {first.wall:.0f} s, "
+            f"then {result.outcome}; first log: {first.log}",
+            *(causes(first.text()) or tail(first, 12))]
 
 
 def progress(result: Result) -> str:
@@ -72,7 +61,9 @@ def summary(results: list[Result], seconds: float) -> str:
     """Repeats all that needs attention, because a long output may be cut to its end."""
     by_outcome = {o: [r for r in results if r.outcome == o] for o in ("ok", "FAIL", "skip")}
     retried = [line for result in results for line in retries(result)]
-    lines = ["", *map(line_of, by_outcome["skip"]), *retried]
+    parts = [f"skip  a part of {r.script.name}: {reason}"
+             for r in by_outcome["ok"] for reason in r.attempts[-1].skips()]
+    lines = ["", *map(line_of, by_outcome["skip"]), *parts, *retried]
     for result in by_outcome["FAIL"]:
         lines += [line_of(result), *(causes(result.attempts[-1].text()) or tail(result.attempts[-1], 12))]
     costly = sorted(results, key=lambda r: -r.cpu)[:5]

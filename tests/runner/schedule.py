@@ -5,21 +5,17 @@ from __future__ import annotations
 import dataclasses
 import os
 import pathlib
-import re
 import signal
 import subprocess
 import sys
 import time
 from collections.abc import Callable, Collection
 
+from runner import verdict
 from runner.table import Script
 
 WATCH = pathlib.Path(__file__).with_name("watch.py")
 SKIPPED = 77
-# A log with one of these shows a wrong result, which a second try must not hide.
-VERDICT = re.compile(
-    r"AssertionError|Sanitizer|(?<![0-9])[1-9][0-9]* (objects )?"
-    r"(violations?|lost|torn|wrong|missing|old|came back|left|failed|differ|with a violation)")
 
 
 @dataclasses.dataclass
@@ -30,9 +26,15 @@ class Attempt:
     status: int
     wall: float
     cpu: float
+    unexpected_skips: list[str] = dataclasses.field(default_factory=list)  # only in CI
 
     def text(self) -> str:
         return self.log.read_text(errors="replace")
+
+    def skips(self) -> list[str]:
+        if self.status not in (0, SKIPPED):
+            return []
+        return verdict.skips(self.text(), whole_script=self.status == SKIPPED)
 
 
 @dataclasses.dataclass
@@ -43,6 +45,8 @@ class Result:
 
     @property
     def outcome(self) -> str:
+        if self.attempts and self.attempts[-1].unexpected_skips:
+            return "FAIL"
         status = self.attempts[-1].status if self.attempts else SKIPPED
         return {0: "ok", SKIPPED: "skip"}.get(status, "FAIL")
 
@@ -57,7 +61,8 @@ class Result:
     def deserves_retry(self) -> bool:
         if self.outcome != "FAIL" or len(self.attempts) > 1 or self.script.once:
             return False
-        return self.script.retry or not VERDICT.search(self.attempts[0].text())
+        first = self.attempts[0]  # A skip can be transient too: a loop device was busy, for example.
+        return bool(first.unexpected_skips) or verdict.is_transient(first.text(), self.script.retry)
 
 
 def next_to_start(ready: list[Script], running: Collection[Script], cores: float) -> Script | None:
@@ -94,11 +99,12 @@ class Run:
         script = result.script
         command = [sys.executable, "-IS", str(WATCH), str(script.time_limit(self.long)),
                    *(["nice", "-n", "10"] if script.background else []), "bash", "-c", script.command]
+        env = {**os.environ, "FIRST_STATUS": str(result.attempts[0].status) if result.attempts else ""}
         # A process group keeps Ctrl-C away from the script. A new session would too, but the
         # kernel's autogroups make `nice` ineffective between sessions.
         with self.log_of(script).open("wb") as log:
             process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                       process_group=0)
+                                       env=env, process_group=0)
         self.running[process.pid] = (result, process, time.monotonic())
 
     def finish(self, result: Result) -> None:
@@ -131,6 +137,8 @@ class Run:
         process.returncode = os.waitstatus_to_exitcode(status)
         attempt = Attempt(self.log_of(result.script), process.returncode, time.monotonic() - began,
                           usage.ru_utime + usage.ru_stime)
+        if os.environ.get("CI") == "true":
+            attempt.unexpected_skips = [s for s in attempt.skips() if not verdict.is_expected(s)]
         result.attempts.append(attempt)
         if result.deserves_retry():
             attempt.log = attempt.log.replace(self.log_of(result.script, ".first.log"))

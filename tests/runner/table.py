@@ -112,7 +112,7 @@ def named(table: list[Script], names: Iterable[str], long: bool) -> list[Script]
         name = FORMER_NAMES.get(given, given)
         of_step = [s for s in table if name in (s.name, s.step)]
         if not of_step:
-            raise TableError(f"no step or script '{given}'; --list names them")
+            raise TableError(f"no step or script '{given}'; --all --list names them")
         chosen += in_form(of_step, long) or of_step
     return chosen
 
