@@ -89,8 +89,9 @@ def upload(c: Any, bucket: str, key: str, sizes: tuple[int, ...]) -> tuple[str, 
     return where["UploadId"], [{"PartNumber": i, "ETag": e} for i, e in enumerate(etags, 1)]
 
 
-def complete(c: Any, key: str, upload_id: str, parts: list[dict[str, Any]]) -> str:
-    return c.complete_multipart_upload(Bucket="coded-2-1", Key=key, UploadId=upload_id,
+def complete(c: Any, key: str, upload_id: str, parts: list[dict[str, Any]],
+             bucket: str = "coded-2-1") -> str:
+    return c.complete_multipart_upload(Bucket=bucket, Key=key, UploadId=upload_id,
                                        MultipartUpload={"Parts": parts})["ETag"]
 
 
@@ -138,13 +139,17 @@ def fill_metadata(c: Any) -> dict[str, Any]:
     return {"alice": alice, "removed_at": time.time()}
 
 
-def make(store: str) -> None:
+def fill_all(c: Any) -> dict[str, Any]:
+    return fill_objects(c) | fill_metadata(c)
+
+
+def make(store: str, fill: Callable[[Any], dict[str, Any]] = fill_all) -> None:
     shutil.rmtree(WORK, ignore_errors=True)
     (WORK / "nodes").mkdir(parents=True)
     (WORK / "seal").touch(0o600)
     (WORK / "seal").write_text("ab" * 32 + "\n")
     with cluster(new=True):
-        (WORK / "know.json").write_text(json.dumps(fill_objects(s3()) | fill_metadata(s3())))
+        (WORK / "know.json").write_text(json.dumps(fill(s3())))
     subprocess.run(["tar", "--sparse", "-I", "xz -T2 --lzma2=preset=1,dict=64MiB", "-cf", store,
                     "-C", WORK, "nodes", "backup", "seal", "know.json"], check=True)
 
@@ -161,15 +166,19 @@ def read(c: Any, bucket: str, key: str, **more: str) -> bytes | str:
     return outcome(lambda: c.get_object(Bucket=bucket, Key=key, **more)["Body"].read())
 
 
+def compare_objects(j: Judge, c: Any, bucket: str, sizes: dict[str, int]) -> None:
+    for name, size in sizes.items():
+        j.same(f"{bucket}/{name}", read(c, bucket, name), content(bucket + name, size))
+        j.same(f"metadata of {bucket}/{name}",
+               outcome(lambda: c.head_object(Bucket=bucket, Key=name)["Metadata"]), {"of": bucket})
+    j.same(f"{bucket}/gone", read(c, bucket, "gone"), "NoSuchKey")
+    listed = {o["Key"] for o in c.list_objects_v2(Bucket=bucket)["Contents"]}
+    j.same(f"list of {bucket}", listed - {"parts", "sealed", "later"}, set(sizes))
+
+
 def compare_buckets(j: Judge, c: Any, buckets: list[str], know: dict[str, Any]) -> None:
     for bucket in buckets:
-        for name, size in SIZES.items():
-            j.same(f"{bucket}/{name}", read(c, bucket, name), content(bucket + name, size))
-            j.same(f"metadata of {bucket}/{name}",
-                   outcome(lambda: c.head_object(Bucket=bucket, Key=name)["Metadata"]), {"of": bucket})
-        j.same(f"{bucket}/gone", read(c, bucket, "gone"), "NoSuchKey")
-        listed = {o["Key"] for o in c.list_objects_v2(Bucket=bucket)["Contents"]}
-        j.same(f"list of {bucket}", listed - {"parts", "sealed", "later"}, set(SIZES))
+        compare_objects(j, c, bucket, SIZES)
     j.same("a multipart object", read(c, "coded-2-1", "parts", IfMatch=know["etag"]),
            b"".join(content(f"parts{i}", size) for i, size in enumerate(PARTS, 1)))
     j.same("an encrypted object", read(c, "coded-2-1", "sealed"), content("sealed", 70_000))
@@ -206,12 +215,17 @@ def compare_metadata(j: Judge, c: Any, know: dict[str, Any]) -> None:
             j.read(wire, "restored", name, content(f"coded-2-2{name}", SIZES[name]))
 
 
-def check(store: str) -> Judge:
-    """What differs in this store. Its directories stay in build/released-cluster."""
+def unpack(store: str) -> dict[str, Any]:
+    """What was noted about this store. Its directories stay in build/released-cluster."""
     shutil.rmtree(WORK, ignore_errors=True)
     WORK.mkdir(parents=True)
     subprocess.run(["tar", "-xJf", store, "-C", WORK], check=True)
-    know, j, c = json.loads((WORK / "know.json").read_text()), Judge(), s3()
+    return json.loads((WORK / "know.json").read_text())
+
+
+def check(store: str) -> Judge:
+    """What differs in this store."""
+    know, j, c = unpack(store), Judge(), s3()
     with cluster(new=False) as nodes:
         complete(c, "later", *know["later"])
         compare_buckets(j, c, ["plain", *CODED], know)
