@@ -1,4 +1,4 @@
-/* cluster/unreachable.h: reporting a target that is up, but takes no writes. Threads: workers. */
+/* cluster/unreachable.h: taking a target out of service that runs, but fails requests. Threads: workers. */
 #ifndef ORLOP_CLUSTER_UNREACHABLE_H
 #define ORLOP_CLUSTER_UNREACHABLE_H
 
@@ -6,5 +6,15 @@
 
 /* Asks the primary to treat the target as down for a while. CONFLICT: the cluster cannot do without it. */
 MUST_CHECK struct err *cluster_report_unreachable(struct cluster *c, const char *target);
+
+/* The calls below work while the disks hang. */
+
+/* Stops or resumes this node's heartbeats, so that it is declared down or up. A primary first hands over its role.
+ * Repeat the call while the node is to stay out, because it still votes and may be elected. */
+MUST_CHECK struct err *cluster_withdraw(struct cluster *c, bool out);
+/* Whether this mountpath is also the node's state directory. */
+bool cluster_keeps_state_in(struct cluster *c, const char *path);
+/* Whether a write of an earlier epoch is still in progress, so that the newest epoch cannot open. */
+bool cluster_delays_epoch(struct cluster *c);
 
 #endif

@@ -30,6 +30,7 @@
 #include "flow/crypt/master_keys.h"
 #include "flow/own/owner.h"
 #include "jobs/kinds/kinds.h"
+#include "jobs/kinds/withdraw.h"
 #include "jobs/table.h"
 #include "os/clock.h"
 #include "os/notify.h"
@@ -51,6 +52,7 @@ struct service {
         struct logfile *log;
         struct tls_ctx *tls;
         struct jobs *jobs;
+        struct withdrawal *withdrawal;
         struct api *api;
         struct http_server *server;
         struct cluster_port *port; /* null: a cluster of one */
@@ -575,6 +577,8 @@ static struct err *start(struct service *v, struct settings *s)
         TRY(api_ready(v->api, v->jobs, v->url, v->server));
         TRY(cluster_port_start(v->port, &v->node, v->pool, v->shares.peer_loops));
         TRY(jobs_begin(v->jobs));
+        if (v->port != NULL && v->node.store != NULL)
+                TRY(jobs_withdrawal_start(&v->node, &v->withdrawal));
         TRY(api_provision(v->api));
         return http_server_start(v->server);
 }
@@ -596,6 +600,7 @@ static void stop(struct service *v)
                 cluster_stop(v->node.cluster);
         cluster_port_stop(v->port);
         ending_step("jobs");
+        jobs_withdrawal_stop(v->withdrawal);
         if (v->jobs != NULL)
                 jobs_free(v->jobs);
         ending_step("background work of completed requests");

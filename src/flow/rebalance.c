@@ -16,6 +16,7 @@
 #include "flow/own/pace.h"
 #include "flow/replica/holders.h"
 #include "flow/replica/pass.h"
+#include "flow/replica/spare.h"
 #include "flow/work.h"
 #include "store/names.h"
 #include "store/slices.h"
@@ -487,6 +488,8 @@ static struct err *account_for_disks(struct pass *p, uint64_t joined)
         if (own == NULL || !snapshot_is_pending(p->snap, str_of(own->id)))
                 return NULL;
         if (store_away(p->node->store, path)) {
+                if (p->sum.left == 0 && flow_repairs_a_disk(p->node, p->snap))
+                        return err_static(ERR_MOUNTPATH_NOT_FOUND);
                 p->sum.left++;
                 log_warn("the rebalance waits for the disk at %s: bring it back, or declare it lost (orlop mountpath detach %s)", path, path);
         }

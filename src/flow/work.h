@@ -8,6 +8,7 @@
 
 #include "base/hash.h"
 #include "base/list.h"
+#include "flow/replica/link.h"
 #include "flow/shard/cache.h"
 #include "os/thread.h"
 
@@ -59,9 +60,12 @@ struct flow_work {
         struct coded_trims *trims;
         struct {
                 atomic_bool any; /* may be read without the lock */
-                char target[NODE_ID_MAX + 1];
-                int64_t since_ns, last_ns;
-                uint64_t epoch; /* of the first failure */
+                struct watched_link {
+                        char target[NODE_ID_MAX + 1];
+                        struct link link;
+                        int64_t reported_ns; /* clock_mono; 0: never */
+                } links[8];
+                uint64_t epoch; /* in which they have failed */
         } failing; /* replica/failing.c */
 
         struct cond changed;     /* for the thread */

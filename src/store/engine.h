@@ -80,6 +80,11 @@ struct mountpath {
         _Atomic bool full;      /* FAILED for want of space: opened again when there is some */
         _Atomic bool detached;  /* not listed; the place is kept for its index and for another attach */
         _Atomic bool unopened;  /* asked for, and could not be opened, or has failed: what it holds is not known */
+        _Atomic int fault;      /* enum disk_fault, except DISK_HUNG; until it is opened again */
+        _Atomic unsigned missed;  /* checks in a row that missed its files */
+        _Atomic unsigned syncing; /* puts that sync their data file, while their callers hold the key's write lock */
+        _Atomic bool resumes;   /* it was taken out because it hung, and returns when it responds */
+        unsigned resumed;       /* how often it has; under store.lock */
         _Atomic unsigned io_errors; /* since the start */
         _Atomic int64_t io_error_ns[STORE_ERRORS_KEPT]; /* monotonic, of the last ones; a ring */
 };
@@ -173,6 +178,8 @@ struct mp_set *store__set_try_enter(struct store *s);
 void store__set_leave(struct mp_set *set);
 /* Takes the set away and waits until all left it (new ones wait); store.lock held. Pairs with store__set_publish. */
 void store__set_withdraw(struct store *s);
+/* The same with a deadline (clock_mono). False: the set is still in use, and stays. */
+bool store__set_withdraw_until(struct store *s, int64_t deadline);
 /* Makes a set the current one; it belongs to the store. store.lock held. */
 void store__set_publish(struct store *s, struct mp_set *set);
 /* The mountpath that HRW gives to this digest (obj_key_digest). */

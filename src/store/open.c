@@ -164,6 +164,7 @@ static const struct background_task store_tasks[] = {
 static const struct background_disk_task disk_tasks[] = {
         { 1, store__sync_fast },
         { 3, store__reserve_tend },
+        { 1, store__faults_tick },
         { 1, pulses__tick },
         { 3, store__pulse },
         { 0, NULL },

@@ -287,8 +287,12 @@ static struct err *commit_put(struct put *p, const struct put_attrs *a, struct p
                 return err_new(ERR_CONFLICT, "the data was to be stored as slices, but is not");
         if (p->joined.n > 0 && !a->layout)
                 return commit_joined(p, a, ret);
-        if (file)
-                TRY(finish_file(p, a, &self, &id));
+        if (file) {
+                atomic_fetch_add(&mp->syncing, 1);
+                struct err *unfinished = finish_file(p, a, &self, &id);
+                atomic_fetch_sub(&mp->syncing, 1);
+                TRY(unfinished);
+        }
         struct mp_set *set = store__set_enter(p->store);
         struct err *e = commit_in(p, set, a, buf_str(&self), file, &id, &mp, &result);
         if (file)

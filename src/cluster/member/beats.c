@@ -488,6 +488,8 @@ static void send_beat(struct many *m)
                 beat_self(m);
                 return;
         }
+        if (atomic_load(&m->withdrawn))
+                return;
         /* Who does not lead says who does: that one is asked at once. */
         for (unsigned tries = 0; tries < 2; tries++) {
                 bool hinted = m->hint.port != 0;

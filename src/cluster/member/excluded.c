@@ -2,16 +2,19 @@
  *
  * A replicated write needs all of its targets, so a hanging disk or a partial network failure would
  * stop writes for good. The primary therefore ignores the heartbeats of a reported target for a while.
- * To the rules of leases that is a loss of messages, after which the node is declared down as usual. */
+ * To the rules of leases that is a loss of messages, after which the node is declared down as usual.
+ * A node that knows of its own fault withdraws in the same way: it sends no heartbeats. */
 #define LOG_FOLDER "cluster"
 
 #include "base/log.h"
 #include "cluster/member/member.h"
 #include "cluster/state/instance.h"
+#include "cluster/unreachable.h"
 #include "os/clock.h"
 
 #define FIRST_NS (30 * NS_PER_SEC) /* doubled each time that the same node fails again soon */
 #define LONGEST_NS (600 * NS_PER_SEC)
+#define TRANSFER_NS (3 * NS_PER_SEC)
 #define TARGETS_MIN 3u /* two are left for writes */
 
 bool cluster__is_excluded(struct many *m, const char *member)
@@ -22,12 +25,23 @@ bool cluster__is_excluded(struct many *m, const char *member)
 
 /* One target at a time, and only from a cluster that misses none: two that cannot reach each other
  * both report. */
-static bool may_exclude(const struct snapshot *s, const struct cluster_member *x)
+static bool may_exclude(const struct snapshot *s)
 {
         for (unsigned i = 0; i < s->member_count; i++)
                 if (!s->members[i].up)
                         return false;
-        return s->placement.n >= TARGETS_MIN && strcmp(x->id, s->member_id) != 0;
+        return s->placement.n >= TARGETS_MIN;
+}
+
+/* The primary cannot declare itself down. */
+static struct err *hand_over(struct many *m)
+{
+        uint64_t voters[RAFT_VOTERS_MAX];
+        int64_t deadline = clock_mono_ns() + TRANSFER_NS;
+        if (cluster__many_voting(m, voters) > 1)
+                return engine_transfer(m->engine, 0, deadline);
+        uint64_t next = cluster__heir_next(m->c);
+        return next != 0 ? cluster__heir_lead(m, next, deadline) : err_new(ERR_CONFLICT, "no other proxy can become the primary");
 }
 
 /* Returns for how long, or 0 if a node is excluded already. */
@@ -48,11 +62,34 @@ struct err *cluster__exclude(struct many *m, const char *reporter, struct str ta
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(m->c);
         const struct cluster_member *x = snapshot_member(s, target);
-        if (x == NULL || !may_exclude(s, x))
-                return err_new(ERR_CONFLICT, "it is the primary, another node is down, or too few targets would be left");
+        if (x == NULL || !may_exclude(s))
+                return err_new(ERR_CONFLICT, "another node is down, or too few targets would be left");
+        if (strcmp(x->id, s->member_id) == 0) { /* the next primary gets the next report */
+                log_warn("node %s cannot write to this node, which therefore hands over the primary role", reporter);
+                return hand_over(m);
+        }
         int64_t length_ns = begin_exclusion(m, x->id);
         if (length_ns > 0)
                 log_warn("node %s cannot write to target %s, which is taken out of service for %lld s: check its disks and its "
                          "network", reporter, x->target, (long long)(length_ns / NS_PER_SEC));
         return NULL;
+}
+
+struct err *cluster_withdraw(struct cluster *c, bool out)
+{
+        struct many *m = c->many;
+        if (m == NULL)
+                return NULL;
+        atomic_store(&m->withdrawn, out);
+        return out && atomic_load(&m->led) ? hand_over(m) : NULL;
+}
+
+bool cluster_keeps_state_in(struct cluster *c, const char *path)
+{
+        return c->many != NULL && strcmp(c->many->state_path, path) == 0;
+}
+
+bool cluster_delays_epoch(struct cluster *c)
+{
+        return !cluster__gate_drained(&c->gate);
 }

@@ -474,6 +474,8 @@ struct err *cluster__many_open(struct cluster *c, const struct cluster_opts *o, 
         if (!str_copy(m->host, sizeof(m->host), str_of(o->cluster_host)) || !m->port ||
             !str_copy(m->state_dir, sizeof(m->state_dir) - 16, str_of(o->state_dir)))
                 return err_new(ERR_INVALID, "cluster address %s:%u", o->cluster_host, m->port);
+        if (!realpath(m->state_dir, m->state_path))
+                return err_new(ERR_IO, "cannot resolve %s", m->state_dir);
         m->removed = calloc(WATCH_REMOVED_MAX, sizeof(*m->removed));
         if (!m->removed)
                 return err_static(ERR_NO_MEMORY);

@@ -44,6 +44,7 @@ struct watch_waiter;
 struct many {
         struct cluster *c;
         char state_dir[4096], host[256], address[272];
+        char state_path[4096]; /* state_dir without symbolic links, as mountpaths are */
         uint16_t port;
         struct rpc_server *rpc;
         struct pool *pool;
@@ -110,6 +111,7 @@ struct many {
         struct cond beat_now;
         bool kicked;                   /* guarded by beat */
         struct thread *beater;
+        _Atomic bool withdrawn;        /* cluster_withdraw() */
         _Atomic uint64_t confirmed;
         struct rpc_peer hint;          /* the beater's: whom to ask next; port 0: unknown */
         unsigned turn;

@@ -91,7 +91,8 @@ typedef bool flow_go_on_fn(void *arg, const struct flow_moved *so_far);
  * `workers` calls at a time; ret->left counts what could not be handed over (owner down, corrupt here). go_on may be
  * null; it is asked before each piece of work and may block to throttle; false: CANCELLED. Ends with CONFLICT when
  * `epoch` is not the newest (any more), UNAVAILABLE when it is not open in time. A pass with nothing left is reported to
- * the leader by the caller (cluster_report_clean). A pass that was ended begins anew: what has moved is gone. */
+ * the leader by the caller (cluster_report_clean). A pass that was ended begins anew: what has moved is gone.
+ * MOUNTPATH_NOT_FOUND: only a disk that is away is left, and a repair waits for the job to end; nothing is reported. */
 MUST_CHECK struct err *flow_rebalance_pass(struct node *n, uint64_t epoch, unsigned workers, flow_go_on_fn *go_on,
                                            void *arg, struct flow_moved *ret);
 

@@ -404,6 +404,8 @@ static bool rebalance(struct cluster *c)
         sim.rebalances++;
         AUTO_ERR struct err *e = flow_rebalance_pass(&c->node, epoch, 1, NULL, NULL, &moved);
         sim.rebalances--;
+        if (err_code(e) == ERR_MOUNTPATH_NOT_FOUND)
+                return c->running && epoch == w.epochs.current.epoch;
         if (e != NULL || moved.left > 0 || !c->running || epoch != w.epochs.current.epoch)
                 return false;
         if (!flow_awaits_replicas(&c->node, &c->view->pub))

@@ -88,7 +88,7 @@ struct err *job__rebalance(struct job *j, void *plan)
                 struct err *e = one_pass(&pass, p->epoch, &done);
                 enum err_code code = err_code(e);
 
-                if (done)
+                if (done || e == err_static(ERR_MOUNTPATH_NOT_FOUND))
                         return NULL;
                 if (code == ERR_CONFLICT || code == ERR_CANCELLED)
                         return e;

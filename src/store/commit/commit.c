@@ -50,10 +50,15 @@ static void enqueue_locked(struct committer *c, struct commit_op *op)
                 cond_signal(&c->work);
 }
 
+static bool has_failed(const struct committer *c)
+{
+        return atomic_load(&c->failed) || atomic_load(&c->mp->missed) >= STORE_MISSED_MAX;
+}
+
 static bool submit(struct mountpath *mp, struct commit_op *op, bool beyond_room)
 {
         struct committer *c = mp->committer;
-        if (!c || atomic_load(&c->failed) || atomic_load(&mp->hangs_ns))
+        if (!c || has_failed(c) || atomic_load(&mp->hangs_ns))
                 return false;
         LOCK_SCOPE(&c->lock);
         if (c->stop || (!beyond_room && !has_room_locked(c)))
@@ -91,7 +96,7 @@ struct err *store__commit(struct mountpath *mp, struct commit_op *op)
         mutex_lock(&c->lock);
         while (!has_room_locked(c) && !c->stop)
                 cond_wait(&c->room, &c->lock);
-        bool taken = !c->stop && !atomic_load(&c->failed) && !atomic_load(&mp->hangs_ns);
+        bool taken = !c->stop && !has_failed(c) && !atomic_load(&mp->hangs_ns);
         if (taken)
                 enqueue_locked(c, op);
         mutex_unlock(&c->lock);
@@ -240,7 +245,8 @@ static void fail_mountpath(struct committer *c, struct err *e, struct list *ops)
         char text[512];
         atomic_store(&c->failed, true);
         atomic_store(&c->mp->full, e->code == ERR_NO_SPACE);
-        atomic_store(&c->mp->state, MOUNTPATH_FAILED);
+        if (!atomic_load(&c->mp->closing)) /* a write that hung may fail after the disk was taken out */
+                atomic_store(&c->mp->state, MOUNTPATH_FAILED);
         store__io_error(c->mp);
         enum err_code code = e->code != ERR_NO_SPACE ? ERR_IO :
                              records_left_nothing(c->mp->records) ? ERR_NO_SPACE : ERR_UNAVAILABLE;
@@ -266,6 +272,38 @@ static void complete(struct committer *c, struct list *ops)
         if (hook)
                 hook(atomic_load(&s->batch_hook_arg));
         atomic_fetch_sub(&s->batch_hook_users, 1);
+}
+
+void committer_abandon(struct committer *c)
+{
+        struct list queued, written;
+        char text[640];
+        list_init(&written);
+        mutex_lock(&c->lock);
+        atomic_store(&c->failed, true);
+        atomic_store(&c->mp->state, MOUNTPATH_FAILED);
+        if (c->writing)
+                list_take(c->writing, &written);
+        list_take(&c->queue, &queued);
+        c->queued = 0;
+        c->queued_bytes = 0;
+        cond_broadcast(&c->room);
+        mutex_unlock(&c->lock);
+        LIST_FOREACH_SAFE(l, next, &queued) {
+                LIST_ENTRY(l, struct commit_op, link)->err = NULL;
+                list_remove(l);
+                list_append(&written, l);
+        }
+        snprintf(text, sizeof text, "disk %s of node %s does not respond", c->mp->path, c->mp->store->target_id);
+        fail_all(&written, ERR_UNAVAILABLE, text);
+        complete(c, &written);
+}
+
+/* The write does not use the changes, so committer_abandon() may take them meanwhile. */
+static void set_writing(struct committer *c, struct list *ops)
+{
+        LOCK_SCOPE(&c->lock);
+        c->writing = ops;
 }
 
 /* Whether every change has been decided; false: all got an error and nothing may be written. */
@@ -295,12 +333,13 @@ static void run_batch(struct committer *c, struct list *ops, unsigned n)
 {
         bool durable = false;
         size_t garbage = c->ngarbage;
+        atomic_store(&c->mp->commit_ns, clock_mono_ns());
         if (decide_all(c, ops, n, &durable)) {
                 bool whole = finish_batch(c);
-                atomic_store(&c->mp->commit_ns, clock_mono_ns());
+                set_writing(c, ops);
                 struct err *e = whole ? write_or_spend(c, durable) : err_static(ERR_NO_MEMORY);
-                atomic_store(&c->mp->commit_ns, 0);
-                if (!e) {
+                set_writing(c, NULL);
+                if (!e && !list_empty(ops)) {
                         counts_written(c);
                         forget_copies(c);
                 }
@@ -314,6 +353,7 @@ static void run_batch(struct committer *c, struct list *ops, unsigned n)
                         fail_mountpath(c, e, ops);
                 }
         }
+        atomic_store(&c->mp->commit_ns, 0);
         complete(c, ops);
         records_batch_clear(c->batch);
         arena_reset(&c->arena);

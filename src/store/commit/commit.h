@@ -113,6 +113,9 @@ MUST_CHECK struct err *committer_start(struct mountpath *mp, struct committer **
 void committer_sync_soon(struct committer *c);
 /* As committer_sync_soon, for a mountpath that is held. */
 void store__sync_fast(struct mountpath *mp);
+/* For a disk that hangs: completes the queued changes, and those that are being written, with UNAVAILABLE on the
+ * caller's thread. The mountpath becomes FAILED. */
+void committer_abandon(struct committer *c);
 /* Commits what is queued, then ends. Null is fine. */
 void committer_stop(struct committer *c);
 

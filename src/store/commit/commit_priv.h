@@ -31,6 +31,7 @@ struct committer {
         struct mutex lock; /* guards the queue */
         struct cond work, room;
         struct list queue;
+        struct list *writing; /* the changes of the batch that is being written, or null */
         unsigned queued;
         size_t queued_bytes;
         bool stop;

@@ -95,6 +95,12 @@ static size_t buffer_size(int64_t size_hint)
         return MAX(want, (size_t)CONTENT_BLOCK);
 }
 
+/* A directory that has vanished is a fault of the disk, not a missing object. */
+static struct err *write_error(struct err *e, const char *doing)
+{
+        return e->code == ERR_NOT_FOUND ? err_recode(e, ERR_IO, "%s", doing) : err_wrap(e, "%s", doing);
+}
+
 struct err *content_writer_new(struct content_dir *d, int64_t size_hint, struct content_writer **ret)
 {
         struct content_id id = { random_u64(), random_u64() };
@@ -112,7 +118,7 @@ struct err *content_writer_new(struct content_dir *d, int64_t size_hint, struct 
         }
         if (e) {
                 content__writer_free(w);
-                return err_wrap(e, "create a data file");
+                return write_error(e, "create a data file");
         }
         *ret = w;
         return NULL;
@@ -302,7 +308,7 @@ struct err *content_writer_finish(struct content_writer *w, struct str self, boo
         e = finish(w, self, fast);
         if (e) {
                 content_writer_abort(w);
-                return err_wrap(e, "finish a data file");
+                return write_error(e, "finish a data file");
         }
         content__writer_free(w);
         return NULL;

@@ -5,6 +5,10 @@
  * that are there. What is bad but readable is no error of the disk: that is for readers and scrub to find. */
 #include "store/disks/health.h"
 #include "store/engine.h"
+#include "store/faults.h"
+
+#include <errno.h>
+#include <unistd.h>
 
 #define TEST_BYTES (256u * 1024u)
 
@@ -40,6 +44,66 @@ void store__hangs_tick(struct store *s)
                 else if (!since && before)
                         log_warn("disk %s (%s) responds again after %lld s", mp->path, mp->disk,
                                  (long long)((now - before) / NS_PER_SEC));
+        }
+}
+
+bool store_disk_hangs(struct store *s)
+{
+        for (unsigned i = 0; i < atomic_load(&s->nmp); i++)
+                if (atomic_load(&s->mp[i]->hangs_ns))
+                        return true;
+        return false;
+}
+
+bool store__contents_missing(const struct mountpath *mp)
+{
+        return faccessat(mp->orlop_fd, "content", F_OK, 0) != 0 && errno == ENOENT;
+}
+
+/* Writes to open files succeed after their deletion, so no request would notice it. */
+void store__faults_tick(struct mountpath *mp)
+{
+        int sound = DISK_SOUND, active = MOUNTPATH_ACTIVE;
+        if (!store__contents_missing(mp) && !records_missing(mp->orlop_fd)) {
+                atomic_store(&mp->missed, 0);
+        } else if (++mp->missed == STORE_MISSED_MAX) {
+                log_error("the files of mountpath %s have vanished: it no longer accepts writes", mp->path);
+                atomic_store(&mp->fault, DISK_VANISHED);
+                (void)atomic_compare_exchange_strong(&mp->state, &active, MOUNTPATH_FAILED);
+                store__io_error(mp);
+        }
+        if (records_damaged(mp->records) && atomic_compare_exchange_strong(&mp->fault, &sound, DISK_DAMAGED)) {
+                log_error("the metadata database of mountpath %s is damaged: replace the disk, or stop the node and run "
+                          "orlop fsck --repair", mp->path);
+                store__io_error(mp);
+        }
+}
+
+enum disk_fault store_mountpath_fault(struct store *s, unsigned index)
+{
+        const struct mountpath *mp = index < atomic_load(&s->nmp) ? s->mp[index] : NULL;
+        if (!mp || !atomic_load(&mp->open) || atomic_load(&mp->closing))
+                return DISK_SOUND;
+        if (atomic_load(&mp->hangs_ns))
+                return DISK_HUNG;
+        enum disk_fault fault = (enum disk_fault)atomic_load(&mp->fault);
+        bool failed = atomic_load(&mp->state) == MOUNTPATH_FAILED && !atomic_load(&mp->full);
+        return failed && fault != DISK_VANISHED ? DISK_FAILING : fault;
+}
+
+const char *store_fault_text(enum disk_fault fault)
+{
+        static const char *const texts[] = { [DISK_SOUND] = "sound", [DISK_DAMAGED] = "damaged metadata", [DISK_FAILING] = "failed",
+                                             [DISK_HUNG] = "not responding", [DISK_VANISHED] = "files vanished" };
+        return texts[fault];
+}
+
+void store_mountpath_tested(struct store *s, const char *path, bool passed)
+{
+        for (unsigned i = 0; i < atomic_load(&s->nmp); i++) {
+                int before = passed ? DISK_FAILING : DISK_SOUND;
+                if (!strcmp(s->mp[i]->path, path))
+                        (void)atomic_compare_exchange_strong(&s->mp[i]->fault, &before, passed ? DISK_SOUND : DISK_FAILING);
         }
 }
 
@@ -88,8 +152,7 @@ bool store_disk_fault(struct store *s)
         for (unsigned i = 0; i < atomic_load(&s->nmp); i++) {
                 const struct mountpath *mp = s->mp[i];
                 if (!atomic_load(&mp->detached) &&
-                    (atomic_load(&mp->unopened) || atomic_load(&mp->hangs_ns) ||
-                     (atomic_load(&mp->state) == MOUNTPATH_FAILED && !atomic_load(&mp->full))))
+                    (atomic_load(&mp->unopened) || atomic_load(&mp->hangs_ns) || store_mountpath_fault(s, i) != DISK_SOUND))
                         return true;
         }
         return false;

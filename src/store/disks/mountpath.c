@@ -1,8 +1,10 @@
 /* store/disks/mountpath.c: one directory: opening and closing what lies in it. */
 #include "store/commit/commit.h"
 #include "store/commit/counts.h"
+#include "store/disks/health.h"
 #include "store/disks/mountpath.h"
 #include "store/engine.h"
+#include "store/faults.h"
 
 #include "store/disks/reserve.h"
 
@@ -43,6 +45,9 @@ static struct err *open_parts(struct mountpath *mp)
         TRY(mountpath_lacks(mp->orlop_fd, &lacks));
         if (lacks == LACKS_UNKNOWN)
                 return err_new(ERR_CORRUPT, "the rebuild of its metadata was interrupted; orlop fsck --rebuild completes it");
+        if (records_missing(mp->orlop_fd) && !store__contents_missing(mp)) /* the database is created first */
+                return err_new(ERR_CORRUPT, "its metadata database, or that database's file CURRENT, is missing; orlop fsck "
+                                            "--rebuild restores what it can");
         snprintf(dir, sizeof dir, "%s/orlop/records", mp->path);
         TRY(records_open(mp->store->env, dir, true, &mp->records));
         records_keep_twice(mp->records);
@@ -112,6 +117,9 @@ struct err *mountpath__open(struct mountpath *mp, enum mountpath_make make)
         atomic_store(&mp->closing, false);
         atomic_store(&mp->state, MOUNTPATH_ACTIVE);
         atomic_store(&mp->unopened, false);
+        atomic_store(&mp->fault, DISK_SOUND);
+        atomic_store(&mp->missed, 0);
+        atomic_store(&mp->resumes, false);
         atomic_store(&mp->uncleaned_ns, clock_wall_ns());
         atomic_store(&mp->open, true);
         return NULL;

@@ -34,12 +34,23 @@ void store__set_leave(struct mp_set *set)
         atomic_fetch_sub(&set->users, 1);
 }
 
-void store__set_withdraw(struct store *s)
+bool store__set_withdraw_until(struct store *s, int64_t deadline)
 {
         mutex_assert_held(&s->lock);
         struct mp_set *set = atomic_exchange(&s->set, NULL);
-        while (set && atomic_load(&set->users)) /* bounded by the longest single read or commit */
+        while (set && atomic_load(&set->users)) { /* bounded by the longest single read or commit */
+                if (clock_mono_ns() > deadline) {
+                        atomic_store(&s->set, set);
+                        return false;
+                }
                 clock_sleep_ns(50 * NS_PER_US);
+        }
+        return true;
+}
+
+void store__set_withdraw(struct store *s)
+{
+        (void)store__set_withdraw_until(s, INT64_MAX);
 }
 
 void store__set_publish(struct store *s, struct mp_set *set)

@@ -15,11 +15,15 @@
 #include "store/disks/outdated.h"
 #include "store/disks/reserve.h"
 #include "store/engine.h"
+#include "store/faults.h"
 #include "store/mirror/mirror.h"
 #include "store/mirror/resilver.h"
 #include "store/slices.h"
 #include "store/upload/unfinished.h"
 #include "store/upload/upload.h"
+
+#define DRAIN_NS (3 * NS_PER_SEC) /* for requests to leave the set while a disk hangs */
+#define RESUMES_MAX 3u
 
 /* By its path; those that were detached too. */
 static struct mountpath *find_any(struct store *s, const char *path)
@@ -188,7 +192,7 @@ struct err *store_losses_mended(struct store *s, uint64_t losses)
 
 static void close_if_idle(struct mountpath *mp)
 {
-        if (atomic_load(&mp->open) && atomic_load(&mp->closing) && !atomic_load(&mp->users))
+        if (atomic_load(&mp->open) && atomic_load(&mp->closing) && !atomic_load(&mp->users) && !atomic_load(&mp->hangs_ns))
                 mountpath__close(mp);
 }
 
@@ -271,7 +275,8 @@ static struct err *lose(struct store *s, struct mountpath *mp)
 {
         struct peers p;
         int state = atomic_load(&mp->state);
-        store__set_withdraw(s);
+        if (!store__set_withdraw_until(s, store_disk_hangs(s) ? clock_mono_ns() + DRAIN_NS : INT64_MAX))
+                return err_new(ERR_BUSY, "requests are waiting for a disk that does not respond");
         atomic_store(&mp->closing, true);
         atomic_store(&mp->state, MOUNTPATH_DISABLED);
         atomic_store(&mp->unopened, true);
@@ -305,6 +310,67 @@ struct err *store_mountpath_fail(struct store *s, const char *path, bool *ret_ch
         if (count_active(s) <= (state == MOUNTPATH_ACTIVE))
                 return err_new(ERR_INVALID, "mountpath %s is the last active one", path);
         return lose(s, mp);
+}
+
+struct err *store_mountpath_abandon(struct store *s, unsigned index)
+{
+        struct mountpath *mp = s->mp[index];
+        bool changed, possible = atomic_load(&mp->state) == MOUNTPATH_ACTIVE && count_active(s) > 1 && !atomic_load(&mp->syncing);
+        for (unsigned i = 0; i < atomic_load(&s->nmp); i++) /* all others must record the change */
+                possible = possible && (i == index || store_mountpath_fault(s, i) != DISK_HUNG);
+        if (!possible || !mountpath_enter(mp))
+                return err_static(ERR_BUSY);
+        atomic_store(&mp->resumes, true);
+        committer_abandon(mp->committer);
+        mountpath_leave(mp);
+        return store_mountpath_fail(s, mp->path, &changed);
+}
+
+static bool may_resume(struct store *s, struct mountpath *mp)
+{
+        if (atomic_load(&mp->open) || !atomic_exchange(&mp->resumes, false))
+                return false;
+        LOCK_SCOPE(&s->lock);
+        if (mp->resumed++ < RESUMES_MAX)
+                return true;
+        log_error("%s has hung %u times and stays disabled: replace it, or run orlop mountpath enable", mp->path, mp->resumed);
+        return false;
+}
+
+bool store_mountpaths_resume(struct store *s)
+{
+        bool any = false;
+        for (unsigned i = 0; i < atomic_load(&s->nmp); i++) {
+                const char *path = s->mp[i]->path;
+                bool changed = false;
+                if (may_resume(s, s->mp[i]))
+                        log_err(LOG_ERROR, LOG_FOLDER, store_mountpath_enable(s, path, &changed), "%s stays disabled", path);
+                if (changed)
+                        log_info("%s is back in service", path);
+                any |= changed;
+        }
+        return any;
+}
+
+struct err *store_retire_rebuilt(struct store *s)
+{
+        struct mountpath *rebuilt[STORE_MOUNTPATHS_MAX];
+        struct peers p;
+        unsigned n = 0;
+        mutex_lock(&s->lock);
+        struct err *e = peers__load(s, &p);
+        for (unsigned i = 0; i < s->nmp; i++)
+                if (atomic_load(&s->mp[i]->unopened))
+                        rebuilt[n++] = s->mp[i];
+        mutex_unlock(&s->lock);
+        TRY(e);
+        if (peers__losses(&p) != 0 || n > p.nmended)
+                return NULL;
+        for (unsigned i = 0; i < n; i++) {
+                TRY(give_up(s, rebuilt[i]));
+                log_warn("the objects of %s have been rebuilt, so that disk is no longer needed", rebuilt[i]->path);
+        }
+        return NULL;
 }
 
 struct in_progress {
@@ -348,6 +414,7 @@ static struct err *take_out(struct store *s, const char *path, bool no_resilver,
         mutex_unlock(&s->lock);
         if (!mp)
                 return err_new(ERR_MOUNTPATH_NOT_FOUND, "mountpath %s does not exist", path);
+        atomic_store(&mp->resumes, false);
         bool emptying = state == MOUNTPATH_DISABLED && atomic_load(&mp->open) && !atomic_load(&mp->closing);
         if (state == MOUNTPATH_DISABLED && !emptying) {
                 *ret_changed = detach || atomic_load(&mp->unopened);

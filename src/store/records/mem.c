@@ -144,6 +144,18 @@ struct err *records_open(struct records_env *e, const char *dir, bool create, st
         return NULL;
 }
 
+bool records_damaged(const struct records *r)
+{
+        (void)r;
+        return false;
+}
+
+bool records_missing(int parent_fd)
+{
+        (void)parent_fd;
+        return false;
+}
+
 void records_close(struct records *r)
 {
         if (!r)

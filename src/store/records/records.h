@@ -47,6 +47,10 @@ void records_keep_twice(struct records *r);
 void records_close_abruptly(struct records *r);
 /* Lets the engine rescue what it can of a damaged, closed database. */
 MUST_CHECK struct err *records_repair(struct records_env *e, const char *dir);
+/* Whether reads have met damage that concerns more than one object since it was opened. Does not block. */
+bool records_damaged(const struct records *r);
+/* Whether this directory lacks a database in its subdirectory "records". */
+bool records_missing(int parent_fd);
 
 /* ---- changes ---- */
 struct records_batch;

@@ -7,11 +7,17 @@
  *
  * What the options are for: little memory when idle (memtables grow as they fill, one bounded block cache for all
  * mountpaths), and checksums on every read. After a failed write nothing is written any more; the commit thread above
- * sees to that too. */
+ * sees to that too.
+ *
+ * RocksDB before 8.7 drops a read error in the first block of a table, and scans on without the rest of that level
+ * (facebook/rocksdb#11782). The fault is in its handling of range deletions, so scans switch that off. While a family has
+ * range deletions, such an iterator accompanies an ordinary one, only to report errors. */
 #include "store/records/records.h"
 
+#include <errno.h>
 #include <rocksdb/c.h>
 #include <stdatomic.h>
+#include <unistd.h>
 
 #define LOG_FOLDER "store"
 #include "base/hash.h"
@@ -29,6 +35,7 @@
 #define MIB ((size_t)1 << 20)
 #define FILES_LEAST 256u
 #define GARBAGE_LEAST (64 * MIB)
+#define BAD_READS_MAX 3u
 #define REST_LEAST (2 * MIB)
 
 struct records_env {
@@ -49,6 +56,8 @@ struct records {
         size_t resident_bytes; /* as the env knows them */
         bool twice;      /* records_keep_twice() */
         bool collecting; /* garbage of small contents, see records_tend */
+        _Atomic unsigned ranges[RECORDS_FAMILIES]; /* 0: the family has no range deletion; raised under write_lock */
+        _Atomic unsigned bad_reads;                /* see read_error() */
         struct thread *flusher;
         struct mutex write_lock; /* RANK_LEAF: what follows */
         struct cond wake, room;  /* the flusher has work; it has done it */
@@ -64,9 +73,14 @@ struct records_batch {
         rocksdb_writebatch_t *b;
         struct journal_record record; /* the same changes, for the journal */
         struct resident_changes changes;
+        unsigned ranges; /* a bit for each family with a range deletion */
 };
 struct records_iter {
+        struct records *records;
+        enum records_family family;
         rocksdb_iterator_t *it;
+        rocksdb_iterator_t *guard; /* ignores range deletions; null if `it` does */
+        bool guard_failed;
         rocksdb_readoptions_t *read;
         char *lower, *upper; /* RocksDB keeps pointers to the bounds */
 };
@@ -103,6 +117,34 @@ static struct err *engine_error(char *text, const char *dir, const char *doing)
         struct err *e = err_new(code, "%s %s: %s", doing, dir, text);
         rocksdb_free(text);
         return e;
+}
+
+/* Damage to the data of a small object concerns only that object. A lack of descriptors is no damage. */
+static struct err *read_error(struct records *r, enum records_family f, char *text, const char *doing)
+{
+        if (strstr(text, "No such file") || (f != RECORDS_SMALL && str_starts(str_of(text), STR("Corruption"))))
+                atomic_store(&r->bad_reads, BAD_READS_MAX);
+        else if (f != RECORDS_SMALL && strstr(text, strerror_r(EIO, (char[64]){ 0 }, 64)))
+                atomic_fetch_add(&r->bad_reads, 1);
+        return engine_error(text, r->dir, doing);
+}
+
+bool records_damaged(const struct records *r)
+{
+        return atomic_load(&r->bad_reads) >= BAD_READS_MAX;
+}
+
+bool records_missing(int parent_fd)
+{
+        return faccessat(parent_fd, "records/CURRENT", F_OK, 0) != 0 && errno == ENOENT;
+}
+
+static bool tables_may_have_ranges(const struct records *r, enum records_family f)
+{
+        char *text = rocksdb_property_value_cf(r->db, r->cf[f], "rocksdb.aggregated-table-properties");
+        bool none = text && strstr(text, "# range deletions=0;");
+        rocksdb_free(text);
+        return !none;
 }
 
 struct err *records_env_new(size_t cache_bytes, struct records_env **ret)
@@ -428,6 +470,7 @@ static void add_change(struct records_batch *b, enum change kind, enum records_f
         if (f == RECORDS_OBJECTS)
                 resident_changes_add(&b->changes, key);
         b->changes.range |= f == RECORDS_OBJECTS && kind == CHANGE_RANGE;
+        b->ranges |= kind == CHANGE_RANGE ? 1u << f : 0;
 }
 
 static struct err *apply_record(void *arg, struct str payload)
@@ -445,6 +488,8 @@ static struct err *apply_record(void *arg, struct str payload)
                 if (p.bad)
                         break;
                 rocksdb_column_family_handle_t *cf = r->cf[head & 15];
+                if (head >> 4 == CHANGE_RANGE)
+                        r->ranges[head & 15]++;
                 if (head >> 4 == CHANGE_PUT)
                         rocksdb_writebatch_put_cf(b, cf, key.p, key.n, value.p, value.n);
                 else if (head >> 4 == CHANGE_DELETE)
@@ -536,6 +581,8 @@ static struct err *open_database(struct records_env *e, const char *dir, bool cr
                 free_records(r);
                 return engine_error(text, dir, "open the metadata database of");
         }
+        for (int f = 0; f < RECORDS_FAMILIES; f++)
+                r->ranges[f] = tables_may_have_ranges(r, (enum records_family)f);
         struct err *err = open_journal(r, salvage);
         if (!err)
                 err = thread_start(&r->flusher, "records", THREAD_OTHER, flusher, r);
@@ -629,6 +676,7 @@ void records_batch_clear(struct records_batch *b)
         rocksdb_writebatch_clear(b->b);
         journal_record_clear(&b->record);
         resident_changes_clear(&b->changes);
+        b->ranges = 0;
 }
 
 void records_batch_put(struct records_batch *b, struct records *r, enum records_family f, struct str key,
@@ -702,6 +750,8 @@ static struct err *write_both(struct records *r, struct records_batch *b, bool s
                 return err_wrap(e, "write the metadata database of %s", r->dir);
         }
         resident_change(&r->resident, &b->changes);
+        for (unsigned f = 0; b->ranges >> f; f++)
+                r->ranges[f] += b->ranges >> f & 1;
         rocksdb_write(r->db, r->write, b->b, &text);
         if (text) {
                 r->refuses = true;
@@ -766,7 +816,7 @@ struct err *records_get(struct records *r, enum records_family f, struct str key
         }
         rocksdb_pinnableslice_t *v = rocksdb_get_pinned_cf(r->db, r->read, r->cf[f], key.p, key.n, &text);
         if (text)
-                return engine_error(text, r->dir, "read the metadata database of");
+                return read_error(r, f, text, "read the metadata database of");
         if (!v)
                 return err_static(ERR_NOT_FOUND);
         if (f == RECORDS_OBJECTS)
@@ -808,34 +858,74 @@ struct err *records_iter_new(struct records *r, enum records_family f, struct st
                 rocksdb_readoptions_set_fill_cache(it->read, 0);
                 rocksdb_readoptions_set_readahead_size(it->read, MIB);
         }
+        it->records = r;
+        it->family = f;
+        bool had_ranges = atomic_load(&r->ranges[f]) > 0;
+        rocksdb_readoptions_set_ignore_range_deletions(it->read, 1);
         it->it = rocksdb_create_iterator_cf(r->db, it->read, r->cf[f]);
+        if (had_ranges || atomic_load(&r->ranges[f]) > 0) {
+                it->guard = it->it;
+                rocksdb_readoptions_set_ignore_range_deletions(it->read, 0); /* each iterator has its own copy */
+                it->it = rocksdb_create_iterator_cf(r->db, it->read, r->cf[f]);
+        }
         *ret = it;
         return NULL;
 }
 
-void records_iter_seek(struct records_iter *it, struct str key)
+static struct str key_at(const rocksdb_iterator_t *it)
+{
+        struct str s;
+        s.p = rocksdb_iter_key(it, &s.n);
+        return s;
+}
+
+/* Has the guard read all that the iterator has passed. */
+static void guard_follow(struct records_iter *it)
+{
+        char *text = NULL;
+        bool valid = rocksdb_iter_valid(it->it);
+        rocksdb_iter_get_error(it->it, &text);
+        while (!text && rocksdb_iter_valid(it->guard) && (!valid || str_cmp(key_at(it->guard), key_at(it->it)) < 0))
+                rocksdb_iter_next(it->guard);
+        rocksdb_free(text);
+        text = NULL;
+        rocksdb_iter_get_error(it->guard, &text);
+        it->guard_failed = text != NULL;
+        rocksdb_free(text);
+}
+
+static void seek(rocksdb_iterator_t *it, struct str key)
 {
         if (key.n)
-                rocksdb_iter_seek(it->it, key.p, key.n);
+                rocksdb_iter_seek(it, key.p, key.n);
         else
-                rocksdb_iter_seek_to_first(it->it);
+                rocksdb_iter_seek_to_first(it);
+}
+
+void records_iter_seek(struct records_iter *it, struct str key)
+{
+        seek(it->it, key);
+        if (!it->guard)
+                return;
+        seek(it->guard, key);
+        guard_follow(it);
 }
 
 void records_iter_next(struct records_iter *it)
 {
         rocksdb_iter_next(it->it);
+        if (it->guard)
+                guard_follow(it);
 }
 
 bool records_iter_valid(const struct records_iter *it)
 {
-        return rocksdb_iter_valid(it->it);
+        return !it->guard_failed && rocksdb_iter_valid(it->it);
 }
 
 struct str records_iter_key(const struct records_iter *it)
 {
-        struct str s;
-        s.p = rocksdb_iter_key(it->it, &s.n);
-        return s;
+        return key_at(it->it);
 }
 
 struct str records_iter_value(const struct records_iter *it)
@@ -848,8 +938,8 @@ struct str records_iter_value(const struct records_iter *it)
 struct err *records_iter_error(const struct records_iter *it)
 {
         char *text = NULL;
-        rocksdb_iter_get_error(it->it, &text);
-        return text ? engine_error(text, "the mountpath", "scan the metadata database of") : NULL;
+        rocksdb_iter_get_error(it->guard_failed ? it->guard : it->it, &text);
+        return text ? read_error(it->records, it->family, text, "scan the metadata database of") : NULL;
 }
 
 void records_iter_free(struct records_iter *it)
@@ -857,16 +947,36 @@ void records_iter_free(struct records_iter *it)
         if (!it)
                 return;
         rocksdb_iter_destroy(it->it);
+        if (it->guard)
+                rocksdb_iter_destroy(it->guard);
         rocksdb_readoptions_destroy(it->read);
         free(it->lower);
         free(it->upper);
         free(it);
 }
 
+/* Lets scans run without a guard again if no range deletion is left. */
+static void forget_ranges(struct records *r, enum records_family f)
+{
+        mutex_lock(&r->write_lock);
+        unsigned seen = r->ranges[f];
+        mutex_unlock(&r->write_lock);
+        if (!seen || tables_may_have_ranges(r, f))
+                return;
+        char *text = NULL;
+        rocksdb_flushoptions_t *o = rocksdb_flushoptions_create();
+        rocksdb_flush_cf(r->db, o, r->cf[f], &text);
+        rocksdb_flushoptions_destroy(o);
+        if (!text && !tables_may_have_ranges(r, f))
+                (void)atomic_compare_exchange_strong(&r->ranges[f], &seen, 0);
+        rocksdb_free(text);
+}
+
 void records_compact(struct records *r, enum records_family f, struct str from, struct str to)
 {
         rocksdb_compact_range_cf(r->db, r->cf[f], from.n ? from.p : NULL, from.n,
                                  to.n ? to.p : NULL, to.n);
+        forget_ranges(r, f);
 }
 
 /* Left to itself, the engine rewrites a part of all contents with each compaction, garbage or not: bytes stored once

@@ -157,6 +157,80 @@ static void test_mended(void **state)
         records_close(r);
 }
 
+enum { PARTS = 8, PART_ROWS = 50 };
+
+/* Tables that do not overlap move to the next level side by side. */
+static void write_parts(void)
+{
+        for (unsigned part = 0; part < PARTS; part++) {
+                struct records *r;
+                struct records_batch *b = records_batch_new();
+                assert_ok(records_open(env, records_dir, true, &r));
+                for (unsigned i = 0; i < PART_ROWS; i++) {
+                        char key[32];
+                        snprintf(key, sizeof(key), "key/%u/%04u", part, i);
+                        records_batch_put(b, r, RECORDS_OBJECTS, str_of(key), part == 1 ? STR("victim") : STR("intact"));
+                }
+                assert_ok(records_write(r, b, false));
+                records_batch_free(b);
+                records_compact(r, RECORDS_OBJECTS, STR_NONE, STR_NONE);
+                records_close(r);
+        }
+}
+
+static struct err *damage_victim(void *arg, const char *name, unsigned char type)
+{
+        AUTO_BUF struct buf all = BUF_INIT;
+        AUTO_FD int fd = -1;
+        char path[512];
+        (void)arg;
+        (void)type;
+        if (!str_ends(str_of(name), STR(".sst")))
+                return NULL;
+        snprintf(path, sizeof(path), "%s/%s", records_dir, name);
+        TRY(file_read_all(AT_FDCWD, path, 1 << 20, &all));
+        TRY(file_open(AT_FDCWD, path, O_WRONLY, 0, &fd));
+        ptrdiff_t at = str_find_str(buf_str(&all), STR("victim"));
+        return at >= 0 ? file_pwrite_full(fd, "V", 1, at) : NULL;
+}
+
+static void assert_scan_fails(struct records *r, unsigned expected_rows)
+{
+        struct records_iter *it;
+        unsigned rows = 0;
+        assert_ok(records_iter_new(r, RECORDS_OBJECTS, STR_NONE, STR_NONE, false, &it));
+        for (records_iter_seek(it, STR_NONE); records_iter_valid(it); records_iter_next(it))
+                rows++;
+        assert_err(records_iter_error(it), ERR_CORRUPT);
+        assert_int_equal(rows, expected_rows);
+        records_iter_free(it);
+}
+
+static void test_scan_stops_at_a_damaged_first_block(void **state)
+{
+        struct records *r;
+        struct records_batch *b = records_batch_new();
+        (void)state;
+        write_parts();
+        assert_ok(file_each(AT_FDCWD, records_dir, damage_victim, NULL));
+        assert_ok(records_open(env, records_dir, false, &r));
+        assert_false(records_damaged(r));
+        assert_scan_fails(r, PART_ROWS);
+        assert_true(records_damaged(r));
+
+        records_batch_put(b, r, RECORDS_OBJECTS, STR("key/9"), STR("behind the gap"));
+        records_batch_delete_range(b, r, RECORDS_OBJECTS, STR("key/0/0010"), STR("key/0/0020"));
+        assert_ok(records_write(r, b, true));
+        records_batch_free(b);
+        assert_scan_fails(r, PART_ROWS - 10);
+        records_close_abruptly(r);
+        for (int i = 0; i < 2; i++) { /* the range deletion is in the journal, and then in a table */
+                assert_ok(records_open(env, records_dir, false, &r));
+                assert_scan_fails(r, PART_ROWS - 10);
+                records_close(r);
+        }
+}
+
 #define TEST(fn) cmocka_unit_test_setup_teardown(fn, setup, teardown)
 
 #endif
@@ -166,7 +240,8 @@ int main(void)
 #ifdef ORLOP_STORE_MEM
         return 0;
 #else
-        const struct CMUnitTest tests[] = { TEST(test_no_bit_ends_the_process), TEST(test_mended) };
+        const struct CMUnitTest tests[] = { TEST(test_no_bit_ends_the_process), TEST(test_mended),
+                                            TEST(test_scan_stops_at_a_damaged_first_block) };
         return cmocka_run_group_tests(tests, NULL, NULL);
 #endif
 }

@@ -1,0 +1,45 @@
+/* When a link counts as bad. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "flow/replica/link.h"
+#include "os/clock.h"
+
+#define PER_SECOND 100
+#define NEVER (-1)
+
+/* Of every `period` writes, the first `failing` fail. Returns the second of the verdict. */
+static int verdict_s(int period, int failing)
+{
+        struct link l = { .last_ns = 0 };
+        for (int i = 0; i < 600 * PER_SECOND; i++)
+                if (flow__link_note(&l, 1 + i * NS_PER_SEC / PER_SECOND, i % period < failing))
+                        return i / PER_SECOND;
+        return NEVER;
+}
+
+static void test_shares(void **state)
+{
+        (void)state;
+        assert_int_equal(verdict_s(1, 1), 8);
+        assert_int_equal(verdict_s(2, 1), 30);
+        assert_int_equal(verdict_s(10, 1), 30);
+        assert_int_equal(verdict_s(20, 1), NEVER);
+}
+
+static void test_bursts(void **state)
+{
+        (void)state;
+        assert_int_equal(verdict_s(60 * PER_SECOND, 7 * PER_SECOND), NEVER);
+        assert_int_equal(verdict_s(15 * PER_SECOND, 7 * PER_SECOND), 45);
+}
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = { cmocka_unit_test(test_shares), cmocka_unit_test(test_bursts) };
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}

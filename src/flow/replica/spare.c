@@ -1,0 +1,50 @@
+/* flow/replica/spare.c: see spare.h. */
+#include "flow/replica/spare.h"
+
+#include "flow/replica/holders.h"
+#include "flow/replica/roll_call.h"
+
+const struct bucket *flow_any_replicated(const struct snapshot *s)
+{
+        for (size_t i = 0; i < s->bucket_count; i++)
+                if (flow__is_replicated(s, snapshot_bucket_at(s, i)))
+                        return snapshot_bucket_at(s, i);
+        return NULL;
+}
+
+const struct bucket *flow_any_unreplicated(const struct snapshot *s)
+{
+        for (size_t i = 0; i < s->bucket_count; i++) {
+                const struct bucket *b = snapshot_bucket_at(s, i);
+                bool cache = bck_is_remote(&b->bck) || b->props.backend_bck.name[0] != '\0';
+                if (!cache && (!flow__is_replicated(s, b) || snapshot_bucket_is_converting(s, b)))
+                        return b;
+        }
+        return NULL;
+}
+
+static bool ask(struct node *n, const struct snapshot *s, struct roll_call *roll)
+{
+        const struct bucket *b = flow_any_replicated(s);
+        AUTO_ERR struct err *e = b != NULL ? flow__roll_call(n, s, b, roll) : err_static(ERR_NOT_FOUND);
+        return e == NULL;
+}
+
+bool flow_is_dispensable(struct node *n, const struct snapshot *s)
+{
+        AUTO_ROLL_CALL struct roll_call roll = { 0 };
+        if (flow_any_unreplicated(s) != NULL || !ask(n, s, &roll))
+                return false;
+        for (size_t i = 0; i < s->bucket_count; i++) {
+                const struct bucket *b = snapshot_bucket_at(s, i);
+                if (flow__is_replicated(s, b) && flow__uncovered(s, b, roll.reports + 1, roll.targets - 1) != NULL)
+                        return false;
+        }
+        return true;
+}
+
+bool flow_repairs_a_disk(struct node *n, const struct snapshot *s)
+{
+        AUTO_ROLL_CALL struct roll_call roll = { 0 };
+        return ask(n, s, &roll) && roll.doubtful;
+}

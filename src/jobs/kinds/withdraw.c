@@ -1,0 +1,116 @@
+/* jobs/kinds/withdraw.c: see withdraw.h. The thread uses no disk, because every other thread may be waiting for one. */
+#define LOG_FOLDER "jobs"
+#include "jobs/kinds/withdraw.h"
+
+#include "base/log.h"
+#include "cluster/unreachable.h"
+#include "flow/replica/spare.h"
+#include "os/clock.h"
+#include "os/random.h"
+#include "os/thread.h"
+#include "store/faults.h"
+
+#define PATIENCE_S 5u /* before each change; disks.c takes a disk out in less */
+#define JITTER_S 20u  /* two nodes that withdrew together and had to return must not do so again */
+#define TARGETS_LEFT 2u /* that a replicated write requires */
+
+struct withdrawal {
+        struct node *node;
+        struct thread *thread;
+        struct mutex lock; /* guards stop */
+        struct cond wake;
+        bool stop;
+        /* Owned by the thread. */
+        bool out;
+        unsigned waited_s, patience_s;
+};
+
+static enum disk_fault worst_fault(struct node *n)
+{
+        enum disk_fault worst = store_disk_hangs(n->store) && cluster_delays_epoch(n->cluster) ? DISK_HUNG : DISK_SOUND;
+        for (unsigned i = 0; i < CLUSTER_MOUNTPATHS_MAX; i++) {
+                enum disk_fault fault = store_mountpath_fault(n->store, i);
+                if (fault > worst)
+                        worst = fault;
+        }
+        return worst;
+}
+
+static bool is_better_out(struct node *n, enum disk_fault fault)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        unsigned others = 0;
+        if (s->target == NULL || !config_bool(s->config, "fshc.enabled") || flow_any_replicated(s) == NULL)
+                return false;
+        for (unsigned i = 0; i < s->placement.n; i++)
+                others += strcmp(s->placement.ids[i], s->target->id) != 0;
+        if (fault == DISK_VANISHED)
+                return others > 0;
+        return others >= TARGETS_LEFT && (fault == DISK_HUNG || flow_is_dispensable(n, s));
+}
+
+static void look(struct withdrawal *w)
+{
+        enum disk_fault fault = worst_fault(w->node);
+        bool out = fault != DISK_SOUND && is_better_out(w->node, fault);
+        w->waited_s = out != w->out ? w->waited_s + 1 : 0;
+        bool changes = w->waited_s >= w->patience_s;
+        if (changes) {
+                w->out = out;
+                w->waited_s = 0;
+                w->patience_s = PATIENCE_S + (!out && fault != DISK_SOUND ? (unsigned)(random_u64() % JITTER_S) : 0);
+        }
+        struct err *e = cluster_withdraw(w->node->cluster, w->out);
+        if (changes && out)
+                log_error("this node leaves service, because a faulty disk (%s) cannot be taken out alone", store_fault_text(fault));
+        else if (changes)
+                log_warn("this node returns to service: %s", fault == DISK_SOUND ? "its disks work" : "the cluster needs it");
+        log_err(changes ? LOG_WARN : LOG_DEBUG, LOG_FOLDER, e, "this node stays in service while it is the primary");
+}
+
+/* False: the thread is to stop. */
+static bool sleep_a_second(struct withdrawal *w)
+{
+        int64_t until = clock_mono_ns() + NS_PER_SEC;
+        LOCK_SCOPE(&w->lock);
+        while (!w->stop && cond_wait_until(&w->wake, &w->lock, until))
+                ;
+        return !w->stop;
+}
+
+static void run(void *arg)
+{
+        while (sleep_a_second(arg))
+                look(arg);
+}
+
+struct err *jobs_withdrawal_start(struct node *n, struct withdrawal **ret)
+{
+        struct withdrawal *w = calloc(1, sizeof(*w));
+        if (w == NULL)
+                return err_static(ERR_NO_MEMORY);
+        w->node = n;
+        w->patience_s = PATIENCE_S;
+        mutex_init(&w->lock, "withdrawal", RANK_LEAF);
+        cond_init(&w->wake);
+        struct err *e = thread_start(&w->thread, "withdraw", THREAD_WORKER, run, w);
+        if (e != NULL)
+                jobs_withdrawal_stop(w);
+        else
+                *ret = w;
+        return e;
+}
+
+void jobs_withdrawal_stop(struct withdrawal *w)
+{
+        if (w == NULL)
+                return;
+        mutex_lock(&w->lock);
+        w->stop = true;
+        cond_signal(&w->wake);
+        mutex_unlock(&w->lock);
+        thread_join(w->thread);
+        cond_fini(&w->wake);
+        mutex_fini(&w->lock);
+        free(w);
+}

@@ -1,0 +1,32 @@
+/* store/faults.h: disks that fail in part. The store detects the faults; the layers above decide what
+ * follows, because they know where other copies are (docs/adr/0069-sick-disks.md). Threads: workers. */
+#ifndef ORLOP_STORE_FAULTS_H
+#define ORLOP_STORE_FAULTS_H
+
+#include "store/store.h"
+
+enum disk_fault {
+        DISK_SOUND,
+        DISK_DAMAGED,  /* a part of its metadata is unreadable */
+        DISK_FAILING,  /* it takes no writes after an error, or has failed its test */
+        DISK_HUNG,     /* it does not respond */
+        DISK_VANISHED, /* its files are gone */
+};
+/* The fault of the mountpath with this index. DISK_SOUND if it is out of service or does not exist. Never blocks. */
+enum disk_fault store_mountpath_fault(struct store *s, unsigned index);
+/* Describes a fault, such as "not responding". */
+const char *store_fault_text(enum disk_fault fault);
+/* Whether a disk hangs, in service or not. Never blocks. */
+bool store_disk_hangs(struct store *s);
+/* Records the result of a test of a disk that stays in service. */
+void store_mountpath_tested(struct store *s, const char *path, bool passed);
+/* As store_mountpath_fail() for a disk that hangs. Waiting commits end with UNAVAILABLE, and may still reach the
+ * disk. BUSY: that is not possible now, as when a request waits for the disk inside the kernel. */
+MUST_CHECK struct err *store_mountpath_abandon(struct store *s, unsigned index);
+/* Enables the abandoned disks that respond again. Returns whether there was one. */
+bool store_mountpaths_resume(struct store *s);
+/* Declares the disks lost that are away, if store_losses_mended() has covered them. The caller knows that no
+ * bucket has only one copy. */
+MUST_CHECK struct err *store_retire_rebuilt(struct store *s);
+
+#endif
