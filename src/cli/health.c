@@ -104,7 +104,7 @@ static void print_report(const struct cli *c, const json_t *report, const char *
         for (size_t i = 0; i < json_array_size(nodes); i++)
                 up += strcmp(cli__field(json_array_get(nodes, i), "state"), "up") == 0;
         if (without != NULL)
-                printf("Object counts are as if node %s were lost now.\n", without);
+                printf("Object counts are as if %s were lost now.\n", without);
         printf("%s: %zu of %zu nodes are up\n", json_is_true(json_object_get(report, "healthy")) ? "HEALTHY" : "NOT HEALTHY", up,
                json_array_size(nodes));
         print_lines(c, "problem", json_object_get(report, "problems"));
@@ -122,7 +122,12 @@ static void print_report(const struct cli *c, const json_t *report, const char *
 int cli__run_health(struct cli *c, const struct cli_args *a)
 {
         AUTO_JSON json_t *report = NULL;
-        const char *without = cli_opt(a, "without");
+        AUTO_BUF struct buf nodes = BUF_INIT;
+        for (unsigned i = 0; cli_opt_nth(a, "without", i) != NULL; i++)
+                buf_printf(&nodes, "%s%s", i > 0 ? "," : "", cli_opt_nth(a, "without", i));
+        if (nodes.bad)
+                return cli__fail_err(buf_err(&nodes));
+        const char *without = nodes.n > 0 ? buf_cstr(&nodes) : NULL;
         struct orlop_error error;
         int64_t scan_ns, timeout_ns;
         struct err *e = cli_opt_duration(a, "scan-time", 0, &scan_ns);

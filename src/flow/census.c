@@ -21,7 +21,7 @@ struct walk {
 
 static bool is_excluded(const struct walk *w, const char *target)
 {
-        return w->options->without != NULL && strcmp(w->options->without, target) == 0;
+        return flow_is_listed(w->options->without, target);
 }
 
 static bool has_cloud(const struct bucket *b)

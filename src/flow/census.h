@@ -19,7 +19,7 @@ enum census_class {
 #define CENSUS_NAMES_MAX 1000
 
 struct census_options {
-        const char *without; /* counts as if the target with this id were lost too; null: none */
+        const char *without; /* counts as if the targets with these IDs, separated by commas, were lost too; null: none */
         int64_t deadline_ns; /* clock_mono */
 };
 struct census {

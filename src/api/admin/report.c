@@ -1,6 +1,6 @@
 /* api/admin/report.c: the health report, from the shares of all nodes.
  *
- *   GET /v1/orlop/health[?without=NODE][&scan_time=DURATION]   the report, for administrators
+ *   GET /v1/orlop/health[?without=NODES][&scan_time=DURATION]  the report, for administrators
  *   GET /v1/orlop/health?objects=false                         the report without buckets
  *
  * The node that is asked builds it, so that there is a report when there is no primary. */
@@ -16,8 +16,10 @@
 #include "api/state.h"
 #include "cluster/coding.h"
 #include "flow/replica/health.h"
+#include "flow/replica/spare.h"
 #include "flow/site/sites.h"
 #include "os/clock.h"
+#include "store/faults.h"
 
 #define SCAN_NS (10 * NS_PER_SEC)
 #define REPLICATION_GRACE_S 60 /* of lag, before a failing replication is a problem */
@@ -28,10 +30,12 @@ struct report {
         const struct snapshot *snap;
         const struct report_options *options;
         const json_t *shares;
+        const json_t *down_shares; /* of report_gather_down(), or null */
         json_t *nodes, *disks, *buckets, *problems, *blockers, *notes; /* arrays */
         json_t *recalled; /* by member: the last known counts of a target that gave no share; null if there are none */
         uint64_t totals[CENSUS_CLASSES];
         unsigned targets_lost; /* down, not responding or with a disk down, and with objects that may be nowhere else */
+        unsigned targets_left_out; /* by `without` */
         bool repairing;
         int64_t delay_ns; /* until the copies of a target that is down are replaced */
         double rate; /* objects per second */
@@ -63,6 +67,43 @@ static bool may_store(const struct snapshot *s, const struct cluster_member *m)
 
 /* ---- nodes ---- */
 
+/* A report without a scan requires no administrator, so it names no bucket. */
+static void add_disk_blocker(struct report *r, const struct cluster_member *m, const json_t *d)
+{
+        const char *path = text(d, "path");
+        const struct bucket *single = flow_any_unreplicated(r->snap);
+        char uri[192] = "a bucket";
+        if (single != NULL && r->options->scan_ns > 0)
+                bck_text(&single->bck, uri);
+        if (json_is_true(json_object_get(d, "away")) && (single != NULL || snapshot_is_pending(r->snap, str_of(m->target))))
+                say(r->blockers, "mountpath %s of node %s may have the only copy of objects of %s: bring it back, or declare it lost with "
+                                 "\"orlop mountpath detach %s --node %s\"", path, m->id, uri, path, m->target);
+        else if (m->up && strcmp(text(d, "state"), store_fault_text(DISK_DAMAGED)) == 0)
+                say(r->blockers, "mountpath %s of node %s stays in service while %s needs it: stop the node and run \"orlop fsck --repair\"",
+                    path, m->id, uri);
+}
+
+static void add_disks(struct report *r, const struct cluster_member *m, const json_t *share)
+{
+        const json_t *disks = json_object_get(share, "disks"), *disabled = json_object_get(share, "disabled");
+        for (size_t i = 0; i < json_array_size(disks); i++) {
+                const json_t *d = json_array_get(disks, i);
+                json_array_append_new(r->disks, json_pack("{s:s, s:s, s:s}", "node", m->id, "path", text(d, "path"), "state", text(d, "state")));
+                say(r->problems, "mountpath %s of node %s: %s", text(d, "path"), m->id, text(d, "state"));
+                add_disk_blocker(r, m, d);
+        }
+        for (size_t i = 0; i < json_array_size(disabled); i++)
+                say(r->notes, "mountpath " STR_FMT " of node %s is disabled: replace, enable or detach it",
+                    STR_ARG(json_str(json_array_get(disabled, i))), m->id);
+}
+
+static void add_links(struct report *r, const struct cluster_member *m, const json_t *bad)
+{
+        for (size_t i = 0; i < json_array_size(bad); i++)
+                say(r->problems, "writes from node %s to node " STR_FMT " fail: check the disks of the latter, and the network", m->id,
+                    STR_ARG(json_str(json_array_get(bad, i))));
+}
+
 static void add_silent_node(struct report *r, const struct cluster_member *m)
 {
         bool stores = may_store(r->snap, m);
@@ -72,7 +113,12 @@ static void add_silent_node(struct report *r, const struct cluster_member *m)
                 say(r->notes, "node %s is in maintenance and has been shut down", m->id);
         else
                 say(r->problems, "node %s %s", m->id, m->up ? "does not respond" : "is down");
-        if (stores && !m->up)
+        const json_t *share = json_object_get(r->down_shares, m->id);
+        add_disks(r, m, share);
+        if (stores && json_array_size(json_object_get(share, "disks")) > 0)
+                say(r->blockers, "node %s has left service and has a faulty disk: repair that, or declare the node lost with \"orlop cluster "
+                                 "remove %s --lost\"", m->id, m->id);
+        else if (stores && !m->up)
                 say(r->blockers, "node %s is down: start it, or declare it lost with \"orlop cluster remove %s --lost\"", m->id, m->id);
 }
 
@@ -80,11 +126,8 @@ static void add_responding_node(struct report *r, const struct cluster_member *m
 {
         const json_t *disks = json_object_get(share, "disks"), *rebalance = json_object_get(share, "rebalance");
         bool running = json_is_true(json_object_get(rebalance, "running"));
-        for (size_t i = 0; i < json_array_size(disks); i++) {
-                const json_t *d = json_array_get(disks, i);
-                json_array_append_new(r->disks, json_pack("{s:s, s:s, s:s}", "node", m->id, "path", text(d, "path"), "state", text(d, "state")));
-                say(r->problems, "mountpath %s of node %s: %s", text(d, "path"), m->id, text(d, "state"));
-        }
+        add_disks(r, m, share);
+        add_links(r, m, json_object_get(share, "bad_links"));
         long long unrepaired = json_integer_value(json_object_get(share, "unrepaired"));
         if (unrepaired > 0)
                 say(r->problems, "a scrub could not repair %lld corrupt objects on node %s, whose log names them: overwrite or "
@@ -155,6 +198,7 @@ static void add_nodes(struct report *r)
                                                           "uploads", (json_int_t)number(share, "uploads"),
                                                           "rebalance_due", json_is_true(json_object_get(share, "rebalance_due")),
                                                           "slices", add_slice_blocker(r, m, needs)));
+                r->targets_left_out += flow_is_listed(r->options->without, m->target);
                 json_t *known = !json_is_object(share) && may_store(r->snap, m) ? report_recall(r->api->counts, m->target) : NULL;
                 json_array_append_new(r->recalled, known != NULL ? known : json_null());
                 if (json_is_object(share))
@@ -198,7 +242,7 @@ static void add_missing_shares(const struct report *r, const struct bucket *b, c
                 if (json_object_size(share) > 0 || !may_store_bucket(r->snap, m, b))
                         continue;
                 uint64_t n = json_is_object(known) ? number(known, id) : average;
-                bool gone = !json_is_object(share) || (r->options->without != NULL && strcmp(r->options->without, m->target) == 0);
+                bool gone = !json_is_object(share) || flow_is_listed(r->options->without, m->target);
                 if (flow_census_is_unprotected(b))
                         t->objects[gone ? CENSUS_UNAVAILABLE : CENSUS_UNPROTECTED] += n;
                 else if (m->up) /* otherwise the next owners have counted them */
@@ -247,7 +291,7 @@ static bool may_hide_losses(const struct report *r, const struct bucket *b, cons
 {
         char missing[NODE_ID_MAX + 1] = "", why[256];
         if (b->props.ec.enabled && bucket_is_coded(b))
-                return (int64_t)r->targets_lost + (r->options->without != NULL) > b->coding.parity ||
+                return (int64_t)r->targets_lost + r->targets_left_out > b->coding.parity ||
                        (r->targets_lost > 0 && snapshot_is_encoding(r->snap, b->bid));
         if (b->props.redundancy <= 1 || r->targets_lost == 0)
                 return false;
@@ -332,6 +376,16 @@ static struct err *add_replication(struct report *r, json_t **ret)
 
 /* ---- the report ---- */
 
+static json_t *add_majority(struct report *r)
+{
+        json_t *majority = report_majority(r->api->node->cluster, r->snap, r->options->lost);
+        if (json_is_false(majority))
+                say(r->problems, "no majority of the voters would be left, so the whole cluster would be unavailable");
+        else if (json_is_null(majority))
+                say(r->notes, "this node does not know the voters: ask the primary whether their majority would be left");
+        return majority;
+}
+
 static json_t *repair_of(const struct report *r)
 {
         uint64_t left = r->totals[CENSUS_DEGRADED] + r->totals[CENSUS_AT_RISK];
@@ -346,7 +400,13 @@ struct err *report_build(struct api *a, const struct snapshot *s, const struct r
                          *blockers = json_array(), *notes = json_array(), *recalled = json_array(), *totals = json_object();
         struct report r = { .api = a, .snap = s, .options = o, .shares = shares, .nodes = nodes, .disks = disks, .buckets = buckets,
                             .problems = problems, .blockers = blockers, .notes = notes, .recalled = recalled };
+        bool detailed = o->scan_ns > 0 && !o->brief;
+        AUTO_JSON json_t *down_shares = detailed ? report_gather_down(a, s) : NULL;
+        r.down_shares = down_shares;
         add_nodes(&r);
+        AUTO_JSON json_t *majority = o->lost != NULL ? add_majority(&r) : NULL;
+        if (detailed)
+                report_domains(a->node->cluster, s, notes);
         AUTO_JSON json_t *replication = NULL;
         if (o->scan_ns > 0) {
                 add_buckets(&r);
@@ -357,6 +417,8 @@ struct err *report_build(struct api *a, const struct snapshot *s, const struct r
         *ret = json_pack("{s:b, s:s?, s:O, s:O, s:O, s:O, s:O, s:O, s:o}", "healthy", json_array_size(problems) == 0, "without", o->without,
                          "problems", problems, "notes", notes, "nodes", nodes, "disks_down", disks, "objects", totals, "buckets", buckets,
                          "repair", repair_of(&r));
+        if (*ret != NULL && majority != NULL)
+                json_object_set(*ret, "majority", majority);
         if (*ret != NULL && replication != NULL)
                 json_object_set(*ret, "replication", replication);
         return *ret != NULL ? NULL : err_static(ERR_NO_MEMORY);
@@ -365,7 +427,6 @@ struct err *report_build(struct api *a, const struct snapshot *s, const struct r
 static struct err *read_options(struct api_req *r, struct report_options *ret)
 {
         struct str without = api_param(r, "without"), scan = api_param(r, "scan_time");
-        const struct cluster_member *m = without.n > 0 ? snapshot_member(r->snap, without) : NULL;
         *ret = (struct report_options){ .scan_ns = 0 };
         if (str_eq(api_param(r, "objects"), STR("false")))
                 return NULL;
@@ -373,11 +434,7 @@ static struct err *read_options(struct api_req *r, struct report_options *ret)
         ret->scan_ns = SCAN_NS;
         if (scan.n > 0 && (!str_duration(scan, &ret->scan_ns) || ret->scan_ns <= 0 || ret->scan_ns > SCAN_MAX_NS))
                 return err_new(ERR_INVALID, "scan time \"" STR_FMT "\" is invalid: expected a duration of up to 1h, such as 30s", STR_ARG(scan));
-        if (without.n > 0 && m == NULL)
-                return err_new(ERR_NODE_NOT_FOUND, "node \"" STR_FMT "\" does not exist", STR_ARG(without));
-        /* The loss of a proxy, or of a target that is down already, changes no count. */
-        ret->without = m != NULL && m->up && m->target[0] != '\0' ? m->target : NULL;
-        return NULL;
+        return without.n > 0 ? report_read_without(r, without, ret) : NULL;
 }
 
 struct err *report_get(struct api_req *r)

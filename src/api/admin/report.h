@@ -16,10 +16,12 @@ extern const char *const report_class_names[CENSUS_CLASSES];
 struct report_options {
         int64_t scan_ns;     /* how long each target may examine objects; 0: it reports only how many it stores */
         const char *without; /* as in census_options */
+        const bool *lost;    /* by member: it is counted as lost; null: none is */
         bool brief;          /* the report has no rows for buckets without objects */
 };
 
-/* This node's share: {version, full, uploads, disks: [{path, state}], held: {BUCKET-ID: N}, rebalance: {running, rate, error},
+/* This node's share: {version, full, uploads, disks: [{path, state, away}], disabled: [PATH], bad_links: [NODE],
+ * held: {BUCKET-ID: N}, rebalance: {running, rate, error},
  * buckets: {BUCKET-ID: {CLASS: N, estimated, names, error}}}. Buckets without objects are omitted. The caller json_decref()s. */
 MUST_CHECK struct err *report_share(struct api *a, const struct report_options *o, json_t **ret);
 /* GET /node/health of the cluster port: the same. */
@@ -27,6 +29,14 @@ rpc_handler_fn report_share_serve;
 /* The shares of all members of `s`, in their order: null for a member that is down, false for one that does not respond, and
  * an empty object for one of an earlier release. The caller json_decref()s. */
 MUST_CHECK struct err *report_gather(struct api *a, const struct snapshot *s, const struct report_options *o, json_t **ret);
+/* {NODE: its share without counts} of the members that are down and still respond. The caller json_decref()s. */
+json_t *report_gather_down(struct api *a, const struct snapshot *s);
+/* report_losses.c: sets o->without and o->lost from node IDs and labels, separated by commas. */
+MUST_CHECK struct err *report_read_without(struct api_req *r, struct str list, struct report_options *o);
+/* Whether a majority of the voters is left without the lost members, as JSON. Null at a node that does not know the voters. */
+json_t *report_majority(struct cluster *c, const struct snapshot *s, const bool *lost);
+/* Appends a note for each failure domain whose loss would stop the cluster or an erasure-coded bucket. */
+void report_domains(struct cluster *c, const struct snapshot *s, json_t *notes);
 /* The report, from these shares. The caller json_decref()s. */
 MUST_CHECK struct err *report_build(struct api *a, const struct snapshot *s, const struct report_options *o, const json_t *shares,
                                     json_t **ret);

@@ -4,12 +4,15 @@
 #include "api/admin/leave.h"
 #include "api/admin/report.h"
 #include "api/state.h"
+#include "flow/replica/failing.h"
 #include "flow/replica/health.h"
 #include "jobs/kinds/kinds.h"
 #include "orlop_version.h"
 #include "os/clock.h"
+#include "store/faults.h"
 
 #define CALL_NS (2 * NS_PER_SEC) /* in addition to the time for the scan */
+#define DOWN_CALL_NS (NS_PER_SEC / 2)
 #define SCANS_LEAST 1000u        /* buckets that are examined even after that time */
 #define SHARE_MAX ((size_t)64 << 20)
 
@@ -26,21 +29,34 @@ static struct err *add_disks(struct store *store, json_t *share)
         if (disks == NULL)
                 return err_static(ERR_NO_MEMORY);
         TRY(store_mountpaths(store, disks, CLUSTER_MOUNTPATHS_MAX, &n));
-        json_t *down = json_array();
+        json_t *down = json_array(), *disabled = json_array();
         uint64_t unrepaired = 0;
         for (unsigned i = 0; i < n; i++) {
                 const struct mountpath_info *d = &disks[i];
-                const char *state = d->full ? "full" : d->hangs_ns > 0 ? "not responding" : "failed";
-                if (d->unopened || d->state == MOUNTPATH_FAILED || d->hangs_ns > 0)
-                        json_array_append_new(down, json_pack("{s:s, s:s}", "path", d->path, "state", state));
+                enum disk_fault fault = d->unopened && d->hangs_ns > 0 ? DISK_HUNG : store_mountpath_fault(store, d->index);
+                const char *state = d->full ? "full" : store_fault_text(fault != DISK_SOUND ? fault : DISK_FAILING);
+                if (d->unopened || d->state == MOUNTPATH_FAILED || fault != DISK_SOUND)
+                        json_array_append_new(down, json_pack("{s:s, s:s, s:b}", "path", d->path, "state", state, "away", d->unopened));
                 else if (d->state == MOUNTPATH_ACTIVE)
                         unrepaired += d->unrepaired;
+                else
+                        json_array_append_new(disabled, json_string(d->path));
         }
         store_usage(store, &usage);
         json_object_set_new(share, "disks", down);
+        json_object_set_new(share, "disabled", disabled);
         json_object_set_new(share, "unrepaired", json_integer((json_int_t)unrepaired));
         json_object_set_new(share, "full", json_boolean(usage.state == SPACE_OUT));
         return NULL;
+}
+
+static void add_links(struct node *n, const struct snapshot *s, json_t *share)
+{
+        json_t *bad = json_array();
+        for (unsigned i = 0; i < s->member_count && n->work != NULL; i++)
+                if (flow_cannot_write_to(n, s->members[i].target))
+                        json_array_append_new(bad, json_string(s->members[i].id));
+        json_object_set_new(share, "bad_links", bad);
 }
 
 static struct err *add_rebalance(struct api *a, const struct snapshot *s, const struct report_options *o, json_t *share)
@@ -147,6 +163,7 @@ struct err *report_share(struct api *a, const struct report_options *o, json_t *
                 return err_static(ERR_NO_MEMORY);
         if (a->node->store != NULL && s->target != NULL) {
                 TRY(add_disks(a->node->store, share));
+                add_links(a->node, s, share);
                 TRY(add_rebalance(a, s, o, share));
                 add_buckets(a->node, s, o, share);
                 if (s->target->flags & NODE_DECOMMISSION)
@@ -160,13 +177,14 @@ struct err *report_share(struct api *a, const struct report_options *o, json_t *
 struct err *report_share_serve(struct rpc_req *rq)
 {
         struct api *a = rq->ctx;
-        char without[NODE_ID_MAX + 1];
+        AUTO_FREE char *without = str_dup(rpc_query(rq, "without"));
         uint64_t scan_ms;
         json_t *share;
         if (!atomic_load(&a->ready))
                 return err_static(ERR_STARTING);
         TRY(rpc_query_u64(rq, "scan_ms", 0, &scan_ms));
-        str_copy(without, sizeof(without), rpc_query(rq, "without"));
+        if (without == NULL)
+                return err_static(ERR_NO_MEMORY);
         const struct report_options o = { .scan_ns = (int64_t)MIN(scan_ms, (uint64_t)INT32_MAX) * NS_PER_MS,
                                           .without = without[0] != '\0' ? without : NULL };
         TRY(report_share(a, &o, &share));
@@ -194,7 +212,7 @@ static json_t *take_share(struct rpc_fan *call)
         json_t *share = NULL;
         if (call->err == NULL)
                 call->err = json_parse(buf_str(&call->body), SHARE_MAX, &share);
-        else if (err_code(call->err) == ERR_NOT_FOUND)
+        else if (err_code(call->err) == ERR_NOT_IMPLEMENTED)
                 share = json_object();
         err_free(call->err);
         buf_fini(&call->body);
@@ -206,13 +224,14 @@ struct err *report_gather(struct api *a, const struct snapshot *s, const struct 
         AUTO_FREE struct rpc_fan *calls = calloc((size_t)s->member_count + 1, sizeof(*calls));
         AUTO_JSON json_t *shares = json_array();
         struct own_share own = { a, o, NULL, NULL };
-        char target[128];
+        AUTO_BUF struct buf target = BUF_INIT;
         size_t n = 0;
         if (calls == NULL || shares == NULL)
                 return err_static(ERR_NO_MEMORY);
-        snprintf(target, sizeof(target), "/node/health?scan_ms=%lld&without=%s", (long long)((o->scan_ns + NS_PER_MS - 1) / NS_PER_MS),
-                 o->without != NULL ? o->without : "");
-        const struct rpc_request rq = { .method = "GET", .target = str_of(target), .max = SHARE_MAX, .idle_timeout_ns = o->scan_ns + CALL_NS };
+        buf_printf(&target, "/node/health?scan_ms=%lld&without=%s", (long long)((o->scan_ns + NS_PER_MS - 1) / NS_PER_MS),
+                   o->without != NULL ? o->without : "");
+        TRY(buf_err(&target));
+        const struct rpc_request rq = { .method = "GET", .target = buf_str(&target), .max = SHARE_MAX, .idle_timeout_ns = o->scan_ns + CALL_NS };
         for (unsigned i = 0; i < s->member_count; i++)
                 if (s->members[i].up && strcmp(s->members[i].id, s->member_id) != 0)
                         calls[n++] = (struct rpc_fan){ .peer = cluster_peer_of(&s->members[i]), .rq = rq };
@@ -233,4 +252,20 @@ struct err *report_gather(struct api *a, const struct snapshot *s, const struct 
         report_remember(a->counts, s, shares);
         *ret = json_incref(shares);
         return NULL;
+}
+
+json_t *report_gather_down(struct api *a, const struct snapshot *s)
+{
+        AUTO_FREE struct rpc_fan *calls = calloc((size_t)s->member_count + 1, sizeof(*calls));
+        const struct rpc_request rq = { .method = "GET", .target = STR("/node/health"), .max = SHARE_MAX };
+        json_t *shares = json_object();
+        size_t n = 0;
+        for (unsigned i = 0; i < s->member_count && calls != NULL; i++)
+                if (!s->members[i].up && s->members[i].target[0] != '\0' && strcmp(s->members[i].id, s->member_id) != 0)
+                        calls[n++] = (struct rpc_fan){ .peer = cluster_peer_of(&s->members[i]), .rq = rq };
+        if (n > 0)
+                rpc_fanout(cluster_rpc(a->node->cluster), calls, n, clock_mono_ns() + DOWN_CALL_NS);
+        for (size_t i = 0; i < n; i++)
+                json_object_set_new(shares, calls[i].peer.id, take_share(&calls[i]));
+        return shares;
 }

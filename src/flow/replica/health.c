@@ -31,7 +31,7 @@ static bool may_be_outdated(const struct counting *c, struct str name, const str
 {
         unsigned kept = 0;
         for (unsigned i = 0; i < n; i++)
-                if (c->without == NULL || strcmp(reports[i].target, c->without) != 0)
+                if (!flow_is_listed(c->without, reports[i].target))
                         scratch[kept++] = reports[i];
         return flow__judge(c->snap, c->bucket, snapshot_digest(c->bucket, name), scratch, kept, 0).missing != NULL;
 }
@@ -52,7 +52,7 @@ static unsigned count_name(const struct counting *c, struct str name, const stru
                 int order = revision_cmp(reports[i].revision, own->revision);
                 if (order > 0 || (order == 0 && strcmp(reports[i].target, own->target) < 0))
                         return NOT_COUNTED;
-                if (c->without == NULL || strcmp(reports[i].target, c->without) != 0)
+                if (!flow_is_listed(c->without, reports[i].target))
                         copies += order == 0 || (being_written && is_sound_holder(c, name, &reports[i]));
         }
         return may_be_outdated(c, name, reports, n, scratch) ? 0 : copies;
@@ -60,10 +60,10 @@ static unsigned count_name(const struct counting *c, struct str name, const stru
 
 static unsigned count_found(const struct counting *c, const struct slice_survey *survey, unsigned i)
 {
-        const struct cluster_member *without = c->without != NULL ? snapshot_member(c->snap, str_of(c->without)) : NULL;
         unsigned char *found = flow__slices_found(survey, i);
-        if (without != NULL)
-                found[without - c->snap->members] = 0;
+        for (unsigned k = 0; c->without != NULL && k < c->snap->member_count; k++)
+                if (found[k] != 0 && flow_is_listed(c->without, c->snap->members[k].target))
+                        found[k] = 0;
         return flow__slices_distinct(c->snap, found, NULL);
 }
 

@@ -6,10 +6,18 @@
 
 #include "flow/replica/roll_call.h"
 
+/* Whether a list of IDs, separated by commas, has this one. Null is an empty list. */
+static inline bool flow_is_listed(const char *ids, const char *id)
+{
+        for (struct str rest = str_of(ids != NULL ? ids : ""); rest.n > 0;)
+                if (str_eq(str_cut(&rest, ','), str_of(id)))
+                        return true;
+        return false;
+}
 /* Called for each object, with all of its versions, and the number of targets that have its latest state. */
 typedef void replica_count_fn(void *arg, struct str name, unsigned copies);
 /* Visits this target's share of a bucket: together, the targets that are up visit each object once. It
- * walks the local records and compares them with the other holders'. `without` is a target whose copies
+ * walks the local records and compares them with the other holders'. `without` lists targets whose copies
  * are ignored, or null. TIMEOUT: the deadline (clock_mono) has passed. Objects whose holders are all down
  * are not visited: see flow_replica_missing(). */
 MUST_CHECK struct err *flow_replica_count(struct node *n, const struct snapshot *s, const struct bucket *b,
