@@ -157,7 +157,7 @@ static const struct cli_option doctor_options[] = {
         { 0 },
 };
 static const struct cli_option health_options[] = {
-        { 0, "without", "NODE", "count the objects as if this node were lost too", CLI_NOTHING },
+        { 0, "without", "NODE", "count objects and voters as if this node, or all nodes with this label, were lost too; repeatable", CLI_NOTHING },
         { 0, "scan-time", "DURATION", "how long each target may examine objects (default: 10s); the rest are reported as unchecked", CLI_NOTHING },
         { 0 },
 };
@@ -758,7 +758,7 @@ static const struct cli_command commands[] = {
         { .name = "mountpath recover", .synopsis = "DIR [URI]", .summary = "restore objects from an old copy of a disk",
           .details = "DIR is a directory that \"mountpath attach --anew\" set aside, or any copy of a disk that no node is\n"
                      "using. Run the command on the machine that has DIR. Objects that the cluster already has are not\n"
-                     "changed.\n"
+                     "changed. Missing versions and delete markers are restored with their IDs and dates.\n"
                      "Objects that were deleted after the copy was taken are restored too. Check with --dry-run first, and\n"
                      "narrow the selection with a URI.",
           .examples = "  orlop mountpath recover --dry-run /data/orlop/old-1766570000\n"

@@ -1,6 +1,6 @@
 /* cli/recover.c: `orlop mountpath recover`: what only an older copy of a disk holds goes back into the cluster.
  *
- * `orlopd adopt --extract` tells of each object (daemon/extract_command.c has the form); those that the cluster has are left out. */
+ * `orlopd adopt --extract` tells of each version (daemon/extract_command.c has the form); those that the cluster has are left out. */
 #include <errno.h>
 #include <fcntl.h>
 #include <spawn.h>
@@ -8,11 +8,13 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cli/priv.h"
+#include "cli/recover_version.h"
+#include "meta/version.h"
 
 struct known {
         uint64_t bid;
         struct orlop_bucket bucket;
+        bool versioned;
 };
 struct recovery {
         struct cli *cli;
@@ -22,6 +24,7 @@ struct recovery {
         size_t nknown;
         FILE *from, *to;
         uint64_t left; /* of a content */
+        struct buf listed, ids; /* a URI, and its result of cli__version_ids() */
         unsigned long recovered, present, failed, homeless;
 };
 
@@ -40,15 +43,15 @@ static bool note_bucket(void *arg, const struct orlop_bucket *b)
         if (orlop_bucket_props(r->cli->h, b, &text, &e) != ORLOP_OK)
                 return true; /* removed meanwhile */
         err_free(json_parse(str_of(text), 1 << 20, &props));
-        more[r->nknown++] = (struct known){ cli__number(props, "bid"), *b };
+        more[r->nknown++] = (struct known){ cli__number(props, "bid"), *b, json_string_length(json_object_get(props, "versions")) > 0 };
         return true;
 }
 
-static const struct orlop_bucket *bucket_of(const struct recovery *r, uint64_t bid)
+static const struct known *bucket_of(const struct recovery *r, uint64_t bid)
 {
         for (size_t i = 0; i < r->nknown; i++)
                 if (r->known[i].bid == bid)
-                        return &r->known[i].bucket;
+                        return &r->known[i];
         return NULL;
 }
 
@@ -62,8 +65,9 @@ static bool is_meant(const struct recovery *r, const struct orlop_bucket *b, con
 
 struct object {
         uint64_t bid, size;
-        uint32_t name_n, pairs_n;
-        char *name, *pairs;
+        uint32_t name_n, pairs_n, head_n;
+        char *name, *pairs, *head;
+        char current; /* it is neither a noncurrent version nor a delete marker */
 };
 
 static bool get(struct recovery *r, void *p, size_t n)
@@ -76,6 +80,16 @@ static bool say(struct recovery *r, char c)
         return fputc(c, r->to) != EOF && fflush(r->to) == 0;
 }
 
+static bool read_version(struct recovery *r, struct object *o)
+{
+        uint32_t n;
+        if (!get(r, &o->current, 1) || !get(r, &n, sizeof(n)) || n > 1 << 20)
+                return false;
+        o->head = malloc(n + 1);
+        o->head_n = n;
+        return o->head != NULL && get(r, o->head, n);
+}
+
 /* False: the other side has broken off. */
 static bool read_head(struct recovery *r, struct object *o)
 {
@@ -86,7 +100,8 @@ static bool read_head(struct recovery *r, struct object *o)
                 return false;
         o->name = calloc(1, o->name_n + 1);
         o->pairs = calloc(1, o->pairs_n + 1);
-        return o->name != NULL && o->pairs != NULL && get(r, o->name, o->name_n) && get(r, o->pairs, o->pairs_n);
+        return o->name != NULL && o->pairs != NULL && get(r, o->name, o->name_n) && get(r, o->pairs, o->pairs_n) &&
+               read_version(r, o);
 }
 
 static bool read_content(void *arg, void *p, size_t n, size_t *ret_n)
@@ -107,57 +122,84 @@ static bool skip_rest(struct recovery *r)
         return true;
 }
 
-static bool bring(struct recovery *r, const struct orlop_bucket *b, const struct object *o, const char *uri)
+static struct err *open_content(struct recovery *r, const struct object *o, struct orlop_source *ret)
 {
-        const char *custom[CLI_OPTIONS_MAX + 1] = { NULL };
         char good;
-        unsigned n = 0;
-        for (const char *p = o->pairs; p < o->pairs + o->pairs_n && n < CLI_OPTIONS_MAX; p += strlen(p) + 1)
-                custom[n++] = p;
         if (!say(r, 'y') || !get(r, &good, 1))
-                return false;
-        if (good != 'y') {
-                cli__error("%s: its data is damaged or encrypted", uri);
-                r->failed++;
-                return true;
-        }
-        const struct orlop_put_options how = { .custom = custom };
-        const struct orlop_source source = { .length = (int64_t)o->size, .read = read_content, .arg = r };
-        struct orlop_error e;
+                return err_new(ERR_CLOSED, "the disk cannot be read any further");
+        if (good != 'y')
+                return err_new(ERR_CORRUPT, "its data is damaged or encrypted, or is stored as slices");
         r->left = o->size;
-        if (orlop_put(r->cli->h, b, o->name, &source, &how, NULL, &e) != ORLOP_OK) {
-                cli__fail(&e, "%s", uri);
-                r->failed++;
-                return skip_rest(r);
-        }
-        cli__done(r->cli, uri, "recovered");
-        r->recovered++;
-        return true;
+        *ret = (struct orlop_source){ .length = (int64_t)o->size, .read = read_content, .arg = r };
+        return NULL;
 }
 
-static bool one(struct recovery *r, const struct object *o)
+/* Both functions set *missing if the cluster lacked it. */
+static struct err *restore_object(struct recovery *r, const struct orlop_bucket *b, const struct object *o, bool *missing)
 {
-        const struct orlop_bucket *b = bucket_of(r, o->bid);
-        char uri[ORLOP_OBJECT_MAX + 300];
+        const char *custom[CLI_OPTIONS_MAX + 1] = { NULL };
+        struct orlop_source source;
         struct orlop_info info;
         struct orlop_error e;
-        r->homeless += b == NULL;
-        if (b == NULL || !is_meant(r, b, o->name))
-                return say(r, 'n');
-        orlop_uri_text(b, o->name, uri, sizeof(uri));
+        unsigned n = 0;
         enum orlop_code code = orlop_head(r->cli->h, b, o->name, &info, &e);
-        if (code == ORLOP_NOT_FOUND && !r->dry)
-                return bring(r, b, o, uri);
-        if (code == ORLOP_NOT_FOUND) {
-                cli__done_as(r->cli, uri, "is only there", "would be recovered");
-                r->recovered++;
-        } else if (code == ORLOP_OK) {
-                r->present++;
-        } else {
-                cli__fail(&e, "%s", uri);
-                r->failed++;
+        if (code != ORLOP_NOT_FOUND)
+                return code == ORLOP_OK ? NULL : err_new(ERR_UNAVAILABLE, "%s", e.message);
+        *missing = true;
+        if (r->dry)
+                return NULL;
+        for (const char *p = o->pairs; p < o->pairs + o->pairs_n && n < CLI_OPTIONS_MAX; p += strlen(p) + 1)
+                custom[n++] = p;
+        TRY(open_content(r, o, &source));
+        code = orlop_put(r->cli->h, b, o->name, &source, &(struct orlop_put_options){ .custom = custom }, NULL, &e);
+        return code == ORLOP_OK ? NULL : err_new(ERR_UNAVAILABLE, "%s", e.message);
+}
+
+static struct err *restore_version(struct recovery *r, const struct orlop_bucket *b, const struct object *o, const char *uri,
+                                   char ret_id[static 17], bool *missing)
+{
+        struct orlop_source source = { .length = 0 };
+        struct s3_transfer version;
+        TRY(s3_transfer_parse((struct str){ o->head, o->head_n }, &version));
+        version_id_text(version.has_id ? version.born : 0, ret_id);
+        if (!str_eq(buf_str(&r->listed), str_of(uri))) {
+                buf_clear(&r->listed);
+                TRY(cli__version_ids(r->cli, b, version.name, &r->ids));
+                buf_adds(&r->listed, str_of(uri));
         }
-        return say(r, 'n');
+        *missing = !cli__version_is_listed(buf_str(&r->ids), &version);
+        if (!*missing || r->dry)
+                return NULL;
+        if (!version.marker)
+                TRY(open_content(r, o, &source));
+        return cli__version_write(r->cli, b, &version, &source);
+}
+
+/* An object that the copy has as current is readable afterwards, even if a later delete marker hid it. */
+static bool one(struct recovery *r, const struct object *o)
+{
+        const struct known *k = bucket_of(r, o->bid);
+        char uri[ORLOP_OBJECT_MAX + 300], id[17] = "", text[1024];
+        bool missing = false;
+        r->homeless += k == NULL;
+        if (k == NULL || !is_meant(r, &k->bucket, o->name))
+                return say(r, 'n');
+        orlop_uri_text(&k->bucket, o->name, uri, sizeof(uri));
+        AUTO_ERR struct err *e = k->versioned || !o->current ? restore_version(r, &k->bucket, o, uri, id, &missing) : NULL;
+        if (o->current && skip_rest(r))
+                e = err_first(e, restore_object(r, &k->bucket, o, &missing));
+        if (!o->current)
+                snprintf(uri + strlen(uri), sizeof(uri) - strlen(uri), "?versionId=%s", id);
+        if (e != NULL)
+                cli__error("%s: %s", uri, err_text(e, text, sizeof(text)));
+        else if (missing && r->dry)
+                cli__done_as(r->cli, uri, "is only there", "would be recovered");
+        else if (missing)
+                cli__done(r->cli, uri, "recovered");
+        r->failed += e != NULL;
+        r->recovered += e == NULL && missing;
+        r->present += e == NULL && !missing;
+        return skip_rest(r) && say(r, 'n');
 }
 
 /* ---- the command ---- */
@@ -172,6 +214,7 @@ static bool all(struct recovery *r)
                         good = one(r, &o) && !cli__interrupted();
                 free(o.name);
                 free(o.pairs);
+                free(o.head);
                 if (end)
                         return true;
         }
@@ -217,6 +260,8 @@ int cli__run_recover(struct cli *c, const struct cli_args *a)
         fclose(r.to);
         fclose(r.from);
         free(r.known);
+        buf_fini(&r.listed);
+        buf_fini(&r.ids);
         waitpid(pid, &status, 0);
         if (r.homeless > 0)
                 cli__error("%lu objects belong to buckets that no longer exist", r.homeless);

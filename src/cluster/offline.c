@@ -57,6 +57,18 @@ static struct err *read_identity(const char *state_dir, struct offline_voter *re
         return NULL;
 }
 
+/* A voter that is removed never receives that entry, so its log still lists it. It then follows the cluster metadata
+ * without that log. */
+static bool log_is_outdated(const struct offline_voter *v)
+{
+        AUTO_FD int control = -1;
+        uint64_t index = 0;
+        AUTO_ERR struct err *e = file_open_dir(AT_FDCWD, v->control, &control);
+        if (!e)
+                e = cluster__state_index(control, &index);
+        return !e && index > v->now.last_index;
+}
+
 struct err *cluster_offline_inspect(const char *state_dir, struct offline_voter *ret)
 {
         /* Any address will do for looking: the one that counts is in what is looked at. */
@@ -82,7 +94,7 @@ struct err *cluster_offline_export(const struct offline_voter *v,
 struct err *cluster_offline_recover(const struct offline_voter *v)
 {
         AUTO_FD int control = -1;
-        if (v->address[0])
+        if (v->address[0] && !log_is_outdated(v))
                 return raft_recover_alone(v->dir, v->id, v->address);
         TRY(file_open_dir(AT_FDCWD, v->control, &control));
         return file_replace(control, PROMOTE_FILE, STR("\n"), 0600);

@@ -1,7 +1,8 @@
 /* daemon/extract_command.c: `orlopd adopt --extract DIR`, the offline half of `orlop mountpath recover`: tells what a disk's copy holds.
  *
- * For each object on stdout, numbers as the machine has them: its bucket's id (8), size (8), lengths of name and pairs (4, 4),
- * the name, the pairs as "key=value" texts that end in NUL. The other side answers by a byte on stdin: 'y' asks for the content.
+ * For each version on stdout, numbers as the machine has them: its bucket's id (8), size (8), lengths of name and pairs (4, 4),
+ * the name, the pairs as "key=value" texts that end in NUL, whether it is the current object (1), and its head of s3/transfer.h.
+ * The other side answers by bytes on stdin: 'n' asks for the next version, and 'y' for the content.
  * Then come 'y' and the bytes, or 'n': they are damaged, or encrypted. An id of 0 is the end. */
 #include <errno.h>
 #include <stdio.h>
@@ -12,6 +13,7 @@
 #include "base/log.h"
 #include "daemon/owner.h"
 #include "daemon/serve.h"
+#include "s3/transfer.h"
 #include "store/store.h"
 
 #define PIECE ((size_t)256 << 10)
@@ -21,8 +23,9 @@ static struct err *tell(const void *p, size_t n)
         return fwrite(p, 1, n, stdout) == n ? NULL : err_new(ERR_CLOSED, "the reader of the extracted objects has closed the pipe");
 }
 
-static struct err *tell_head(uint64_t bid, struct str name, const struct obj_meta *m)
+static struct err *tell_head(uint64_t bid, struct str version_key, const struct obj_meta *m)
 {
+        struct str name = object_name_of(version_key);
         AUTO_BUF struct buf head = BUF_INIT, pairs = BUF_INIT;
         struct str rest = m->custom, key, value;
         while (store_custom_next(&rest, &key, &value))
@@ -34,6 +37,10 @@ static struct err *tell_head(uint64_t bid, struct str name, const struct obj_met
         buf_add_u32(&head, (uint32_t)pairs.n);
         buf_adds(&head, name);
         buf_adds(&head, buf_str(&pairs));
+        buf_addc(&head, (char)(!object_is_older(version_key) && !m->marker));
+        s3_transfer_head(&head, &(struct s3_transfer){ .op = TRANSFER_WRITE, .has_id = m->has_id, .marker = m->marker, .born = m->born,
+                                                       .mtime_ns = m->mtime_ns, .number = m->version, .size = m->size, .name = name,
+                                                       .pairs = m->custom });
         TRY(err_first(buf_err(&head), buf_err(&pairs)));
         TRY(tell(head.p, head.n));
         return fflush(stdout) == 0 ? NULL : err_new(ERR_CLOSED, "the reader of the extracted objects has closed the pipe");
@@ -84,14 +91,14 @@ static struct err *one_bucket(void *arg, uint64_t bid)
         struct err *e = NULL;
         if (bid & BID_SLICES)
                 return NULL;
-        TRY(store_scan_open(s, bid, STR_NONE, STR_NONE, &sc));
+        TRY(store_scan_open_versions(s, bid, STR_NONE, STR_NONE, false, &sc));
         while (e == NULL && store_scan_next(sc, true, &name, &m)) {
                 const struct obj_key key = { bid, name };
                 e = tell_head(bid, name, &m);
-                int answer = e == NULL ? getchar() : EOF;
-                if (answer == 'y')
+                int answer = EOF;
+                while (e == NULL && (answer = getchar()) == 'y')
                         e = tell_content(s, &key);
-                else if (e == NULL && answer != 'n')
+                if (e == NULL && answer != 'n')
                         e = err_new(ERR_CLOSED, "the reader of the extracted objects has closed the pipe");
         }
         return err_first(e, store_scan_close(sc));

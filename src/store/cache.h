@@ -41,6 +41,7 @@ struct content {
         struct buf rendered;
         unsigned nslots;
         struct content_slot *slots;
+        struct content_slot *current; /* content_is_streamed(): the one open slot beside the first; under lock */
         struct mutex lock; /* opening and verifying; RANK_LEAF */
         struct content **spares; /* the same content of other mountpaths, by index, once one was needed; under lock */
         bool is_spare;           /* it is one of those */

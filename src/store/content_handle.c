@@ -3,7 +3,10 @@
  *
  * Files are opened when they are first needed (an object of 10,000 chunks costs one descriptor at first) and verified
  * by groups of 1 MiB; a group counts as verified until the expiry, counted from the first. Bytes in memory were
- * verified when they were read and do not expire. A content that proves corrupt leaves the cache. */
+ * verified when they were read and do not expire. A content that proves corrupt leaves the cache.
+ *
+ * A content with very many files is streamed: it closes each one when it opens another, and reads only under its lock.
+ * The first file stays open, because a delete does not wait for its readers (readers.h). */
 #include "base/hash.h"
 #include "store/cache.h"
 #include "store/commit/commit.h"
@@ -15,6 +18,8 @@
 #include "store/readers.h"
 
 #include <stdio.h>
+
+#define FILES_SHARE 8u /* one content keeps at most this part of all data files open */
 
 static int64_t expiry_ns(const struct content *c)
 {
@@ -189,10 +194,15 @@ static bool group_verified(const struct content *c, uint64_t g)
         return atomic_load_explicit(&c->verified[g / 64], memory_order_acquire) >> g % 64 & 1;
 }
 
+bool content_is_streamed(const struct content *c)
+{
+        return c->nslots > 1 && c->nslots > c->store->content_files_max / FILES_SHARE;
+}
+
 bool content__ready(const struct content *c)
 {
         return c->mem || (atomic_load_explicit(&c->verified_groups, memory_order_acquire) == c->ngroups && !expired(c) &&
-                          !c->record.layout);
+                          !c->record.layout && !content_is_streamed(c));
 }
 
 /* The first slot that reaches beyond offset. */
@@ -213,7 +223,7 @@ bool content_range_ready(const struct content *c, uint64_t offset, uint64_t leng
 {
         if (c->mem)
                 return true;
-        if (expired(c) || c->record.layout)
+        if (expired(c) || c->record.layout || content_is_streamed(c))
                 return false;
         if (atomic_load_explicit(&c->verified_groups, memory_order_acquire) == c->ngroups)
                 return true;
@@ -230,6 +240,8 @@ bool content_range_ready(const struct content *c, uint64_t offset, uint64_t leng
 
 void content_will_need(struct content *c, uint64_t offset, uint64_t length)
 {
+        if (content_is_streamed(c))
+                return;
         for (unsigned i = slot_at(c, offset); i < c->nslots && c->slots[i].offset < offset + length; i++) {
                 struct content_slot *s = &c->slots[i];
                 struct content_file *f = atomic_load(&s->file);
@@ -259,11 +271,18 @@ static struct err *open_slot_locked(struct content *c, struct content_slot *s, s
 {
         struct content_file *f = atomic_load(&s->file);
         if (!f) {
+                if (c->current) {
+                        content_file_close(atomic_exchange(&c->current->file, NULL));
+                        atomic_fetch_sub(&c->store->content_files, 1);
+                        c->current = NULL;
+                }
                 if (!mountpath_enter(c->mp))
                         return err_new(ERR_IO, "mountpath %s is not available", c->mp->path);
                 struct err *e = content__open_slot(c, s, &f);
                 mountpath_leave(c->mp);
                 TRY(e);
+                if (content_is_streamed(c) && s != c->slots)
+                        c->current = s;
         }
         *ret = f;
         return NULL;
@@ -351,6 +370,8 @@ struct request {
 static struct err *parts_of(struct content *c, uint64_t offset, uint64_t length, struct arena *a,
                             const struct content_part **ret, unsigned *ret_n)
 {
+        if (content_is_streamed(c))
+                return err_new(ERR_UNSUPPORTED, "the object has too many parts to be sent from descriptors");
         TRY(content__verify(c, offset, length));
         unsigned first = slot_at(c, offset), end = first, n = 0;
         while (end < c->nslots && c->slots[end].offset < offset + length)
@@ -393,19 +414,24 @@ struct err *content_parts(struct content *c, uint64_t offset, uint64_t length, s
         return NULL;
 }
 
+static struct err *read_slot(struct content *c, struct content_slot *s, uint64_t offset, char *p, size_t n)
+{
+        struct content_file *f = content_is_streamed(c) ? NULL : atomic_load(&s->file);
+        if (!f) {
+                LOCK_SCOPE(&c->lock);
+                TRY(open_slot_locked(c, s, &f));
+                if (content_is_streamed(c))
+                        return content_file_read(f, offset, p, n);
+        }
+        return content_file_read(f, offset, p, n);
+}
+
 static struct err *read_slots(struct content *c, uint64_t offset, char *p, size_t n)
 {
         for (unsigned i = slot_at(c, offset); n; i++) {
                 struct content_slot *s = &c->slots[i];
-                struct content_file *f = atomic_load(&s->file);
-                if (!f) {
-                        mutex_lock(&c->lock);
-                        struct err *e = open_slot_locked(c, s, &f);
-                        mutex_unlock(&c->lock);
-                        TRY(e);
-                }
                 size_t part = (size_t)MIN((uint64_t)n, s->offset + s->size - offset);
-                TRY(content_file_read(f, offset - s->offset, p, part));
+                TRY(read_slot(c, s, offset - s->offset, p, part));
                 offset += part;
                 p += part;
                 n -= part;

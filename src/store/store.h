@@ -98,6 +98,8 @@ struct content_part {
 };
 /* Whether a range may be sent straight from descriptors: all of it verified and not expired. Loops may call it. */
 bool content_range_ready(const struct content *c, uint64_t offset, uint64_t length);
+/* Whether it has too many files to keep them all open. No range of it is ever ready: use content_read. */
+bool content_is_streamed(const struct content *c);
 /* Has the kernel read what will be asked for soon; does not wait. */
 void content_will_need(struct content *c, uint64_t offset, uint64_t length);
 /* Descriptor ranges of a byte range, in order, in the arena; they live as long as the content. What of it is not ready

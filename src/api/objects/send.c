@@ -79,7 +79,7 @@ static struct body_part verified_part(const struct reading *v)
         const struct content_part *parts = NULL;
         unsigned count = 0;
         arena_init(&a, 256, 0);
-        AUTO_ERR struct err *e = content_verify(c, v->at, n);
+        AUTO_ERR struct err *e = content_is_streamed(c) ? NULL : content_verify(c, v->at, n);
         if (e == NULL && content_range_ready(c, v->at, n))
                 e = content_parts(c, v->at, n, &a, &parts, &count);
         if (e != NULL || count == 0)

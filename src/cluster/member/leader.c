@@ -534,11 +534,26 @@ static bool chosen_again(struct many *m)
         return st.role.leader && st.role.term != m->leases.marks.term;
 }
 
+/* An attempt can itself cause the next wake-up, so a lasting failure needs a pause. */
+static void try_take_over(struct many *m, int64_t *warn_ns)
+{
+        struct err *e = take_over(m);
+        if (!e)
+                return;
+        bool again = clock_mono_ns() < *warn_ns;
+        log_err(again ? LOG_DEBUG : LOG_WARN, LOG_FOLDER, e, "take over as the primary");
+        if (again)
+                clock_sleep_ns(TICK_NS);
+        else
+                *warn_ns = clock_mono_ns() + 10 * SLOW_NS;
+}
+
 static void duty_main(void *arg)
 {
         struct many *m = arg;
         struct slow slow = { .next_ns = 0 };
         struct thread *voter_thread = NULL;
+        int64_t warn_ns = 0;
         log_err(LOG_ERROR, LOG_FOLDER, thread_start(&voter_thread, "cl-voters", THREAD_WORKER, voters_main, m),
                 "cannot adjust the set of voters");
         while (!atomic_load(&m->c->ending)) {
@@ -546,7 +561,7 @@ static void duty_main(void *arg)
                 look_for_doubts(m);
                 if (led && !deciding) {
                         slow = (struct slow){ .next_ns = 0 };
-                        log_err(LOG_WARN, LOG_FOLDER, take_over(m), "take over as the primary");
+                        try_take_over(m, &warn_ns);
                 } else if (deciding && (!led || chosen_again(m))) {
                         step_down(m);
                 } else if (led) {

@@ -170,6 +170,8 @@ static struct err *take_files(struct flow_batch *b, struct content *c, uint64_t 
 {
         const struct content_part *parts;
         unsigned count;
+        if (content_is_streamed(c))
+                return take_copy(c, at, n, to, ret_n);
         if (!content_range_ready(c, at, n)) {
                 if (n <= COPY_MAX && n < content_meta(c)->size / 2 && ++b->copied % VERIFY_EACH != 0)
                         return take_copy(c, at, n, to, ret_n);

@@ -92,6 +92,8 @@ size_t content_file_passing(const struct content_file *f);
 MUST_CHECK struct err *content_file_pass(struct content_file *f, bool keep, char *to);
 /* The self-description, in b: the replaced one if there is one. Only while the content_dir is open. */
 MUST_CHECK struct err *content_file_self(struct content_file *f, struct buf *b);
+/* The same for the footer of a copy. A long list of chunks, which does not fit there, is left out. */
+MUST_CHECK struct err *content_file_self_for_copy(struct content_file *f, struct buf *b);
 /* Replaces the self-description (after a rename): a file of its own beside the content, replaced atomically and
  * durably, never the content. NOT_FOUND. At most 1 MiB: TOO_LARGE. */
 MUST_CHECK struct err *content_file_set_self(struct content_dir *d, struct content_id id, struct str self, bool fast);

@@ -320,6 +320,17 @@ struct err *content_file_self(struct content_file *f, struct buf *b)
         return buf_err(b);
 }
 
+struct err *content_file_self_for_copy(struct content_file *f, struct buf *b)
+{
+        size_t before = b->n;
+        TRY(content_file_self(f, b));
+        if (b->n - before > CONTENT_SELF_MAX) {
+                b->n = before;
+                buf_adds(b, STR(CONTENT_LINK_SELF));
+        }
+        return buf_err(b);
+}
+
 struct err *content_file_set_self(struct content_dir *d, struct content_id id, struct str self, bool fast)
 {
         AUTO_BUF struct buf file = BUF_INIT;

@@ -15,13 +15,14 @@
 
 /* ---- a copy of all ---- */
 
-static struct err *self_of(const struct content *c, unsigned slot, const struct record *r, struct buf *b)
+static struct err *self_of(struct content *c, unsigned slot, const struct record *r, struct buf *b)
 {
+        LOCK_SCOPE(&c->lock);
         buf_clear(b);
         if (r->where == RECORD_FILE)
                 record_self_encode(&c->key, r, b);
         else if (atomic_load(&c->slots[slot].file)) /* a chunk's is taken over as it is; without it a rebuild knows less */
-                err_free(content_file_self(atomic_load(&c->slots[slot].file), b));
+                err_free(content_file_self_for_copy(atomic_load(&c->slots[slot].file), b));
         return buf_err(b);
 }
 

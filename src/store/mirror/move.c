@@ -45,7 +45,7 @@ static struct err *self_of(struct mountpath *from, const struct obj_key *key, co
         }
         struct content_file *f;
         TRY(content_file_open(from->contents, c.id, c.size, &f));
-        struct err *e = content_file_self(f, b);
+        struct err *e = content_file_self_for_copy(f, b);
         content_file_close(f);
         return e;
 }
