@@ -40,7 +40,8 @@ static bool collect(void *arg, const void *p, size_t n)
 }
 
 /* Appends what the operation returns to *ret. */
-static struct err *send_entry(struct cli *c, const struct orlop_bucket *b, const struct s3_transfer *t, const struct orlop_source *data,
+static struct err *send_entry(struct cli *c, const struct orlop_bucket *b,
+                              const struct s3_transfer *t, const struct orlop_source *data,
                               struct buf *ret)
 {
         AUTO_BUF struct buf query = BUF_INIT, response = BUF_INIT;
@@ -56,7 +57,10 @@ static struct err *send_entry(struct cli *c, const struct orlop_bucket *b, const
         s3_transfer_head(&x.frame, t);
         x.head_size = x.frame.n;
         const struct orlop_call call = { .method = "PUT", .path = path, .query = buf_cstr(&query) };
-        const struct orlop_source body = { .length = (int64_t)(x.head_size + x.left + S3_TRANSFER_TAIL), .read = read_entry, .arg = &x };
+        const struct orlop_source body = { .length = (int64_t)(x.head_size + x.left +
+                                                               S3_TRANSFER_TAIL),
+                                           .read = read_entry,
+                                           .arg = &x };
         enum orlop_code code = orlop_call_stream(c->h, &call, &body, collect, &response, &error);
         buf_fini(&x.frame);
         if (code != ORLOP_OK)
@@ -75,10 +79,12 @@ static uint64_t id_of(const struct s3_transfer *version)
         return version->has_id ? version->born : 0;
 }
 
-struct err *cli__version_ids(struct cli *c, const struct orlop_bucket *b, struct str name, struct buf *ret)
+struct err *cli__version_ids(struct cli *c, const struct orlop_bucket *b, struct str name,
+                             struct buf *ret)
 {
         AUTO_BUF struct buf list = BUF_INIT;
-        TRY(send_entry(c, b, &(struct s3_transfer){ .op = TRANSFER_LIST, .name = name }, NULL, &list));
+        TRY(send_entry(c, b, &(struct s3_transfer){ .op = TRANSFER_LIST, .name = name }, NULL,
+                       &list));
         buf_clear(ret);
         for (struct buf_reader r = buf_reader_of(buf_str(&list)); r.p != r.end;) {
                 struct s3_transfer version;
@@ -97,8 +103,8 @@ bool cli__version_is_listed(struct str ids, const struct s3_transfer *version)
         return false;
 }
 
-struct err *cli__version_write(struct cli *c, const struct orlop_bucket *b, const struct s3_transfer *version,
-                               const struct orlop_source *data)
+struct err *cli__version_write(struct cli *c, const struct orlop_bucket *b,
+                               const struct s3_transfer *version, const struct orlop_source *data)
 {
         AUTO_BUF struct buf checksum = BUF_INIT;
         return send_entry(c, b, version, data, &checksum);

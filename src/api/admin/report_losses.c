@@ -9,7 +9,8 @@ static bool mark(const struct snapshot *s, struct str name, bool *lost)
         const struct cluster_member *named = snapshot_member(s, name);
         bool found = false;
         for (unsigned i = 0; i < s->member_count && name.n > 0; i++)
-                if (named != NULL ? named == &s->members[i] : str_eq(name, str_of(s->members[i].label)))
+                if (named != NULL ? named == &s->members[i]
+                                  : str_eq(name, str_of(s->members[i].label)))
                         found = lost[i] = true;
         return found;
 }
@@ -25,7 +26,10 @@ struct err *report_read_without(struct api_req *r, struct str list, struct repor
         while (list.n > 0 && !mark(s, list, lost)) { /* a label may contain commas */
                 struct str name = str_cut(&list, ',');
                 if (!mark(s, name, lost))
-                        return err_new(ERR_NODE_NOT_FOUND, "node \"" STR_FMT "\" does not exist, and no node has that label", STR_ARG(name));
+                        return err_new(ERR_NODE_NOT_FOUND,
+                                       "node \"" STR_FMT
+                                       "\" does not exist, and no node has that label",
+                                       STR_ARG(name));
         }
         /* The loss of a proxy, or of a target that is down already, changes no count. */
         for (unsigned i = 0; i < s->member_count; i++)
@@ -33,7 +37,8 @@ struct err *report_read_without(struct api_req *r, struct str list, struct repor
                         buf_printf(&targets, "%s%s", count++ > 0 ? "," : "", s->members[i].target);
         TRY(buf_err(&targets));
         if (count > 1 && s->feature_level < FEATURE_LEVEL_7)
-                return err_new(ERR_CONFLICT, "counting without several targets requires a finished upgrade: see \"orlop cluster upgrade status\"");
+                return err_new(ERR_CONFLICT, "counting without several targets requires a finished "
+                                             "upgrade: see \"orlop cluster upgrade status\"");
         o->lost = lost;
         o->without = count > 0 ? str_arena(r->arena, buf_str(&targets)).p : NULL;
         return count == 0 || o->without != NULL ? NULL : err_static(ERR_NO_MEMORY);
@@ -50,7 +55,8 @@ json_t *report_majority(struct cluster *c, const struct snapshot *s, const bool 
         return voters == 0 ? json_null() : json_boolean(2 * left > voters);
 }
 
-static void check_voters(const struct snapshot *s, const char *label, const bool *votes, json_t *notes)
+static void check_voters(const struct snapshot *s, const char *label, const bool *votes,
+                         json_t *notes)
 {
         unsigned voters = 0, inside = 0;
         for (unsigned i = 0; i < s->member_count; i++) {
@@ -58,8 +64,10 @@ static void check_voters(const struct snapshot *s, const char *label, const bool
                 inside += votes[i] && strcmp(s->members[i].label, label) == 0;
         }
         if (inside > 0 && 2 * inside >= voters)
-                json_array_append_new(notes, json_sprintf("%s has %u of %u voters, so its loss would stop the cluster: run proxies in "
-                                                          "three failure domains", label, inside, voters));
+                json_array_append_new(notes, json_sprintf("%s has %u of %u voters, so its loss "
+                                                          "would stop the cluster: run proxies in "
+                                                          "three failure domains",
+                                                          label, inside, voters));
 }
 
 /* Names the first such bucket only. */
@@ -76,15 +84,19 @@ static void check_slices(const struct snapshot *s, const char *label, json_t *no
         }
         for (size_t i = 0; targets > 1 && i < s->bucket_count; i++) {
                 const struct bucket *b = snapshot_bucket_at(s, i);
-                unsigned width = bucket_width(&b->props), parity = width - (unsigned)b->props.data_slices;
-                if (b->props.data_slices == 0 || width >= WIDTHS || width > p->n || bck_is_removed(&b->bck))
+                unsigned width = bucket_width(&b->props),
+                         parity = width - (unsigned)b->props.data_slices;
+                if (b->props.data_slices == 0 || width >= WIDTHS || width > p->n ||
+                    bck_is_removed(&b->bck))
                         continue;
                 if (most[width] == 0)
                         most[width] = placement_spread_lost(p->domains, inside, p->n, width);
                 if (most[width] <= parity)
                         continue;
-                json_array_append_new(notes, json_sprintf("%s holds up to %u slices of an object of %s, which survives the loss of %u: "
-                                                          "add failure domains or parity slices", label, most[width],
+                json_array_append_new(notes, json_sprintf("%s holds up to %u slices of an object "
+                                                          "of %s, which survives the loss of %u: "
+                                                          "add failure domains or parity slices",
+                                                          label, most[width],
                                                           bck_text(&b->bck, uri), parity));
                 return;
         }
@@ -102,7 +114,8 @@ void report_domains(struct cluster *c, const struct snapshot *s, json_t *notes)
                 return;
         for (unsigned i = 0; i < s->member_count; i++)
                 votes[i] = cluster_member_votes(c, &s->members[i]);
-        for (void *at = json_object_iter(labels); at != NULL; at = json_object_iter_next(labels, at)) {
+        for (void *at = json_object_iter(labels); at != NULL;
+             at = json_object_iter_next(labels, at)) {
                 check_voters(s, json_object_iter_key(at), votes, notes);
                 check_slices(s, json_object_iter_key(at), notes);
         }

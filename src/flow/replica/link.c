@@ -7,7 +7,8 @@
 #define WINDOW_NS (10 * NS_PER_SEC)
 #define BAD_WINDOWS 3u
 #define BAD_ONE_IN 10u
-#define FORGET_NS (40 * NS_PER_SEC) /* without a failure; longer than one call can wait for a connection */
+#define FORGET_NS                                                                                  \
+        (40 * NS_PER_SEC) /* without a failure; longer than one call can wait for a connection */
 
 bool flow__link_is_suspect(const struct link *l, int64_t now)
 {

@@ -40,6 +40,7 @@ static void test_bursts(void **state)
 
 int main(void)
 {
-        const struct CMUnitTest tests[] = { cmocka_unit_test(test_shares), cmocka_unit_test(test_bursts) };
+        const struct CMUnitTest tests[] = { cmocka_unit_test(test_shares),
+                                            cmocka_unit_test(test_bursts) };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -26,7 +26,8 @@ const struct bucket *flow_any_unreplicated(const struct snapshot *s)
 static bool ask(struct node *n, const struct snapshot *s, struct roll_call *roll)
 {
         const struct bucket *b = flow_any_replicated(s);
-        AUTO_ERR struct err *e = b != NULL ? flow__roll_call(n, s, b, roll) : err_static(ERR_NOT_FOUND);
+        AUTO_ERR struct err *e =
+                b != NULL ? flow__roll_call(n, s, b, roll) : err_static(ERR_NOT_FOUND);
         return e == NULL;
 }
 
@@ -37,7 +38,8 @@ bool flow_is_dispensable(struct node *n, const struct snapshot *s)
                 return false;
         for (size_t i = 0; i < s->bucket_count; i++) {
                 const struct bucket *b = snapshot_bucket_at(s, i);
-                if (flow__is_replicated(s, b) && flow__uncovered(s, b, roll.reports + 1, roll.targets - 1) != NULL)
+                if (flow__is_replicated(s, b) &&
+                    flow__uncovered(s, b, roll.reports + 1, roll.targets - 1) != NULL)
                         return false;
         }
         return true;

@@ -27,7 +27,9 @@ struct withdrawal {
 
 static enum disk_fault worst_fault(struct node *n)
 {
-        enum disk_fault worst = store_disk_hangs(n->store) && cluster_delays_epoch(n->cluster) ? DISK_HUNG : DISK_SOUND;
+        enum disk_fault worst = store_disk_hangs(n->store) && cluster_delays_epoch(n->cluster)
+                                        ? DISK_HUNG
+                                        : DISK_SOUND;
         for (unsigned i = 0; i < CLUSTER_MOUNTPATHS_MAX; i++) {
                 enum disk_fault fault = store_mountpath_fault(n->store, i);
                 if (fault > worst)
@@ -40,7 +42,8 @@ static bool is_better_out(struct node *n, enum disk_fault fault)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         unsigned others = 0;
-        if (s->target == NULL || !config_bool(s->config, "fshc.enabled") || flow_any_replicated(s) == NULL)
+        if (s->target == NULL || !config_bool(s->config, "fshc.enabled") ||
+            flow_any_replicated(s) == NULL)
                 return false;
         for (unsigned i = 0; i < s->placement.n; i++)
                 others += strcmp(s->placement.ids[i], s->target->id) != 0;
@@ -58,14 +61,20 @@ static void look(struct withdrawal *w)
         if (changes) {
                 w->out = out;
                 w->waited_s = 0;
-                w->patience_s = PATIENCE_S + (!out && fault != DISK_SOUND ? (unsigned)(random_u64() % JITTER_S) : 0);
+                w->patience_s =
+                        PATIENCE_S +
+                        (!out && fault != DISK_SOUND ? (unsigned)(random_u64() % JITTER_S) : 0);
         }
         struct err *e = cluster_withdraw(w->node->cluster, w->out);
         if (changes && out)
-                log_error("this node leaves service, because a faulty disk (%s) cannot be taken out alone", store_fault_text(fault));
+                log_error("this node leaves service, because a faulty disk (%s) cannot be taken "
+                          "out alone",
+                          store_fault_text(fault));
         else if (changes)
-                log_warn("this node returns to service: %s", fault == DISK_SOUND ? "its disks work" : "the cluster needs it");
-        log_err(changes ? LOG_WARN : LOG_DEBUG, LOG_FOLDER, e, "this node stays in service while it is the primary");
+                log_warn("this node returns to service: %s",
+                         fault == DISK_SOUND ? "its disks work" : "the cluster needs it");
+        log_err(changes ? LOG_WARN : LOG_DEBUG, LOG_FOLDER, e,
+                "this node stays in service while it is the primary");
 }
 
 /* False: the thread is to stop. */
