@@ -26,10 +26,18 @@ struct list_cursors;
 struct upload_sweep;
 struct flow_sites;
 #define FLOW_KEY_LISTS 256u
+#define FLOW_GRANTS 512u
+/* What this node may send to a holder without asking (replica/admit.c). */
+struct flow_grant {
+        _Atomic uint64_t holder; /* its digest */
+        _Atomic int64_t bytes, expires_ns;
+        atomic_bool renewing;
+};
 struct flow_work {
         int64_t started_ns; /* clock_mono */
         struct flow_pace pace;
         _Atomic uint64_t range_bytes; /* in buffers of object/cloud_read.c */
+        struct flow_grant grants[FLOW_GRANTS]; /* by the index in the placement */
         struct shard_cache shards;
         struct flow_hub *hub;               /* hub/hub.h */
         const struct flow_aliases *aliases; /* own/alias.h */

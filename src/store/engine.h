@@ -73,6 +73,9 @@ struct mountpath {
         struct mutex reserve_lock; /* RANK_LEAF: changes of orlop/reserve, disks/reserve.c */
         _Atomic bool reserved;  /* it was made */
         _Atomic bool starved;   /* and has been used since */
+        _Atomic int64_t credit;    /* bytes that may be written before the free space is measured again; disks/space.c */
+        _Atomic uint64_t promised; /* bytes that are admitted and not written yet */
+        _Atomic uint64_t dead_bytes; /* replaced or deleted in the database since disks/reclaim.c compacted it */
         _Atomic uint64_t pulse; /* disks/pulses.c */
         uint64_t pulse_commits; /* the background's: of the store, at the last one */
         _Atomic int64_t commit_ns, tend_ns; /* when the commit thread and the background began what they do; 0: nothing */

@@ -2,6 +2,7 @@
 #include "store/joined.h"
 
 #include "store/cache.h"
+#include "store/disks/room.h"
 #include "store/upload/upload.h"
 
 #define COPY_STEP ((uint64_t)256 * 1024)
@@ -27,6 +28,7 @@ static struct err *copy(struct mountpath *mp, const struct obj_key *key, unsigne
         struct content_writer *w;
         part_self_encode(key, STR(""), index + 1, &self);
         TRY(buf_err(&self));
+        TRY(store__space_take(mp, content_meta(from)->size));
         TRY(content_writer_new(mp->contents, (int64_t)content_meta(from)->size, &w));
         *ret = content_writer_id(w);
         struct err *e = copy_bytes(from, w);

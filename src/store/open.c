@@ -171,7 +171,7 @@ static const struct background_disk_task disk_tasks[] = {
 };
 static const struct background_work work = {
         .close = content__free,
-        .is_full = store__space_is_short,
+        .space = store__space_now,
         .hangs = store__hangs_tick,
         .store = store_tasks,
         .disk = disk_tasks,

@@ -16,7 +16,37 @@
 #include "store/mirror/mirror.h"
 #include "store/put.h"
 
+#include "store/space.h"
 #include "store/upload/upload.h"
+
+/* More is not held for a put, so that a client that announces much and sends little blocks nobody. */
+#define PROMISE_MAX ((uint64_t)8 << 20)
+
+static struct err *promise(struct put *p, uint64_t bytes)
+{
+        TRY(store__space_take(p->mp, bytes));
+        bytes = MIN(bytes, PROMISE_MAX);
+        p->promised += bytes;
+        atomic_fetch_add(&p->mp->promised, bytes);
+        return NULL;
+}
+
+static void release(struct put *p, uint64_t bytes)
+{
+        bytes = MIN(bytes, p->promised);
+        p->promised -= bytes;
+        if (bytes > 0)
+                atomic_fetch_sub(&p->mp->promised, bytes);
+}
+
+struct err *store_admit(struct store *s, const struct obj_key *key, uint64_t size)
+{
+        TRY(store__space_check(s));
+        struct mp_set *set = store__set_enter(s);
+        struct err *e = store__space_take(store__set_choose(set, obj_key_digest(key)), size);
+        store__set_leave(set);
+        return e;
+}
 
 struct err *store__put_new(struct store *s, enum put_kind kind, const struct obj_key *key, struct mountpath *mp,
                            int64_t size_hint, size_t small_max, struct put **ret)
@@ -41,6 +71,11 @@ struct err *store__put_new(struct store *s, enum put_kind kind, const struct obj
                            .mp = mp,
                            .size_hint = size_hint,
                            .small_max = small_max };
+        struct err *e = size_hint > 0 ? promise(p, (uint64_t)size_hint) : NULL;
+        if (e) {
+                store__put_free(p);
+                return e;
+        }
         if (size_hint > 0 && (uint64_t)size_hint <= small_max)
                 buf_reserve(&p->small, (size_t)size_hint);
         *ret = p;
@@ -54,6 +89,7 @@ void store__put_free(struct put *p)
         content_writer_abort(p->writer);
         joined_end(&p->joined, p->mp, false);
         put_copies_free(p->copies);
+        release(p, p->promised);
         mountpath_leave(p->mp);
         buf_fini(&p->small);
         free((char *)p->key.name.p);
@@ -71,8 +107,9 @@ struct err *store_put_begin(struct store *s, const struct obj_key *key, int64_t 
 
 static struct err *write_all(struct put *p, const void *data, size_t n)
 {
-        put_copies_write(p->copies, data, n);
+        TRY(put_copies_write(p->copies, data, n));
         struct err *e = content_writer_write(p->writer, data, n);
+        release(p, n);
         if (err_code(e) == ERR_IO)
                 store__io_error(p->mp);
         return e;
@@ -80,6 +117,8 @@ static struct err *write_all(struct put *p, const void *data, size_t n)
 
 struct err *store_put_write(struct put *p, const void *data, size_t n)
 {
+        if (p->small.n + n > p->promised)
+                TRY(promise(p, p->small.n + n - p->promised));
         if (!p->writer && p->size + n > p->small_max) {
                 int64_t hint = p->size_hint >= 0 ? MAX(p->size_hint, (int64_t)(p->size + n)) : -1;
                 TRY(content_writer_new(p->mp->contents, hint, &p->writer));
@@ -433,12 +472,14 @@ bool store_put_small_async(struct store *s, const struct obj_key *key, const voi
                 store__set_leave(set);
                 return false;
         }
-        struct async_put *p = async_new(key, (struct str){ data, n }, a);
+        struct mountpath *mp = store__set_choose(set, obj_key_digest(key));
+        e = store__space_take(mp, n);
+        struct async_put *p = e ? NULL : async_new(key, (struct str){ data, n }, a);
         if (p) {
                 p->done = done;
                 p->arg = arg;
                 p->op.set = set;
-                if (mirror__commit_async(set, store__set_choose(set, obj_key_digest(key)), &p->op))
+                if (mirror__commit_async(set, mp, &p->op))
                         return true;
                 free(p);
         }

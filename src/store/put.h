@@ -14,6 +14,7 @@ struct put {
         struct mountpath *mp; /* held by mountpath_enter */
         uint64_t size;
         int64_t size_hint;
+        uint64_t promised; /* its part of mp->promised */
         size_t small_max;   /* contents above it go to the writer; 0: always a file */
         struct buf small;   /* while size <= small_max */
         struct content_writer *writer;

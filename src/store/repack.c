@@ -5,6 +5,7 @@
  * go on with them. A crash, or a write that came in between, leaves the object as it was, and files that nobody names:
  * garbage. */
 #include "store/commit/commit.h"
+#include "store/disks/room.h"
 #include "store/engine.h"
 #include "store/mirror/mirror.h"
 #include "store/mirror/move.h"
@@ -99,6 +100,7 @@ static struct err *write_file(struct repack *p, enum record_where where, unsigne
         struct content_writer *w;
         struct err *e;
 
+        TRY(store__space_take(p->mp, chunk_length(p, i)));
         TRY(content_writer_new(p->mp->contents, (int64_t)chunk_length(p, i), &w));
         p->ids[i] = content_writer_id(w);
         e = copy_bytes(p, i, w);

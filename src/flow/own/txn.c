@@ -7,6 +7,7 @@
 #include "flow/own/txn.h"
 
 #include "flow/layout/later.h"
+#include "flow/replica/admit.h"
 #include "flow/replica/calls.h"
 #include "flow/replica/sync.h"
 
@@ -44,13 +45,15 @@ static struct err *stage(struct flow_txn *t, const struct bucket *b, struct str 
         uint64_t shape = shape_of(t, s, b, data);
         if (shape == 0)
                 flow__layout_abandon(t->node, &t->slices);
-        if (data == NULL || data->size <= store_small_max(t->node->store) || !flow__is_replicated(s, b))
+        if (data == NULL || !flow__is_replicated(s, b))
                 return NULL;
+        if (data->size <= store_small_max(t->node->store))
+                return flow__admit(t->node, s, b, name, data->size);
         if (!snapshot_owns(s, snapshot_digest(b, name)))
                 return err_static(ERR_NOT_OWNER);
         TRY(check_minimum(s));
         if (shape == 0 && !t->writes_head) /* holders take staged data only for the head, and fetch the rest */
-                return NULL;
+                return flow__admit(t->node, s, b, name, data->size);
         return flow__await_failover(shape != 0 ? flow__layout_write(t->node, s, b, name, shape, data, &t->slices)
                                                : flow__stage(t->node, s, b, name, data, &t->staging));
 }

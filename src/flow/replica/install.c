@@ -12,9 +12,11 @@
 #include "flow/replica/stage.h"
 #include "os/bulk.h"
 #include "os/clock.h"
+#include "store/space.h"
 
 #define STEP ((size_t)128 * 1024) /* fits a bulk buffer */
 #define MEMORY_MAX ((uint64_t)8 << 20) /* of small versions; further ones are staged as files */
+#define WRITE_AGE_MAX_NS (60 * NS_PER_SEC) /* no client waits for an older write */
 #define PACED_ABOVE ((uint64_t)4 << 20)
 
 struct installing {
@@ -81,10 +83,20 @@ static struct err *fetch(struct installing *in, const struct parcel *row, struct
         return store_put_stage(put, &row->meta, in->in_memory > MEMORY_MAX, ret);
 }
 
+/* A write was admitted before its owner committed it (admit.h), so only a repair is refused here. */
+static struct err *stage_small(const struct installing *in, const struct parcel *head, struct staged **ret)
+{
+        bool repair = head->meta.revision_epoch < in->epoch ||
+                      (flow__is_doubtful(in->node) && clock_wall_ns() - head->meta.mtime_ns > WRITE_AGE_MAX_NS);
+        if (repair)
+                TRY(store_admit(in->node->store, &(struct obj_key){ head->bid, head->name }, head->meta.size));
+        return store_stage_small(in->state->small, ret);
+}
+
 static struct err *obtain(struct installing *in, const struct parcel *row, struct staged **ret)
 {
         if (row == in->state->rows && in->state->small.p != NULL)
-                return store_stage_small(in->state->small, ret);
+                return stage_small(in, row, ret);
         struct put *put = row == in->state->rows ? flow__staged_take(in->node, in->state->ticket) : NULL;
         if (put != NULL && store_put_size(put) == row->meta.size)
                 return store_put_stage(put, &row->meta, false, ret);

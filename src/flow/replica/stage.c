@@ -5,6 +5,7 @@
 
 #include "flow/own/ask.h"
 #include "flow/own/parts.h"
+#include "flow/replica/admit.h"
 #include "flow/replica/calls.h"
 #include "flow/replica/failing.h"
 #include "flow/work.h"
@@ -307,5 +308,6 @@ const struct rpc_route flow__stage_routes[] = {
         { .method = "POST", .path = "/data/replica/stage", .cls = POOL_PEER, .handle = do_stage },
         { .method = "POST", .path = "/data/replica/join", .cls = POOL_PEER, .handle = do_join },
         { .method = "DELETE", .path = "/data/replica/stage", .cls = POOL_PEER, .handle = do_unstage },
+        { .method = "GET", .path = "/data/replica/admit", .cls = POOL_PEER, .handle = flow__admit_serve },
         { .method = NULL },
 };

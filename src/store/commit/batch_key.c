@@ -220,12 +220,23 @@ static void count(struct committer *c, struct entry *en, const struct record *no
         en->counted = counted;
 }
 
+/* Estimates what the old record leaves behind in the database. */
+static void note_dead(struct committer *c, const struct entry *en, bool with_data)
+{
+        enum { RECORD_BYTES = 64 };
+        if (!en->present || !with_data)
+                return;
+        uint64_t data = en->record.where == RECORD_SMALL ? en->record.size : 0;
+        atomic_fetch_add_explicit(&c->mp->dead_bytes, RECORD_BYTES + en->k.n + data, memory_order_relaxed);
+}
+
 /* Makes `r` the entry's record, here. */
 void entry_set(struct committer *c, struct entry *en, const struct record *r, struct str small)
 {
         touch(c, en);
         count(c, en, r);
         drop_files(c, en, r);
+        note_dead(c, en, r->where != RECORD_SMALL || small.p);
         if (en->other) {
                 en->forget = en->other;
                 en->forget_stamp = en->record.stamp;
@@ -253,6 +264,7 @@ void entry_remove(struct committer *c, struct entry *en)
         touch(c, en);
         count(c, en, NULL);
         drop_files(c, en, NULL);
+        note_dead(c, en, true);
         records_batch_delete(c->batch, c->mp->records, RECORDS_OBJECTS, en->k);
         if (en->record.where == RECORD_SMALL)
                 records_batch_delete(c->batch, c->mp->records, RECORDS_SMALL, en->k);

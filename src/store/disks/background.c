@@ -7,7 +7,7 @@
  * a commit. What is lost when the process ends is found again: contents without a record by cleanup, dropped buckets by
  * their markers. */
 #include "store/disks/background.h"
-#include "store/disks/reserve.h"
+#include "store/disks/reclaim.h"
 #include "store/disks/trash.h"
 #include "store/engine.h"
 
@@ -19,6 +19,7 @@
 #define TRASH_TICKS 5
 #define TEND_TICKS 5
 #define REST_TENDS 2u /* tendings without a commit before a store is quiet */
+#define RECLAIM_PAUSE_NS (50 * NS_PER_MS) /* RocksDB deletes the files of a step in the background */
 #define TRASH_BATCH 256u
 #define MENDS_MAX 1024u /* beyond it the next reader, or scrub, tells again */
 
@@ -43,7 +44,7 @@ struct lane {
         /* the quick thread's alone */
         uint64_t commits; /* when the records were tended last */
         unsigned quiet;   /* times since then without a commit */
-        uint64_t reclaimed; /* the slow thread's: commits when it made room last */
+        struct reclaim reclaim; /* the slow thread's */
 };
 struct background {
         struct store *store;
@@ -87,7 +88,7 @@ void store__close_later(struct content *c)
 
 void store__trash_kick(struct store *s)
 {
-        bool full = s->background->work->is_full(s);
+        bool full = s->background->work->space(s) >= SPACE_HIGH;
         for (unsigned i = 0; i < atomic_load(&s->nmp); i++) {
                 struct lane *l = &s->background->lanes[i];
                 LOCK_SCOPE(&l->lock);
@@ -213,17 +214,14 @@ static bool empty_trash(struct mountpath *mp)
         return files >= TRASH_BATCH;
 }
 
-/* On a full disk room is made of what was deleted, after each few seconds with changes. */
-static void reclaim(struct lane *l, struct mountpath *mp)
+/* Returns whether there is more to do. */
+static bool reclaim(struct lane *l, struct mountpath *mp)
 {
-        uint64_t commits = atomic_load(&l->store->stat_commits);
-        if (!atomic_load(&mp->starved) || commits == l->reclaimed || !mountpath_enter(mp))
-                return;
-        if (store__has_storage(mp)) {
-                l->reclaimed = commits;
-                records_reclaim(mp->records);
-        }
+        if (!mountpath_enter(mp))
+                return false;
+        bool more = reclaim_step(&l->reclaim, mp, l->store->background->work->space(l->store));
         mountpath_leave(mp);
+        return more;
 }
 
 /* After a burst of writes: first what gathered in memory is written out, then the memory goes back to the system. */
@@ -305,7 +303,7 @@ static void slow_thread(void *arg)
         struct lane *l = arg;
         struct mountpath *mp = l->store->mp[l->index];
         bool trash = true; /* what the last run left */
-        int64_t due = clock_mono_ns() + TICK_NS;
+        int64_t due = clock_mono_ns() + TICK_NS, reclaim_due = 0;
         for (;;) {
                 mutex_lock(&l->lock);
                 while (!l->stop && !l->drop && !l->full && list_empty(&l->mends))
@@ -326,8 +324,13 @@ static void slow_thread(void *arg)
                 if (clock_mono_ns() < due)
                         continue;
                 trash = trash && empty_trash(mp);
-                reclaim(l, mp);
-                due = clock_mono_ns() + (trash ? 0 : TRASH_TICKS * TICK_NS);
+                int64_t pause = trash ? 0 : TRASH_TICKS * TICK_NS;
+                if (clock_mono_ns() >= reclaim_due) {
+                        if (reclaim(l, mp))
+                                pause = MIN(pause, RECLAIM_PAUSE_NS);
+                        reclaim_due = clock_mono_ns() + RECLAIM_PAUSE_NS;
+                }
+                due = clock_mono_ns() + pause;
         }
 }
 
@@ -405,6 +408,11 @@ static void stop_lane(struct lane *l)
         cond_signal(&l->wake);
         cond_signal(&l->wake_slow);
         mutex_unlock(&l->lock);
+        struct mountpath *mp = l->slow ? l->store->mp[l->index] : NULL;
+        if (mp && mountpath_enter(mp)) {
+                records_stop_compacting(mp->records);
+                mountpath_leave(mp);
+        }
 }
 
 void background_stop(struct background *b)

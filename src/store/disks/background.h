@@ -18,7 +18,7 @@ struct background_disk_task {
 };
 struct background_work {
         void (*close)(struct content *c); /* what store__close_later took */
-        bool (*is_full)(struct store *s); /* trash is emptied at once */
+        enum space_state (*space)(struct store *s); /* from SPACE_HIGH on, trash is emptied at once */
         void (*hangs)(struct store *s);   /* each second, unless this process stood still itself */
         const struct background_task *store;     /* ended by a null run, as the next one */
         const struct background_disk_task *disk; /* short ones */

@@ -161,6 +161,15 @@ void store__storage_ends(struct mountpath *mp)
         set_starved(mp, true); /* the reserve would give room, and no storage */
 }
 
+static void bound_without_reserve(struct mountpath *mp)
+{
+        struct fs_usage fs;
+        AUTO_ERR struct err *e = fs_usage(mp->orlop_fd, &fs);
+
+        if (!e && fs.total > 0)
+                records_bound(mp->records, held(&fs));
+}
+
 /* What waits to be written out must have room in the reserve, or in what is left where there is
  * none. */
 static void bound_records(struct mountpath *mp)
@@ -172,6 +181,8 @@ static void bound_records(struct mountpath *mp)
                 records_bound(mp->records, (uint64_t)st.st_blocks * 512);
         else if (atomic_load(&mp->starved))
                 records_bound(mp->records, 0);
+        else
+                bound_without_reserve(mp);
         err_free(e);
 }
 

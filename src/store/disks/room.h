@@ -6,10 +6,13 @@
 
 /* Called by the background thread every 3 s, and once at open: samples file systems. disks/space.c */
 void store__space_tick(struct store *s);
-/* Whether disks are so full that trash can not wait. disks/space.c */
-bool store__space_is_short(struct store *s);
+/* The state of the fullest disk. disks/space.c */
+enum space_state store__space_now(struct store *s);
 /* ERR_NO_SPACE when writes must be refused. Cheap. disks/space.c */
 MUST_CHECK struct err *store__space_check(struct store *s);
+/* Accounts for bytes that are about to be written to a mountpath. NO_SPACE: they would fill it beyond the limit, or this
+ * is a loop, which cannot find out. */
+MUST_CHECK struct err *store__space_take(struct mountpath *mp, uint64_t bytes);
 /* Makes and ends the state of disks/space.c. */
 MUST_CHECK struct err *store__space_new(struct store *s, struct space **ret);
 /* See store__space_new. Null is fine. */

@@ -9,6 +9,9 @@
  * Puts stop also when less than a reserve is left, whatever the mark: a start after a crash writes what the log holds
  * once more, and a node that can not start for want of space could not delete anything either.
  *
+ * Between samples, each write takes its size from its disk's credit, which is a part of the room that was last measured.
+ * A write that finds too little credit measures again, and is refused if it would pass the limit.
+ *
  * The share of a file system that is full is what df says: used / (used + available to ordinary users), rounded up. A
  * file system that can not be asked is left out of the sample. */
 #include <stdatomic.h>
@@ -17,6 +20,7 @@
 #include "store/disks/space.h"
 #include "store/disks/trash.h"
 #include "store/engine.h"
+#include "store/space.h"
 
 #define PERMILLE 1000
 #define HYSTERESIS_PERMILLE 5
@@ -39,6 +43,8 @@ struct fullest {
 
 struct space {
         atomic_bool plenty; /* writes need not look at the rest */
+        atomic_int limit_pct;  /* marks.out_of_space_pct */
+        _Atomic uint64_t room; /* store_room() */
         struct mutex lock; /* RANK_LEAF: guards the rest */
         struct watermarks marks;
         struct store_usage usage;
@@ -57,6 +63,7 @@ struct err *store__space_new(struct store *s, struct space **ret)
                 return err_static(ERR_NO_MEMORY);
         mutex_init(&sp->lock, "store.space", RANK_LEAF);
         sp->marks = default_marks;
+        sp->limit_pct = default_marks.out_of_space_pct;
         *ret = sp;
         return NULL;
 }
@@ -94,36 +101,80 @@ static int permille_of(const struct fs_usage *fs)
 }
 
 /* On a small file system the reserve is an eighth of it. */
+static uint64_t reserve_of(const struct fs_usage *fs)
+{
+        return MIN(RESERVE, fs->total / 8);
+}
+
 static bool below_reserve(const struct fs_usage *fs)
 {
-        return fs->avail < MIN(RESERVE, fs->total / 8) ||
+        return fs->avail < reserve_of(fs) ||
                (fs->files > 0 && fs->files_free < MIN(RESERVE_FILES, fs->files / 8));
 }
 
-/* The distinct file systems of the open mountpaths, each with one that lies on it. */
-static unsigned ask_all(struct store *s, struct fs_usage *fs, unsigned *mp_of)
+/* The bytes up to space.out_of_space, or until only `reserve` is left. */
+static uint64_t room_of(const struct space *sp, const struct fs_usage *fs, uint64_t reserve)
+{
+        int pct = sp->limit_pct;
+
+        if (pct <= 0 || fs->total == 0) /* no limit, or a file system that reports no size */
+                return INT64_MAX / (2 * STORE_MOUNTPATHS_MAX);
+        uint64_t stays = MAX(reserve, (fs->used + fs->avail) / 100 * (uint64_t)(100 - pct));
+        return fs->avail - MIN(fs->avail, stays);
+}
+
+/* Returns the room that is not promised, and sets the credit that follows a write of `bytes`. A write may take a quarter
+ * of the reserve, so that a disk that refuses writes of ordinary size also counts as out of space. */
+static uint64_t renew_credit(struct mountpath *mp, const struct fs_usage *fs, uint64_t bytes)
+{
+        struct store *s = mp->store;
+        unsigned nmp = atomic_load(&s->nmp);
+        uint64_t room = room_of(s->space, fs, reserve_of(fs) / 4 * 3);
+
+        room -= MIN(room, atomic_load(&mp->promised) + records_unflushed(mp->records));
+        atomic_store(&mp->credit, (int64_t)((bytes <= room ? room - bytes : room) / 2 / MAX(nmp, 1u)));
+        return room;
+}
+
+/* The distinct file systems of the open mountpaths, each with one that lies on it and their number. */
+static unsigned ask_all(struct store *s, struct fs_usage *fs, unsigned *mp_of, unsigned *sharing)
 {
         unsigned n = 0, nmp = atomic_load(&s->nmp);
 
         for (unsigned i = 0; i < nmp; i++) {
                 struct mountpath *mp = s->mp[i];
                 struct err *e;
-                bool known = false;
+                unsigned k = 0;
 
                 if (!mountpath_enter(mp))
                         continue;
                 e = fs_usage(mp->orlop_fd, &fs[n]);
+                if (!e)
+                        renew_credit(mp, &fs[n], 0);
                 mountpath_leave(mp);
                 if (e) {
                         log_err(LOG_WARN, LOG_FOLDER, e, "usage of %s", mp->path);
                         continue;
                 }
                 mp_of[n] = i;
-                for (unsigned k = 0; k < n; k++)
-                        known = known || fs_same(&fs[k], &fs[n]);
-                n += !known;
+                while (k < n && !fs_same(&fs[k], &fs[n]))
+                        k++;
+                sharing[k]++;
+                n += k == n;
         }
         return n;
+}
+
+/* Every mountpath gets the same share of the objects, so the one with the least room decides. */
+static uint64_t room_of_all(const struct space *sp, const struct fs_usage *fs, const unsigned *sharing, unsigned n)
+{
+        uint64_t least = UINT64_MAX, mountpaths = 0;
+
+        for (unsigned i = 0; i < n; i++) {
+                least = MIN(least, room_of(sp, &fs[i], reserve_of(&fs[i])) / MAX(sharing[i], 1u));
+                mountpaths += sharing[i];
+        }
+        return least * mountpaths;
 }
 
 static void sum_up(const struct fs_usage *fs, const unsigned *mp_of, unsigned n, struct store_usage *u,
@@ -170,7 +221,7 @@ static void note_plenty_locked(struct space *sp)
 static void sample(struct store *s, struct space *sp)
 {
         struct fs_usage *fs = calloc(STORE_MOUNTPATHS_MAX + 1, sizeof(*fs));
-        unsigned mp_of[STORE_MOUNTPATHS_MAX + 1];
+        unsigned mp_of[STORE_MOUNTPATHS_MAX + 1], sharing[STORE_MOUNTPATHS_MAX + 1] = { 0 };
         struct fullest max;
         struct store_usage u;
         enum space_state before, after;
@@ -180,7 +231,8 @@ static void sample(struct store *s, struct space *sp)
 
         if (!fs)
                 return; /* the last sample stays */
-        n = ask_all(s, fs, mp_of);
+        n = ask_all(s, fs, mp_of, sharing);
+        sp->room = room_of_all(sp, fs, sharing, n);
         sum_up(fs, mp_of, n, &u, &max, &least);
         free(fs);
         mutex_lock(&sp->lock);
@@ -224,11 +276,11 @@ void store__space_tick(struct store *s)
         sample_once(s, INT64_MAX);
 }
 
-bool store__space_is_short(struct store *s)
+enum space_state store__space_now(struct store *s)
 {
         struct store_usage u;
         store_usage(s, &u);
-        return u.state >= SPACE_HIGH;
+        return u.state;
 }
 
 struct err *store__space_check(struct store *s)
@@ -264,12 +316,41 @@ struct err *store__space_check(struct store *s)
                        (unsigned long long)(least >> 20), mark, (unsigned long long)(RESERVE >> 20));
 }
 
+struct err *store__space_take(struct mountpath *mp, uint64_t bytes)
+{
+        struct store *s = mp->store;
+        int64_t credit = atomic_load_explicit(&mp->credit, memory_order_relaxed);
+        struct fs_usage fs;
+
+        if (bytes <= s->o.small_max && atomic_load_explicit(&s->space->plenty, memory_order_relaxed))
+                return NULL;
+        while (bytes <= (uint64_t)credit)
+                if (atomic_compare_exchange_weak(&mp->credit, &credit, credit - (int64_t)bytes))
+                        return NULL;
+        if (thread_role() == THREAD_LOOP)
+                return err_static(ERR_NO_SPACE);
+        AUTO_ERR struct err *e = fs_usage(mp->orlop_fd, &fs);
+        if (e)
+                return NULL; /* the write itself reports a broken disk */
+        uint64_t room = renew_credit(mp, &fs, bytes);
+        if (bytes <= room)
+                return NULL;
+        return err_new(ERR_NO_SPACE, "out of space: disk %s of node %s has room for %llu more bytes, and the write requires %llu",
+                       mp->path, s->target_id, (unsigned long long)room, (unsigned long long)bytes);
+}
+
+uint64_t store_room(struct store *s)
+{
+        return atomic_load(&s->starved) || store__space_now(s) == SPACE_OUT ? 0 : atomic_load(&s->space->room);
+}
+
 void store_set_watermarks(struct store *s, const struct watermarks *w)
 {
         struct space *sp = s->space;
 
         mutex_lock(&sp->lock);
         sp->marks = *w;
+        sp->limit_pct = w->out_of_space_pct;
         sp->usage.state = store__space_state(sp->usage.state, sp->fullest.permille, w);
         note_plenty_locked(sp);
         mutex_unlock(&sp->lock);

@@ -2,6 +2,7 @@
  * buffer, n files. */
 #include "store/commit/commit.h"
 #include "store/disks/health.h"
+#include "store/disks/room.h"
 #include "store/engine.h"
 #include "store/mirror/mirror.h"
 #include "store/put.h"
@@ -52,13 +53,15 @@ struct err *put_copies_new(const struct put *p, int64_t size_hint, struct put_co
         return c || n <= 1 ? NULL : err_static(ERR_NO_MEMORY);
 }
 
-void put_copies_write(struct put_copies *c, const void *data, size_t n)
+struct err *put_copies_write(struct put_copies *c, const void *data, size_t n)
 {
         for (unsigned i = 0; c && i < c->n; i++) {
+                TRY(store__space_take(c->copy[i].mp, n));
                 struct err *e = c->copy[i].writer ? content_writer_write(c->copy[i].writer, data, n) : NULL;
                 if (e)
                         failed(&c->copy[i], e);
         }
+        return NULL;
 }
 
 void put_copies_finish(struct put_copies *c, struct str self, bool fast)

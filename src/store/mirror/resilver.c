@@ -12,6 +12,7 @@
 #include "os/crew.h"
 #include "store/bucket_names.h"
 #include "store/commit/commit.h"
+#include "store/disks/room.h"
 #include "store/engine.h"
 #include "store/mirror/resilver.h"
 
@@ -154,6 +155,21 @@ static struct err *arrange_one(struct walk *w, struct mp_set *set, struct mountp
         return NULL;
 }
 
+/* Admits the copies that the mountpaths of a key lack. A move within one file system takes no space. */
+static struct err *take_space(struct mp_set *set, struct mountpath *from, struct str k, const struct obj_key *key,
+                              const struct record *r)
+{
+        struct mountpath *at[MIRROR_MAX];
+        struct record there;
+        if (!record_alive(r) || r->size == 0 || r->layout != 0)
+                return NULL;
+        unsigned n = mirror__places(set, obj_key_digest(key), MAX(mirror__number(set, key->bid).want, 1u), at);
+        for (unsigned i = 0; i < n; i++)
+                if (at[i] != from && (n > 1 || at[i]->dev != from->dev) && !brief_of(at[i], k, &there))
+                        TRY(store__space_take(at[i], r->size));
+        return NULL;
+}
+
 /* What becomes of one record of mp. */
 static struct err *visit(struct walk *w, struct mountpath *mp, struct str k, struct str v)
 {
@@ -171,7 +187,11 @@ static struct err *visit(struct walk *w, struct mountpath *mp, struct str k, str
         struct mp_set *set = store__set_enter(w->store);
         struct mountpath *chosen = store__set_choose(set, obj_key_digest(&key));
         bool mirrored = r.copy || mirror__number(set, key.bid).most > 1;
-        struct err *e = NULL;
+        struct err *e = chosen != mp || mirrored ? take_space(set, mp, k, &key, &r) : NULL;
+        if (e) {
+                store__set_leave(set);
+                return e;
+        }
         if (chosen != mp && !mirrored) {
                 e = move_one(w, set, mp, k, &key, r.stamp);
         } else if (r.tombstone && !r.moved && w->drop_tombstones && !set->mixed && !set->tombstones &&

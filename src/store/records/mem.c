@@ -291,7 +291,28 @@ struct err *records_write(struct records *r, struct records_batch *b, bool sync)
         return NULL;
 }
 
-void records_reclaim(struct records *r)
+struct records_space records_space(struct records *r, enum records_family f)
+{
+        (void)r;
+        (void)f;
+        return (struct records_space){ 0 };
+}
+
+uint64_t records_unflushed(struct records *r)
+{
+        (void)r;
+        return 0;
+}
+
+uint64_t records_rewrite(struct records *r, uint64_t wanted, uint64_t most)
+{
+        (void)r;
+        (void)wanted;
+        (void)most;
+        return 0;
+}
+
+void records_stop_compacting(struct records *r)
 {
         (void)r;
 }

@@ -123,11 +123,21 @@ void records_iter_free(struct records_iter *it);
 /* ---- upkeep ---- */
 /* Reclaims the space of removed keys in [from, to). Slow; background only. */
 void records_compact(struct records *r, enum records_family f, struct str from, struct str to);
-/* Reclaims what it can, as after many deletes on a full disk. Slow; background only. */
-void records_reclaim(struct records *r);
-/* To be called every few seconds by one thread: lets the engine rewrite its files of small contents once half of them
- * is garbage, and no longer than that pays. Does not wait for the rewriting. Makes and ends
- * resident records likewise. */
+/* The bytes of a family's files. Larger values of RECORDS_SMALL are stored in blob files. */
+struct records_space {
+        uint64_t tables, blobs;
+        uint64_t garbage; /* the part of `blobs` whose keys a compaction has removed */
+};
+/* Reads them. */
+struct records_space records_space(struct records *r, enum records_family f);
+/* About how many bytes the next flush will add to the files. Does not block. */
+uint64_t records_unflushed(struct records *r);
+/* Replaces the oldest blob files by files without garbage, and returns their former size. That is up to `wanted` bytes, or
+ * up to `most` for a single file. Slow; background only. */
+uint64_t records_rewrite(struct records *r, uint64_t wanted, uint64_t most);
+/* Before a close: makes running and later calls of records_compact() and records_rewrite() return early. */
+void records_stop_compacting(struct records *r);
+/* To be called every few seconds by one thread: seals the journal, and creates and drops resident records. */
 void records_tend(struct records *r);
 /* To be called while nothing is written: what gathered in memory is written out, if that is more than a few MiB, so that
  * the memory is free and the next open is fast. Does not wait for it. */

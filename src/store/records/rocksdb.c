@@ -18,6 +18,7 @@
 #include <rocksdb/c.h>
 #include <stdatomic.h>
 #include <unistd.h>
+#include <stdio.h>
 
 #define LOG_FOLDER "store"
 #include "base/hash.h"
@@ -27,6 +28,7 @@
 #include "os/file.h"
 #include "os/random.h"
 #include "os/thread.h"
+#include "store/records/blobs.h"
 #include "store/records/journal.h"
 #include "store/records/manifest.h"
 #include "store/records/resident.h"
@@ -34,8 +36,8 @@
 
 #define MIB ((size_t)1 << 20)
 #define FILES_LEAST 256u
-#define GARBAGE_LEAST (64 * MIB)
 #define BAD_READS_MAX 3u
+#define BLOB_FILE_MAX (128 * MIB)
 #define REST_LEAST (2 * MIB)
 
 struct records_env {
@@ -55,9 +57,9 @@ struct records {
         struct resident resident;
         size_t resident_bytes; /* as the env knows them */
         bool twice;      /* records_keep_twice() */
-        bool collecting; /* garbage of small contents, see records_tend */
         _Atomic unsigned ranges[RECORDS_FAMILIES]; /* 0: the family has no range deletion; raised under write_lock */
         _Atomic unsigned bad_reads;                /* see read_error() */
+        _Atomic uint64_t unflushed; /* bytes */
         struct thread *flusher;
         struct mutex write_lock; /* RANK_LEAF: what follows */
         struct cond wake, room;  /* the flusher has work; it has done it */
@@ -230,11 +232,9 @@ static rocksdb_options_t *family_options(const struct records_env *e, enum recor
                 rocksdb_options_set_optimize_filters_for_hits(o, 1); /* what is asked for has a record */
                 rocksdb_options_set_enable_blob_files(o, 1); /* compactions move keys, not contents */
                 rocksdb_options_set_min_blob_size(o, 512);
-                rocksdb_options_set_blob_file_size(o, 128 * MIB);
+                rocksdb_options_set_blob_file_size(o, BLOB_FILE_MAX);
                 rocksdb_options_set_blob_compression_type(o, rocksdb_no_compression);
-                rocksdb_options_set_enable_blob_gc(o, 0); /* records_tend decides */
-                rocksdb_options_set_blob_gc_age_cutoff(o, 1.0);
-                rocksdb_options_set_blob_gc_force_threshold(o, 0.3);
+                rocksdb_options_set_enable_blob_gc(o, 0); /* see records_rewrite() */
                 rocksdb_options_set_blob_compaction_readahead_size(o, MIB / 4);
                 rocksdb_options_set_level0_file_num_compaction_trigger(o, 8); /* tables of keys alone are small */
                 break;
@@ -397,7 +397,7 @@ static struct err *flush_family(struct records *r, enum records_family f)
 static struct err *flush_all(struct records *r)
 {
         mutex_lock(&r->write_lock);
-        uint64_t number = journal_last(r->journal);
+        uint64_t number = journal_last(r->journal), bytes = r->unflushed;
         bool apart = r->apart;
         mutex_unlock(&r->write_lock);
         if (apart)
@@ -409,6 +409,7 @@ static struct err *flush_all(struct records *r)
         TRY(flush_family(r, RECORDS_META));
         LOCK_SCOPE(&r->write_lock);
         journal_flushed(r->journal, number);
+        r->unflushed -= bytes;
         return NULL;
 }
 
@@ -761,6 +762,7 @@ static struct err *write_both(struct records *r, struct records_batch *b, bool s
                 return engine_error(text, r->dir, "write the metadata database of");
         }
         r->apart = false;
+        r->unflushed += b->record.n;
         if (live > 0 && journal_live(r->journal) > live) { /* it took another file */
                 r->want_flush = true;
                 cond_signal(&r->wake);
@@ -979,36 +981,56 @@ void records_compact(struct records *r, enum records_family f, struct str from, 
         forget_ranges(r, f);
 }
 
-/* Left to itself, the engine rewrites a part of all contents with each compaction, garbage or not: bytes stored once
- * would be written ten times. So collecting is off until garbage is half of all (what is written again is then no more
- * than what is won), and stays on until little is left. */
-static void tend_garbage(struct records *r, uint64_t least)
+static uint64_t property(struct records *r, enum records_family f, const char *name)
 {
-        rocksdb_column_family_handle_t *cf = r->cf[RECORDS_SMALL];
-        uint64_t all = 0, garbage = 0;
-        if (rocksdb_property_int_cf(r->db, cf, "rocksdb.live-blob-file-size", &all) ||
-            rocksdb_property_int_cf(r->db, cf, "rocksdb.live-blob-file-garbage-size", &garbage))
-                return;
-        bool want = r->collecting ? garbage > all / 5 : garbage > all / 2 && garbage > least;
-        if (want == r->collecting)
-                return;
-        const char *key = "enable_blob_garbage_collection", *value = want ? "true" : "false";
-        char *text = NULL;
-        rocksdb_set_options_cf(r->db, cf, 1, &key, &value, &text);
-        if (!text)
-                r->collecting = want;
-        rocksdb_free(text); /* Tried again by the next call. */
+        uint64_t n = 0;
+        return rocksdb_property_int_cf(r->db, r->cf[f], name, &n) ? 0 : n;
 }
 
-/* The first pass drops the keys, and with them files that hold nothing else; then it is known
- * how much of the others is garbage. */
-void records_reclaim(struct records *r)
+struct records_space records_space(struct records *r, enum records_family f)
 {
-        records_compact(r, RECORDS_OBJECTS, STR_NONE, STR_NONE);
-        records_compact(r, RECORDS_SMALL, STR_NONE, STR_NONE);
-        tend_garbage(r, 0);
-        if (r->collecting)
-                records_compact(r, RECORDS_SMALL, STR_NONE, STR_NONE);
+        return (struct records_space){ .tables = property(r, f, "rocksdb.live-sst-files-size"),
+                                       .blobs = property(r, f, "rocksdb.live-blob-file-size"),
+                                       .garbage = property(r, f, "rocksdb.live-blob-file-garbage-size") };
+}
+
+uint64_t records_unflushed(struct records *r)
+{
+        return r->unflushed;
+}
+
+/* Has compactions copy the live values of this share of the blob files, the oldest first. */
+static void set_collection(struct records *r, double share, uint64_t file_size)
+{
+        char cutoff[32], size[32], *text = NULL;
+        snprintf(cutoff, sizeof cutoff, "%.9f", share);
+        snprintf(size, sizeof size, "%llu", (unsigned long long)file_size);
+        const char *keys[] = { "enable_blob_garbage_collection", "blob_garbage_collection_age_cutoff", "blob_file_size" };
+        const char *values[] = { share > 0 ? "true" : "false", cutoff, size };
+        rocksdb_set_options_cf(r->db, r->cf[RECORDS_SMALL], ARRAY_LEN(keys), keys, values, &text);
+        rocksdb_free(text); /* The options apply even if RocksDB cannot save them. */
+}
+
+/* Garbage collection is off at other times, because RocksDB would copy values in every compaction, without regard to
+ * garbage or free space. */
+uint64_t records_rewrite(struct records *r, uint64_t wanted, uint64_t most)
+{
+        enum { FORCE_OPTIMIZED = 3 }; /* BottommostLevelCompaction: the last level too, but no table twice */
+        struct blob_choice oldest = blobs_choose(r->dir, wanted, most);
+        if (oldest.bytes == 0)
+                return 0;
+        rocksdb_compactoptions_t *o = rocksdb_compactoptions_create();
+        rocksdb_compactoptions_set_bottommost_level_compaction(o, FORCE_OPTIMIZED);
+        set_collection(r, oldest.share, MIN(MAX(wanted / 4, MIB), BLOB_FILE_MAX / 4));
+        rocksdb_compact_range_cf_opt(r->db, r->cf[RECORDS_SMALL], o, NULL, 0, NULL, 0);
+        set_collection(r, 0, BLOB_FILE_MAX);
+        rocksdb_compactoptions_destroy(o);
+        return oldest.bytes;
+}
+
+void records_stop_compacting(struct records *r)
+{
+        rocksdb_disable_manual_compaction(r->db);
 }
 
 static void tend_resident(struct records *r)
@@ -1033,7 +1055,6 @@ void records_tend(struct records *r)
         mutex_unlock(&r->write_lock);
         err_free(e);
         keep_copy(r);
-        tend_garbage(r, GARBAGE_LEAST);
 }
 
 void records_rest(struct records *r)

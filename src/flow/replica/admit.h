@@ -1,0 +1,17 @@
+/* flow/replica/admit.h (inside flow): admission of small replicated writes (docs/adr/0067-space.md).
+ *
+ * Small data reaches the holders after the owner's commit, when a refusal would leave the name
+ * unconfirmed. So the owner asks first. A holder responds with a grant, which covers further
+ * writes for a second. Threads: workers. */
+#ifndef ORLOP_FLOW_REPLICA_ADMIT_H
+#define ORLOP_FLOW_REPLICA_ADMIT_H
+
+#include "flow/flow.h"
+#include "net/rpc.h"
+
+/* NO_SPACE: another holder of the name has no room. A holder that does not respond is no error here. */
+MUST_CHECK struct err *flow__admit(struct node *n, const struct snapshot *s, const struct bucket *b, struct str name, uint64_t size);
+/* GET /data/replica/admit. */
+rpc_handler_fn flow__admit_serve;
+
+#endif

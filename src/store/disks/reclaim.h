@@ -1,0 +1,16 @@
+/* store/disks/reclaim.h (inside store): frees the space that deleted objects take in a disk's
+ * database (docs/adr/0067-space.md). Threads: the disk's slow background thread. */
+#ifndef ORLOP_STORE_DISKS_RECLAIM_H
+#define ORLOP_STORE_DISKS_RECLAIM_H
+
+#include "store/engine.h"
+
+/* All zero at first. */
+struct reclaim {
+        bool compacted;      /* since the start, so mountpath.dead_bytes counts all deletes */
+        uint64_t to_rewrite; /* bytes of blob files that the current round has not reached yet */
+};
+/* Does one step, if it is worth its cost. Returns whether another one should follow soon. */
+bool reclaim_step(struct reclaim *r, struct mountpath *mp, enum space_state state);
+
+#endif

@@ -1,0 +1,13 @@
+/* store/space.h: free space, for callers that decide before they write (docs/adr/0067-space.md).
+ * Threads: workers. */
+#ifndef ORLOP_STORE_SPACE_H
+#define ORLOP_STORE_SPACE_H
+
+#include "store/store.h"
+
+/* Admits data that is written without a put. NO_SPACE, as from store_put_begin(). */
+MUST_CHECK struct err *store_admit(struct store *s, const struct obj_key *key, uint64_t size);
+/* How many more bytes this node accepts if they are spread evenly over its disks, as of the last sample. */
+uint64_t store_room(struct store *s);
+
+#endif
