@@ -550,6 +550,8 @@ static struct err *start(struct service *v, struct settings *s)
         TRY(check_exposure(s, s->s3_listen, "--s3-listen", api_s3_has_keys(v->api), &s3_always));
         api_always_ask(v->api, native_always, s3_always);
         know_clouds(v);
+        if (s->s3_day.n > 0 && (!str_duration(s->s3_day, &v->node.day_ns) || v->node.day_ns <= 0))
+                return err_new(ERR_INVALID, "--s3-day: \"" STR_FMT "\" is not a duration", STR_ARG(s->s3_day));
         TRY(flow_start(&v->node));
         {
                 AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(v->node.cluster);
@@ -561,8 +563,6 @@ static struct err *start(struct service *v, struct settings *s)
                         flow_follow(&v->node, NULL, snap);
                 }
         }
-        if (s->s3_day.n > 0 && (!str_duration(s->s3_day, &v->node.day_ns) || v->node.day_ns <= 0))
-                return err_new(ERR_INVALID, "--s3-day: \"" STR_FMT "\" is not a duration", STR_ARG(s->s3_day));
         TRY_WRAP(egress_check(s->download_from), "--download-from");
         v->node.download_from = s->download_from.n > 0 ? s->download_from.p : NULL;
         TRY(etl_new(&v->node, v->pool, s->etl.n > 0 ? s->etl.p : NULL, v->launcher, &v->node.etl));

@@ -218,7 +218,7 @@ struct err *flow_census(struct node *n, const struct snapshot *s, const struct b
         struct walk w = { n, s, b, o, ret };
         struct store_held held;
         store_held(n->store, b->bid, &held);
-        if (has_cloud(b)) {
+        if (has_cloud(b) && b->props.redundancy <= 1) {
                 ret->objects[CENSUS_HEALTHY] = held.objects;
                 return NULL;
         }

@@ -68,11 +68,22 @@ static void end_some(struct removed_care *c, const struct cluster_removed *list,
 
 /* ---- at a target: full disks ---- */
 
-/* One that has nothing here would make no room. */
-static bool is_here(struct removed_care *c, const struct cluster_removed *r)
+static struct err *stop_at_bucket(void *wanted, uint64_t bid)
 {
+        return (bid & ~(BID_SLICES | BID_LAYOUTS)) == *(uint64_t *)wanted ? err_static(ERR_EXISTS) : NULL;
+}
+
+/* One that has nothing here would make no room. Its size omits replicas, slices and noncurrent versions. */
+static bool is_here(struct removed_care *c, const struct snapshot *s, uint64_t bid)
+{
+        const struct bucket *b = snapshot_bucket_by_id(s, bid);
         struct removed_size size;
-        return !removed_size_of(c, r->bid, &size) || size.objects > 0;
+        if (!removed_size_of(c, bid, &size) || size.objects > 0)
+                return true;
+        if (b == NULL || (b->props.redundancy <= 1 && bucket_versions(&b->props) == VERSIONS_OFF))
+                return false;
+        AUTO_ERR struct err *e = store_buckets_each(c->node->store, stop_at_bucket, &bid);
+        return err_code(e) == ERR_EXISTS;
 }
 
 /* The oldest goes first; the next one when its space has come back and does not do. */
@@ -91,7 +102,7 @@ static void make_room(struct removed_care *c, const struct cluster_removed *list
         for (unsigned i = 0; i < n; i++) {
                 AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c->node->cluster);
                 char text[192];
-                if (s->target == NULL || !is_here(c, &list[i]))
+                if (s->target == NULL || !is_here(c, s, list[i].bid))
                         continue;
                 log_warn("a disk is %d%% full: purging removed bucket %s", u.pct_max,
                          bck_text(&list[i].bck, text));

@@ -117,3 +117,41 @@ unsigned placement_spread_lost(const unsigned *domains, const bool *lost, unsign
                         sum += MIN(domain_size(domains, lost, n, i), rounds);
         return sum;
 }
+
+/* Each round takes one candidate of every domain that has one left. The last round may be incomplete. */
+static double places_of_domain(const unsigned *sizes, unsigned domains, unsigned size, unsigned want)
+{
+        for (unsigned round = 0; round < size; round++) {
+                unsigned taking_part = 0, candidates = 0;
+                for (unsigned d = 0; d < domains; d++) {
+                        taking_part += sizes[d] > round;
+                        candidates += sizes[d] - MIN(sizes[d], round);
+                }
+                if (want < taking_part)
+                        return round + MIN((double)want * (size - round) / candidates, 1.0);
+                want -= taking_part;
+        }
+        return size;
+}
+
+bool placement_shares(const unsigned *domains, const bool *gone, unsigned n, unsigned want, double *ret)
+{
+        unsigned count = 1, known_size = 0;
+        double known_share = 0;
+        for (unsigned i = 0; domains != NULL && i < n; i++)
+                count = MAX(count, domains[i] + 1);
+        AUTO_FREE unsigned *sizes = calloc(count, sizeof(*sizes));
+        if (sizes == NULL)
+                return false;
+        for (unsigned i = 0; i < n; i++)
+                sizes[domains != NULL ? domains[i] : 0] += gone == NULL || !gone[i];
+        for (unsigned i = 0; i < n; i++) {
+                unsigned size = sizes[domains != NULL ? domains[i] : 0];
+                if (size != known_size && size > 0) {
+                        known_share = places_of_domain(sizes, count, size, want) / size;
+                        known_size = size;
+                }
+                ret[i] = gone != NULL && gone[i] ? 0 : known_share;
+        }
+        return true;
+}

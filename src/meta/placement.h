@@ -28,5 +28,8 @@ size_t placement_choose(const uint64_t *candidates, size_t n, uint64_t digest);
 unsigned placement_spread(const uint64_t *candidates, const unsigned *domains, unsigned n, uint64_t digest, unsigned want, unsigned *ret);
 /* How many of the first `want` are among those that are lost, for whatever digest: at most. */
 unsigned placement_spread_lost(const unsigned *domains, const bool *lost, unsigned n, unsigned want);
+/* Estimates for each candidate the share of all digests for which it is among the first `want`. Candidates that are `gone`
+ * (may be null) get 0. False: out of memory. */
+bool placement_shares(const unsigned *domains, const bool *gone, unsigned n, unsigned want, double *ret);
 
 #endif

@@ -144,6 +144,29 @@ static void test_what_a_lost_domain_takes(void **state)
         assert_int_equal(placement_spread_lost(three, lost, 0, 3), 0);
 }
 
+static void test_shares_are_close_to_the_placement(void **state)
+{
+        enum { N = 8, KEYS = 4000 };
+        static const unsigned zones[N] = { 0, 0, 0, 1, 1, 1, 2, 2 };
+        uint64_t candidates[N];
+        (void)state;
+        for (unsigned i = 0; i < N; i++)
+                candidates[i] = placement_digest((struct str){ (const char *)&i, sizeof(i) });
+        for (unsigned run = 0; run < 2 * N; run++) {
+                const unsigned *domains = run < N ? NULL : zones;
+                unsigned want = run % N + 1, counts[N] = { 0 }, at[N];
+                double shares[N];
+                assert_true(placement_shares(domains, (const bool[N]){ [N - 1] = true }, N, want, shares));
+                for (unsigned k = 0; k < KEYS; k++) {
+                        uint64_t digest = placement_digest((struct str){ (const char *)&k, sizeof(k) });
+                        for (unsigned i = placement_spread(candidates, domains, N - 1, digest, want, at); i-- > 0;)
+                                counts[at[i]]++;
+                }
+                for (unsigned i = 0; i < N; i++)
+                        assert_float_equal((float)shares[i], (float)counts[i] / KEYS, 0.1f);
+        }
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -153,6 +176,7 @@ int main(void)
                 cmocka_unit_test(test_without_domains_the_order_is_that_of_the_weights),
                 cmocka_unit_test(test_domains_are_used_evenly),
                 cmocka_unit_test(test_what_a_lost_domain_takes),
+                cmocka_unit_test(test_shares_are_close_to_the_placement),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

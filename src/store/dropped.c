@@ -123,6 +123,14 @@ bool store_away(struct store *s, char ret_path[static STORE_PATH_MAX])
         return away != NULL;
 }
 
+bool store_has_absent(struct store *s)
+{
+        struct mp_set *set = store__set_enter(s);
+        bool absent = set->tombstones;
+        store__set_leave(set);
+        return absent;
+}
+
 struct store_lack store_lacks(const struct store *s)
 {
         return (struct store_lack){ atomic_load(&s->losses), atomic_load(&s->may_return), atomic_load(&s->losses_ns) };

@@ -76,6 +76,7 @@ struct mountpath {
         _Atomic int64_t credit;    /* bytes that may be written before the free space is measured again; disks/space.c */
         _Atomic uint64_t promised; /* bytes that are admitted and not written yet */
         _Atomic uint64_t dead_bytes; /* replaced or deleted in the database since disks/reclaim.c compacted it */
+        _Atomic unsigned reclaim_rests; /* how often that file has found no further step to do */
         _Atomic uint64_t pulse; /* disks/pulses.c */
         uint64_t pulse_commits; /* the background's: of the store, at the last one */
         _Atomic int64_t commit_ns, tend_ns; /* when the commit thread and the background began what they do; 0: nothing */

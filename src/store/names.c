@@ -4,6 +4,7 @@
 #include "store/change.h"
 #include "store/commit/commit.h"
 #include "store/commit/staged.h"
+#include "store/disks/room.h"
 #include "store/mirror/mirror.h"
 #include "store/mirror/move.h"
 #include "store/upload/upload.h"
@@ -151,6 +152,8 @@ struct err *store_name_replace(struct store *s, uint64_t bid, struct revision ex
                                const struct name_row *rows, size_t n)
 {
         ASSERT(n > 0 && !rows[0].remove && !object_is_older(rows[0].key));
+        if (n > 1)
+                store__space_throttle(s, &(struct obj_key){ bid, rows[0].key });
         struct mp_set *set = store__set_enter(s);
         struct commit_op op = { .kind = COMMIT_REPLACE, .key = { bid, rows[0].key }, .expect = &expect,
                                 .name_rows = rows, .nname_rows = n, .set = set };

@@ -74,6 +74,8 @@ void store_losses_whole(struct store *s, uint64_t losses);
 #define STORE_PATH_MAX 512
 /* Whether a mountpath could not be opened, or has failed, and was not given up; one of them. */
 bool store_away(struct store *s, char ret_path[static STORE_PATH_MAX]);
+/* Whether a mountpath has left service without being emptied. */
+bool store_has_absent(struct store *s);
 struct store_lack {
         uint64_t losses;  /* as store_losses(), until the slices that others had here are whole, too */
         bool may_return;  /* a disk that is away was not given up */

@@ -9,5 +9,7 @@
 MUST_CHECK struct err *store_admit(struct store *s, const struct obj_key *key, uint64_t size);
 /* How many more bytes this node accepts if they are spread evenly over its disks, as of the last sample. */
 uint64_t store_room(struct store *s);
+/* Deletes the unfinished appends whose last piece was added before this time (wall clock). */
+MUST_CHECK struct err *store_expire_appends(struct store *s, int64_t before_ns);
 
 #endif

@@ -4,6 +4,7 @@
  * others: they are brought together first, since the commit thread looks at its own records alone. */
 #include "store/change.h"
 #include "store/commit/commit.h"
+#include "store/disks/room.h"
 #include "store/engine.h"
 
 #include "store/mirror/mirror.h"
@@ -94,6 +95,7 @@ struct err *store_put_marker(struct store *s, const struct obj_key *key, enum ve
         struct put_attrs a = { .keep = keep, .marker = true, .fast = fast };
         if (cond)
                 a.cond = *cond;
+        store__space_throttle(s, key);
         struct mp_set *set = store__set_enter(s);
         struct commit_op op = {
                 .kind = COMMIT_PUT, .fast = fast, .key = *key, .attrs = &a, .where = RECORD_EMPTY, .set = set
@@ -111,6 +113,7 @@ struct err *store_drop_version(struct store *s, const struct obj_key *key, uint6
         struct obj_cond cond = { .kind = COND_STAMP };
         if (only)
                 cond.stamp = *only;
+        store__space_throttle(s, key);
         struct mp_set *set = store__set_enter(s);
         struct commit_op op = {
                 .kind = COMMIT_DROP, .fast = fast, .key = *key, .version = id, .cond = only ? &cond : NULL, .set = set

@@ -23,6 +23,7 @@ class Stage:
     missing: str | None = None  # kinds.NODE or DISK: buckets that do not survive it may answer 503
     stable: bool = False  # nothing is missing or moving, so a read settles an uncertain write
     lists: bool = True  # False: lists may answer 503 in every bucket
+    full: bool = False  # a write that is no delete may get 507, and then has no effect
     brief: bool = False  # it ends by itself, so the writes come before the first comparison
 
 
@@ -94,6 +95,9 @@ class Bucket:
             return key is not None and key.may_be_corrupt
         return response.status == UNAVAILABLE
 
+    def lacks_space(self, what: str, response: Response) -> bool:
+        return self.stage.full and response.status == 507 and not any(word in what for word in ("delete", "abort", "head"))
+
     def ask(self, key: Key | None, what: str, send: Send, required: bool = True) -> Response | None:
         """The response, or None if it is 503. Where the bucket must be available, the request is
         repeated, and a 503 that lasts is a violation."""
@@ -115,6 +119,8 @@ class Bucket:
     def step(self, key: Key, what: str, send: Send) -> Response | None:
         """A request that must succeed and changes no object, such as the upload of a part."""
         response = self.ask(key, what, send)
+        if response and self.lacks_space(what, response):
+            return None
         if response and response.status != OK:
             self.fail(key, what, str(response))
             return None
@@ -131,6 +137,8 @@ class Bucket:
             entry = f"{what} {response.status} ({self.stage.name})"
             if entry not in key.log[-1:]:
                 key.log.append(entry)
+            if self.lacks_space(what, response):
+                return response
             named = response.status == OK and names_current
             version_id = response.headers.get("x-amz-version-id") if named else None
             if not key.record(effect, response.status, version_id):
@@ -142,4 +150,4 @@ class Bucket:
         response = self.ask(key, what, attempt, required)
         if response:
             self.counts["writes" if response.status == OK else "refusals"] += 1
-        return response.status if response else UNAVAILABLE
+        return response.status if response and not self.lacks_space(what, response) else UNAVAILABLE

@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterator
 
 from bucket import Stage
 from kinds import DISK, FILE, NODE
+from lib import sick
 from lib.orlop import until
 from world import LONG, NODES, World
 
@@ -102,14 +103,58 @@ def disk_lost(w: World) -> Steps:
 
 
 def damaged_files(w: World) -> Steps:
-    files = [f for f in (w.disk / "orlop/content").glob("*/*") if not f.suffix]
-    assert files, f"{w.disk} has no object data to damage"
-    for file in files:
-        with file.open("r+b") as f:
-            first = f.read(1)
-            f.seek(0)
-            f.write(bytes([first[0] ^ 1]))
+    assert sick.damage_data(w.disk), f"{w.disk} has no object data to damage"
     yield Stage("files damaged")
+
+
+def disk_full(w: World) -> Steps:
+    def is_full() -> bool:
+        return b"full" in (report := w.insist("GET", "/v1/orlop/health?objects=false")) or b"out of space" in report
+    assert w.fs
+    until("the disk's reserve", (w.disk / "orlop/reserve/31").exists)
+    with sick.full(w.fs):
+        until("the node to be out of space", is_full)
+        yield Stage("disk full", full=True)
+    until("the node to have space", lambda: not is_full())
+    until("the disk's new reserve", (w.disk / "orlop/reserve/31").exists)
+
+
+def disk_hung(w: World) -> Steps:
+    assert w.fs
+    with sick.hung(w.fs):
+        yield Stage("disk hung", DISK)
+    sick.return_disks(w.cluster, w.victim, replace=False)
+
+
+def disk_emptied(w: World) -> Steps:
+    sick.empty(w.disk)
+    yield Stage("disk emptied", DISK)
+    sick.return_disks(w.cluster, w.victim, replace=True)
+
+
+def metadata_damaged(w: World) -> Steps:
+    take_down(w, kill=False)
+    sick.damage_metadata(w.disk, w.cluster.rng)
+    bring_up(w)
+    yield Stage("metadata damaged", DISK)
+    sick.return_disks(w.cluster, w.victim, replace=True)
+
+
+def node_stale(w: World) -> Steps:
+    snapshot = sick.Snapshot(w.victim)
+    yield Stage("after the snapshot", brief=True)
+    take_down(w, kill=True)
+    snapshot.restore()
+    bring_up(w)
+    yield Stage("node stale")
+
+
+def node_repaired(w: World) -> Steps:
+    take_down(w, kill=False)
+    assert sick.damage_data(w.disk), f"{w.disk} has no object data to damage"
+    sick.fsck_repair(w.victim)
+    bring_up(w)
+    yield Stage("node after fsck")
 
 
 def join(w: World) -> Steps:
@@ -137,6 +182,8 @@ class Event:
     text: str
     steps: Callable[[World], Steps]
     affects: str = NODE  # keys are chosen so that the victim, or its disk, stores them
+    partial: bool = False  # a partial failure, which only buckets with copies on other nodes must hide
+    own_fs: bool = False  # the disk is a loop device, which requires root
 
 
 EVENTS = {e.name: e for e in (
@@ -148,6 +195,12 @@ EVENTS = {e.name: e for e in (
     Event("disk-away", "A node starts without one disk, and later with it again.", disk_away, DISK),
     Event("disk-lost", "A disk is replaced by an empty one.", disk_lost, DISK),
     Event("damage", "One bit changes in every file of object data on one disk.", damaged_files, FILE),
+    Event("disk-full", "Another program fills a disk. Writes may get 507.", disk_full, DISK, partial=True, own_fs=True),
+    Event("disk-hung", "All writes to a disk block.", disk_hung, DISK, partial=True, own_fs=True),
+    Event("disk-emptied", "All files of a disk are deleted while its node runs.", disk_emptied, DISK, partial=True),
+    Event("metadata-damaged", "One bit changes in a disk's metadata.", metadata_damaged, DISK, partial=True),
+    Event("node-stale", "A node restarts without the writes of its last seconds.", node_stale, partial=True),
+    Event("node-repaired", "`fsck --repair` drops the damaged objects of a disk.", node_repaired, DISK, partial=True),
     Event("join", "A node joins.", join),
     Event("decommission", "A node is decommissioned.", decommission),
 )}

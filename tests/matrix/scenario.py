@@ -160,7 +160,7 @@ def run(event: Event, kinds: list[Kind], seed: int, share: float) -> Result:
     """share: the part of the operations that each bucket gets at each step."""
     name = f"{seed} {event.name}"
     sizes = SIZES[2:] if event.affects == FILE else SIZES
-    with running(name) as w, ThreadPoolExecutor(4) as pool:
+    with running(name, event.own_fs) as w, ThreadPoolExecutor(4) as pool:
         buckets = [Bucket(kind, w.ports, name, SLICED_SIZES if kind.has_slices else sizes) for kind in kinds]
         scripts = [Script(w, event, b) for b in buckets]
 

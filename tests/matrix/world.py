@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from bucket import Bucket
+from lib import loopfs, sick
 from lib.orlop import PATIENCE, Cluster, Member, Node, Reply, free_port, scratch, until
 from model import OK
 
@@ -19,7 +20,8 @@ LONG = 3 * PATIENCE  # for a rebalance
 
 
 class World:
-    def __init__(self, cluster: Cluster, cloud: Node, victim: Member):
+    def __init__(self, cluster: Cluster, cloud: Node, victim: Member, fs: loopfs.LoopFs | None):
+        self.fs = fs  # of the disk, if it has its own
         self.cluster, self.cloud = cluster, cloud
         self.victim = victim  # the node that the event happens to
         self.disk = victim.dirs[1]  # the disk that it happens to
@@ -100,7 +102,7 @@ class World:
 
 
 @contextlib.contextmanager
-def running(seed: str) -> Iterator[World]:
+def running(seed: str, own_fs: bool = False) -> Iterator[World]:
     """Changes the environment of this process, from which daemons take the cloud's address."""
     root, port = scratch("orlop-matrix-"), free_port(2)
     master_keys = root / "master-keys"
@@ -118,8 +120,8 @@ def running(seed: str) -> Iterator[World]:
     victim = random.Random(seed).choice(cluster.members)
     victim.dirs.append(victim.dir / "mp2")  # with one disk missing, a mirror still has two
     try:
-        with cloud, cluster:
-            world = World(cluster, cloud, victim)
+        with sick.own_file_system(victim, 1, 2048) if own_fs else contextlib.nullcontext() as fs, cloud, cluster:
+            world = World(cluster, cloud, victim, fs)
             world.configure(backend={"aws": {}})
             world.wait_until_stable()
             yield world

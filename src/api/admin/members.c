@@ -7,6 +7,7 @@
 #define LOG_FOLDER "api"
 #include "api/admin/admin.h"
 #include "api/admin/leave.h"
+#include "api/request/capacity.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "base/log.h"
@@ -178,6 +179,19 @@ static struct err *check_redundancy(struct api_req *r, const struct change *c)
         return NULL;
 }
 
+static struct err *check_space(struct api_req *r, const struct change *c)
+{
+        const struct placement *p = &r->snap->placement;
+        if (c->action != DECOMMISSION_NODE || c->args.skip_rebalance)
+                return NULL;
+        bool *gone = arena_zalloc(r->arena, p->n + 1);
+        if (gone == NULL)
+                return err_static(ERR_NO_MEMORY);
+        for (unsigned i = 0; i < p->n; i++)
+                gone[i] = takes_target(c, p->ids[i]);
+        return capacity_check_leave(r->node, r->snap, gone);
+}
+
 static bool is_subject(const void *change, const struct cluster_member *m)
 {
         const struct change *c = change;
@@ -212,6 +226,7 @@ static struct err *decode_change(struct api_req *r, struct change *ret)
         TRY(check_redundancy(r, &c));
         if (ends_process(c.action))
                 TRY(api__leave_check_quorum(r, is_subject, &c));
+        TRY(check_space(r, &c));
         *ret = c;
         return NULL;
 }

@@ -12,6 +12,7 @@
 #include "api/admin/leave.h"
 #include "api/admin/unused_uploads.h"
 #include "api/request/access.h"
+#include "api/request/capacity.h"
 #include "api/request/reply.h"
 #include "api/state.h"
 #include "cluster/coding.h"
@@ -411,6 +412,7 @@ struct err *report_build(struct api *a, const struct snapshot *s, const struct r
         if (o->scan_ns > 0) {
                 add_buckets(&r);
                 TRY(add_replication(&r, &replication));
+                TRY(capacity_warn(s, shares, notes));
         }
         for (unsigned k = 0; k < CENSUS_CLASSES && o->scan_ns > 0; k++)
                 json_object_set_new(totals, report_class_names[k], json_integer((json_int_t)r.totals[k]));

@@ -3,6 +3,7 @@
 
 #include "api/admin/leave.h"
 #include "api/admin/report.h"
+#include "api/request/capacity.h"
 #include "api/state.h"
 #include "flow/replica/failing.h"
 #include "flow/replica/health.h"
@@ -169,6 +170,7 @@ struct err *report_share(struct api *a, const struct report_options *o, json_t *
                 if (s->target->flags & NODE_DECOMMISSION)
                         TRY(api__leave_uploads(a, s, &uploads));
                 json_object_set_new(share, "uploads", json_integer(uploads));
+                json_object_set_new(share, "space", capacity_share(a->node, s));
         }
         *ret = json_incref(share);
         return NULL;

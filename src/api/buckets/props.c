@@ -5,6 +5,7 @@
 #include "api/request/access.h"
 #include "api/request/ask.h"
 #include "api/request/bucket_find.h"
+#include "api/request/capacity.h"
 #include "api/request/request.h"
 #include "cluster/encryption.h"
 #include "cluster/notifications.h"
@@ -15,12 +16,14 @@ int64_t api__copies_of(const struct bucket_props *p)
         return p->mirror.enabled ? p->mirror.copies : 1;
 }
 
-/* More copies than before need as many mountpaths on every target. */
+/* More copies than before need space, and mirror copies need as many mountpaths on every target. */
 struct err *api__check_copies(struct api_req *r, const struct bucket_props *before,
                               const struct bucket_props *after)
 {
         unsigned have;
 
+        if (before != NULL && !json_is_true(json_get_nocase(r->env.value, "force")))
+                TRY(capacity_check_props(r->node, r->snap, r->bucket, after));
         if (api__copies_of(after) <= (before ? api__copies_of(before) : 1))
                 return NULL;
         TRY(api__least_mountpaths(r, &have));

@@ -95,7 +95,7 @@ struct err *cluster__redundancy_of_new(const struct state *s, struct bucket *b)
         unsigned copies = (unsigned)config_int(s->in_force->c, "redundancy.copies");
         if (b->props.ec.enabled)
                 (void)cluster__redundancy_from_ec(s->feature_level, b);
-        else if (b->props.redundancy == 0 && copies > 1 && s->feature_level >= FEATURE_LEVEL_REDUNDANCY && !has_cloud(b))
+        else if (b->props.redundancy == 0 && copies > 1 && s->feature_level >= FEATURE_LEVEL_REDUNDANCY && !bck_is_remote(&b->bck))
                 b->props.redundancy = copies;
         TRY(check(s, b));
         TRY(check_versions(s, b));

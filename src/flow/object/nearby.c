@@ -50,6 +50,8 @@ bool flow_open_nearby(struct node *n, const struct bucket *b, struct str name, s
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         const struct cluster_member *owner;
         struct obj_meta current;
+        if (b->props.lru.enabled) /* eviction goes by the reads that the owner sees */
+                return false;
         if (n->store == NULL || !flow__is_replicated(s, b) || !is_worth_asking(n, b, name, a))
                 return false;
         AUTO_ERR struct err *e = flow__owner_of(s, b, name, &owner);

@@ -9,11 +9,15 @@
 
 #include "base/log.h"
 #include "cluster/buckets.h"
+#include "flow/object/upload_records.h"
+#include "flow/own/claim.h"
 #include "flow/work.h"
 #include "os/clock.h"
 #include "os/crew.h"
+#include "store/space.h"
 
 #define SWEEP_EVERY_NS (60 * NS_PER_SEC)
+#define APPEND_IDLE_DAYS 7
 #define QUEUE_MAX 10000u
 #define PAGE 256u
 #define DELETERS 8u
@@ -107,6 +111,59 @@ static struct err *delete_parts(struct page *p, struct str prefix)
         return NULL;
 }
 
+static int64_t day_ns(const struct node *n)
+{
+        return n->day_ns > 0 ? n->day_ns : 86400 * NS_PER_SEC;
+}
+
+/* An append without a piece since this time is abandoned. Clients get an hour after a start, which may follow a long outage. */
+static int64_t abandoned_before(const struct node *n)
+{
+        bool just_started = clock_mono_ns() - n->work->started_ns < day_ns(n) / 24;
+        return just_started ? 0 : clock_wall_ns() - APPEND_IDLE_DAYS * day_ns(n);
+}
+
+static void note_newest(void *arg, const struct flow_list_entry *e)
+{
+        int64_t *newest_ns = arg;
+        *newest_ns = MAX(*newest_ns, e->meta->mtime_ns);
+}
+
+/* The pieces are listed on all targets, because this one may not have them yet. */
+static struct err *delete_if_idle(struct page *p, struct str record, struct str pieces, struct arena *a)
+{
+        struct flow_list_options o = { .prefix = pieces, .page_size = 10000, .full = true };
+        int64_t newest_ns = 0;
+        for (bool more = true; more;) {
+                struct str last;
+                TRY(flow_list(p->node, p->uploads, &o, note_newest, &newest_ns, a, &more, &last));
+                o.start_after = last;
+        }
+        if (newest_ns >= abandoned_before(p->node))
+                return NULL;
+        TRY(flow_delete(p->node, p->uploads, record));
+        flow__sweep_parts_soon(p->node, p->uploads->bid, pieces.p);
+        log_info("the abandoned append " STR_FMT " has expired", STR_ARG(str_skip(record, UPLOAD_KEY_ID_AT)));
+        return NULL;
+}
+
+static struct err *expire_append(struct page *p, struct str record, struct arena *a)
+{
+        char memory[UPLOAD_KEY_SIZE];
+        struct str pieces = { memory, sizeof(memory) };
+        struct flow_claim claim;
+        struct obj_meta m;
+        TRY(flow_head_present(p->node, p->uploads, record, a, &m));
+        if (m.mtime_ns >= abandoned_before(p->node))
+                return NULL;
+        memcpy(memory, record.p, sizeof(memory));
+        memory[UPLOAD_KEY_KIND_AT] = (char)toupper(UPLOAD_APPEND);
+        TRY(flow__claim(p->node, p->uploads->bid, pieces, clock_mono_ns(), &claim)); /* excludes new pieces and a flush */
+        struct err *e = delete_if_idle(p, record, pieces, a);
+        flow__unclaim(p->node, &claim);
+        return e;
+}
+
 /* `prefix` is the name of a record, or the start of the names of its parts. */
 static struct err *tend(struct page *p, struct str prefix)
 {
@@ -118,6 +175,8 @@ static struct err *tend(struct page *p, struct str prefix)
         arena_init(&a, 1024, 0);
         if (!upload_key_number(prefix, UPLOAD_KEY_BID_AT, &bid) || !snapshot_owns(s, snapshot_digest(p->uploads, prefix)))
                 return NULL;
+        if (prefix.p[UPLOAD_KEY_KIND_AT] == UPLOAD_APPEND && snapshot_bucket_by_id(s, bid) != NULL)
+                return expire_append(p, prefix, &a);
         if (islower((unsigned char)prefix.p[UPLOAD_KEY_KIND_AT]))
                 return snapshot_bucket_by_id(s, bid) == NULL ? flow_delete(p->node, p->uploads, prefix) : NULL;
         memcpy(record, prefix.p, sizeof(record));
@@ -168,6 +227,8 @@ static void sweep(struct page *p)
                 return;
         for (size_t at = 0; (p->uploads = flow_next_uploads_bucket(s, &at)) != NULL;)
                 log_err(LOG_WARN, LOG_FOLDER, sweep_bucket(p), "cannot read the unfinished uploads");
+        if (abandoned_before(p->node) > 0)
+                log_err(LOG_WARN, LOG_FOLDER, store_expire_appends(p->node->store, abandoned_before(p->node)), "cannot delete abandoned appends");
 }
 
 static struct buf wait_for_work(struct upload_sweep *q, int64_t until)
@@ -183,13 +244,14 @@ static struct buf wait_for_work(struct upload_sweep *q, int64_t until)
 static void run(void *arg)
 {
         struct page p = { .node = arg };
-        for (int64_t due = clock_mono_ns() + SWEEP_EVERY_NS; !is_stopping(p.node);) {
+        int64_t every = MIN(SWEEP_EVERY_NS, day_ns(p.node));
+        for (int64_t due = clock_mono_ns() + every; !is_stopping(p.node);) {
                 AUTO_BUF struct buf queue = wait_for_work(p.node->work->uploads, due);
                 remove_ended(&p, &queue);
                 if (clock_mono_ns() < due)
                         continue;
                 sweep(&p);
-                due = clock_mono_ns() + SWEEP_EVERY_NS;
+                due = clock_mono_ns() + every;
         }
 }
 

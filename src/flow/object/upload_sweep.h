@@ -1,5 +1,6 @@
 /* flow/object/upload_sweep.h (inside flow): the thread that removes what is left of replicated uploads: the parts of
- * those that were completed or aborted, and the uploads to buckets that no longer exist. */
+ * those that were completed or aborted, and the uploads to buckets that no longer exist. It also deletes abandoned
+ * appends, replicated or not. */
 #ifndef ORLOP_FLOW_OBJECT_UPLOAD_SWEEP_H
 #define ORLOP_FLOW_OBJECT_UPLOAD_SWEEP_H
 

@@ -10,11 +10,12 @@
 #define GRANT_NS NS_PER_SEC
 #define RENEW_BEFORE_NS (GRANT_NS / 4)
 #define WAIT_NS (2 * NS_PER_SEC)
-#define RECORD_BYTES 512 /* counted for the metadata of each write */
+#define RECORD_BYTES 512       /* counted for the metadata of each write */
 #define SILENT_GRANT (1 << 20) /* assumed for a holder that does not respond */
 #define GRANT_MAX (UINT64_C(256) << 20)
 
-static struct err *ask(struct node *n, const struct cluster_member *holder, const struct obj_key *key, uint64_t size, int64_t *ret)
+static struct err *ask(struct node *n, const struct cluster_member *holder,
+                       const struct obj_key *key, uint64_t size, int64_t *ret)
 {
         AUTO_BUF struct buf target = BUF_INIT, body = BUF_INIT;
         AUTO_ARENA struct arena a;
@@ -23,7 +24,8 @@ static struct err *ask(struct node *n, const struct cluster_member *holder, cons
         flow__peer_target(&target, "/data/replica/admit", key->bid, key->name, &a);
         buf_printf(&target, "&size=%lu", (unsigned long)size);
         TRY(buf_err(&target));
-        TRY(rpc_call(cluster_rpc(n->cluster), &peer, "GET", buf_cstr(&target), STR_NONE, clock_mono_ns() + WAIT_NS, 64, &body));
+        TRY(rpc_call(cluster_rpc(n->cluster), &peer, "GET", buf_cstr(&target), STR_NONE,
+                     clock_mono_ns() + WAIT_NS, 64, &body));
         struct buf_reader in = buf_reader_of(buf_str(&body));
         *ret = (int64_t)(buf_get_u64(&in) & INT64_MAX);
         return NULL;
@@ -33,12 +35,14 @@ static struct err *ask(struct node *n, const struct cluster_member *holder, cons
 static bool use_grant(struct flow_grant *g, uint64_t holder, uint64_t size)
 {
         int64_t left_ns = g->expires_ns - clock_mono_coarse_ns();
-        if (g->holder != holder || left_ns <= 0 || (left_ns < RENEW_BEFORE_NS && !atomic_exchange(&g->renewing, true)))
+        if (g->holder != holder || left_ns <= 0 ||
+            (left_ns < RENEW_BEFORE_NS && !atomic_exchange(&g->renewing, true)))
                 return false;
         return atomic_fetch_sub(&g->bytes, (int64_t)size) >= (int64_t)size;
 }
 
-struct err *flow__admit(struct node *n, const struct snapshot *s, const struct bucket *b, struct str name, uint64_t size)
+struct err *flow__admit(struct node *n, const struct snapshot *s, const struct bucket *b,
+                        struct str name, uint64_t size)
 {
         const struct placement *p = &s->placement;
         if (s->feature_level < FEATURE_LEVEL_7)

@@ -10,7 +10,8 @@
 #include "net/rpc.h"
 
 /* NO_SPACE: another holder of the name has no room. A holder that does not respond is no error here. */
-MUST_CHECK struct err *flow__admit(struct node *n, const struct snapshot *s, const struct bucket *b, struct str name, uint64_t size);
+MUST_CHECK struct err *flow__admit(struct node *n, const struct snapshot *s, const struct bucket *b,
+                                   struct str name, uint64_t size);
 /* GET /data/replica/admit. */
 rpc_handler_fn flow__admit_serve;
 

@@ -3,6 +3,8 @@
 
 #include "cluster/successor.h"
 #include "flow/layout/calls.h"
+#include "flow/own/begin.h"
+#include "flow/replica/sync.h"
 #include "flow/replica/walk.h"
 #include "flow/work.h"
 
@@ -139,6 +141,18 @@ struct err *flow_replica_missing(struct node *n, const struct snapshot *s, const
         const char *missing = flow__uncovered(s, b, roll->reports, roll->targets);
         str_copy(ret_target, NODE_ID_MAX + 1, str_of(missing != NULL ? missing : ""));
         return NULL;
+}
+
+bool flow_replica_is_latest(struct node *n, const struct snapshot *s, const struct bucket *b, struct str name, struct stamp head)
+{
+        AUTO_ARENA struct arena a;
+        const struct cluster_member *elsewhere = NULL;
+        struct obj_meta now;
+        arena_init(&a, 512, 0);
+        AUTO_ERR struct err *e = flow__replica_take_over(n, s, b, name, clock_mono_ns() + FLOW_WAIT_NS, &elsewhere);
+        if (e == NULL)
+                e = flow__local_row(n, b->bid, name, &a, &now);
+        return e == NULL && elsewhere == NULL && !now.unconfirmed && stamp_cmp(now.stamp, head) == 0;
 }
 
 bool flow_is_at_owners(struct node *n, const struct snapshot *s, uint64_t bid)

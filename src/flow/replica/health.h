@@ -32,6 +32,8 @@ MUST_CHECK struct err *flow_replica_missing(struct node *n, const struct snapsho
  * walks its own target's records then misses nothing. That is so in a settled cluster, and in a
  * replicated bucket also when the rebalance around a target that is down has finished. */
 bool flow_is_at_owners(struct node *n, const struct snapshot *s, uint64_t bid);
+/* At the owner: whether the name's latest revision is the one with this stamp, and is stored here. */
+bool flow_replica_is_latest(struct node *n, const struct snapshot *s, const struct bucket *b, struct str name, struct stamp head);
 /* In how many nanoseconds the copies of a target that is down are replaced, or 0 if nothing is delayed
  * (`redundancy.repair_delay`). */
 int64_t flow_repair_begins_in(struct node *n, const struct snapshot *s, const struct bucket *b);

@@ -13,6 +13,7 @@
 #define PAGE_NAMES 1000
 #define SETTLE_POLL_NS (200 * NS_PER_MS)
 #define SYNC_TIMEOUT_NS (5 * NS_PER_SEC)
+#define EARLY_WALK_NS (3 * NS_PER_SEC)
 #define PATIENCE_NS (120 * NS_PER_SEC) /* for a target that is down */
 
 /* A bucket that was made just before the job was started may not be known here yet. */
@@ -257,20 +258,32 @@ static struct err *each_known(struct job *j, const struct job_walk *walk, uint64
         return NULL;
 }
 
+/* The walk that follows the repair reports whatever fails here. */
+static void walk_early(struct job *j, const struct job_walk *walk, const struct snapshot *snap)
+{
+        const struct bucket *b = snapshot_bucket_by_id(snap, walk->bid);
+        const struct job_names *s = walk->sel;
+
+        if (b != NULL && b->props.redundancy > 1 && job__epoch(j) == snapshot_owners_epoch(snap))
+                err_free(each_prefix(j, walk, job__epoch(j), s && s->sel.kind == SELECT_PREFIX ? s->sel.prefix : STR("")));
+}
+
 /* A walk over records sees what lies here: it waits until all of the bucket is where it belongs. Names that are known need not
  * wait, since their owner settles each. *ret_epoch: the set of targets that the walk is for. */
-static struct err *wait_settled(struct job *j, uint64_t bid, bool records, uint64_t *ret_epoch)
+static struct err *wait_settled(struct job *j, const struct job_walk *walk, bool records, uint64_t *ret_epoch)
 {
         int64_t patience = PATIENCE_NS;
 
-        for (;;) {
+        for (int64_t waited = 0;; waited += SETTLE_POLL_NS) {
                 AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(job_node(j)->cluster);
 
                 *ret_epoch = snapshot_owners_epoch(snap);
-                if (!records || flow_is_at_owners(job_node(j), snap, bid))
+                if (!records || flow_is_at_owners(job_node(j), snap, walk->bid))
                         return NULL;
                 if (job__kind(j)->change == JOB_CHANGE_NOTHING)
                         return NULL; /* what it misses does not matter */
+                if (walk->frees_space && waited == EARLY_WALK_NS)
+                        walk_early(j, walk, snap);
                 if (job__is_stuck(j, snap) && (patience -= SETTLE_POLL_NS) <= 0)
                         return err_new(ERR_UNAVAILABLE, "objects on a target that is down, or that were not "
                                                         "rebalanced, cannot be reached");
@@ -304,7 +317,7 @@ struct err *job__each(struct job *j, const struct job_walk *walk)
         if (s && s->none)
                 return NULL;
         for (;;) {
-                TRY(wait_settled(j, walk->bid, records, &epoch));
+                TRY(wait_settled(j, walk, records, &epoch));
                 if (first != 0 && epoch != first && (change == JOB_CHANGE_ENDS || walk->spread))
                         return err_new(ERR_CONFLICT, "%s stopped because the set of targets has changed",
                                        job__kind(j)->name);

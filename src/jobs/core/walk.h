@@ -22,6 +22,8 @@ struct job_walk {
         /* It deletes or overwrites objects. No such change is made once the set of targets has changed: this target may
          * have been cut off while the others finished the job, and clients may have written the names since. */
         bool fenced;
+        /* It frees space, which a repair may be waiting for. So it also visits what is here while it waits for that repair. */
+        bool frees_space;
 };
 /* Visits the objects of a bucket that w->sel means and that this node owns, page by page, until
  * an error of fn or an abort (CANCELLED). Again, or CONFLICT, when the set of targets changes

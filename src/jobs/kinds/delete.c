@@ -25,7 +25,7 @@ static struct err *delete_all(struct job *j, void *plan)
         const struct job_plan *p = plan;
 
         return job__each(j, &(struct job_walk){ .bid = p->bid, .sel = p->names, .fn = visit, .arg = plan, .workers = p->copy.limits.workers,
-                                                .spread = p->spread, .total = true, .fenced = true });
+                                                .spread = p->spread, .total = true, .fenced = true, .frees_space = true });
 }
 
 struct err *job_start_delete(struct jobs *js, const struct bucket *b, struct job_names *sel, const struct job_limits *l,

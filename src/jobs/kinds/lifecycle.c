@@ -4,7 +4,10 @@
  * A walk over the records of each bucket with rules, older versions included, in order: the current version of a name
  * comes first, then the older ones, the newest first. So one version back and a count are all that judging needs
  * (s3/lifecycle.h). Each end is on the condition that the record is still the one that was judged, and what an object lock
- * protects stays. Begins by itself four times a day. */
+ * protects stays. Begins by itself four times a day.
+ *
+ * A repair may be waiting for the space that expiry frees, so no bucket's rebalance holds up the walk. In a replicated bucket
+ * it judges the names whose latest revision is here. It is repeated until it has seen all names. */
 #include "cluster/buckets.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/own/cause.h"
@@ -41,6 +44,10 @@ struct life {
         struct s3_life rules;
         int64_t now_ns, day_ns;
         struct seen last;
+        const struct snapshot *snap; /* of a page */
+        bool moving;       /* during a page of this walk, names may not have been at their owners */
+        struct stamp head; /* of the name of `last` */
+        bool is_latest;    /* that revision was checked */
 };
 
 static int64_t day_ns_of(const struct node *n)
@@ -84,6 +91,14 @@ static struct err *end_version(struct life *l, const struct seen *s)
         return flow_drop_version(job_node(l->job), l->bucket, object_name_of(seen_key(s)), obj_version_id(&s->meta), &s->meta.stamp);
 }
 
+static void note_error(struct life *l, struct err *e)
+{
+        if (l->moving) /* the next walk tries again */
+                err_free(e);
+        else
+                job_note_error(l->job, e);
+}
+
 static struct err *carry_out(struct life *l, const struct seen *s, enum s3_life_action action)
 {
         CAUSE_SCOPE(flow_cause_via(VIA_LIFECYCLE));
@@ -98,7 +113,7 @@ static struct err *carry_out(struct life *l, const struct seen *s, enum s3_life_
                 err_free(e);
                 return NULL;
         default:
-                job_note_error(l->job, e);
+                note_error(l, e);
                 return NULL;
         }
 }
@@ -119,10 +134,14 @@ static struct err *judge(struct life *l, const struct seen *s, bool alone)
         if (text.n > 0 && s3_read_tagging_header(&a, text, S3_OBJECT_TAGS_MAX, &tags, &unused) != S3_OK)
                 tags.n = 0;
         const struct s3_life_object o = { .key = object_name_of(seen_key(s)), .tags = &tags, .size = s->meta.size, .modified_ns = s->meta.mtime_ns,
-                                          .latest = latest, .marker = s->meta.marker, .alone = latest && alone, .noncurrent_since_ns = s->since_ns,
+                                          .latest = latest, .marker = s->meta.marker, .alone = latest && alone && !l->moving, .noncurrent_since_ns = s->since_ns,
                                           .newer_noncurrent = s->newer };
         enum s3_life_action action = s3_life_judge(&l->rules, &o, l->now_ns, l->day_ns, NULL);
-        return action == S3_LIFE_KEEP ? NULL : carry_out(l, s, action);
+        if (action == S3_LIFE_KEEP)
+                return NULL;
+        if (l->moving && !l->is_latest)
+                l->is_latest = flow_replica_is_latest(job_node(l->job), l->snap, l->bucket, o.key, l->head);
+        return !l->moving || l->is_latest ? carry_out(l, s, action) : NULL;
 }
 
 /* Takes a record in, and judges the one before. */
@@ -133,6 +152,10 @@ static struct err *take(struct life *l, struct str key, const struct obj_meta *m
         unsigned newer = follows && object_is_older(seen_key(s)) ? s->newer + 1 : 0;
         int64_t since = follows ? s->meta.mtime_ns : m->mtime_ns;
         TRY(judge(l, s, !follows));
+        if (!follows) {
+                l->head = m->stamp;
+                l->is_latest = false;
+        }
         buf_clear(&s->custom);
         buf_adds(&s->custom, m->custom);
         TRY(buf_err(&s->custom));
@@ -149,16 +172,16 @@ static struct err *take(struct life *l, struct str key, const struct obj_meta *m
 
 /* ---- the walk ---- */
 
-/* While keys are moving, a name's versions may not all be here. */
+/* Waits for the bucket's rebalance, but only until the next run is due. */
 static struct err *wait_settled(struct job *j, uint64_t bid)
 {
-        for (;;) {
+        int64_t end = clock_mono_ns() + day_ns_of(job_node(j)) / 4;
+        while (job__sleep(j, SETTLE_POLL_NS)) {
                 AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(job_node(j)->cluster);
-                if (flow_is_at_owners(job_node(j), s, bid))
+                if (flow_is_at_owners(job_node(j), s, bid) || clock_mono_ns() >= end)
                         return NULL;
-                if (!job__sleep(j, SETTLE_POLL_NS))
-                        return job__cancelled();
         }
+        return job__cancelled();
 }
 
 static struct err *page(struct life *l, struct buf *after, bool *ret_more)
@@ -169,10 +192,14 @@ static struct err *page(struct life *l, struct buf *after, bool *ret_more)
         struct str key;
         struct err *e = NULL;
         unsigned seen = 0;
-        TRY(wait_settled(l->job, l->bid));
         if (!job_go_on(l->job))
                 return job__cancelled();
         TRY(job__bucket(l->job, l->bid, &snap, &l->bucket));
+        l->snap = snap;
+        l->moving = l->moving || !flow_is_at_owners(job_node(l->job), snap, l->bid);
+        *ret_more = false;
+        if (l->moving && l->bucket->props.redundancy <= 1) /* a name's versions may not all be here */
+                return NULL;
         TRY(store_scan_open_versions(job_node(l->job)->store, l->bid, STR_NONE, buf_str(after), false, &scan));
         while (e == NULL && seen < PAGE_RECORDS && store_scan_next(scan, true, &key, &m)) {
                 seen++;
@@ -206,7 +233,7 @@ static struct err *abort_uploads(struct life *l)
                         continue;
                 struct err *e = flow_upload_abort(job_node(l->job), b, up[i].name, up[i].id);
                 if (err_code(e) != ERR_NONE && err_code(e) != ERR_UPLOAD_NOT_FOUND)
-                        job_note_error(l->job, e);
+                        note_error(l, e);
                 else
                         err_free(e);
         }
@@ -225,9 +252,9 @@ static struct err *run_bucket(struct life *l)
         return l->rules.n > 0 ? abort_uploads(l) : NULL;
 }
 
-static struct err *lifecycle(struct job *j, void *plan)
+/* Sets *ret_moving to a bucket that has to be walked again, if there is one. */
+static struct err *run_buckets(struct job *j, const struct job_plan *p, uint64_t *ret_moving)
 {
-        const struct job_plan *p = plan;
         AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(job_node(j)->cluster);
         for (size_t i = 0; i < snap->bucket_count; i++) {
                 const struct bucket *b = snapshot_bucket_at(snap, i);
@@ -246,9 +273,22 @@ static struct err *lifecycle(struct job *j, void *plan)
                 if (err_code(e) == ERR_BUCKET_NOT_FOUND)
                         err_free(e);
                 else if (e != NULL)
-                        job_note_error(j, e);
+                        note_error(&l, e);
+                if (l.moving)
+                        *ret_moving = l.bid;
         }
         return NULL;
+}
+
+static struct err *lifecycle(struct job *j, void *plan)
+{
+        for (;;) {
+                uint64_t moving = 0;
+                TRY(run_buckets(j, plan, &moving));
+                if (moving == 0)
+                        return NULL;
+                TRY(wait_settled(j, moving));
+        }
 }
 
 static struct err *look(struct jobs *js, const struct snapshot *snap)

@@ -11,6 +11,7 @@
 
 #include "flow/hub/hub.h"
 #include "flow/object/pieces.h"
+#include "flow/replica/health.h"
 #include "jobs/core/launch.h"
 #include "jobs/core/walk.h"
 #include "os/clock.h"
@@ -55,6 +56,8 @@ static bool keeps_versions(const struct bucket *b)
 
 static bool may_evict(const struct bucket *b)
 {
+        if (b->props.backend_bck.name[0] != '\0') /* its own objects are hidden, and are no cached copies */
+                return false;
         return b->props.lru.enabled && !bck_is_removed(&b->bck) && (b->props.access & ACCESS_DELETE_OBJ) && !keeps_versions(b);
 }
 
@@ -119,6 +122,22 @@ static struct err *look_at(struct job *j, const struct bucket *b, struct str nam
         return NULL;
 }
 
+/* Each target evicts only what it owns, and the other owners' evictions free copies and slices here. So an object counts
+ * with the space that it takes on all disks. */
+static uint64_t stored_size(struct job *j, const struct bucket *b, const struct obj_meta *m)
+{
+        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(job_node(j)->cluster);
+        const struct bucket_props *p = &b->props;
+        uint64_t whole = m->size * (p->mirror.enabled ? (uint64_t)p->mirror.copies : 1);
+
+        if (m->layout != 0 && p->data_slices > 0)
+                return m->size / p->data_slices * bucket_width(p);
+        if (!bucket_is_coded(b))
+                return whole * MAX(flow_replicas_wanted(snap, b), 1u);
+        uint64_t data = p->ec.objsize_limit >= 0 && m->size > (uint64_t)p->ec.objsize_limit ? (uint64_t)b->coding.data : 1;
+        return whole + m->size / data * (data + (uint64_t)b->coding.parity - 1);
+}
+
 static struct err *count(struct job *j, const struct bucket *b, struct str name, void *arg)
 {
         struct lru *l = arg;
@@ -128,8 +147,9 @@ static struct err *count(struct job *j, const struct bucket *b, struct str name,
 
         TRY(look_at(j, b, name, l, &meta, &age, &disk));
         if (disk) {
+                uint64_t size = stored_size(j, b, &meta);
                 LOCK_SCOPE(&l->lock);
-                lru_count(disk, age, meta.size);
+                lru_count(disk, age, size);
         }
         return NULL;
 }
@@ -154,7 +174,7 @@ static struct err *evict(struct job *j, const struct bucket *b, struct str name,
         struct err *e;
 
         TRY(look_at(j, b, name, l, &meta, &age, &disk));
-        if (!disk || !claim(l, disk, age, meta.size))
+        if (!disk || !claim(l, disk, age, stored_size(j, b, &meta)))
                 return NULL;
         e = flow_evict(job_node(j), b, name, meta.stamp);
         if (err_code(e) == ERR_NOT_FOUND || err_code(e) == ERR_PRECONDITION || err_code(e) == ERR_NOT_OWNER) {

@@ -220,6 +220,7 @@ static bool reclaim(struct lane *l, struct mountpath *mp)
         if (!mountpath_enter(mp))
                 return false;
         bool more = reclaim_step(&l->reclaim, mp, l->store->background->work->space(l->store));
+        atomic_fetch_add(&mp->reclaim_rests, !more);
         mountpath_leave(mp);
         return more;
 }

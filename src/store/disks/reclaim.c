@@ -18,6 +18,13 @@ static uint64_t threshold(enum space_state state, uint64_t all)
         return state == SPACE_HIGH ? MAX(all / 10, MIB) : MAX(all / 2, 64 * MIB);
 }
 
+bool reclaim_is_due(struct mountpath *mp)
+{
+        struct records_space small = records_space(mp->records, RECORDS_SMALL);
+        return atomic_load(&mp->dead_bytes) + small.garbage >=
+               threshold(SPACE_OUT, small.blobs + small.tables);
+}
+
 static uint64_t free_bytes(struct mountpath *mp)
 {
         struct fs_usage fs;
@@ -40,7 +47,8 @@ static bool compact(struct mountpath *mp, enum records_family f, uint64_t dead)
 static void remove_keys(struct reclaim *r, struct mountpath *mp, enum space_state state)
 {
         struct records_space small = records_space(mp->records, RECORDS_SMALL);
-        uint64_t all = small.blobs + small.tables + records_space(mp->records, RECORDS_OBJECTS).tables;
+        uint64_t all =
+                small.blobs + small.tables + records_space(mp->records, RECORDS_OBJECTS).tables;
         uint64_t dead = atomic_load(&mp->dead_bytes), least = threshold(state, all);
         bool unknown = !r->compacted && state == SPACE_OUT;
         if (!unknown && (dead + small.garbage < least || dead < least / 4))
@@ -57,6 +65,8 @@ static void remove_keys(struct reclaim *r, struct mountpath *mp, enum space_stat
 bool reclaim_step(struct reclaim *r, struct mountpath *mp, enum space_state state)
 {
         bool starved = atomic_load(&mp->starved);
+        if (atomic_load(&mp->state) == MOUNTPATH_FAILED)
+                return false;
         state = starved ? SPACE_OUT : state;
         remove_keys(r, mp, state);
         struct records_space small = records_space(mp->records, RECORDS_SMALL);
@@ -70,7 +80,8 @@ bool reclaim_step(struct reclaim *r, struct mountpath *mp, enum space_state stat
         spare -= MIN(spare, MIN(small.tables, COMPACTION_BYTES) + records_unflushed(mp->records));
         /* Each step also rewrites all keys. Under a quota, the free space is less than it seems. */
         uint64_t wanted = starved ? 0 : MIN(spare / 3, MAX(STEP_BYTES, 8 * small.tables));
-        uint64_t done = records_rewrite(mp->records, wanted, small.blobs - small.garbage < spare ? UINT64_MAX : spare);
+        uint64_t done = records_rewrite(mp->records, wanted,
+                                        small.blobs - small.garbage < spare ? UINT64_MAX : spare);
         r->to_rewrite -= MIN(r->to_rewrite, done);
         return done > 0 && r->to_rewrite > 0;
 }

@@ -12,5 +12,7 @@ struct reclaim {
 };
 /* Does one step, if it is worth its cost. Returns whether another one should follow soon. */
 bool reclaim_step(struct reclaim *r, struct mountpath *mp, enum space_state state);
+/* Whether a step would be worth its cost on a full disk. Any thread that has entered the mountpath. */
+bool reclaim_is_due(struct mountpath *mp);
 
 #endif

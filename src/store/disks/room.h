@@ -13,6 +13,9 @@ MUST_CHECK struct err *store__space_check(struct store *s);
 /* Accounts for bytes that are about to be written to a mountpath. NO_SPACE: they would fill it beyond the limit, or this
  * is a loop, which cannot find out. */
 MUST_CHECK struct err *store__space_take(struct mountpath *mp, uint64_t bytes);
+/* Before a delete that may move a small version to another key, which writes its data again. On a full disk, this waits
+ * briefly for the space of earlier such moves. */
+void store__space_throttle(struct store *s, const struct obj_key *key);
 /* Makes and ends the state of disks/space.c. */
 MUST_CHECK struct err *store__space_new(struct store *s, struct space **ret);
 /* See store__space_new. Null is fine. */

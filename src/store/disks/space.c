@@ -16,6 +16,7 @@
  * file system that can not be asked is left out of the sample. */
 #include <stdatomic.h>
 
+#include "store/disks/reclaim.h"
 #include "store/disks/room.h"
 #include "store/disks/space.h"
 #include "store/disks/trash.h"
@@ -25,6 +26,8 @@
 #define PERMILLE 1000
 #define HYSTERESIS_PERMILLE 5
 #define RESAMPLE_NS (250 * NS_PER_MS)
+#define THROTTLE_NS (2 * NS_PER_SEC)
+#define THROTTLE_LOOK_NS (20 * NS_PER_MS)
 #define RESERVE ((uint64_t)96 << 20)      /* RocksDB's log of at most 64 MiB, and room for what is being written */
 #define RESERVE_FILES UINT64_C(1024)      /* inodes: the database makes files, and so do deletes */
 #define LITTLE_LEFT ((uint64_t)4 << 30)   /* could be used up between two samples of the background */
@@ -337,6 +340,36 @@ struct err *store__space_take(struct mountpath *mp, uint64_t bytes)
                 return NULL;
         return err_new(ERR_NO_SPACE, "out of space: disk %s of node %s has room for %llu more bytes, and the write requires %llu",
                        mp->path, s->target_id, (unsigned long long)room, (unsigned long long)bytes);
+}
+
+static bool is_running_out(struct mountpath *mp)
+{
+        struct fs_usage fs;
+        AUTO_ERR struct err *beyond = store__space_take(mp, mp->store->o.small_max);
+
+        if (!beyond || !reclaim_is_due(mp))
+                return false;
+        AUTO_ERR struct err *e = fs_usage(mp->orlop_fd, &fs);
+        return !e && fs.avail < MAX(reserve_of(&fs) / 4 * 3, fs.total / 100) + records_unflushed(mp->records);
+}
+
+void store__space_throttle(struct store *s, const struct obj_key *key)
+{
+        if (LIKELY(atomic_load_explicit(&s->space->plenty, memory_order_relaxed)))
+                return;
+        struct mp_set *set = store__set_enter(s);
+        struct mountpath *mp = store__set_choose(set, obj_key_digest(key));
+        store__set_leave(set);
+        if (!mountpath_enter(mp))
+                return;
+        unsigned rests = atomic_load(&mp->reclaim_rests);
+        int64_t end = clock_mono_ns() + THROTTLE_NS;
+        while (is_running_out(mp) && atomic_load(&mp->reclaim_rests) - rests < 2 && clock_mono_ns() < end) {
+                sample_once(s, clock_mono_ns() - RESAMPLE_NS);
+                store__trash_kick(s);
+                clock_sleep_ns(THROTTLE_LOOK_NS);
+        }
+        mountpath_leave(mp);
 }
 
 uint64_t store_room(struct store *s)

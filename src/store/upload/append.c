@@ -19,7 +19,6 @@ enum { COPY_PIECE = 256 * 1024 };
 struct append_ext {
         struct upload_lock lock;
         char id[UPLOAD_ID + 1];
-        int64_t created_ns;
         bool has_row;
 };
 
@@ -124,7 +123,6 @@ static struct err *go_on(struct put *p)
         struct err *e;
 
         TRY(append_find(p->store, &p->key, str_of(ext->id), &b, &row, &ignored, &mp));
-        ext->created_ns = row.created_ns;
         ext->has_row = true;
         if (mp != p->mp) { /* the set of mountpaths changed: the hold passes */
                 struct mountpath *own = p->mp;
@@ -161,7 +159,6 @@ struct err *store_append_begin(struct store *s, const struct obj_key *key, struc
         }
         TRY(new_put(s, key, use, &p));
         ext = p->ext;
-        ext->created_ns = clock_wall_ns();
         e = id.n == 0 ? NULL : go_on(p);
         if (e) {
                 store__put_free(p);
@@ -185,9 +182,8 @@ static struct str row_key(const struct put *p, char raw[static UPLOAD_KEY_MAX])
 
 static struct err *keep(struct put *p, bool fast)
 {
-        const struct append_ext *ext = p->ext;
         AUTO_BUF struct buf value = BUF_INIT;
-        struct append_row row = { .name = p->key.name, .created_ns = ext->created_ns };
+        struct append_row row = { .name = p->key.name, .created_ns = clock_wall_ns() };
         struct commit_row change = { .family = RECORDS_UPLOADS };
         char raw[UPLOAD_KEY_MAX];
         struct content_writer *w;

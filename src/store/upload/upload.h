@@ -29,7 +29,7 @@ struct part_row {
 };
 struct append_row {
         struct str name;
-        int64_t created_ns;
+        int64_t created_ns; /* of its last piece */
         uint64_t size;
         struct content_id id; /* of work/, or, after a crash within a flush, of content/ */
 };
