@@ -53,7 +53,7 @@ class Script:
         key = b.new_key(name)
         operations.put(b, key, S3)
         if head := b.step(key, "native head", lambda: b.client.native("HEAD", key.name)):
-            if found := re.search(r"mp\[(.*)\]", head.headers.get("Ais-Location", "")):
+            if found := re.search(r"mp\[([^],]*)", head.headers.get("Ais-Location", "")):
                 key.home = found[1]
         return key
 
