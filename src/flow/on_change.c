@@ -24,6 +24,7 @@
 #include "flow/work.h"
 #include "os/clock.h"
 #include "os/sysinfo.h"
+#include "store/faults.h"
 #include "store/bucket_names.h"
 
 #define SETTLED_DELAY_NS (30 * NS_PER_SEC)
@@ -415,6 +416,17 @@ static struct err *follow_replicated(struct node *n, const struct snapshot *befo
         return store_set_replicated(n->store, bids, count);
 }
 
+/* A disk that is away may have objects of a bucket that is being converted from one copy. */
+static void follow_first_copies(struct node *n, const struct snapshot *s)
+{
+        bool needed = false, away = s->earlier_count > 0 && store_lacks(n->store).may_return;
+        for (size_t i = 0; away && !needed && i < s->bucket_count; i++) {
+                const struct bucket *b = snapshot_bucket_at(s, i);
+                needed = b->props.redundancy > 1 && bucket_copies_at(b, s->earlier[s->earlier_count - 1].epoch) == 1;
+        }
+        store_set_needs_away(n->store, needed);
+}
+
 static bool bucket_name(void *node, uint64_t bid, struct buf *out)
 {
         const struct node *n = node;
@@ -436,6 +448,7 @@ void flow_follow(struct node *n, const struct snapshot *before, const struct sna
         }
         store_set_epoch(n->store, after->placement.epoch);
         follow_tombstones(n, after);
+        follow_first_copies(n, after);
         err_free(snapshot_buckets_diff(before, after, follow_bucket, &(struct following){ n, before, after })); /* it cannot fail */
         log_err(LOG_ERROR, LOG_FOLDER, follow_codings(n, before, after), "erasure-coded buckets");
         log_err(LOG_ERROR, LOG_FOLDER, follow_replicated(n, before, after), "replicated buckets");

@@ -1,6 +1,7 @@
 /* store/dropped.c: lists of buckets: those that were dropped, which nobody reads or writes any
  * more, and those of which other nodes have enough. */
 #include "store/engine.h"
+#include "store/faults.h"
 #include "store/names.h"
 #include "store/slices.h"
 
@@ -131,7 +132,15 @@ bool store_has_absent(struct store *s)
         return absent;
 }
 
+void store_set_needs_away(struct store *s, bool needed)
+{
+        atomic_store(&s->needs_away, needed);
+}
+
 struct store_lack store_lacks(const struct store *s)
 {
-        return (struct store_lack){ atomic_load(&s->losses), atomic_load(&s->may_return), atomic_load(&s->losses_ns) };
+        struct store_lack lack = { atomic_load(&s->losses), atomic_load(&s->may_return), atomic_load(&s->losses_ns) };
+        if (lack.losses == 0 && lack.may_return && atomic_load(&s->needs_away))
+                lack.losses = 1;
+        return lack;
 }

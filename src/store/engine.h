@@ -160,6 +160,7 @@ struct store {
         unsigned accepted;              /* under lock: those that have passed, and have not joined yet */
         _Atomic uint64_t returns;       /* store_outdated_returns() */
         _Atomic bool may_return;        /* a disk that is away was not given up */
+        _Atomic bool needs_away;        /* store_set_needs_away() */
         _Atomic int64_t losses_ns;      /* wall clock: when the last of them was met */
         store_mend_fn *mend; /* null: nobody can; set once */
         void *mend_arg;

@@ -28,5 +28,8 @@ bool store_mountpaths_resume(struct store *s);
 /* Declares the disks lost that are away, if store_losses_mended() has covered them. The caller knows that no
  * bucket has only one copy. */
 MUST_CHECK struct err *store_retire_rebuilt(struct store *s);
+/* While this is set, store_lacks() reports a disk that is away although its loss was repaired: that repair did not
+ * cover a bucket that is replicated now. */
+void store_set_needs_away(struct store *s, bool needed);
 
 #endif
