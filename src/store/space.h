@@ -7,6 +7,8 @@
 
 /* Admits data that is written without a put. NO_SPACE, as from store_put_begin(). */
 MUST_CHECK struct err *store_admit(struct store *s, const struct obj_key *key, uint64_t size);
+/* Whether all writes are refused: a disk is at the limit, or has spent its reserve. */
+bool store_is_full(struct store *s);
 /* How many more bytes this node accepts if they are spread evenly over its disks, as of the last sample. */
 uint64_t store_room(struct store *s);
 /* Deletes the unfinished appends whose last piece was added before this time (wall clock). */

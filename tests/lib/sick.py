@@ -32,6 +32,10 @@ def own_file_system(m: Member, index: int, mib: int) -> Iterator[loopfs.LoopFs]:
         fs.detach()
 
 
+def has_reserve(disk: pathlib.Path) -> bool:
+    return (disk / "orlop/reserve/31").exists()
+
+
 def set_usage(fs: loopfs.LoopFs, percent: float) -> None:
     """Resizes a ballast file so that `df` shows this usage, if the other files allow it."""
     usage = shutil.disk_usage(fs.mnt)

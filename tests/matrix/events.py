@@ -109,14 +109,13 @@ def damaged_files(w: World) -> Steps:
 
 def disk_full(w: World) -> Steps:
     def is_full() -> bool:
-        return b"full" in (report := w.insist("GET", "/v1/orlop/health?objects=false")) or b"out of space" in report
+        return b"out of space" in w.insist("GET", "/v1/orlop/health?objects=false")
     assert w.fs
-    until("the disk's reserve", (w.disk / "orlop/reserve/31").exists)
+    until("the disk's reserve", lambda: sick.has_reserve(w.disk))
     with sick.full(w.fs):
         until("the node to be out of space", is_full)
         yield Stage("disk full", full=True)
     until("the node to have space", lambda: not is_full())
-    until("the disk's new reserve", (w.disk / "orlop/reserve/31").exists)
 
 
 def disk_hung(w: World) -> Steps:

@@ -11,6 +11,7 @@
 #include "orlop_version.h"
 #include "os/clock.h"
 #include "store/faults.h"
+#include "store/space.h"
 
 #define CALL_NS (2 * NS_PER_SEC) /* in addition to the time for the scan */
 #define DOWN_CALL_NS (NS_PER_SEC / 2)
@@ -25,7 +26,6 @@ const char *const report_class_names[CENSUS_CLASSES] = {
 static struct err *add_disks(struct store *store, json_t *share)
 {
         AUTO_FREE struct mountpath_info *disks = calloc(CLUSTER_MOUNTPATHS_MAX, sizeof(*disks));
-        struct store_usage usage;
         unsigned n;
         if (disks == NULL)
                 return err_static(ERR_NO_MEMORY);
@@ -43,11 +43,10 @@ static struct err *add_disks(struct store *store, json_t *share)
                 else
                         json_array_append_new(disabled, json_string(d->path));
         }
-        store_usage(store, &usage);
         json_object_set_new(share, "disks", down);
         json_object_set_new(share, "disabled", disabled);
         json_object_set_new(share, "unrepaired", json_integer((json_int_t)unrepaired));
-        json_object_set_new(share, "full", json_boolean(usage.state == SPACE_OUT));
+        json_object_set_new(share, "full", json_boolean(store_is_full(store)));
         return NULL;
 }
 

@@ -372,9 +372,14 @@ void store__space_throttle(struct store *s, const struct obj_key *key)
         mountpath_leave(mp);
 }
 
+bool store_is_full(struct store *s)
+{
+        return atomic_load(&s->starved) || store__space_now(s) == SPACE_OUT;
+}
+
 uint64_t store_room(struct store *s)
 {
-        return atomic_load(&s->starved) || store__space_now(s) == SPACE_OUT ? 0 : atomic_load(&s->space->room);
+        return store_is_full(s) ? 0 : atomic_load(&s->space->room);
 }
 
 void store_set_watermarks(struct store *s, const struct watermarks *w)
