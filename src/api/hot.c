@@ -342,7 +342,7 @@ static void hot_put_done(void *arg, struct err *e, const struct put_result *r)
                         .version = r->version, .atime_ns = r->atime_ns, .cksum_type = p->type, .cksum = str_of(p->cksum)
                 };
                 http_resp_status(p->rs, 200);
-                if (!r->noop)
+                if (!r->same)
                         api__object_headers(&m, &p->rs->head);
                 api__count_hot_done(a, p->rq, p->bucket, API_OP_PUT, p->size);
         }
@@ -404,7 +404,7 @@ static enum http_next hot_put(struct api *a, struct http_req *rq, struct http_re
         p->size = rq->body_mem.n;
         attrs.cksum = str_of(p->cksum);
         attrs.custom_mode = CUSTOM_MERGE;
-        attrs.same_is_noop = type.n > 0 && !query.skip_vc && !(b->props.features & FEATURE_SKIP_VC);
+        attrs.same_keeps_version = type.n > 0 && !query.skip_vc && !(b->props.features & FEATURE_SKIP_VC);
         if (!flow_room_take_now(a->node, hot_snapshot(rq), b, p->size, &p->room))
                 return HTTP_WORKER;
         if (!flow_enter_now(a->node, hot_snapshot(rq), b, object, clock_mono_ns(), &p->pass)) {

@@ -72,6 +72,7 @@ struct placement {
         const bool *pending; /* of an earlier placement: this target may still hold something of it; of the current: all false */
         const unsigned *domains; /* a number for each target, the same for those with one label; null: each has its own, or none */
         const bool *departed; /* it was removed from the cluster when it was no longer pending; null: none was */
+        const bool *crashed;  /* it crashed while it was pending, and may have lost writes; null: none did */
 };
 #define CLUSTER_EARLIER_MAX 32 /* placements that are not settled; above it changes that are not forced are refused (CONFLICT) */
 
@@ -323,6 +324,10 @@ bool cluster_member_votes(struct cluster *c, const struct cluster_member *m);
 /* Whether this process may act on keys at this moment (clock_mono): it holds a lease. Always true for a cluster of one. One atomic
  * load: loops too. */
 bool cluster_has_lease(struct cluster *c, int64_t now_mono_ns);
+/* Before cluster_start(): this target's previous run did not end in order (member/crash.h). */
+void cluster_note_crash(struct cluster *c);
+/* Whether the cluster metadata lacks that crash. The target has no lease then. Any thread. */
+bool cluster_has_unrecorded_crash(struct cluster *c);
 /* Whether cluster_stop() has begun: there will be no lease any more. */
 bool cluster_is_ending(struct cluster *c);
 /* When this node's certificate among the nodes ends, Unix seconds; 0: a cluster of one has none. It is renewed after two

@@ -38,11 +38,13 @@
 #include "os/sandbox.h"
 #include "os/sock.h"
 #include "os/sysinfo.h"
+#include "store/disks/trust.h"
 
 #define DRAIN_NS (15 * NS_PER_SEC) /* for requests in flight at the end */
 #define END_NS (30 * NS_PER_SEC)   /* for the whole end */
 
 struct service {
+        bool crash_noted; /* the store is open, and the cluster knows how its last run ended */
         struct settings *set;
         struct shares shares;
         struct node node;
@@ -409,6 +411,9 @@ static struct err *open_store(struct service *v)
         TRY(e);
         apply_watermarks(v->node.store, snap->config);
         TRY(publish_mountpaths(v, snap));
+        if (store_crashed(v->node.store))
+                cluster_note_crash(v->node.cluster);
+        v->crash_noted = true;
         cluster_set_stamps(v->node.cluster, largest_of, observe_of, v->node.store);
         return NULL;
 }
@@ -612,6 +617,8 @@ static void stop(struct service *v)
                 http_server_free(v->server);
         ending_step("the store");
         flow_release_store(&v->node);
+        if (v->crash_noted && !cluster_has_unrecorded_crash(v->node.cluster))
+                log_err(LOG_WARN, LOG_FOLDER, store_note_stop(v->node.store), "the next start will be treated as one after a crash");
         if (v->node.store != NULL)
                 store_close(v->node.store);
         etl_free(v->node.etl);

@@ -19,6 +19,7 @@
 #include "flow/own/limits.h"
 #include "flow/own/owner.h"
 #include "flow/replica/calls.h"
+#include "flow/replica/pass.h"
 #include "flow/replica/stage.h"
 #include "flow/site/sites.h"
 #include "flow/work.h"
@@ -32,6 +33,8 @@
 #define TEND_EVERY_NS (30 * NS_PER_SEC)
 #define NAME_PURGE_EVERY_NS (300 * NS_PER_SEC) /* at least; it takes at most a hundredth of the time */
 #define NAME_PURGE_IDLE_NS (24 * NS_PER_SEC * 3600) /* without new tombstones: old ones may have waited for a disk */
+/* Disks that fall back further are refused at the start (docs/adr/0024-every-disk-knows.md). */
+#define TOMBSTONE_AGE_NS (900 * NS_PER_SEC)
 #define SWEEP_EVERY_NS (6 * NS_PER_SEC * 3600)
 _Static_assert(SETTLED_DELAY_NS > UPDATE_AGE_MAX_NS, "a tombstone outlives the updates that it must reject");
 
@@ -69,6 +72,7 @@ static void purge(struct node *n, uint64_t hlc)
 struct name_purge {
         int64_t next_ns;
         uint64_t tombstones; /* store_name_tombstones() */
+        int64_t youngest_ns; /* clock_mono; no tombstone is younger */
         bool again;          /* the youngest tombstones were left */
 };
 
@@ -81,9 +85,11 @@ static void purge_names(struct node *n, struct name_purge *p, int64_t settled_ns
         bool idle = tombstones == p->tombstones && !p->again;
         if (began < p->next_ns + (idle ? NAME_PURGE_IDLE_NS : 0) || began - SETTLED_DELAY_NS < settled_ns)
                 return;
-        uint64_t before = (uint64_t)(cluster_time_ns(n->cluster) - SETTLED_DELAY_NS);
+        uint64_t before = (uint64_t)(cluster_time_ns(n->cluster) - TOMBSTONE_AGE_NS);
         struct err *e = store_purge_names(n->store, before, go_on, n, &removed);
-        p->again = e != NULL || tombstones != p->tombstones;
+        if (tombstones != p->tombstones)
+                p->youngest_ns = began;
+        p->again = e != NULL || began - TOMBSTONE_AGE_NS < p->youngest_ns;
         p->tombstones = tombstones;
         p->next_ns = clock_mono_ns() + MAX(NAME_PURGE_EVERY_NS, 100 * (clock_mono_ns() - began));
         if (err_code(e) != ERR_CANCELLED)
@@ -174,7 +180,7 @@ static void drop_slices(struct node *n, struct buf *codings)
 static void keep(void *arg)
 {
         struct node *n = arg;
-        struct name_purge names = { .again = true };
+        struct name_purge names = { .youngest_ns = clock_mono_ns(), .again = true };
         struct slice_sweep slices = { 0, 0 };
         struct due due;
         while (next_due(n->work, &due)) {
@@ -193,6 +199,7 @@ static void keep(void *arg)
                 flow__list_cursors_expire(n->work->cursors, clock_mono_ns());
                 if (due.tend && n->store != NULL) {
                         flow__staged_expire(n, clock_mono_ns());
+                        log_err(LOG_WARN, LOG_FOLDER, flow__repair_due(n, go_on_sweeping, n), "repair copies that differ");
                         purge_names(n, &names, due.settled_ns);
                         sweep_slices(n, &slices, due.settled_ns);
                 }

@@ -40,7 +40,7 @@ static struct put_result give(struct store *s, const char *name, struct str data
                                .cksum = str_of(hex),
                                .custom = STR("\001k\001v"),
                                .given = true,
-                               .same_is_noop = true, /* is ignored */
+                               .same_keeps_version = true, /* is ignored */
                                .stamp = stamp,
                                .version = version,
                                .epoch = epoch,

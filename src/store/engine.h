@@ -117,6 +117,7 @@ struct store {
         struct store_options o; /* texts are owned copies below */
         char cluster_uuid[64], target_id[64];
         struct records_env *env;
+        bool crashed;      /* disks/trust.h; set at the opening */
         struct mutex lock; /* RANK_STORE: mountpaths, changes of the set */
         struct mountpath *mp[STORE_MOUNTPATHS_MAX]; /* by index; filled upwards, never emptied */
         _Atomic unsigned nmp;

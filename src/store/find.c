@@ -34,7 +34,8 @@ void store__meta_of(const struct record *r, const struct mountpath *mp, struct o
                                   .revision_epoch = r->revision_epoch,
                                   .unconfirmed = r->unconfirmed,
                                   .backup = r->backup,
-                                  .layout = record_alive(r) ? r->layout : 0 };
+                                  .deferred = record_alive(r) && r->layout == RECORD_DEFERRED,
+                                  .layout = record_alive(r) && r->layout != RECORD_DEFERRED ? r->layout : 0 };
 }
 
 static struct err *get_one(struct mountpath *mp, struct str k, struct buf *b, struct record *ret)

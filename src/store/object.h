@@ -80,6 +80,7 @@ struct obj_meta {
         uint64_t revision_epoch;
         bool unconfirmed;       /* other holders may lack this revision, so no client may see it yet */
         bool backup;            /* stored for another owner, and not counted by store_held() */
+        bool deferred;          /* the data has not been copied to this target yet */
         uint64_t layout;        /* not 0: the data is not here, but in the slices with this id (flow/layout) */
 };
 /* The revision of a name, given its head. A moved marker has none. */
@@ -128,7 +129,9 @@ struct put_attrs {
         enum versions keep;   /* what becomes of the version that is current now */
         bool marker;          /* a delete marker: no content, no pairs */
         bool fast;            /* bucket's durability class: answer before it is on stable storage */
-        bool same_is_noop;    /* old record with equal checksum type, checksum and size: nothing changes (wire rule) */
+        /* Without S3 versions, data with the old record's checksum and size is stored, but keeps that record's version
+         * number and metadata, as AIStore's clients expect (result.same). */
+        bool same_keeps_version;
         struct obj_cond cond; /* ERR_PRECONDITION when it does not hold */
         int64_t atime_ns;     /* 0: now */
         uint64_t layout;      /* not 0: the data is stored as these slices, and the bytes here are dropped */
@@ -137,7 +140,7 @@ struct put_attrs {
         uint64_t sent;
         bool rewrites;        /* with COND_STAMP: that version gets these bytes and pairs, and keeps its id, number and times */
         /* A copy that another node sent, whose bytes the caller has verified. What follows is recorded as it is, custom
-         * pairs are replaced, same_is_noop is ignored. Installed only if the stamp is larger than that of the record
+         * pairs are replaced, same_keeps_version is ignored. Installed only if the stamp is larger than that of the record
          * here, tombstones and moved markers too, or equal to that of a moved marker: the object came back. An equal
          * stamp of an object leaves all as it is but the epoch, which may grow (result.noop). */
         bool given;
@@ -154,6 +157,7 @@ struct put_result {
         int64_t mtime_ns, atime_ns;
         bool noop, replaced;
         bool superseded; /* given: the record here is newer and stays; the members above are its */
+        bool same;       /* see same_keeps_version */
 };
 
 #endif

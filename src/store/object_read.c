@@ -128,6 +128,8 @@ static struct err *load(struct store *s, struct mp_set *set, const struct obj_ke
                 uint64_t ticket = cache_ticket(s->cache, digest);
                 TRY(store__record_get(set, key, false, &b, &r, &mp));
                 spread(set, key, &b, &r, &mp);
+                if (r.layout == RECORD_DEFERRED)
+                        return err_new(ERR_CONFLICT, "the object's data has not been copied to this target yet");
                 bool may_pass = r.where == RECORD_FILE && exceeds_memory(set, mp, key->bid);
                 struct err *e = load_content(mp, key, &r, may_pass, ret, &stale);
                 if (!e && stale && last_mp && last_mp == mp && stamp_cmp(r.stamp, last) == 0 &&

@@ -126,6 +126,7 @@ static struct err *first_set(struct store *s)
         TRY(openings__begin(s));
         TRY(outdated__disable(s));
         TRY(peers__load(s, &p));
+        s->crashed = p.running;
         TRY(peers__save(s, &p));
         TRY(peers__set(s, &p, &set));
         LOCK_SCOPE(&s->lock);

@@ -89,15 +89,15 @@ static void test_versions_and_conditions(void **state)
         struct put_result r, r2;
         test_store_begin(&t, 1);
         struct put_attrs a = {
-                .versioned = true, .cksum_type = CKSUM_XXHASH, .cksum = STR("aa"), .same_is_noop = true
+                .versioned = true, .cksum_type = CKSUM_XXHASH, .cksum = STR("aa"), .same_keeps_version = true
         };
         assert_ok(test_put_attrs(t.s, "v", STR("one"), &a, &r));
         assert_int_equal(r.version, 1);
         assert_false(r.noop || r.replaced);
         assert_ok(test_put_attrs(t.s, "v", STR("one"), &a, &r2));
-        assert_true(r2.noop);
+        assert_true(r2.same && !r2.noop);
         assert_int_equal(r2.version, 1);
-        assert_int_equal(r2.stamp.hlc, r.stamp.hlc);
+        assert_true(r2.stamp.hlc > r.stamp.hlc);
         a.cksum = STR("bb");
         assert_ok(test_put_attrs(t.s, "v", STR("two"), &a, &r2));
         assert_int_equal(r2.version, 2);

@@ -6,6 +6,7 @@
 #define LOG_FOLDER "cluster"
 
 #include "base/log.h"
+#include "cluster/member/crash.h"
 #include "cluster/member/member.h"
 #include "cluster/state/files.h"
 #include "cluster/state/instance.h"
@@ -156,7 +157,7 @@ static void lease_got(struct many *m, int64_t sent_ns, int64_t length_ns, uint64
                 cluster__clock_follow(m, time_ns);
         observe_stamp(m, observe);
         cluster__gate_open(&c->gate, open);
-        if (!atomic_load(&m->broken) && !atomic_load(&m->c->ending))
+        if (!atomic_load(&m->broken) && !atomic_load(&m->c->ending) && cluster__crash_is_recorded(c))
                 cluster__gate_lease(&c->gate, cluster__lease_end(sent_ns, length_ns));
         if (m->lost_since_ns)
                 log_info("lease renewed after a gap of %lld ms", (long long)((clock_mono_ns() - m->lost_since_ns) / NS_PER_MS));
@@ -335,7 +336,7 @@ static enum lease_answer answer(struct many *m, const struct member *self, uint6
 bool cluster__said_before(const struct member *have, const struct member *self)
 {
         return have->m.incarnation == self->m.incarnation && have->voter_id == self->voter_id &&
-               have->m.port == self->m.port &&
+               have->m.port == self->m.port && (self->crash == 0 || self->crash == have->crash) &&
                have->m.voter == self->m.voter && have->feature_level == self->feature_level &&
                strcmp(have->m.host, self->m.host) == 0 && strcmp(have->m.label, self->m.label) == 0 && memcmp(have->addr, self->addr, sizeof(self->addr)) == 0;
 }

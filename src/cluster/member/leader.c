@@ -6,6 +6,7 @@
 #define LOG_FOLDER "cluster"
 
 #include "base/log.h"
+#include "cluster/member/crash.h"
 #include "cluster/member/member.h"
 #include "cluster/member/membership.h"
 #include "cluster/rules/voters.h"
@@ -185,6 +186,7 @@ static struct err *take_over(struct many *m)
         TRY(set_ceiling(s, cluster__clock_now(m) + CEILING_AHEAD_NS));
         struct member self;
         cluster__many_self(m, &self);
+        log_err(LOG_WARN, LOG_FOLDER, cluster__crash_record(s, s->epochs.current.epoch, me, &self), "record the crash of this node");
         if (describe(s, me, &self))
                 TRY(cluster__state_place(s, true));
         struct before before = { .term = s->term, .own_term = st.role.term };
@@ -293,8 +295,11 @@ static struct err *write_news(struct many *m)
                 return NULL;
         AUTO_CHANGE struct change ch = { .c = NULL };
         TRY(cluster__change_begin(m->c, &ch));
+        uint64_t began = ch.next.epochs.current.epoch;
         do {
                 struct member *x = cluster__state_member(&ch.next, str_of(news.m.id));
+                if (x)
+                        log_err(LOG_WARN, LOG_FOLDER, cluster__crash_record(&ch.next, began, x, &news), "record the crash of node %s", x->m.id);
                 moved |= x && describe(&ch.next, x, &news);
         } while (++n < NEWS_MAX && next_news(m, &news));
         if (moved)

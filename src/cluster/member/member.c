@@ -119,6 +119,7 @@ void cluster__many_self(const struct many *m, struct member *ret)
         memcpy(ret->addr, m->addr, sizeof(ret->addr));
         LOCK_SCOPE(&m->c->publish);
         ret->m.incarnation = m->c->local.starts;
+        ret->crash = m->c->state.feature_level >= FEATURE_LEVEL_7 ? atomic_load(&m->crash) : 0;
         if (m->c->state.feature_level >= LEVEL_LABELS) /* else whoever leads may be too old to read it */
                 memcpy(ret->m.label, m->label, sizeof(ret->m.label));
 }

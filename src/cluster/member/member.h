@@ -113,6 +113,7 @@ struct many {
         struct thread *beater;
         _Atomic bool withdrawn;        /* cluster_withdraw() */
         _Atomic uint64_t confirmed;
+        _Atomic uint64_t crash; /* crash.h; 0: there was none, or it is recorded */
         struct rpc_peer hint;          /* the beater's: whom to ask next; port 0: unknown */
         unsigned turn;
         uint64_t (*stamps_largest)(void *arg);

@@ -169,6 +169,15 @@ struct err *cluster__epochs_clean(struct epochs *e, const char *target, uint64_t
         return NULL;
 }
 
+void cluster__epochs_crashed(struct epochs *e, const char *target)
+{
+        for (unsigned i = 0; i < e->earlier_count; i++) {
+                struct epoch_target *t = set_find(&e->earlier[i], target);
+                if (t && t->pending)
+                        t->crashed = true;
+        }
+}
+
 void cluster__epochs_depart(struct epochs *e, const char *target)
 {
         for (unsigned i = 0; i < e->earlier_count; i++) {

@@ -17,6 +17,7 @@ struct epoch_target {
         bool pending; /* may still hold something of this placement that is not its own */
         unsigned domain; /* index of the first one that it may be lost together with; its own: nobody before it */
         bool departed;   /* it was removed from the cluster after it had completed a rebalance of this placement */
+        bool crashed;    /* it crashed while it was pending, and may have lost writes */
 };
 struct epoch_set {
         uint64_t epoch;
@@ -51,6 +52,8 @@ MUST_CHECK struct err *cluster__epochs_clean(struct epochs *e, const char *targe
 bool cluster__epochs_strike(struct epochs *e, const char *target);
 /* The target is being removed from the cluster: marks it as departed where it is not pending. */
 void cluster__epochs_depart(struct epochs *e, const char *target);
+/* Marks the target as crashed where it is pending. */
+void cluster__epochs_crashed(struct epochs *e, const char *target);
 /* Whether an earlier placement still waits for this target. */
 bool cluster__epochs_pending(const struct epochs *e, const char *target);
 /* Whether this target was an owner in the current placement. */

@@ -24,16 +24,26 @@ static unsigned predict(struct prediction *p, const struct epoch_target *targets
         return domain;
 }
 
-static void write_departed(struct json_w *w, const struct epoch_set *s)
+static bool has_departed(const struct epoch_target *t)
+{
+        return t->departed;
+}
+
+static bool has_crashed(const struct epoch_target *t)
+{
+        return t->crashed;
+}
+
+static void write_indexes(struct json_w *w, const char *key, const struct epoch_set *s, bool (*wanted)(const struct epoch_target *))
 {
         unsigned i = 0;
-        while (i < s->n && !s->targets[i].departed)
+        while (i < s->n && !wanted(&s->targets[i]))
                 i++;
         if (i == s->n)
                 return;
-        jw_array(w, "departed");
+        jw_array(w, key);
         for (; i < s->n; i++)
-                if (s->targets[i].departed)
+                if (wanted(&s->targets[i]))
                         jw_uint(w, NULL, i);
         jw_array_end(w);
 }
@@ -71,7 +81,8 @@ void cluster__encode_earlier(struct json_w *w, const struct epoch_set *s, const 
                 pending[i / 4] = digits[bits];
         }
         jw_str(w, "pending", (struct str){ pending, (s->n + 3) / 4 });
-        write_departed(w, s);
+        write_indexes(w, "departed", s, has_departed);
+        write_indexes(w, "crashed", s, has_crashed);
         jw_object_end(w);
 }
 
@@ -143,9 +154,20 @@ static bool read_departed(const json_t *indexes, struct epoch_set *s)
         return true;
 }
 
+static bool read_crashed(const json_t *indexes, struct epoch_set *s)
+{
+        for (size_t k = 0; k < json_array_size(indexes); k++) {
+                json_int_t i = number_at(indexes, k);
+                if (i < 0 || i >= (json_int_t)s->n)
+                        return false;
+                s->targets[i].crashed = true;
+        }
+        return true;
+}
+
 struct earlier_doc {
         uint64_t epoch, first_bid, renewals;
-        const json_t *differs, *domains, *departed;
+        const json_t *differs, *domains, *departed, *crashed;
         struct str pending;
 };
 
@@ -159,6 +181,7 @@ struct err *cluster__decode_earlier(const json_t *j, const struct epoch_set *new
                 JSON_FIELD(struct earlier_doc, "domains", JSON_F_ARRAY, domains),
                 JSON_FIELD(struct earlier_doc, "pending", JSON_F_STR, pending),
                 JSON_FIELD(struct earlier_doc, "departed", JSON_F_ARRAY, departed),
+                JSON_FIELD(struct earlier_doc, "crashed", JSON_F_ARRAY, crashed),
         };
         struct earlier_doc d = { .epoch = 0 };
         TRY(json_decode(j, fields, ARRAY_LEN(fields), true, "placement", &d));
@@ -166,7 +189,7 @@ struct err *cluster__decode_earlier(const json_t *j, const struct epoch_set *new
         if (!s.targets)
                 return err_static(ERR_NO_MEMORY);
         if (d.epoch <= d.renewals || !read_targets(d.differs, newer, &s) || !read_domains(d.domains, newer, &s) ||
-            !read_pending(d.pending, &s) || !read_departed(d.departed, &s)) {
+            !read_pending(d.pending, &s) || !read_departed(d.departed, &s) || !read_crashed(d.crashed, &s)) {
                 free(s.targets);
                 return err_new(ERR_MALFORMED, "targets of placement %llu", (unsigned long long)d.epoch);
         }

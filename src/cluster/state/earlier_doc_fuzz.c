@@ -29,7 +29,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         for (unsigned i = 0; i < s.n; i++) {
                 const struct epoch_target *x = &s.targets[i], *y = &again.targets[i];
                 ASSERT(strcmp(x->id, y->id) == 0 && x->domain == y->domain && x->pending == y->pending && x->domain <= i);
-                ASSERT(x->departed == y->departed);
+                ASSERT(x->departed == y->departed && x->crashed == y->crashed);
                 ASSERT(i == 0 || strcmp(s.targets[i - 1].id, x->id) < 0);
         }
         free(s.targets);

@@ -40,6 +40,9 @@ static bool is_rebalancing(const struct epochs *e, const struct bucket *b)
                         continue;
                 if (e->earlier[i].epoch < MAX(e->current.epoch - e->current.renewals, b->redundancy_before[0].epoch))
                         return true;
+                for (unsigned k = 0; k < e->earlier[i].n && b->props.redundancy <= 1; k++)
+                        if (e->earlier[i].targets[k].crashed)
+                                return true;
         }
         return false;
 }

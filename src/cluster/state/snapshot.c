@@ -166,13 +166,14 @@ static bool fill_nodes(struct full *f, const struct state *s, const char *self)
 static struct placement set_fill(const struct epoch_set *s, char (**ids)[NODE_ID_MAX + 1], uint64_t **digests,
                                  unsigned **domains, bool **pending)
 {
-        bool *departed = *pending + s->n;
-        struct placement p = { s->epoch, 0, s->n, (const char (*)[NODE_ID_MAX + 1])*ids, *digests, *pending, NULL, departed };
+        bool *departed = *pending + s->n, *crashed = departed + s->n;
+        struct placement p = { s->epoch, 0, s->n, (const char (*)[NODE_ID_MAX + 1])*ids, *digests, *pending, NULL, departed, crashed };
         for (unsigned i = 0; i < s->n; i++) {
                 memcpy((*ids)[i], s->targets[i].id, sizeof((*ids)[i]));
                 (*digests)[i] = placement_digest(str_of(s->targets[i].id));
                 (*pending)[i] = s->targets[i].pending;
                 departed[i] = s->targets[i].departed;
+                crashed[i] = s->targets[i].crashed;
                 (*domains)[i] = s->targets[i].domain;
                 if (s->targets[i].domain != i)
                         p.domains = *domains;
@@ -180,7 +181,7 @@ static struct placement set_fill(const struct epoch_set *s, char (**ids)[NODE_ID
         *ids += s->n;
         *digests += s->n;
         *domains += s->n;
-        *pending = departed + s->n;
+        *pending = crashed + s->n;
         return p;
 }
 
@@ -189,7 +190,7 @@ static bool fill_placements(struct full *f, const struct state *s)
         size_t n = s->epochs.current.n;
         for (unsigned i = 0; i < s->epochs.earlier_count; i++)
                 n += s->epochs.earlier[i].n;
-        f->sets = calloc(n + 1, sizeof(uint64_t) + sizeof(unsigned) + NODE_ID_MAX + 1 + 2 * sizeof(bool));
+        f->sets = calloc(n + 1, sizeof(uint64_t) + sizeof(unsigned) + NODE_ID_MAX + 1 + 3 * sizeof(bool));
         f->earlier = calloc((size_t)s->epochs.earlier_count + 1, sizeof(*f->earlier));
         if (!f->sets || !f->earlier)
                 return false;

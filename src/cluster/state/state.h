@@ -37,6 +37,7 @@ struct member {
         struct cluster_member m;
         struct cluster_addr addr[CLUSTER_NETS];
         uint64_t voter_id, since, feature_level; /* since: epoch with which it came (back) */
+        uint64_t crash; /* identifies its last start after a crash (member/crash.h), or 0 */
 };
 
 /* The state as a value: what a change edits. */

@@ -96,6 +96,8 @@ struct err *cluster__encode_member(const struct member *m, struct buf *b)
         jw_u64s(&w, "voter", m->voter_id);
         jw_u64s(&w, "since", m->since);
         jw_u64s(&w, "feature_level", m->feature_level);
+        if (m->crash) /* none is reported below level 7 */
+                jw_u64s(&w, "crash", m->crash);
         if (m->m.label[0]) /* none is set below LEVEL_LABELS */
                 jw_cstr(&w, "label", m->m.label);
         for (unsigned i = 0; i < CLUSTER_NETS; i++) {
@@ -307,7 +309,7 @@ struct member_doc {
         struct str proxy, target, host, label;
         int64_t port, proxy_flags, target_flags, joined, down;
         bool up, electable;
-        uint64_t incarnation, voter, since, feature_level;
+        uint64_t incarnation, voter, since, feature_level, crash;
         const json_t *addr[CLUSTER_NETS];
 };
 
@@ -336,6 +338,7 @@ struct err *cluster__decode_member(struct str id, const json_t *j, struct member
                 JSON_FIELD(struct member_doc, "voter", JSON_F_U64S, voter),
                 JSON_FIELD(struct member_doc, "since", JSON_F_U64S, since),
                 JSON_FIELD(struct member_doc, "feature_level", JSON_F_U64S, feature_level),
+                JSON_FIELD(struct member_doc, "crash", JSON_F_U64S, crash),
                 JSON_FIELD(struct member_doc, "label", JSON_F_STR, label),
                 JSON_FIELD(struct member_doc, "public", JSON_F_OBJECT, addr[CLUSTER_NET_PUBLIC]),
                 JSON_FIELD(struct member_doc, "data", JSON_F_OBJECT, addr[CLUSTER_NET_DATA]),
@@ -364,6 +367,7 @@ struct err *cluster__decode_member(struct str id, const json_t *j, struct member
         m.m.incarnation = d.incarnation;
         m.voter_id = d.voter;
         m.since = d.since;
+        m.crash = d.crash;
         m.feature_level = d.feature_level;
         for (unsigned i = 0; i < CLUSTER_NETS; i++)
                 TRY(decode_addr(d.addr[i], &m.addr[i]));

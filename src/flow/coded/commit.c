@@ -215,14 +215,11 @@ static struct err *put_claimed(struct change *c, struct put *put, struct coded_w
         c->before = c->now.stamp;
         if (e == NULL && !holds(c, &a->cond))
                 e = err_static(ERR_PRECONDITION);
-        if (e == NULL && a->same_is_noop && !o.partial && c->here && c->now.cksum_type == a->cksum_type && c->now.size == size &&
-            str_eq(c->now.cksum, a->cksum)) {
-                store_put_abort(put);
-                *ret = (struct put_result){ c->now.stamp, c->now.version, c->now.version, c->now.mtime_ns, c->now.atime_ns, true, false, false };
-                return NULL;
-        }
         if (e == NULL)
                 e = decide_put(c, a, size);
+        if (a->same_keeps_version && !o.partial && c->here && c->now.cksum_type == a->cksum_type && c->now.size == size &&
+            str_eq(c->now.cksum, a->cksum))
+                c->record.meta.version = c->now.version;
         if (e != NULL) {
                 store_put_abort(put);
                 return e;

@@ -120,6 +120,8 @@ struct err *flow__list_run(struct lister *l, struct list_merge *m)
 
 /* The targets whose records count, under one snapshot. */
 struct parts {
+        const char *doubtful[64]; /* targets that have lost a disk or records */
+        unsigned ndoubtful;
         struct list_part part;
         bool local; /* this process is one of them */
         unsigned n; /* others */
@@ -173,7 +175,8 @@ static struct str up_to_version(struct str key)
         return nul ? (struct str){ key.p, (size_t)(nul - key.p) } : key;
 }
 
-static struct err *check_witnesses(struct node *n, const struct snapshot *s, const struct bucket *b, struct lister *l, bool *ret_doubtful)
+static struct err *check_witnesses(struct node *n, const struct snapshot *s, const struct bucket *b, struct lister *l,
+                                   struct parts *p, bool *ret_doubtful)
 {
         AUTO_ARENA struct arena a;
         struct survey census;
@@ -185,6 +188,9 @@ static struct err *check_witnesses(struct node *n, const struct snapshot *s, con
                 return err_new(ERR_UNAVAILABLE, "cannot list: target %s, or one of its disks, is unavailable, "
                                                 "and some objects may have no other copy", missing);
         }
+        for (unsigned i = 0; i < census.targets && p->ndoubtful < ARRAY_LEN(p->doubtful); i++)
+                if (census.reports[i].doubtful)
+                        p->doubtful[p->ndoubtful++] = census.reports[i].target;
         *ret_doubtful = census.doubtful;
         return NULL;
 }
@@ -197,7 +203,7 @@ static struct err *list_by_revision(struct node *n, const struct snapshot *s, co
         if (before && before->revisions) /* the pages of a cursor are read like one long page, after one survey */
                 *ret_doubtful = !before->strict;
         else
-                TRY(check_witnesses(n, s, b, l, ret_doubtful));
+                TRY(check_witnesses(n, s, b, l, p, ret_doubtful));
         p->skips_down = true;
         l->replicated = b;
         l->placement = &s->placement;
@@ -275,8 +281,11 @@ static struct err *merge_parts(struct lister *l, const struct parts *p, struct l
         AUTO_FREE struct list_source **src = calloc(n + 1, sizeof(struct list_source *));
         if (!src)
                 return err_static(ERR_NO_MEMORY);
-        for (unsigned i = 0; i < p->n; i++)
+        for (unsigned i = 0; i < p->n; i++) {
                 src[i] = flow__list_remote(remotes, i);
+                for (unsigned k = 0; k < p->ndoubtful; k++)
+                        src[i]->doubtful |= strcmp(src[i]->target, p->doubtful[k]) == 0;
+        }
         if (local)
                 src[p->n] = local;
         if (slices)

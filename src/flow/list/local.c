@@ -180,6 +180,7 @@ struct err *flow__list_local_open(struct node *n, const struct list_part *part, 
                 return err_static(ERR_NO_MEMORY);
         l->src.ops = &ops;
         l->src.target = l->target;
+        l->src.doubtful = part->revisions && flow__is_doubtful(n);
         l->n = n;
         l->part = *part;
         struct err *e = begin_scan(l, from);

@@ -23,6 +23,8 @@ static bool wins(const struct list_merge *m, const struct list_source *a, const 
         int order = m->by_revision ? revision_cmp((struct revision){ x->meta.revision_epoch, x->meta.stamp },
                                                   (struct revision){ y->meta.revision_epoch, y->meta.stamp })
                                    : stamp_cmp(x->meta.stamp, y->meta.stamp);
+        if (order == 0 && x->kind == y->kind)
+                return b->doubtful && !a->doubtful;
         return order > 0 || (order == 0 && x->kind > y->kind);
 }
 

@@ -31,6 +31,7 @@ struct list_source {
         const struct list_source_ops *ops;
         const struct list_row *row;
         const char *target; /* id of the node */
+        bool doubtful;      /* it may lack older versions, so it loses to an equal head */
         /* The merge's: its place among the sources, and its links in a heap or a list. */
         unsigned index;
         struct list_source *left, *right;

@@ -172,7 +172,7 @@ static struct err *commit_both(struct node *n, const struct bucket *b, struct st
         here.mtime_ns = o.mtime_ns;
         here.custom_mode = CUSTOM_REPLACE;
         here.cond = (struct obj_cond){ .kind = COND_NONE };
-        here.same_is_noop = false;
+        here.same_keeps_version = false;
         here.fast = true; /* the cloud has it */
         buf_adds(ret_custom, o.custom);
         return flow__txn_end(&txn, store_put_commit(put, &here, ret));

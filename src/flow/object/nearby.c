@@ -6,6 +6,7 @@
 #include "flow/own/ask.h"
 #include "flow/own/begin.h"
 #include "flow/own/owner.h"
+#include "flow/replica/sources.h"
 
 /* Opens the version `current` from this node's disk, or from its slices. */
 static bool open_described(struct node *n, const struct bucket *b, struct str name, const struct obj_meta *current,
@@ -60,22 +61,23 @@ bool flow_open_nearby(struct node *n, const struct bucket *b, struct str name, s
         return e == NULL && open_described(n, b, name, &current, ret);
 }
 
-/* A new owner does not copy a large object for a read, so it may have nothing, or an outdated version. */
-static struct err *open_at_holders(struct node *n, const struct snapshot *s, const struct bucket *b, struct str name,
-                                   const struct cluster_member *owner, struct flow_object *o)
+struct relaying {
+        struct node *node;
+        const struct bucket *bucket;
+        struct flow_relay **ret;
+};
+
+static struct err *relay_from(void *arg, const struct cluster_member *at, const struct parcel *there)
 {
-        AUTO_FREE bool *holds = calloc(s->member_count, sizeof(*holds));
-        if (holds == NULL)
-                return err_static(ERR_NO_MEMORY);
-        flow__mark_holders(s, b, snapshot_digest(b, name), holds);
-        for (unsigned i = 0; i < s->member_count; i++) {
-                if (!holds[i] || &s->members[i] == owner)
-                        continue;
-                AUTO_ERR struct err *e = flow_relay_open_stamp(n, &s->members[i], b, name, &o->meta, &o->relay);
-                if (e == NULL)
-                        return NULL;
-        }
-        return err_new(ERR_CONFLICT, "no target has this version any more");
+        const struct relaying *r = arg;
+        return flow_relay_open_stamp(r->node, at, r->bucket, there->name, &there->meta, r->ret);
+}
+
+struct err *flow__relay_from_any(struct node *n, const struct bucket *b, struct str name, const struct obj_meta *m,
+                                 struct flow_relay **ret)
+{
+        const struct parcel row = { .bid = b->bid, .name = name, .meta = *m };
+        return flow__try_sources(n, &row, relay_from, &(struct relaying){ n, b, ret });
 }
 
 struct err *flow__open_away(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct flow_object *ret)
@@ -90,9 +92,13 @@ struct err *flow__open_away(struct node *n, const struct bucket *b, struct str n
         if (o.meta.layout == 0 && (flow__is_replicated(s, b) || s->earlier_count > 0) && open_described(n, b, name, &o.meta, ret))
                 return NULL;
         struct err *e = flow_relay_open_stamp(n, owner, b, name, &o.meta, &o.relay);
-        if (err_code(e) == ERR_CONFLICT && o.meta.layout == 0) {
-                err_free(e);
-                e = open_at_holders(n, s, flow__bucket_now(s, b), name, owner, &o);
+        /* A new owner does not copy large data for a read, and any owner's copy may be damaged. */
+        if (e != NULL && o.meta.layout == 0 && (flow__is_replicated(s, b) || s->earlier_count > 0)) {
+                AUTO_ERR struct err *nowhere = flow__relay_from_any(n, b, name, &o.meta, &o.relay);
+                if (nowhere == NULL) {
+                        err_free(e);
+                        e = NULL;
+                }
         }
         if (e == NULL)
                 *ret = o;

@@ -359,9 +359,9 @@ struct err *flow_put_commit(struct flow_put *p, struct arena *a, struct obj_meta
                 flow_put_abort(p);
                 return e;
         }
-        /* Wire rule: equal content is "nothing to do" only when the client sent a checksum and did not ask to skip the
-         * comparison. */
-        attrs.same_is_noop = p->o.verify && !p->o.skip_vc &&
+        /* In the AIStore API, equal data keeps its version only if the client sent a checksum and did not ask to skip
+         * the comparison. */
+        attrs.same_keeps_version = p->o.verify && !p->o.skip_vc &&
                              !(p->bucket->props.features & FEATURE_SKIP_VC) && attrs.cksum_type != CKSUM_NONE && p->o.custom.n == 0;
         e = put_owned(p, &attrs, &result);
         if (e != NULL) {
@@ -384,8 +384,8 @@ struct err *flow_put_commit(struct flow_put *p, struct arena *a, struct obj_meta
         };
         if (p->sealer != NULL)
                 *ret_meta = flow_plain_meta(ret_meta);
-        *ret_noop = result.noop;
-        e = result.noop ? flow__change_end_write(&change, NULL, &result) : flow__change_end(&change, NULL, ret_meta);
+        *ret_noop = result.same;
+        e = flow__change_end(&change, NULL, ret_meta);
         put_free(p);
         return e;
 }

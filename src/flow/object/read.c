@@ -10,6 +10,7 @@
 #include "flow/own/alias.h"
 #include "flow/own/ask.h"
 #include "flow/own/txn.h"
+#include "flow/replica/holders.h"
 #include "meta/features.h"
 #include "meta/validation.h"
 #include "os/clock.h"
@@ -135,6 +136,32 @@ static struct err *open_slices(struct node *n, const struct bucket *b, struct st
         return flow_relay_open_slices(n, b, name, &o->meta, &o->relay);
 }
 
+/* Takes `local`, the failure to open the data here. Data that is deferred or damaged is read from another target. */
+static struct err *fail_over(struct node *n, const struct flow_ownership *own, const struct bucket *b, struct str name,
+                             struct arena *a, struct err *local, struct flow_object *ret)
+{
+        struct obj_key key = { b->bid, name };
+        struct flow_relay *relay;
+        struct obj_meta m, after;
+        bool damaged = local->code == ERR_CORRUPT || local->code == ERR_IO;
+        if ((!damaged && local->code != ERR_CONFLICT) || !flow__is_replicated(own->snap, flow__bucket_now(own->snap, b)))
+                return local;
+        struct err *e = flow__confirm_read(n, own, b, name, &m, store_head(n->store, &key, a, &m));
+        if (e != NULL || (!damaged && !m.deferred))
+                return err_first(e, local);
+        e = flow__relay_from_any(n, b, name, &m, &relay);
+        if (e == NULL) {
+                err_free(local);
+                *ret = (struct flow_object){ .relay = relay, .meta = m };
+                return NULL;
+        }
+        if (damaged)
+                return err_first(local, e);
+        AUTO_ERR struct err *gone = store_head(n->store, &key, a, &after);
+        bool changed = gone != NULL || !after.deferred || stamp_cmp(after.stamp, m.stamp) != 0;
+        return changed || !flow__is_current(n, own) ? err_first(local, e) : err_first(e, local);
+}
+
 static struct err *open_read(struct node *n, const struct flow_ownership *own, const struct bucket *b, struct str name,
                              struct arena *a, const struct cluster_member *source, struct flow_object *ret)
 {
@@ -146,7 +173,9 @@ static struct err *open_read(struct node *n, const struct flow_ownership *own, c
                         return e;
                 }
         } else {
-                TRY(open_confirmed(n, own, b, name, &o.content));
+                struct err *e = open_confirmed(n, own, b, name, &o.content);
+                if (e != NULL)
+                        return fail_over(n, own, b, name, a, e, ret);
                 o.meta = *content_meta(o.content);
                 if (o.meta.layout != 0)
                         TRY(open_slices(n, b, name, a, &o));

@@ -41,7 +41,7 @@ static struct err *commit_alone(struct node *n, const struct bucket *b, struct s
                 return e;
         }
         a.layout = flow__txn_layout(&txn);
-        a.same_is_noop = a.same_is_noop && !txn.own.partial;
+        a.same_keeps_version = a.same_keeps_version && !txn.own.partial;
         return flow__txn_end(&txn, store_put_commit(c->put, &a, &c->result));
 }
 

@@ -126,6 +126,11 @@ bool cluster_has_lease(struct cluster *c, int64_t now)
         return c->leased;
 }
 
+bool cluster_has_unrecorded_crash(struct cluster *c)
+{
+        return (void)c, false;
+}
+
 bool cluster_is_ending(struct cluster *c)
 {
         return c->gate == 0;
@@ -221,7 +226,7 @@ static void fill_placement(struct fake_placement *f, const struct world_placemen
                 f->domains[n] = p->label[i];
                 f->pending[n++] = p->pending[i];
         }
-        *ret = (struct placement){ p->epoch, 0, n, (const char (*)[NODE_ID_MAX + 1])f->ids, f->digests, f->pending, p->labels ? f->domains : NULL, NULL };
+        *ret = (struct placement){ p->epoch, 0, n, (const char (*)[NODE_ID_MAX + 1])f->ids, f->digests, f->pending, p->labels ? f->domains : NULL, NULL, NULL };
 }
 
 static struct fake_snapshot *snapshot_for(unsigned self)

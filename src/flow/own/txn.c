@@ -141,7 +141,7 @@ struct err *flow__txn_begin(struct node *n, const struct bucket *b, struct str k
         if (n->store == NULL)
                 return err_static(ERR_NOT_OWNER);
         *ret = (struct flow_txn){ .node = n, .change.key = { b->bid, object_name_of(key) },
-                                  .writes_head = data != NULL && !object_is_older(key) };
+                                  .adds_data = data != NULL, .writes_head = data != NULL && !object_is_older(key) };
         for (;;) {
                 struct err *e = try_begin(ret, b, key, use, data);
                 if (e == NULL)
@@ -182,7 +182,7 @@ static struct err *send_change(struct flow_txn *t, struct revision *ret)
         for (unsigned i = 0; i < all; i++)
                 if (!(t->left_out & 1u << i))
                         holders[count++] = holders[i];
-        TRY(flow__send_state(t->node, s, &state, false, holders, count));
+        TRY(flow__send_state(t->node, s, &state, (struct data_policy){ .fetch = false }, holders, count));
         /* If this fails, the next request confirms the revision again. */
         err_free(store_name_confirm(t->node->store, &t->change.key, *ret, t->change.epoch));
         return NULL;
@@ -203,7 +203,8 @@ static struct err *resend(struct flow_txn *t, struct revision made, bool *locked
         }
         TRY(check_minimum(s));
         if (owner && *locked) {
-                struct sync_request rq = { .ticket = t->staging.ticket, .staged = made.stamp, .ret_left_out = &t->left_out };
+                struct sync_request rq = { .ticket = t->staging.ticket, .base = t->change.before, .made = made,
+                                           .adds_data = t->adds_data, .ret_left_out = &t->left_out };
                 return flow__replica_sync_locked(t->node, s, b, name, &rq, ret);
         }
         if (*locked) /* the new owner may have to write here */
@@ -228,7 +229,7 @@ static struct err *confirm(struct flow_txn *t, bool *locked)
                 e = resend(t, made, locked, &found);
         }
         if (e == NULL && stamp_cmp(found.stamp, made.stamp) != 0)
-                e = err_new(ERR_UNAVAILABLE, "another target took the object over");
+                e = err_new(ERR_UNAVAILABLE, "another target has a later state of the object");
         return e != NULL ? err_recode(e, ERR_UNAVAILABLE, "the write has not reached all of its targets, and may or "
                                                           "may not take effect") : NULL;
 }

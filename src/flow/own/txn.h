@@ -24,6 +24,7 @@ struct flow_txn {
         struct layout_write slices;
         unsigned left_out; /* holders that have only a placeholder (struct sync_request) */
         bool had_versions;
+        bool adds_data;
         bool writes_head; /* it stores data under the name, and not under the key of an older version */
 };
 /* Begins a change of `key`, which is borrowed until the end. `data` is what the change will store, or

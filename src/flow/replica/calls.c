@@ -207,12 +207,13 @@ static struct err *send_to_holders(struct node *n, const char *target, const str
 }
 
 struct err *flow__send_state(struct node *n, const struct snapshot *s, const struct name_state *state,
-                             bool fetch, const struct cluster_member *const *to, unsigned count)
+                             struct data_policy data, const struct cluster_member *const *to, unsigned count)
 {
         char target[192];
-        snprintf(target, sizeof(target), "/data/replica/%s?epoch=%lu&from=%s&sent=%ld", fetch ? "copy" : "update",
-                 (unsigned long)s->placement.epoch, own_id(s), (long)cluster_time_ns(n->cluster));
-        return send_to_holders(n, target, state, fetch || state->ticket != 0 ? COPY_WAIT_NS : WAIT_NS, to, count);
+        snprintf(target, sizeof(target), "/data/replica/%s?epoch=%lu&from=%s&sent=%ld%s%s", data.fetch ? "copy" : "update",
+                 (unsigned long)s->placement.epoch, own_id(s), (long)cluster_time_ns(n->cluster),
+                 data.complete ? "&complete=1" : "", data.may_defer ? "&defer=1" : "");
+        return send_to_holders(n, target, state, data.fetch || state->ticket != 0 ? COPY_WAIT_NS : WAIT_NS, to, count);
 }
 
 struct err *flow__send_prefetch(struct node *n, const struct snapshot *s, const struct name_state *state,

@@ -11,6 +11,13 @@
  * so a late message cannot bring back a deleted object. */
 #define UPDATE_AGE_MAX_NS (20 * NS_PER_SEC)
 
+/* What a target does about the data of a state that it installs (docs/adr/0065-sick-copies.md). */
+struct data_policy {
+        bool fetch;     /* in a call: it reads the data of new versions from the sender */
+        bool complete;  /* a repair: it also reads data that it has deferred before */
+        bool may_defer; /* it stores only the record if it lacks space or, without `complete`, if the data is large */
+};
+
 /* What the holders of some names have. All memory is in the arena. */
 struct survey {
         unsigned names, targets;
@@ -38,11 +45,11 @@ MUST_CHECK struct err *flow__fetch_state(struct node *n, const struct cluster_me
 /* Has a target verify the data of one row, without repairing it. CORRUPT: its copy is damaged. */
 MUST_CHECK struct err *flow__check_row(struct node *n, const struct cluster_member *at, uint64_t bid,
                                        struct str key, struct arena *a);
-/* Sends a state to holders, side by side, and waits until all have it on stable storage. With `fetch`
- * they read the data that they lack from this node. PRECONDITION: a holder lacks the base revision or,
- * without `fetch`, data. CONFLICT: another epoch has begun, or a holder does not respond. */
+/* Sends a state to holders, side by side, and waits until all have it on stable storage.
+ * PRECONDITION: a holder lacks the base revision or,
+ * without data.fetch, data. CONFLICT: another epoch has begun, or a holder does not respond. */
 MUST_CHECK struct err *flow__send_state(struct node *n, const struct snapshot *s, const struct name_state *state,
-                                        bool fetch, const struct cluster_member *const *to, unsigned count);
+                                        struct data_policy data, const struct cluster_member *const *to, unsigned count);
 /* Has holders read the data of a state that they lack, and keep it under a ticket (prefetch.h). Errors as above. */
 MUST_CHECK struct err *flow__send_prefetch(struct node *n, const struct snapshot *s, const struct name_state *state,
                                            uint64_t ticket, const struct cluster_member *const *to, unsigned count);

@@ -5,6 +5,7 @@
 #include "flow/layout/calls.h"
 #include "flow/own/begin.h"
 #include "flow/replica/sync.h"
+#include "flow/replica/pass.h"
 #include "flow/replica/walk.h"
 #include "flow/work.h"
 
@@ -38,12 +39,28 @@ static bool may_be_outdated(const struct counting *c, struct str name, const str
         return flow__judge(c->snap, c->bucket, snapshot_digest(c->bucket, name), scratch, kept, 0).missing != NULL;
 }
 
+/* The digest of the older versions that most copies of this node's revision have. */
+static uint64_t usual_rows(const struct replica_report *reports, unsigned n)
+{
+        uint64_t rows = 0;
+        unsigned lead = 0;
+        for (unsigned i = 0; i < n; i++) {
+                if (revision_cmp(reports[i].revision, reports[0].revision) != 0)
+                        continue;
+                if (lead == 0)
+                        rows = reports[i].rows;
+                lead = rows == reports[i].rows ? lead + 1 : lead - 1;
+        }
+        return rows;
+}
+
 /* Of the targets with the highest revision, the one with the smallest id counts the name. Returns its
  * copies, or NOT_COUNTED. */
 static unsigned count_name(const struct counting *c, struct str name, const struct replica_report *reports, unsigned n,
                            struct replica_report *scratch)
 {
         const struct replica_report *own = &reports[0];
+        uint64_t rows = usual_rows(reports, n);
         unsigned copies = 0;
         if (own->tombstone || own->revision.stamp.hlc == 0)
                 return NOT_COUNTED;
@@ -55,7 +72,8 @@ static unsigned count_name(const struct counting *c, struct str name, const stru
                 if (order > 0 || (order == 0 && strcmp(reports[i].target, own->target) < 0))
                         return NOT_COUNTED;
                 if (!flow_is_listed(c->without, reports[i].target))
-                        copies += order == 0 || (being_written && is_sound_holder(c, name, &reports[i]));
+                        copies += !reports[i].deferred && ((order == 0 && reports[i].rows == rows) ||
+                                                           (being_written && is_sound_holder(c, name, &reports[i])));
         }
         return may_be_outdated(c, name, reports, n, scratch) ? 0 : copies;
 }
@@ -116,6 +134,9 @@ static struct err *count_batch(void *arg, const struct walk_batch *batch)
         for (unsigned i = 0; i < batch->n; i++)
                 copies[i] = count_name(c, batch->names[i], flow__reports(&batch->survey, i), batch->survey.targets, scratch);
         TRY(count_slices(c, batch, copies));
+        for (unsigned i = 0; i < batch->n && c->without == NULL; i++)
+                if (copies[i] > 0 && copies[i] < flow_replicas_wanted(c->snap, c->bucket))
+                        flow__repair_soon(c->node, c->snap, c->bucket);
         for (unsigned i = 0; i < batch->n; i++)
                 if (copies[i] != NOT_COUNTED)
                         c->fn(c->arg, batch->names[i], copies[i]);
@@ -126,7 +147,7 @@ struct err *flow_replica_count(struct node *n, const struct snapshot *s, const s
                                const char *without, int64_t deadline, replica_count_fn *fn, void *arg)
 {
         struct counting c = { n, s, b, without, deadline, fn, arg };
-        return flow__replica_walk(n, s, b, false, count_batch, &c);
+        return flow__replica_walk(n, s, b, count_batch, &c);
 }
 
 unsigned flow_replicas_wanted(const struct snapshot *s, const struct bucket *b)

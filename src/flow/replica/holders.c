@@ -2,7 +2,8 @@
  *
  * An acknowledged revision is on all holders of its epoch. So one holder of a placement is enough to
  * know all that was acknowledged in it. That holder is a witness if it responds and has lost no
- * disk, or if it has finished a rebalance since, which carried its names to a later placement. */
+ * disk, or if it has finished a rebalance since, which carried its names to a later placement.
+ * A holder that has crashed may have lost writes, so it takes two of those to make a witness. */
 #include "flow/replica/holders.h"
 
 #include "cluster/rules/epochs.h"
@@ -32,11 +33,37 @@ bool flow__holds(const struct placement *p, const struct bucket *b, uint64_t dig
         return false;
 }
 
+static bool has_crashed(const struct placement *p, unsigned i)
+{
+        return p->crashed != NULL && p->crashed[i];
+}
+
+bool flow__crashed_since(const struct snapshot *s, uint64_t epoch)
+{
+        for (unsigned i = 0; i < s->earlier_count && s->earlier[i].epoch >= epoch; i++)
+                for (unsigned k = 0; k < s->earlier[i].n; k++)
+                        if (has_crashed(&s->earlier[i], k) && flow__is_self(s, s->earlier[i].ids[k]))
+                                return true;
+        return false;
+}
+
+bool flow__proves_loss(const struct snapshot *s, const struct bucket *b, struct revision base, struct revision made,
+                       struct revision held, bool tombstone)
+{
+        if (tombstone && base.stamp.hlc == 0) /* the owner has purged its own */
+                return false;
+        return revision_cmp(held, base) > 0 && revision_cmp(held, made) < 0 && stamp_cmp(held.stamp, base.stamp) != 0 &&
+               made.epoch == s->placement.epoch && (held.epoch == made.epoch || snapshot_bucket_is_settled(s, b->bid));
+}
+
 uint64_t flow__last_foreign_epoch(const struct snapshot *s, const struct bucket *b, uint64_t digest)
 {
         for (unsigned i = 1; i <= s->earlier_count; i++) {
                 const struct placement *p = placement_at(s, b, i);
-                if (p != NULL && !flow__is_self(s, p->ids[placement_owner(p, digest)]))
+                if (p == NULL)
+                        continue;
+                unsigned owner = (unsigned)placement_owner(p, digest);
+                if (!flow__is_self(s, p->ids[owner]) || has_crashed(p, owner))
                         return p->epoch;
         }
         return 0;
@@ -108,14 +135,18 @@ static const char *missing_in(const struct snapshot *s, const struct placement *
                               const struct replica_report *reports, unsigned n, bool *intact)
 {
         const char *missing = NULL;
+        unsigned crashed = 0;
         for (unsigned k = 0; k < h.n; k++) {
                 const char *target = p->ids[h.at[k]];
                 enum standing standing = standing_of(s, p, h.at[k], report_of(reports, n, target));
-                if (standing == WITNESS || (*intact && has_handed_over(s, p, h.at[k])))
+                bool vouches = standing == WITNESS || (*intact && has_handed_over(s, p, h.at[k]));
+                if (vouches && (!has_crashed(p, h.at[k]) || ++crashed == 2))
                         return NULL;
-                if (standing == ABSENT)
+                if (!vouches && standing == ABSENT)
                         missing = target;
         }
+        if (crashed > 0 && missing == NULL)
+                return NULL;
         *intact = false;
         return missing;
 }
@@ -195,10 +226,12 @@ static bool is_confirmed_in(const struct placement *p, struct holders h, const s
         return true;
 }
 
-static const struct replica_report *highest(const struct replica_report *reports, unsigned n)
+static const struct replica_report *highest(const struct replica_report *reports, unsigned n, bool with_doubtful)
 {
         const struct replica_report *best = NULL;
         for (unsigned i = 0; i < n; i++) {
+                if (reports[i].doubtful && !with_doubtful)
+                        continue;
                 int order = revision_cmp(reports[i].revision, best != NULL ? best->revision : REVISION_NONE);
                 if (order > 0 || (order == 0 && best != NULL && best->doubtful && !reports[i].doubtful))
                         best = &reports[i];
@@ -206,11 +239,13 @@ static const struct replica_report *highest(const struct replica_report *reports
         return best;
 }
 
-struct replica_verdict flow__judge(const struct snapshot *s, const struct bucket *b, uint64_t digest,
-                                   const struct replica_report *reports, unsigned n, uint64_t checked)
+/* *ret_intact: every placement from that of `best` on has a witness. */
+static struct replica_verdict verdict_for(const struct snapshot *s, const struct bucket *b, uint64_t digest,
+                                          const struct replica_report *reports, unsigned n, uint64_t checked,
+                                          const struct replica_report *best, bool *ret_intact)
 {
         /* A revision whose placement is settled was confirmed by that rebalance. */
-        struct replica_verdict v = { .best = highest(reports, n), .confirmed = true };
+        struct replica_verdict v = { .best = best, .confirmed = true };
         struct revision revision = v.best != NULL ? v.best->revision : REVISION_NONE;
         bool intact = true;
         for (unsigned i = 0; i <= s->earlier_count; i++) {
@@ -225,7 +260,40 @@ struct replica_verdict flow__judge(const struct snapshot *s, const struct bucket
                 else if (p->epoch >= checked && v.missing == NULL)
                         v.missing = missing_in(s, p, h, reports, n, &intact);
         }
+        *ret_intact = intact;
         return v;
+}
+
+/* A revision that only doubtful targets have may lack older versions. If the witnesses show that it was never
+ * acknowledged, their copy is written back over it. */
+struct replica_verdict flow__judge(const struct snapshot *s, const struct bucket *b, uint64_t digest,
+                                   const struct replica_report *reports, unsigned n, uint64_t checked)
+{
+        const struct replica_report *best = highest(reports, n, true), *sound = highest(reports, n, false);
+        bool intact;
+        if (best != NULL && sound != NULL && best != sound && best->revision.epoch < s->placement.epoch &&
+            bucket_versions(&b->props) != VERSIONS_OFF) {
+                struct replica_verdict v = verdict_for(s, b, digest, reports, n, checked, sound, &intact);
+                v.confirmed = false;
+                if (intact && v.old_owner == NULL)
+                        return v;
+        }
+        return verdict_for(s, b, digest, reports, n, checked, best, &intact);
+}
+
+/* Whether some name has only weak holders besides one that has crashed. */
+static bool rests_on_one_crashed(const struct placement *p, bool *weak, unsigned copies)
+{
+        for (unsigned k = 0; k < p->n; k++) {
+                if (weak[k] || !has_crashed(p, k))
+                        continue;
+                weak[k] = true;
+                bool all = placement_spread_lost(p->domains, weak, p->n, copies) >= copies;
+                weak[k] = false;
+                if (all)
+                        return true;
+        }
+        return false;
 }
 
 const char *flow__uncovered(const struct snapshot *s, const struct bucket *b,
@@ -246,7 +314,10 @@ const char *flow__uncovered(const struct snapshot *s, const struct bucket *b,
                                 absent = p->ids[k];
                 }
                 unsigned copies = any_weak ? MIN(bucket_copies_at(b, p->epoch), p->n) : 0;
-                if (!any_weak || placement_spread_lost(p->domains, weak, p->n, copies) < copies)
+                unsigned lost = any_weak ? placement_spread_lost(p->domains, weak, p->n, copies) : 0;
+                if (absent != NULL && lost + 1 == copies && rests_on_one_crashed(p, weak, copies))
+                        return absent;
+                if (!any_weak || lost < copies)
                         continue;
                 if (absent != NULL)
                         return absent;
@@ -270,7 +341,7 @@ const char *flow__missing_beside_placeholder(const struct snapshot *s, const str
                         const struct cluster_member *m = snapshot_member(s, str_of(target));
                         bool is_absent = m != NULL && !m->up && p->pending[h.at[k]];
                         holds |= flow__is_self(s, target);
-                        weak += m == NULL || is_absent;
+                        weak += m == NULL || is_absent || has_crashed(p, h.at[k]);
                         if (is_absent)
                                 absent = target;
                 }

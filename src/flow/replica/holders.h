@@ -25,8 +25,14 @@ struct holders {
 struct holders flow__holders(const struct placement *p, const struct bucket *b, uint64_t digest);
 /* Whether `target` is a holder in this placement. */
 bool flow__holds(const struct placement *p, const struct bucket *b, uint64_t digest, const char *target);
-/* The newest unsettled epoch in which another target owned the name, or 0. */
+/* The newest unsettled epoch in which another target owned the name or this one has crashed, or 0. */
 uint64_t flow__last_foreign_epoch(const struct snapshot *s, const struct bucket *b, uint64_t digest);
+/* Whether this node may have lost writes of this epoch or a later one in a crash. */
+bool flow__crashed_since(const struct snapshot *s, uint64_t epoch);
+/* Whether a holder's revision proves that the owner had lost one when it made `made` from `base`. In an
+ * unsettled bucket, one of an earlier epoch may be an unfinished write of another owner instead. */
+bool flow__proves_loss(const struct snapshot *s, const struct bucket *b, struct revision base, struct revision made,
+                       struct revision held, bool tombstone);
 /* Sets ret[i] for each member s->members[i] that is up, is not this node, and holds the name in the
  * current or an unsettled placement. Other elements stay. */
 void flow__mark_holders(const struct snapshot *s, const struct bucket *b, uint64_t digest, bool *ret);
@@ -47,6 +53,7 @@ struct replica_report {
         bool doubtful;            /* it has lost a disk or this record, so it may have had more */
         bool disk_away;           /* that disk may come back */
         bool placeholder;         /* it has nothing, and writes may have left it out (placeholder.h) */
+        bool deferred;            /* it lacks the data of the head or, if `rows` was asked for, of any version */
 };
 struct replica_verdict {
         const struct replica_report *best; /* the highest revision; null: no target has any */

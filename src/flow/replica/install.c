@@ -1,14 +1,16 @@
 /* flow/replica/install.c: see install.h.
  *
  * Names are replaced, never merged row by row: rows that the other target does not have are removed.
+ * The exception is two copies with the same head, where a missing row can only have been lost.
  * A version is identified by its birth, so its data is reused when only its metadata or its key
  * changes, and only versions that this node has never had cross the network. */
 #include "flow/replica/install.h"
 
+#include "base/log.h"
 #include "flow/own/ask.h"
 #include "flow/own/gate.h"
 #include "flow/own/pace.h"
-#include "flow/replica/lost.h"
+#include "flow/replica/sources.h"
 #include "flow/replica/stage.h"
 #include "os/bulk.h"
 #include "os/clock.h"
@@ -21,6 +23,7 @@
 
 struct installing {
         struct node *node;
+        const struct bucket *bucket;
         const struct name_state *state;
         const struct install_options *o;
         uint64_t epoch;
@@ -29,7 +32,9 @@ struct installing {
         struct name_state here; /* the same kind of rows as this node has them; a missing head is all zero */
         struct name_row *rows;  /* what is to be written */
         size_t n;
-        uint64_t in_memory;
+        uint64_t in_memory, fetched_bytes, fetched_rows;
+        bool merge;           /* no row is removed */
+        struct err *no_space; /* why data was deferred, or null */
 };
 
 /* ---- data ---- */
@@ -58,17 +63,18 @@ static struct err *copy_bytes(const struct installing *in, struct http_reply *re
         return parcel_check_sum(row, sum);
 }
 
-static struct err *fetch(struct installing *in, const struct parcel *row, struct staged **ret)
+static struct err *fetch(struct installing *in, const struct parcel *row, const struct cluster_member *at,
+                         const struct parcel *there, struct staged **ret)
 {
         struct node *n = in->node;
-        struct rpc_peer peer = cluster_peer_of(in->o->from);
+        struct rpc_peer peer = cluster_peer_of(at);
         AUTO_REPLY struct http_reply *reply = NULL;
         struct put *put;
         TRY(store_put_begin(n->store, &(struct obj_key){ row->bid, row->name }, (int64_t)row->meta.size, &put));
         struct cksum_ctx *sum = cksum_new(row->meta.cksum_type);
         char *step = bulk_take();
         struct err *e = sum != NULL && step != NULL
-                                ? flow__peer_open(n, &peer, row->bid, row->name, row->meta.stamp, 0, &reply)
+                                ? flow__peer_open(n, &peer, row->bid, there->name, there->meta.stamp, 0, &reply)
                                 : err_static(ERR_NO_MEMORY);
         if (e == NULL)
                 e = copy_bytes(in, reply, row, put, sum, step);
@@ -93,8 +99,43 @@ static struct err *stage_small(const struct installing *in, const struct parcel 
         return store_stage_small(in->state->small, ret);
 }
 
+struct fetching {
+        struct installing *in;
+        const struct parcel *row;
+        struct staged **ret;
+};
+
+static struct err *fetch_from(void *arg, const struct cluster_member *at, const struct parcel *there)
+{
+        const struct fetching *f = arg;
+        TRY(check_epoch(f->in));
+        return fetch(f->in, f->row, at, there, f->ret);
+}
+
+/* The named source may have deferred the data, or its copy may be damaged. */
+static struct err *fetch_anywhere(struct installing *in, const struct parcel *row, struct staged **ret)
+{
+        struct err *e = in->o->from != NULL ? fetch(in, row, in->o->from, row, ret) : err_static(ERR_NOT_FOUND);
+        if (e == NULL || e->code == ERR_NO_SPACE || in->o->damaged.n > 0)
+                return e;
+        bool changed = e->code == ERR_CONFLICT;
+        err_free(e);
+        TRY(check_epoch(in));
+        e = flow__try_sources(in->node, row, fetch_from, &(struct fetching){ in, row, ret });
+        if (err_code(e) != ERR_UNAVAILABLE || in->ahead)
+                return e;
+        if (!flow__data_is_lost(in->node, row))
+                return changed ? err_recode(e, ERR_CONFLICT, "the object changed during its copy") : e;
+        /* It must keep neither the other versions from being protected nor the rebalance from ending. */
+        log_err(LOG_ERROR, "flow", e, "a version of %s/" STR_FMT " has no intact copy; only its metadata record is replicated",
+                in->bucket->bck.name, STR_ARG(object_name_of(row->name)));
+        return store_stage_lost(in->node->store, &(struct obj_key){ row->bid, row->name }, &row->meta, ret);
+}
+
+/* Leaves *ret null if the data is too large to wait for. */
 static struct err *obtain(struct installing *in, const struct parcel *row, struct staged **ret)
 {
+        const struct data_policy *policy = &in->o->data;
         if (row == in->state->rows && in->state->small.p != NULL)
                 return stage_small(in, row, ret);
         struct put *put = row == in->state->rows ? flow__staged_take(in->node, in->state->ticket) : NULL;
@@ -103,44 +144,54 @@ static struct err *obtain(struct installing *in, const struct parcel *row, struc
         store_put_abort(put);
         if ((*ret = flow__prefetch_take(in->o->prefetched, &row->meta)) != NULL)
                 return NULL;
-        if (in->o->from == NULL)
+        if (in->o->from == NULL && !policy->complete)
                 return err_new(ERR_PRECONDITION, "a version's data is missing here");
-        struct err *e = fetch(in, row, ret);
-        if (in->ahead) {
-                err_free(e);
-                return check_epoch(in);
-        }
-        return e != NULL && in->o->damaged.n == 0 ? flow__stage_if_lost(in->node, in->o->from, row, e, ret) : e;
+        in->fetched_bytes += row->meta.size;
+        if (policy->may_defer && !policy->complete && (++in->fetched_rows > LARGE_ROWS || flow__size_is_large(in->fetched_bytes)))
+                return NULL;
+        struct err *e = fetch_anywhere(in, row, ret);
+        if (!in->ahead)
+                return e;
+        err_free(e);
+        return check_epoch(in);
 }
 
-static bool is_same_data(const struct obj_meta *a, const struct obj_meta *b)
-{
-        return flow__row_has_data(a) && flow__row_has_data(b) && a->born == b->born && a->size == b->size &&
-               a->mtime_ns == b->mtime_ns;
-}
-
-static bool has_row_with(const struct name_state *state, size_t from, size_t to, const struct obj_meta *m)
+static const struct obj_meta *row_with(const struct name_state *state, size_t from, size_t to, const struct obj_meta *m)
 {
         for (size_t i = from; i < to; i++)
-                if (!state->rows[i].absent && is_same_data(&state->rows[i].meta, m))
-                        return true;
-        return false;
+                if (!state->rows[i].absent && flow__is_same_data(&state->rows[i].meta, m))
+                        return &state->rows[i].meta;
+        return NULL;
 }
 
-/* Whether a version changes places: the head becomes an older version, or the reverse. Two rows never
- * share data, so it must leave its old place. */
-static bool changes_place(const struct installing *in, const struct parcel *row)
+/* This node's row of a version that changes places: the head becomes an older version, or the reverse.
+ * Two rows never share data, so it must leave its old place. */
+static const struct obj_meta *previous_place(const struct installing *in, const struct parcel *row)
 {
         if (row != in->state->rows)
-                return has_row_with(&in->here, 0, 1, &row->meta) && !has_row_with(in->state, 0, 1, &row->meta);
-        return has_row_with(&in->here, 1, in->here.n, &row->meta) && !has_row_with(in->state, 1, in->state->n, &row->meta);
+                return row_with(in->state, 0, 1, &row->meta) == NULL ? row_with(&in->here, 0, 1, &row->meta) : NULL;
+        return row_with(in->state, 1, in->state->n, &row->meta) == NULL ? row_with(&in->here, 1, in->here.n, &row->meta) : NULL;
+}
+
+/* `have` is this node's row of the version, or null. */
+static struct err *add_data(struct installing *in, const struct parcel *row, const struct obj_meta *have, struct name_row *out)
+{
+        out->meta.deferred = have != NULL && have->deferred;
+        if (!flow__row_has_data(&row->meta) || (have != NULL && !(have->deferred && in->o->data.complete)))
+                return NULL;
+        struct err *e = obtain(in, row, &out->data);
+        out->meta.deferred = out->data == NULL;
+        if (err_code(e) != ERR_NO_SPACE || !(in->o->data.may_defer || have != NULL))
+                return e;
+        in->no_space = err_first(in->no_space, e);
+        return NULL;
 }
 
 /* ---- rows ---- */
 
 static void add_removal(struct installing *in, const struct parcel *old)
 {
-        if (!old->absent)
+        if (!old->absent && !in->merge)
                 in->rows[in->n++] = (struct name_row){ .key = old->name, .remove = true };
 }
 
@@ -148,7 +199,8 @@ static void add_removal(struct installing *in, const struct parcel *old)
 static struct err *add_row(struct installing *in, const struct parcel *row, const struct obj_meta *old)
 {
         bool head = row == in->state->rows, damaged = str_eq(row->name, in->o->damaged);
-        if (!head && !damaged && old != NULL && stamp_cmp(old->stamp, row->meta.stamp) == 0 && old->backup == in->backup)
+        bool equal = !head && !damaged && old != NULL && stamp_cmp(old->stamp, row->meta.stamp) == 0 && old->backup == in->backup;
+        if (equal && !old->deferred)
                 return NULL;
         struct name_row *out = &in->rows[in->n++];
         *out = (struct name_row){ .key = row->name, .meta = row->meta };
@@ -156,8 +208,10 @@ static struct err *add_row(struct installing *in, const struct parcel *row, cons
         out->meta.backup = in->backup;
         out->meta.unconfirmed = head && in->o->unconfirmed;
         out->meta.epoch = head ? in->o->checked : 0;
-        bool here = !damaged && ((old != NULL && is_same_data(old, &row->meta)) || changes_place(in, row));
-        return here || !flow__row_has_data(&row->meta) ? NULL : obtain(in, row, &out->data);
+        const struct obj_meta *have = old != NULL && flow__is_same_data(old, &row->meta) ? old : previous_place(in, row);
+        TRY(add_data(in, row, damaged ? NULL : have, out));
+        in->n -= equal && out->meta.deferred;
+        return NULL;
 }
 
 /* Walks both lists of rows, which are sorted by key. */
@@ -221,13 +275,13 @@ static bool changes_nothing(const struct installing *in, int order)
 {
         const struct obj_meta *old = &in->here.rows[0].meta, *new = &in->rows[0].meta;
         return order == 0 && in->n == 1 && in->rows[0].data == NULL && old->backup == new->backup &&
-               old->unconfirmed == new->unconfirmed;
+               old->unconfirmed == new->unconfirmed && old->deferred == new->deferred;
 }
 
 static struct installing installing_of(struct node *n, const struct snapshot *s, const struct bucket *b,
                                        const struct name_state *state, const struct install_options *o)
 {
-        return (struct installing){ .node = n, .state = state, .o = o, .epoch = s->placement.epoch,
+        return (struct installing){ .node = n, .bucket = b, .state = state, .o = o, .epoch = s->placement.epoch,
                                     .backup = !snapshot_owns(s, snapshot_digest(b, state->rows[0].name)) };
 }
 
@@ -235,13 +289,14 @@ static void free_data(const struct installing *in)
 {
         for (size_t i = 0; i < in->n; i++)
                 store_staged_free(in->rows[i].data);
+        err_free(in->no_space);
 }
 
 struct err *flow__replica_prefetch(struct node *n, const struct snapshot *s, const struct bucket *b,
                                    const struct name_state *state, const struct cluster_member *from, struct prefetch **ret)
 {
         AUTO_ARENA struct arena a;
-        struct install_options o = { .from = from };
+        struct install_options o = { .from = from, .data.complete = true };
         struct installing in = installing_of(n, s, b, state, &o);
         in.ahead = true;
         arena_init(&a, 4096, NAME_ARENA_MAX);
@@ -262,13 +317,21 @@ struct err *flow__replica_install(struct node *n, const struct snapshot *s, cons
         TRY(read_here(&in, b, &a));
         struct revision here = obj_revision(&in.here.rows[0].meta);
         int order = revision_cmp(here, obj_revision(&state->rows[0].meta));
-        if (order > 0)
+        bool rebuilt = here.epoch == 0 && flow__is_doubtful(n); /* by fsck, possibly from the file of a refused write */
+        if (order > 0 && !(rebuilt && state->whole && state->rows[0].meta.revision_epoch == s->placement.epoch))
                 return err_new(ERR_CONFLICT, "a newer revision of the object is here");
+        if (o->is_write && flow__proves_loss(s, b, state->base, obj_revision(&state->rows[0].meta), here, in.here.rows[0].meta.tombstone))
+                return err_new(ERR_PRECONDITION, "a revision is here that the owner did not know");
         if (order < 0 && !state->whole && revision_cmp(here, state->base) != 0)
                 return err_new(ERR_PRECONDITION, "the previous revision is missing here");
+        in.merge = stamp_cmp(here.stamp, state->rows[0].meta.stamp) == 0 && (o->merge || !flow__is_doubtful(n));
         struct err *e = plan_rows(&in, &a);
         if (e == NULL && !changes_nothing(&in, order))
                 e = flow__replica_replace(n, s, b->bid, here, in.rows, in.n);
+        if (e == NULL && o->data.complete) {
+                e = in.no_space;
+                in.no_space = NULL;
+        }
         free_data(&in);
         return e;
 }

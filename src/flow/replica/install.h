@@ -3,10 +3,14 @@
 #ifndef ORLOP_FLOW_REPLICA_INSTALL_H
 #define ORLOP_FLOW_REPLICA_INSTALL_H
 
+#include "flow/replica/calls.h"
 #include "flow/replica/prefetch.h"
 
 struct install_options {
-        const struct cluster_member *from; /* where missing data is read; null: nowhere */
+        const struct cluster_member *from; /* where missing data is read first; null: nowhere */
+        struct data_policy data;
+        bool is_write;                     /* state->base is all that the owner had */
+        bool merge;                        /* versions that are only here stay, if the head is the same */
         bool unconfirmed;                  /* the owner is about to send the result to the holders */
         uint64_t checked;                  /* the epoch under which the owner has checked it, or 0 */
         struct str damaged;                /* a row whose data is read again although it is here */
@@ -15,7 +19,8 @@ struct install_options {
 /* Replaces the name here with `state`, atomically, at the gate of the snapshot's epoch. Data is
  * gathered first, outside the gate, so the copy that is here stays intact until the switch. A copy
  * that is equal already is not written. PRECONDITION: the base revision is missing, or data is and
- * there is no source. CONFLICT: a higher revision is here, or another epoch has begun. */
+ * there is no source. CONFLICT: a higher revision is here, or another epoch has begun.
+ * NO_SPACE: with data.may_defer, the records were installed nevertheless. */
 MUST_CHECK struct err *flow__replica_install(struct node *n, const struct snapshot *s, const struct bucket *b,
                                              const struct name_state *state, const struct install_options *o);
 /* Reads the data that flow__replica_install() would need for `state`, and changes no record. Versions

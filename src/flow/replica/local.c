@@ -4,8 +4,6 @@
 #include "flow/replica/placeholder.h"
 #include "store/slices.h"
 
-/* A name with more than this takes a new holder noticeably long to copy. */
-#define LARGE_ROWS 64u
 #define LARGE_BYTES ((uint64_t)4 << 20)
 
 bool flow__is_doubtful(struct node *n)
@@ -52,9 +50,10 @@ static struct err *each_row(struct node *n, uint64_t bid, struct str name, bool 
 
 static struct err *add_to_digest(void *arg, struct str key, const struct obj_meta *m)
 {
-        uint64_t *digest = arg;
+        struct replica_report *r = arg;
+        r->deferred |= m->deferred;
         if (object_is_older(key))
-                *digest += hash_mix(m->born ^ hash_mix(m->stamp.hlc));
+                r->rows += hash_mix(m->born ^ hash_mix(m->stamp.hlc));
         return NULL;
 }
 
@@ -64,11 +63,11 @@ struct err *flow__local_report(struct node *n, uint64_t bid, struct str name, bo
         /* A disk may be lost, or its loss repaired, while the record is read. */
         struct store_lack before = store_lacks(n->store);
         struct obj_meta head = { .size = 0 };
-        uint64_t rows = 0;
+        struct replica_report all = { .rows = 0 };
         bool placeholder = false;
         struct err *e = name.n > 0 ? read_row(n, bid, name, a, &head, &placeholder) : NULL;
         if (e == NULL && deep && head.stamp.hlc != 0)
-                e = each_row(n, bid, name, false, add_to_digest, &rows);
+                e = each_row(n, bid, name, false, add_to_digest, &all);
         bool damaged = err_code(e) == ERR_CORRUPT || err_code(e) == ERR_IO;
         if (e != NULL && !damaged)
                 return e;
@@ -79,7 +78,8 @@ struct err *flow__local_report(struct node *n, uint64_t bid, struct str name, bo
         bool lost = before.losses != 0 || after.losses != 0;
         *ret = (struct replica_report){ .revision = obj_revision(&head),
                                         .size = head.size,
-                                        .rows = rows,
+                                        .rows = all.rows,
+                                        .deferred = head.deferred || all.deferred,
                                         .object = head.stamp.hlc != 0 && !head.tombstone && !head.marker,
                                         .tombstone = head.tombstone,
                                         .unconfirmed = head.unconfirmed,
@@ -199,7 +199,7 @@ struct err *flow__local_small(struct node *n, struct arena *a, struct name_state
 {
         const struct parcel *head = &state->rows[0];
         struct content *c;
-        if (!flow__row_has_data(&head->meta) || head->meta.size > store_small_max(n->store))
+        if (!flow__row_has_data(&head->meta) || head->meta.deferred || head->meta.size > store_small_max(n->store))
                 return NULL;
         size_t size = (size_t)head->meta.size;
         char *data = arena_alloc(a, size);

@@ -9,7 +9,10 @@
 /* The memory that work on one name may take. */
 #define NAME_ARENA_MAX (8 * NAME_STATE_MAX)
 
-/* Whether this node has lost a disk whose replicas are not restored yet. Loops may call it. */
+/* A name with more versions than this takes a new holder noticeably long to copy. */
+#define LARGE_ROWS 64u
+
+/* Whether this node has lost a disk or records, and its replicas are not restored yet. Loops may call it. */
 bool flow__is_doubtful(struct node *n);
 /* Reads a row, with strings in the arena. A missing row and a moved marker give an all-zero result. */
 MUST_CHECK struct err *flow__local_row(struct node *n, uint64_t bid, struct str key, struct arena *a,
@@ -36,6 +39,12 @@ MUST_CHECK struct err *flow__local_small(struct node *n, struct arena *a, struct
 static inline bool flow__row_has_data(const struct obj_meta *m)
 {
         return m->stamp.hlc != 0 && !m->tombstone && !m->moved && !m->marker && m->size > 0 && m->layout == 0;
+}
+/* Whether two rows stand for the same bytes, whatever their keys and metadata. */
+static inline bool flow__is_same_data(const struct obj_meta *a, const struct obj_meta *b)
+{
+        return flow__row_has_data(a) && flow__row_has_data(b) && a->born == b->born && a->size == b->size &&
+               a->mtime_ns == b->mtime_ns;
 }
 
 #endif

@@ -5,6 +5,7 @@
 #include "flow/own/claim.h"
 #include "flow/replica/calls.h"
 #include "flow/replica/install.h"
+#include "flow/replica/pass.h"
 #include "flow/replica/sync.h"
 
 #define MEND_WAIT_NS (60 * NS_PER_SEC) /* for another thread's repair of the same row */
@@ -21,7 +22,8 @@ static struct err *refetch(struct node *n, const struct snapshot *s, const struc
         state.whole = object_is_older(key); /* for the head alone, the older versions stay as they are */
         state.flat = false;
         const struct obj_meta *head = &state.rows[0].meta;
-        struct install_options o = { .unconfirmed = head->unconfirmed, .checked = head->epoch, .damaged = key };
+        struct install_options o = { .unconfirmed = head->unconfirmed, .checked = head->epoch, .damaged = key,
+                                     .data = { .complete = true, .may_defer = s->feature_level >= FEATURE_LEVEL_7 } };
         struct err *e = err_new(ERR_CORRUPT, "no other target has a good copy");
         for (unsigned i = 1; i < survey.targets && e != NULL && head->stamp.hlc != 0; i++) {
                 if (stamp_cmp(survey.reports[i].revision.stamp, head->stamp) != 0)
@@ -32,6 +34,11 @@ static struct err *refetch(struct node *n, const struct snapshot *s, const struc
                 e = flow__check_row(n, o.from, b->bid, key, a);
                 if (e == NULL)
                         e = flow__replica_install(n, s, b, &state, &o);
+                if (err_code(e) == ERR_NO_SPACE && o.data.may_defer) { /* reads now go to the intact copy */
+                        flow__repair_soon(n, s, b);
+                        err_free(e);
+                        return NULL;
+                }
         }
         return e;
 }

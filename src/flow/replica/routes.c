@@ -37,6 +37,14 @@ struct err *flow__enter_caller_bucket(struct rpc_req *rq, uint64_t bid, const st
         return NULL;
 }
 
+/* A caller that does not know of this node's crash would take it for a witness. */
+static struct err *check_crash_is_known(struct node *n, uint64_t epoch)
+{
+        bool unrecorded = cluster_has_unrecorded_crash(n->cluster);
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        return unrecorded || flow__crashed_since(s, epoch) ? err_new(ERR_UNAVAILABLE, "this target has just restarted") : NULL;
+}
+
 static struct err *do_survey(struct rpc_req *rq)
 {
         AUTO_BUF struct buf out = BUF_INIT;
@@ -45,6 +53,7 @@ static struct err *do_survey(struct rpc_req *rq)
         TRY(flow__await_caller_epoch(rq, &epoch));
         TRY(rpc_query_u64(rq, "bid", 0, &bid));
         TRY(rpc_query_u64(rq, "deep", 0, &deep));
+        TRY(check_crash_is_known(rq->ctx, epoch));
         TRY(http_req_read_all(rq->http, (size_t)SURVEY_NAMES_MAX * (OBJECT_NAME_MAX + 2), &body));
         for (struct buf_reader in = buf_reader_of(body); in.p != in.end;) {
                 AUTO_ARENA struct arena a;
@@ -115,7 +124,10 @@ static struct err *install_if_fresh(struct rpc_req *rq, const struct snapshot *s
                                     const struct name_state *state, bool fetch)
 {
         struct node *n = rq->ctx;
-        struct install_options o = { .from = fetch ? snapshot_member(s, rpc_query(rq, "from")) : NULL };
+        struct install_options o = { .from = fetch ? snapshot_member(s, rpc_query(rq, "from")) : NULL,
+                                     .data = { .complete = rpc_query(rq, "complete").n > 0,
+                                               .may_defer = rpc_query(rq, "defer").n > 0 },
+                                     .is_write = s->feature_level >= FEATURE_LEVEL_7 };
         uint64_t sent;
         TRY(rpc_query_u64(rq, "sent", 0, &sent));
         if (cluster_time_ns(n->cluster) - (int64_t)sent > UPDATE_AGE_MAX_NS)

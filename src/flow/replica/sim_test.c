@@ -1,4 +1,4 @@
-/* Replication under seeded schedules of crashes, lost and returning disks, late messages, joins, removals, maintenance,
+/* Replication under seeded schedules of crashes, lost and returning disks, storage faults (test_faults.h), late messages, joins, removals, maintenance,
  * rebalances, purges, sweeps, changes of the redundancy between copies and slices, and the conversion from the
  * erasure coding of earlier releases (test_world.h).
  *
@@ -28,6 +28,8 @@
 #include "flow/object/write.h"
 #include "flow/replica/health.h"
 #include "flow/replica/local.h"
+#include "flow/replica/mend.h"
+#include "flow/replica/pass.h"
 #include "flow/replica/test_world.h"
 
 enum { NAMES = 3, STATES_MAX = 1024, STEPS = 70, DEPTH_MAX = 2, NO_PARENT = -1, SLICED_SIZE = 9 * SMALL_MAX, RELEASES_MAX = 16,
@@ -39,7 +41,7 @@ struct state {
         struct stamp stamp;
         int parent;
         uint64_t rows; /* digest of all versions; 0: there is none */
-        bool object;
+        bool object, deferred;
 };
 static struct history {
         struct str name;
@@ -64,6 +66,10 @@ static struct {
         struct cluster *committer;
         int committed; /* the state that the innermost request made, or 0 */
         unsigned acknowledged, refused, reads, lists, losses, purges, conversions, swept, drains, restored, large, returns;
+        bool faults; /* of storage, in this seed */
+        struct cluster *damaged_at; /* it has a damaged file, of the version with this birth; or null */
+        uint64_t damaged_born;
+        unsigned storage_faults, progress;
         unsigned widest; /* of the redundancies that the bucket has had */
         struct release {
                 struct cluster *by; /* null: none */
@@ -137,6 +143,8 @@ static struct state stored_state(struct cluster *c, const struct history *h)
         for (size_t i = 0; i < rows.n; i++)
                 if (rows.rows[i].meta.stamp.hlc != 0 && !rows.rows[i].meta.tombstone)
                         state.rows += row_digest(rows.rows[i].name, &rows.rows[i].meta);
+        for (size_t i = 0; i < rows.n; i++)
+                state.deferred |= rows.rows[i].meta.deferred;
         return state;
 }
 
@@ -190,7 +198,43 @@ static uint32_t slices_anywhere(const struct layout_ref *ref)
         return found;
 }
 
+static bool is_damaged(struct store *s, const struct obj_key *key)
+{
+        AUTO_ARENA struct arena a;
+        struct obj_meta m;
+        arena_init(&a, 512, 0);
+        if (sim.damaged_at == NULL || sim.damaged_at->node.store != s || key->bid != w.bucket.bid)
+                return false;
+        AUTO_ERR struct err *e = store_head(s, key, &a, &m);
+        return e == NULL && m.born == sim.damaged_born && flow__row_has_data(&m) && !m.deferred;
+}
+
+static struct err *read_fault(struct store *s, const struct obj_key *key)
+{
+        if (is_sick(target_with(s), READS_FAIL))
+                return err_new(ERR_IO, "the disk fails a read");
+        return is_damaged(s, key) ? err_new(ERR_CORRUPT, "the file is damaged") : NULL;
+}
+
 /* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
+WRAPPED(struct err *, store_open_object, (struct store *s, const struct obj_key *key, struct content **ret))
+{
+        TRY(__real_store_open_object(s, key, ret));
+        const struct obj_meta *m = content_meta(*ret);
+        struct err *e = m->size > 0 && m->layout == 0 ? read_fault(s, key) : NULL;
+        if (e != NULL) {
+                content_unref(*ret);
+                *ret = NULL;
+        }
+        return e;
+}
+
+WRAPPED(struct err *, store_check, (struct store *s, const struct obj_key *key))
+{
+        TRY(read_fault(s, key));
+        return __real_store_check(s, key);
+}
+
 WRAPPED(void, store_name_end, (struct store *s, struct name_change *change))
 {
         __real_store_name_end(s, change);
@@ -202,7 +246,12 @@ WRAPPED(void, store_name_end, (struct store *s, struct name_change *change))
 WRAPPED(struct err *, store_name_replace, (struct store *s, uint64_t bid, struct revision expect, const struct name_row *rows, size_t n))
 {
         struct history *h = history_of(rows[0].key);
+        if (is_sick(target_with(s), WRITES_FAIL))
+                return err_new(ERR_IO, "the disk fails a write");
         TRY(__real_store_name_replace(s, bid, expect, rows, n));
+        for (size_t i = 0; i < n; i++)
+                if (target_with(s) == sim.damaged_at && rows[i].meta.born == sim.damaged_born && rows[i].data != NULL)
+                        sim.damaged_at = NULL;
         sim.restored += w.bucket.coding.id != 0 && expect.stamp.hlc == 0 && rows[0].meta.unconfirmed && h->n == 1;
         for (int i = 0; i < h->n; i++)
                 if (stamp_cmp(h->states[i].stamp, rows[0].meta.stamp) == 0)
@@ -238,6 +287,12 @@ WRAPPED(void, flow__release_later, (struct node *n, uint64_t bid, const struct l
         require(sim.loss_pending || n->cluster->view->pub.placement.n < 2 || !would_list(n->cluster, ref),
                 "slices were released that are needed if their owner is lost");
         sim.releases[rnd(RELEASES_MAX)] = (struct release){ n->cluster, { history_of(ref->name)->name, ref->layout } };
+}
+
+/* Slices are never damaged here, and this would run on a thread of its own. */
+WRAPPED(void, flow__mend_later, (struct node *n, uint64_t bid, const struct layout_ref *ref))
+{
+        (void)n, (void)bid, (void)ref;
 }
 
 /* No name is large here, so the schedule decides. */
@@ -432,12 +487,14 @@ static void send_releases(struct cluster *c, const struct snapshot *s)
         }
 }
 
-enum request { WRITE, READ, LIST, REBALANCE, SWEEP, RELEASE, NEARBY, ANYWHERE };
+#include "flow/replica/test_faults.h"
+
+enum request { WRITE, READ, LIST, REBALANCE, SWEEP, RELEASE, NEARBY, ANYWHERE, SCRUB };
 
 /* Returns whether it had a definite result. */
 static bool request(enum request kind, struct cluster *c, struct history *h)
 {
-        static const char *const names[] = { "write", "read", "list", "rebalance", "sweep", "release", "read at a holder", "read anywhere" };
+        static const char *const names[] = { "write", "read", "list", "rebalance", "sweep", "release", "read at a holder", "read anywhere", "scrub" };
         if (c == NULL || !c->running)
                 return false;
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
@@ -457,6 +514,8 @@ static bool request(enum request kind, struct cluster *c, struct history *h)
                 e = rebalance(c) ? NULL : err_static(ERR_UNAVAILABLE);
         else if (kind == SWEEP)
                 e = sweep(c, s);
+        else if (kind == SCRUB)
+                e = scrub(c, s);
         else if (kind == RELEASE)
                 send_releases(c, s);
         else if (kind == LIST)
@@ -474,7 +533,8 @@ static bool request(enum request kind, struct cluster *c, struct history *h)
         sim.committer = outer_committer;
         sim.committed = outer_committed;
         enum err_code code = err_code(e);
-        if (code != ERR_NONE && code != ERR_NOT_FOUND && code != ERR_UNAVAILABLE && code != ERR_NOT_OWNER)
+        bool from_fault = sim.faults && (code == ERR_NO_SPACE || code == ERR_IO || code == ERR_CORRUPT);
+        if (!from_fault && code != ERR_NONE && code != ERR_NOT_FOUND && code != ERR_UNAVAILABLE && code != ERR_NOT_OWNER)
                 require(false, err_text(e, text, sizeof(text)));
         sim.refused += code == ERR_UNAVAILABLE;
         return code == ERR_NONE || code == ERR_NOT_FOUND;
@@ -502,7 +562,7 @@ static unsigned count_up(void)
 
 static bool has_room_for_epoch(void)
 {
-        return w.epochs.earlier_count < CLUSTER_EARLIER_MAX;
+        return w.epochs.earlier_count + 3 * TARGETS < CLUSTER_EARLIER_MAX;
 }
 
 /* A target that is declared down may still be running. Where data is destroyed, two targets stay up. */
@@ -535,11 +595,25 @@ static void return_to_service(struct cluster *c)
         world_place();
 }
 
+/* As cluster/member/crash.c does. */
+static void record_crash(struct cluster *c)
+{
+        if (c->up && cluster__epochs_renew(&w.epochs) != NULL)
+                require(false, "no epoch is left for a crash");
+        cluster__epochs_crashed(&w.epochs, c->id);
+        c->since = w.epochs.current.epoch;
+        c->crashed = false;
+        if (image.of == c) /* a disk from before the last start is refused */
+                image_forget();
+}
+
 static void bring_up(struct cluster *c)
 {
         if ((!c->running && c->busy > 0) || (!c->up && w.epochs.earlier_count + 1 >= EPOCHS_EARLIER_HARD))
                 return;
         SAY("%s is up", c->id);
+        if (c->crashed && w.level >= FEATURE_LEVEL_7)
+                record_crash(c);
         if (!c->running)
                 flow__staged_expire(&c->node, INT64_MAX);
         c->running = true;
@@ -565,15 +639,23 @@ static void remove_member(struct cluster *c)
 }
 
 /* One loss at a time: the next comes only when this one is repaired. */
-static void lose(struct cluster *c)
+static bool begin_loss(const struct cluster *c)
 {
         bool unprotected = w.bucket.coding.id == 0 && w.epochs.earlier_count > 0 &&
                            bucket_copies_at(&w.bucket, w.epochs.earlier[w.epochs.earlier_count - 1].epoch) == 1;
         if (!sim.may_lose || sim.loss_pending || unprotected || !c->member || c->busy > 0 || w.stores_used == STORES ||
             count_members() < sim.widest || (c == disks.target && disks.away != NULL))
-                return;
+                return false;
         sim.loss_pending = true;
         sim.losses++;
+        return true;
+}
+
+static void lose(struct cluster *c)
+{
+        if (!begin_loss(c))
+                return;
+        image_forget();
         if (c == disks.target) {
                 disk_fails();
                 return;
@@ -596,6 +678,7 @@ static bool rebalance_all(void)
         uint64_t disk_losses = disks.target != NULL && disks.target->up ? store_lacks(disks.store).losses : 0;
         unsigned losses = sim.losses, returns = sim.returns;
         world_inform_all();
+        bool scrubbed = sim.damaged_at == NULL || request(SCRUB, sim.damaged_at, histories);
         for (unsigned i = 0; i < TARGETS; i++)
                 doubtful[i] = w.t[i].doubtful && w.t[i].up;
         for (struct cluster *c = w.t; c < w.t + TARGETS; c++)
@@ -605,7 +688,7 @@ static bool rebalance_all(void)
         bool undisturbed = losses == sim.losses && returns == sim.returns;
         if (done && undisturbed && disk_losses != 0 && store_losses(disks.store) == 0)
                 require(store_losses_mended(disks.store, disk_losses) == NULL, "a repair cannot be recorded");
-        bool repaired = done && undisturbed && w.epochs.earlier_count == 0;
+        bool repaired = done && undisturbed && w.epochs.earlier_count == 0 && scrubbed;
         for (unsigned i = 0; i < TARGETS; i++) {
                 w.t[i].doubtful &= !(done && doubtful[i]);
                 repaired &= !flow__is_doubtful(&w.t[i].node) && !(sim.loss_pending && w.t[i].drained);
@@ -619,7 +702,11 @@ static void purge(struct cluster *c)
         uint64_t removed = 0;
         if (w.epochs.earlier_count > 0 || !c->running)
                 return;
+        for (const struct cluster *x = w.t; x < w.t + TARGETS; x++)
+                if (x->member && x->crashed && sim.loss_pending) /* it is declared down long before tombstones expire */
+                        return;
         SAY("%s purges", c->id);
+        image_forget();
         atomic_fetch_add(&w.elapsed, 30 * NS_PER_SEC);
         require(store_purge_names(c->node.store, UINT64_MAX, NULL, NULL, &removed) == NULL, "a purge fails");
         sim.purges += removed > 0;
@@ -664,8 +751,82 @@ static void disk_step(void)
                 disk_returns();
 }
 
+static void lose_in_part(struct cluster *c)
+{
+        unsigned what = rnd(4);
+        if (what >= 2 && image.of == NULL && c->running && !sim.loss_pending && c != disks.target)
+                image_take(c);
+        else if (what >= 2 && image.of != NULL && has_room_for_epoch() && begin_loss(image.of))
+                crash(image.of), image_restore();
+        else if (what == 1 && c != disks.target && has_room_for_epoch() && begin_loss(c))
+                fsck_removes_row(c, rnd(8));
+        else if (what == 0 && begin_loss(c))
+                damage_file(c);
+}
+
+static void fault_step(void)
+{
+        struct cluster *c = rnd(2) && an_owner(histories) != NULL ? an_owner(histories) : &w.t[rnd(TARGETS)];
+        unsigned what = rnd(10);
+        sim.storage_faults += what >= 2;
+        if (what < 2) {
+                heal_disks();
+        } else if (what < 4) {
+                SAY("%s is full", c->id);
+                c->full = true;
+        } else if (what < 5) {
+                w.sick = c;
+                w.sickness = rnd(SICKNESSES);
+                SAY("the disk of %s has sickness %u", c->id, w.sickness);
+        } else if (c->member && c->busy == 0) {
+                lose_in_part(c);
+        }
+}
+
+/* Whether the bucket has to be available. Full targets do not count. A crash counts only beside an absence, because
+ * it cannot be told from a loss then. A disk that hangs or takes no writes is taken out, which lose() stands for. */
+static bool has_one_fault_at_most(void)
+{
+        unsigned absent = disks.away != NULL, crashed = 0;
+        for (const struct cluster *c = w.t; c < w.t + TARGETS; c++) {
+                if (c->member && c->up && !c->running)
+                        return false;
+                absent += c->member && !c->up;
+                crashed += c->member && c->up && flow__crashed_since(&c->view->pub, 0);
+        }
+        if (w.sick != NULL && w.sickness != READS_FAIL)
+                return false;
+        return sim.may_lose && count_members() >= sim.widest && (absent == 0 || crashed == 0) &&
+               absent + (w.sick != NULL) + sim.loss_pending <= 1;
+}
+
+/* With a quiet network, a name can be read and deleted. An unfinished write may need space or its only copy. */
+static void check_progress(struct history *h)
+{
+        unsigned loss_pct = w.loss_pct, interleave_pct = sim.interleave_pct, stalls = sim.stalls;
+        w.loss_pct = sim.interleave_pct = sim.stalls = 0;
+        world_waiting();
+        for (struct cluster *c = w.t; c < w.t + TARGETS; c++)
+                if (c->running && !c->up) /* or it might take itself for the owner */
+                        world_inform(c);
+        if (has_one_fault_at_most() && h->told == h->n - 1) {
+                sim.progress++;
+                require(request(READ, an_owner(h), h), "an object is unavailable although the bucket tolerates its faults");
+                sim.write_kind = bucket_versions(&w.bucket.props) == VERSIONS_OFF ? DELETE : DROP_VERSION;
+                require(rnd(3) > 0 || request(WRITE, an_owner(h), h), "a delete fails although the bucket tolerates its faults");
+                sim.write_kind = ANY_WRITE;
+        }
+        w.loss_pct = loss_pct;
+        sim.interleave_pct = interleave_pct;
+        sim.stalls = stalls;
+}
+
 static void step(void)
 {
+        if (sim.faults && rnd(5) == 0)
+                fault_step();
+        if (sim.faults && sim.depth == 0 && rnd(8) == 0)
+                check_progress(&histories[rnd(NAMES)]);
         if (disks.target != NULL && disks.target->busy == 0 && rnd(6) == 0)
                 disk_step();
         struct cluster *c = &w.t[rnd(TARGETS)];
@@ -705,8 +866,8 @@ static void step(void)
         else if (what < 97)
                 declare_down(c);
         if (what >= 93 && c->running) {
-                SAY("%s crashes", c->id);
-                c->running = false;
+                crash(c);
+                c->crashed = has_room_for_epoch() && rnd(2); /* or it has stopped in order */
         }
 }
 
@@ -794,6 +955,10 @@ static void begin(void)
         sim.loss_pending = false;
         sim.may_lose = rnd(2);
         sim.widest = 0;
+        sim.faults = copies > 1 && rnd(3) > 0;
+        sim.may_lose |= sim.faults;
+        if (!sim.faults && rnd(2))
+                w.level = FEATURE_LEVEL_REDUNDANCY;
         if (sim.may_lose && rnd(2) == 0)
                 disks_open(rnd(2) ? an_owner(&(struct history){ .name = STR("a") }) : &w.t[rnd(members)]);
         memset(sim.releases, 0, sizeof(sim.releases));
@@ -902,6 +1067,9 @@ static void finish(void)
         uint64_t counted = 0, held = 0, objects = 0, reported = 0;
         unsigned slices = 0, stored_slices = 0;
         w.loss_pct = sim.interleave_pct = sim.stalls = 0;
+        sim.faults = false;
+        heal_disks();
+        image_forget();
         if (disks.away != NULL)
                 disk_returns();
         if (disks.target != NULL)
@@ -913,6 +1081,9 @@ static void finish(void)
         }
         for (unsigned round = 0; !rebalance_all(); round++)
                 require(round < 4, "the rebalance does not end");
+        for (struct cluster *c = w.t; c < w.t + TARGETS; c++)
+                for (const struct history *h = histories; c->member && h < histories + NAMES; h++)
+                        require(!stored_state(c, h).deferred, "the rebalance has left a version without its data");
         require(rebalance_all(), "a settled cluster cannot be rebalanced");
         world_inform_all();
         for (struct cluster *c = w.t; c < w.t + TARGETS; c++)
@@ -959,13 +1130,14 @@ static void test_schedules(void **state)
                 finish();
         }
         printf("%llu seeds: %u writes, %u reads, %u lists, %u unavailable, %u losses, %u purges, %u conversions, %u slices swept, "
-               "%u drains, %u rebuilt from old slices, %u large names, %u disks returned\n",
+               "%u drains, %u rebuilt from old slices, %u large names, %u disks returned, %u storage faults, %u checks of progress\n",
                (unsigned long long)seeds, sim.acknowledged, sim.reads, sim.lists, sim.refused, sim.losses, sim.purges,
-               sim.conversions, sim.swept, sim.drains, sim.restored, sim.large, sim.returns);
+               sim.conversions, sim.swept, sim.drains, sim.restored, sim.large, sim.returns, sim.storage_faults, sim.progress);
         assert_true(seeds < 20 || (sim.acknowledged > seeds && sim.reads > seeds && sim.losses > 0 && sim.conversions > 0));
 }
 
 #include "flow/replica/test_schedules.h"
+#include "flow/replica/test_sick.h"
 
 int main(void)
 {
@@ -1004,6 +1176,18 @@ int main(void)
                 cmocka_unit_test(test_owner_fails_during_a_conversion),
                 cmocka_unit_test(test_second_failure_during_a_conversion),
                 cmocka_unit_test(test_old_owner_responds_only_about_slices),
+                cmocka_unit_test(test_owner_loses_recent_writes),
+                cmocka_unit_test(test_stale_holder_is_alone),
+                cmocka_unit_test(test_two_of_three_return_from_a_power_cut),
+                cmocka_unit_test(test_stale_holder_is_asked_under_an_old_epoch),
+                cmocka_unit_test(test_running_owner_loses_a_write),
+                cmocka_unit_test(test_fsck_removes_versions),
+                cmocka_unit_test(test_fsck_after_an_unfinished_write),
+                cmocka_unit_test(test_version_vanishes_unnoticed),
+                cmocka_unit_test(test_complete_holder_misses_the_survey),
+                cmocka_unit_test(test_all_targets_are_full),
+                cmocka_unit_test(test_unfinished_write_and_a_full_holder),
+                cmocka_unit_test(test_owner_has_a_damaged_file),
                 cmocka_unit_test(test_schedules),
         };
         sim.verbose = getenv("ORLOP_TEST_VERBOSE") != NULL;

@@ -4,8 +4,10 @@
  * If all holders of its epoch had that revision, it is used as it is. Otherwise its write may have
  * been cut off: it is then written back under the current epoch, which outranks every other
  * unfinished write for good, and confirmed like a new change. */
+#define LOG_FOLDER "flow"
 #include "flow/replica/sync.h"
 
+#include "base/log.h"
 #include "flow/coded/convert.h"
 #include "flow/own/claim.h"
 #include "flow/own/gate.h"
@@ -13,6 +15,7 @@
 #include "flow/replica/install.h"
 #include "flow/replica/stage.h"
 #include "os/random.h"
+#include "store/disks/trust.h"
 
 #define LOCK_WAIT_NS (10 * NS_PER_SEC)
 #define LOOK_AGAIN_NS (20 * NS_PER_MS)
@@ -27,6 +30,9 @@ struct syncing {
         struct arena arena;
         struct survey survey;
         struct replica_verdict verdict;
+        bool deep;                    /* the survey covers the older versions */
+        bool may_postpone, postponed; /* a repair ends early if the name turns out to be large */
+        struct prefetch *prefetched;  /* deferred data that this node has read without the lock, or null */
 };
 
 static void syncing_init(struct syncing *y, struct node *n, const struct snapshot *s, const struct bucket *b,
@@ -39,6 +45,7 @@ static void syncing_init(struct syncing *y, struct node *n, const struct snapsho
 
 static void syncing_fini(struct syncing *y)
 {
+        flow__prefetch_free(y->prefetched);
         arena_fini(&y->arena);
 }
 #define AUTO_SYNCING __attribute__((cleanup(syncing_fini)))
@@ -64,11 +71,18 @@ static bool is_behind(const struct replica_report *r, const struct replica_repor
         return r == NULL || revision_cmp(r->revision, best->revision) != 0 || r->rows != best->rows;
 }
 
+static bool needs_repair(const struct replica_report *r, const struct replica_report *best)
+{
+        return is_behind(r, best) || r->deferred;
+}
+
 static struct err *judge(struct syncing *y, const char *also)
 {
-        TRY(flow__survey(y->node, y->snap, y->bucket, &y->name, 1, also, false, &y->arena, &y->survey));
-        if (y->survey.doubtful && has_versions(y))
+        TRY(flow__survey(y->node, y->snap, y->bucket, &y->name, 1, also, y->deep, &y->arena, &y->survey));
+        if (!y->deep && y->survey.doubtful && has_versions(y)) {
+                y->deep = true;
                 TRY(flow__survey(y->node, y->snap, y->bucket, &y->name, 1, also, true, &y->arena, &y->survey));
+        }
         /* The reports may show the work of a later epoch, which this snapshot cannot judge. */
         TRY(flow__check_epoch(y->node, y->snap->placement.epoch));
         uint64_t checked = y->survey.reports[0].doubtful ? 0 : y->survey.heads[0].epoch;
@@ -84,27 +98,73 @@ static const struct cluster_member *best_member(const struct syncing *y)
         return snapshot_member(y->snap, str_of(y->verdict.best->target));
 }
 
-/* Makes the best revision the local one, under the current epoch if it is not confirmed. */
-static struct err *adopt(struct syncing *y, struct revision *ret)
+/* Deferring must not leave the data of an unconfirmed write on one target. */
+static bool may_defer(const struct syncing *y, const struct sync_request *rq)
 {
         const struct replica_report *best = y->verdict.best;
-        bool behind = is_behind(&y->survey.reports[0], best);
-        struct install_options o = { .from = behind ? best_member(y) : NULL, .unconfirmed = !y->verdict.confirmed,
-                                     .checked = y->snap->placement.epoch };
+        unsigned complete = 0;
+        if (y->snap->feature_level < FEATURE_LEVEL_7)
+                return false;
+        if (stamp_cmp(rq->made.stamp, best->revision.stamp) == 0)
+                return !rq->adds_data;
+        for (const struct replica_report *r = y->survey.reports; r < y->survey.reports + y->survey.targets; r++)
+                complete += !r->deferred && stamp_cmp(r->revision.stamp, best->revision.stamp) == 0;
+        return y->verdict.confirmed || !best->object || complete >= 2;
+}
+
+/* Installs the copy of the target `source`, which may be this node, as `revision`. */
+static struct err *install_from(struct syncing *y, const struct replica_report *source, struct revision revision,
+                                struct install_options o)
+{
+        AUTO_ARENA struct arena a;
         struct name_state state;
-        *ret = best->revision;
-        if (!y->verdict.confirmed)
-                ret->epoch = y->snap->placement.epoch;
-        if (!behind && revision_cmp(*ret, best->revision) == 0)
-                return NULL;
-        if (behind)
-                TRY(flow__fetch_state(y->node, o.from, y->bucket->bid, y->name, &y->arena, &state));
+        arena_init(&a, 4096, NAME_ARENA_MAX);
+        o.from = source != y->survey.reports ? snapshot_member(y->snap, str_of(source->target)) : NULL;
+        o.unconfirmed = !y->verdict.confirmed;
+        o.checked = y->snap->placement.epoch;
+        if (o.from != NULL)
+                TRY(flow__fetch_state(y->node, o.from, y->bucket->bid, y->name, &a, &state));
         else
-                TRY(flow__local_rows(y->node, y->bucket->bid, y->name, !has_versions(y), &y->arena, &state));
-        if (revision_cmp(obj_revision(&state.rows[0].meta), best->revision) != 0)
+                TRY(flow__local_rows(y->node, y->bucket->bid, y->name, !has_versions(y), &a, &state));
+        if (stamp_cmp(state.rows[0].meta.stamp, revision.stamp) != 0)
                 return err_new(ERR_CONFLICT, "the object changed during its takeover");
-        state.rows[0].meta.revision_epoch = ret->epoch;
+        state.rows[0].meta.revision_epoch = revision.epoch;
         return flow__replica_install(y->node, y->snap, y->bucket, &state, &o);
+}
+
+/* Whether a copy that deserves as much trust as the best one has the same head, but other versions. */
+static bool disagrees(const struct replica_report *r, const struct replica_report *best)
+{
+        return stamp_cmp(r->revision.stamp, best->revision.stamp) == 0 && r->rows != best->rows &&
+               (best->doubtful || !r->doubtful);
+}
+
+static bool any_disagrees(const struct syncing *y)
+{
+        for (unsigned i = 0; i < y->survey.targets; i++)
+                if (disagrees(&y->survey.reports[i], y->verdict.best))
+                        return true;
+        return false;
+}
+
+/* Makes the best revision the local one, under the current epoch if it is not confirmed. *ret describes the result. */
+static struct err *adopt(struct syncing *y, const struct sync_request *rq, struct replica_report *ret)
+{
+        const struct replica_report *best = y->verdict.best, *own = y->survey.reports;
+        struct install_options o = { .data.may_defer = may_defer(y, rq), .merge = disagrees(own, best) };
+        struct revision revision = best->revision;
+        if (!y->verdict.confirmed)
+                revision.epoch = y->snap->placement.epoch;
+        *ret = *own;
+        if (!is_behind(own, best) && revision_cmp(revision, best->revision) == 0 && !any_disagrees(y))
+                return NULL;
+        TRY(install_from(y, is_behind(own, best) ? best : own, revision, o));
+        o.merge = true;
+        for (unsigned i = 1; i < y->survey.targets; i++)
+                if (disagrees(&y->survey.reports[i], best))
+                        TRY(install_from(y, &y->survey.reports[i], revision, o));
+        TRY(flow__local_report(y->node, y->bucket->bid, y->name, y->deep, &y->arena, ret, NULL));
+        return revision_cmp(ret->revision, revision) == 0 ? NULL : err_new(ERR_CONFLICT, "the mountpaths changed during the copy");
 }
 
 /* A placeholder is given only for a revision of an earlier epoch in an unsettled bucket, because only
@@ -136,10 +196,10 @@ static struct err *leave_out(struct syncing *y, const struct cluster_member *con
 }
 
 /* Sends the local copy to the current holders that lack it. */
-static struct err *spread(struct syncing *y, struct revision revision, const struct sync_request *rq)
+static struct err *spread(struct syncing *y, const struct replica_report *own, const struct sync_request *rq)
 {
         const struct cluster_member *holders[BUCKET_COPIES_MAX];
-        struct replica_report wanted = { .revision = revision, .rows = y->verdict.best->rows };
+        struct data_policy data = { .complete = rq->ret_left_out == NULL, .may_defer = may_defer(y, rq) };
         unsigned count = 0, all = flow__other_holders(y->snap, y->bucket, y->digest, holders);
         unsigned left_out = 0;
         struct name_state state;
@@ -147,18 +207,21 @@ static struct err *spread(struct syncing *y, struct revision revision, const str
                 TRY(leave_out(y, holders, all, &left_out));
                 *rq->ret_left_out = left_out;
         }
-        for (unsigned i = 0; i < all; i++)
-                if (!(left_out & 1u << i) && is_behind(flow__report_from(&y->survey, 0, holders[i]->target), &wanted))
+        for (unsigned i = 0; i < all; i++) {
+                const struct replica_report *r = flow__report_from(&y->survey, 0, holders[i]->target);
+                if (!(left_out & 1u << i) && (data.complete ? needs_repair(r, own) : is_behind(r, own)))
                         holders[count++] = holders[i];
+        }
         if (count == 0)
                 return NULL;
         TRY(flow__local_rows(y->node, y->bucket->bid, y->name, !has_versions(y), &y->arena, &state));
-        if (revision_cmp(obj_revision(&state.rows[0].meta), revision) != 0)
+        if (revision_cmp(obj_revision(&state.rows[0].meta), own->revision) != 0)
                 return err_new(ERR_CONFLICT, "the mountpaths changed during the copy");
         TRY(flow__local_small(y->node, &y->arena, &state));
-        state.ticket = stamp_cmp(rq->staged, revision.stamp) == 0 ? rq->ticket : rq->prefetch;
-        bool fetch = state.n > 1 || (flow__row_has_data(&state.rows[0].meta) && state.small.p == NULL);
-        return flow__send_state(y->node, y->snap, &state, fetch, holders, count);
+        state.ticket = stamp_cmp(rq->made.stamp, own->revision.stamp) == 0 ? rq->ticket : rq->prefetch;
+        state.base = revision_cmp(rq->made, own->revision) == 0 ? rq->base : own->revision;
+        data.fetch = state.n > 1 || (flow__row_has_data(&state.rows[0].meta) && state.small.p == NULL);
+        return flow__send_state(y->node, y->snap, &state, data, holders, count);
 }
 
 /* Remembers that the revision is checked and confirmed. If that fails, the next request asks again. */
@@ -187,21 +250,49 @@ static struct err *consult_slices(struct syncing *y, const char *also)
         return NULL;
 }
 
+/* A write that was made from an outdated copy must not replace what the holders have. */
+static struct err *check_base(struct syncing *y, const struct sync_request *rq)
+{
+        for (unsigned i = 1; i < y->survey.targets; i++) {
+                const struct replica_report *r = &y->survey.reports[i];
+                if (r->doubtful || !flow__proves_loss(y->snap, y->bucket, rq->base, rq->made, r->revision, r->tombstone) ||
+                    revision_cmp(y->survey.reports[0].revision, rq->made) != 0)
+                        continue;
+                log_warn("target %s has a write of %s/" STR_FMT " that this target has lost; check its disks. "
+                         "All of its objects will be compared with their other copies",
+                         r->target, y->bucket->bck.name, STR_ARG(y->name));
+                TRY(store_doubt(y->node->store));
+                TRY(flow__replica_drop(y->node, y->snap, y->bucket, y->name, rq->made));
+                return judge(y, rq->also);
+        }
+        return NULL;
+}
+
 /* With `everywhere`, holders get a confirmed revision too. */
 static struct err *sync_locked(struct syncing *y, const struct sync_request *rq, bool everywhere, struct revision *ret)
 {
-        struct revision revision = REVISION_NONE;
+        bool repair = rq->ret_left_out == NULL;
+        struct replica_report own;
+        y->deep = repair && has_versions(y);
         TRY(judge(y, rq->also));
+        TRY(check_base(y, rq));
         if (y->verdict.old_owner != NULL)
                 TRY(consult_slices(y, rq->also));
-        if (y->verdict.best != NULL) {
-                TRY(adopt(y, &revision));
-                if (everywhere || !y->verdict.confirmed)
-                        TRY(spread(y, revision, rq));
-                remember(y, revision);
-        }
-        *ret = revision;
-        return NULL;
+        *ret = REVISION_NONE;
+        if (y->verdict.best == NULL)
+                return NULL;
+        TRY(adopt(y, rq, &own));
+        *ret = own.revision;
+        y->postponed = y->may_postpone && y->prefetched == NULL && own.deferred && flow__local_is_large(y->node, y->bucket->bid, y->name);
+        if (y->postponed)
+                return NULL;
+        /* A full owner must not keep the other holders from getting their copies. */
+        const struct install_options complete = { .data.complete = true, .prefetched = y->prefetched };
+        struct err *incomplete = repair && own.deferred ? install_from(y, y->survey.reports, own.revision, complete) : NULL;
+        struct err *e = everywhere || !y->verdict.confirmed ? spread(y, &own, rq) : NULL;
+        if (e == NULL)
+                remember(y, own.revision);
+        return err_first(e, incomplete);
 }
 
 /* All holders get the name, unless the request allows placeholders. */
@@ -221,28 +312,31 @@ static struct err *lock_and_take_over(struct syncing *y, int64_t deadline)
         return lock_and_sync(y, &(struct sync_request){ .ret_left_out = &left_out }, deadline, &unused);
 }
 
-/* Has the holders that are behind this node read the data that they lack. */
-static struct err *prefetch(const struct syncing *outer, const char *also, struct staging *staging)
+/* Has this node, and the holders that are behind it, read the data that they lack. */
+static struct err *prefetch(struct syncing *outer, const char *also, struct staging *staging)
 {
         AUTO_SYNCING struct syncing y; /* with its own arena, because a large name can fill one */
         const struct cluster_member *holders[BUCKET_COPIES_MAX];
         struct name_state state;
         syncing_init(&y, outer->node, outer->snap, outer->bucket, outer->name);
+        y.deep = has_versions(&y);
         TRY(judge(&y, also));
         if (y.verdict.best == NULL || is_behind(&y.survey.reports[0], y.verdict.best))
                 return NULL;
         unsigned all = flow__other_holders(y.snap, y.bucket, y.digest, holders);
         for (unsigned i = 0; i < all; i++) {
-                if (!is_behind(flow__report_from(&y.survey, 0, holders[i]->target), y.verdict.best))
+                if (!needs_repair(flow__report_from(&y.survey, 0, holders[i]->target), y.verdict.best))
                         continue;
                 str_copy(staging->at[staging->n], sizeof(staging->at[0]), str_of(holders[i]->target));
                 holders[staging->n++] = holders[i];
         }
-        if (staging->n == 0)
+        if (staging->n == 0 && !y.survey.reports[0].deferred)
                 return NULL;
         TRY(flow__local_rows(y.node, y.bucket->bid, y.name, !has_versions(&y), &y.arena, &state));
         if (state.rows[0].meta.stamp.hlc == 0) /* its disk has just failed */
                 return NULL;
+        if (y.survey.reports[0].deferred)
+                TRY(flow__replica_prefetch(y.node, y.snap, y.bucket, &state, NULL, &outer->prefetched));
         staging->ticket = random_u64() | 1;
         return flow__send_prefetch(y.node, y.snap, &state, staging->ticket, holders, staging->n);
 }
@@ -283,9 +377,11 @@ struct err *flow__replica_sync(struct node *n, const struct snapshot *s, const s
         if (!flow__is_self(s, s->placement.ids[owner]))
                 return flow__offer(n, s, snapshot_member(s, str_of(s->placement.ids[owner])), b->bid, y.name, ret);
         TRY(cluster_wait_open(n->cluster, s->placement.epoch, deadline));
-        if (flow__local_is_large(n, b->bid, y.name))
-                return sync_large(&y, also, deadline, ret);
-        return lock_and_sync(&y, &(struct sync_request){ .also = also }, deadline, ret);
+        y.may_postpone = true;
+        TRY(flow__local_is_large(n, b->bid, y.name) ? sync_large(&y, also, deadline, ret)
+                                                    : lock_and_sync(&y, &(struct sync_request){ .also = also }, deadline, ret));
+        y.may_postpone = false;
+        return y.postponed ? sync_large(&y, also, clock_mono_ns() + LOCK_WAIT_NS, ret) : NULL;
 }
 
 static bool has_checked_head(struct syncing *y)
@@ -308,17 +404,18 @@ struct err *flow__replica_take_over(struct node *n, const struct snapshot *s, co
         const struct replica_report *best = y.verdict.best;
         if (best == NULL)
                 return NULL;
-        if (y.verdict.confirmed && !is_behind(&y.survey.reports[0], best)) {
+        if (y.verdict.confirmed && !is_behind(&y.survey.reports[0], best) && !any_disagrees(&y)) {
                 remember(&y, best->revision);
                 return NULL;
         }
-        bool may_relay = ret_source != NULL && y.verdict.confirmed && best->object && !object_is_older(key) &&
+        bool may_relay = ret_source != NULL && y.verdict.confirmed && best->object && !best->deferred && best != y.survey.reports &&
+                         !object_is_older(key) &&
                          y.survey.reports[0].revision.epoch != s->placement.epoch; /* see flow__confirm_relayed() */
         const struct cluster_member *source = best_member(&y);
         struct err *e = NULL;
         if (!may_relay || !flow__size_is_large(best->size)) {
                 e = lock_and_take_over(&y, deadline);
-                if (!may_relay || err_code(e) != ERR_NO_SPACE) /* reads need no free space */
+                if (!may_relay || (err_code(e) != ERR_NO_SPACE && err_code(e) != ERR_IO)) /* reads need no working disk */
                         return e;
         }
         err_free(e);

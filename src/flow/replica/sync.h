@@ -26,10 +26,12 @@ MUST_CHECK struct err *flow__replica_await(struct node *n, const struct snapshot
 
 struct sync_request {
         const char *also;    /* a further target to ask, or null */
-        uint64_t ticket;     /* of data that the holders have staged for the head with the stamp */
-        struct stamp staged; /* `staged`, or 0 */
+        uint64_t ticket;     /* of data that the holders have staged for `made`, or 0 */
+        /* For a write that has not reached all holders: what it made from what, and whether it added data. */
+        struct revision base, made;
+        bool adds_data;
         uint64_t prefetch;   /* the ticket of what the holders have read ahead, or 0 */
-        /* If set, new holders may get a placeholder instead of a large name. The result has a bit for
+        /* Null in a repair. If set, holders may defer data, and new ones may get a placeholder. The result has a bit for
          * each holder with a placeholder, in the order of flow__other_holders(). */
         unsigned *ret_left_out;
 };

@@ -41,7 +41,7 @@ struct view {
         struct {
                 char ids[TARGETS][NODE_ID_MAX + 1];
                 uint64_t digests[TARGETS];
-                bool pending[TARGETS], departed[TARGETS];
+                bool pending[TARGETS], departed[TARGETS], crashed[TARGETS];
         } sets[EPOCHS_EARLIER_HARD + 1];
 };
 struct cluster {
@@ -55,7 +55,8 @@ struct cluster {
         uint16_t port;
         bool member, up, running; /* in the cluster; not declared down; the process is alive */
         bool drained;             /* in maintenance: it has a lease, but no place in the placement */
-        bool doubtful;
+        bool doubtful, full;
+        bool crashed;   /* and has not been started again */
         uint64_t since; /* the epoch with which it came back */
         unsigned busy;  /* requests in progress: it cannot restart before they have ended */
 };
@@ -72,7 +73,7 @@ static struct {
         struct cluster t[TARGETS];
         struct store *stores[STORES];
         int64_t skew[STORES];
-        unsigned stores_used;
+        unsigned stores_used, level;
         struct mutex lock;
         struct epochs epochs;
         uint64_t open_epoch, random;
@@ -81,6 +82,8 @@ static struct {
         struct config *config;
         _Atomic int64_t elapsed; /* virtual */
         struct cluster *caller;
+        struct cluster *sick; /* null: none */
+        enum { READS_FAIL, WRITES_FAIL, SLOW, HUNG, SICKNESSES } sickness;
         unsigned loss_pct; /* of calls */
         bool (*intercept)(const struct transit *t); /* if set, says which further calls are lost */
         struct late_call late[LATE_MAX];
@@ -90,6 +93,7 @@ static struct {
 } w;
 static _Thread_local bool virtual_time; /* this thread runs a request of a client */
 static _Thread_local bool handling;     /* this thread handles a call of another target */
+static _Thread_local bool receiving;    /* it is an upload, which runs beside the schedule */
 static _Thread_local int64_t waited_ns; /* by that handler */
 static _Thread_local bool in_list; /* this thread's calls belong to a list, which may be reading ahead */
 
@@ -115,10 +119,12 @@ static struct placement placement_of(struct view *v, unsigned at, const struct e
                 v->sets[at].digests[i] = placement_digest(str_of(set->targets[i].id));
                 v->sets[at].pending[i] = set->targets[i].pending;
                 v->sets[at].departed[i] = set->targets[i].departed;
+                v->sets[at].crashed[i] = set->targets[i].crashed;
         }
         return (struct placement){ .epoch = set->epoch, .n = set->n, .digests = v->sets[at].digests,
                                    .ids = (const char(*)[NODE_ID_MAX + 1]) v->sets[at].ids,
-                                   .pending = v->sets[at].pending, .departed = v->sets[at].departed };
+                                   .pending = v->sets[at].pending, .departed = v->sets[at].departed,
+                                   .crashed = v->sets[at].crashed };
 }
 
 static struct view *view_of(const struct cluster *self)
@@ -129,7 +135,7 @@ static struct view *view_of(const struct cluster *self)
         v->refs = 1;
         v->bucket = w.bucket;
         *s = (struct snapshot){ .config = w.config, .nodes = v->nodes, .members = v->members,
-                                .bucket_count = 1, .member_id = self->id, .earlier = v->earlier,
+                                .feature_level = w.level, .bucket_count = 1, .member_id = self->id, .earlier = v->earlier,
                                 .earlier_count = w.epochs.earlier_count, .tombstones = w.epochs.earlier_count > 0 };
         for (const struct cluster *c = w.t; c < w.t + TARGETS; c++) {
                 if (!c->member && c != self)
@@ -221,6 +227,11 @@ bool cluster_has_lease(struct cluster *c, int64_t now_mono_ns)
 {
         (void)now_mono_ns;
         return c->member && c->up && c->running && c->view->pub.placement.epoch >= c->since;
+}
+
+bool cluster_has_unrecorded_crash(struct cluster *c)
+{
+        return c->view->pub.placement.epoch < c->since;
 }
 
 bool cluster_is_ending(struct cluster *c)
@@ -371,6 +382,36 @@ WRAPPED(struct store_lack, store_lacks, (const struct store *s))
         return __real_store_lacks(s);
 }
 
+/* Null while the store is not in use. */
+static struct cluster *target_with(const struct store *s)
+{
+        for (struct cluster *c = w.t; c < w.t + TARGETS; c++)
+                if (c->node.store == s)
+                        return c;
+        return NULL;
+}
+
+static bool is_sick(const struct cluster *c, unsigned sickness)
+{
+        return w.sick != NULL && w.sick == c && w.sickness == sickness;
+}
+
+WRAPPED(struct err *, store_doubt, (struct store *s))
+{
+        target_with(s)->doubtful = true;
+        return NULL;
+}
+
+static struct err *no_space(void)
+{
+        return err_new(ERR_NO_SPACE, "the disk is full");
+}
+
+WRAPPED(struct err *, store_put_begin, (struct store *s, const struct obj_key *key, int64_t size, struct put **ret))
+{
+        return !receiving && target_with(s)->full ? no_space() : __real_store_put_begin(s, key, size, ret);
+}
+
 /* This write is not synced, so a crash may undo it. */
 WRAPPED(struct err *, store_name_confirm, (struct store *s, const struct obj_key *key, struct revision r, uint64_t epoch))
 {
@@ -412,7 +453,9 @@ static bool transit_begin(struct transit *t, struct cluster *from, const struct 
                 return false;
         if (w.loss_pct > 0 && str_starts(rq->target, STR("/data/replica/update")) && rnd(3) == 0)
                 keep_for_later(t->to, rq);
-        if (!t->to->running || rnd(100) < w.loss_pct)
+        if (is_sick(t->to, SLOW) || is_sick(t->to, HUNG))
+                atomic_fetch_add(&w.elapsed, 2 * NS_PER_SEC);
+        if (!t->to->running || is_sick(t->to, HUNG) || rnd(100) < w.loss_pct)
                 return false;
         t->to->busy++;
         virtual_time = false;
@@ -470,7 +513,7 @@ static struct err *open_stream(stream_fn *real, struct rpc_client *c, const stru
         struct transit t;
         if (!transit_begin(&t, w.caller, peer, rq))
                 return unreachable();
-        struct err *e = real(c, peer, &t.rq, ret);
+        struct err *e = t.to->full && strcmp(rq->method, "POST") == 0 ? no_space() : real(c, peer, &t.rq, ret);
         (void)transit_end(&t);
         return e;
 }
@@ -528,8 +571,9 @@ static struct err *handle(struct rpc_req *rq)
 {
         const struct cluster *c = ((struct node *)rq->ctx)->cluster;
         handling = true;
+        receiving = strcmp(rq->route->method, "POST") == 0;
         struct err *e = c->handlers[rq->route - c->routes](rq);
-        handling = false;
+        handling = receiving = false;
         waited_ns = 0;
         return e;
 }
@@ -617,6 +661,7 @@ static void world_reset(uint64_t seed, unsigned members, unsigned copies, bool v
         str_copy(w.bucket.props.versions, sizeof(w.bucket.props.versions), str_of(versions ? "enabled" : ""));
         atomic_store(&w.ids, seed << 32);
         w.loss_pct = 0;
+        w.level = FEATURE_LEVEL_7;
         w.stores_used = TARGETS;
         for (unsigned i = 0; i < STORES; i++)
                 w.skew[i] = (int64_t)rnd(100) * NS_PER_SEC;
@@ -628,7 +673,7 @@ static void world_reset(uint64_t seed, unsigned members, unsigned copies, bool v
                 flow_stop(&c->node);
                 c->node.store = w.stores[i];
                 c->member = c->up = c->running = i < members;
-                c->doubtful = c->drained = false;
+                c->doubtful = c->drained = c->crashed = false;
                 c->since = 0;
         }
         world_place();

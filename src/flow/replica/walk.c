@@ -48,7 +48,7 @@ static struct err *read_batch(struct node *n, const struct snapshot *s, const st
         return err_first(err_first(e, buf_err(&batch->sliced)), store_scan_close(scan));
 }
 
-static struct err *walk(struct node *n, const struct snapshot *s, const struct bucket *b, bool deep, walk_batch_fn *fn,
+static struct err *walk(struct node *n, const struct snapshot *s, const struct bucket *b, walk_batch_fn *fn,
                         void *arg, struct walk_batch *batch)
 {
         AUTO_BUF struct buf from = BUF_INIT;
@@ -58,20 +58,20 @@ static struct err *walk(struct node *n, const struct snapshot *s, const struct b
                 TRY(read_batch(n, s, b, &from, &a, batch));
                 if (batch->n == 0)
                         break;
-                TRY(flow__survey(n, s, b, batch->names, batch->n, NULL, deep, &a, &batch->survey));
+                TRY(flow__survey(n, s, b, batch->names, batch->n, NULL, bucket_versions(&b->props) != VERSIONS_OFF, &a, &batch->survey));
                 TRY(fn(arg, batch));
         } while (from.n > 0);
         return NULL;
 }
 
-struct err *flow__replica_walk(struct node *n, const struct snapshot *s, const struct bucket *b, bool deep,
+struct err *flow__replica_walk(struct node *n, const struct snapshot *s, const struct bucket *b,
                                walk_batch_fn *fn, void *arg)
 {
         AUTO_FREE struct walk_batch *batch = malloc(sizeof(*batch));
         if (batch == NULL)
                 return err_static(ERR_NO_MEMORY);
         batch->sliced = (struct buf)BUF_INIT;
-        struct err *e = walk(n, s, b, deep, fn, arg, batch);
+        struct err *e = walk(n, s, b, fn, arg, batch);
         buf_fini(&batch->sliced);
         return e;
 }

@@ -20,8 +20,8 @@ struct walk_batch {
 };
 typedef struct err *walk_batch_fn(void *arg, const struct walk_batch *batch);
 /* Calls fn for each batch of names that have a head here; tombstones and placeholders count. An
- * error of fn ends the walk. `deep` is as in flow__survey(). */
-MUST_CHECK struct err *flow__replica_walk(struct node *n, const struct snapshot *s, const struct bucket *b, bool deep,
+ * error of fn ends the walk. The survey covers all versions. */
+MUST_CHECK struct err *flow__replica_walk(struct node *n, const struct snapshot *s, const struct bucket *b,
                                           walk_batch_fn *fn, void *arg);
 
 #endif

@@ -4,6 +4,7 @@
 #include "jobs/kinds/scrub.h"
 
 #include "base/log.h"
+#include "flow/replica/pass.h"
 #include "jobs/core/job.h"
 #include "jobs/core/launch.h"
 #include "os/clock.h"
@@ -37,13 +38,26 @@ static bool go_on(void *arg, const struct scrub_report *now)
         return job_go_on(s->told.job);
 }
 
+static bool go_on_comparing(void *job, const struct flow_moved *so_far)
+{
+        (void)so_far;
+        return job_go_on(job);
+}
+
+/* Returning a finding would abort the scrubs of the other targets. */
+static struct err *note_finding(struct job *j, struct err *e, enum err_code finding)
+{
+        if (err_code(e) != finding)
+                return e;
+        job_note_error(j, e);
+        return NULL;
+}
+
 static struct err *scrub(struct job *j, void *plan)
 {
-        struct err *e = job__scrub_bucket(j, ((const struct job_plan *)plan)->bid);
-        if (err_code(e) != ERR_CORRUPT)
-                return e;
-        job_note_error(j, e); /* returning it would abort the scrubs of the other targets */
-        return NULL;
+        uint64_t bid = ((const struct job_plan *)plan)->bid;
+        TRY(note_finding(j, job__scrub_bucket(j, bid), ERR_CORRUPT));
+        return note_finding(j, flow_replica_repair(job_node(j), bid, go_on_comparing, j), ERR_UNAVAILABLE);
 }
 
 struct err *job__scrub_bucket(struct job *j, uint64_t bid)

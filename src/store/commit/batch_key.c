@@ -196,7 +196,8 @@ static void drop_files(struct committer *c, const struct entry *en, const struct
 {
         struct record_chunk chunk;
         struct str rest = en->record.chunks;
-        if (c->change && entry_alive(en) && en->record.layout && !(next && next->layout == en->record.layout) &&
+        if (c->change && entry_alive(en) && en->record.layout && en->record.layout != RECORD_DEFERRED &&
+            !(next && next->layout == en->record.layout) &&
             c->change->nreleased < NAME_TOUCHED_MAX)
                 c->change->released[c->change->nreleased++] = en->record.layout;
         if (!entry_alive(en) || en->other ||

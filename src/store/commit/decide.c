@@ -120,11 +120,8 @@ static struct err *decide_put(struct committer *c, struct commit_op *op)
                 if (!wins)
                         return NULL;
         }
-        if (a->same_is_noop && !a->given && same_content(en, a, op->size)) {
-                decide_report(op, &en->record, old_version, true, false);
-                return NULL;
-        }
-        TRY(new_custom(c, en, a, false, &custom));
+        bool same = a->same_keeps_version && !a->given && a->keep == VERSIONS_OFF && same_content(en, a, op->size);
+        TRY(new_custom(c, en, a, same, &custom));
         if (a->rewrites)
                 keeping = (struct keeping){ .to = NULL };
         else
@@ -135,7 +132,7 @@ static struct err *decide_put(struct committer *c, struct commit_op *op)
         int64_t now = clock_wall_ns();
         struct record r = { .stamp = a->given ? a->stamp : entry_stamp(c, en),
                             .epoch = a->given ? a->epoch : epoch_of(c),
-                            .version = a->given || (dated && a->version) ? a->version : a->versioned ? old_version + 1 : 0,
+                            .version = a->given || (dated && a->version) ? a->version : a->versioned ? old_version + !same : 0,
                             .marker = a->marker,
                             .has_id = a->given || dated ? a->has_id : a->keep == VERSIONS_ON,
                             .born = a->born,
@@ -165,6 +162,7 @@ static struct err *decide_put(struct committer *c, struct commit_op *op)
         decide_keep_apply(c, op, en, &keeping);
         entry_set(c, en, &r, op->small);
         decide_report(op, &r, old_version, false, replaced);
+        op->result.same = same;
         op->happened = true;
         return NULL;
 }

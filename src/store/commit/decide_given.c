@@ -23,7 +23,7 @@ static bool was_let_go(const struct commit_op *op, const struct entry *en)
 bool decide_given_wins(struct committer *c, struct commit_op *op, struct entry *en, struct stamp stamp, uint64_t epoch)
 {
         int order = en->present ? stamp_cmp(stamp, en->record.stamp) : 1;
-        bool again = op->attrs && op->attrs->again && entry_alive(en);
+        bool again = op->attrs && entry_alive(en) && (op->attrs->again || en->record.layout == RECORD_DEFERRED);
         if (order > 0 || (order == 0 && (en->record.moved || again)) || was_let_go(op, en)) /* it came back, or is made anew */
                 return true;
         decide_report(op, &en->record, en->record.version, order == 0, false);

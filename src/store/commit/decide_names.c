@@ -101,7 +101,7 @@ static struct record record_of(const struct obj_meta *m)
                             .cksum_type = m->cksum_type,
                             .custom = m->custom };
         r.size = record_alive(&r) ? m->size : 0;
-        r.layout = record_alive(&r) ? m->layout : 0;
+        r.layout = !record_alive(&r) ? 0 : m->deferred ? RECORD_DEFERRED : m->layout;
         str_copy(r.cksum, sizeof r.cksum, m->cksum);
         return r;
 }

@@ -424,12 +424,12 @@ static void test_same(void **state)
                 { "two", CKSUM_XXHASH, STR("0123456789abcdef"), true, false },
         };
         for (unsigned i = 0; i < ARRAY_LEN(rows); i++) {
-                struct put_attrs a = { .cksum_type = rows[i].type, .cksum = rows[i].cksum, .versioned = true, .same_is_noop = rows[i].ask };
+                struct put_attrs a = { .cksum_type = rows[i].type, .cksum = rows[i].cksum, .versioned = true, .same_keeps_version = rows[i].ask };
                 struct put_result r;
                 assert_ok(test_put(t.s, "k", STR("one")));
                 uint64_t before = test_version(t.s, "k");
                 assert_ok(test_put_attrs(t.s, "k", str_of(rows[i].data), &a, &r));
-                assert_int_equal(r.noop, rows[i].same);
+                assert_int_equal(r.same, rows[i].same);
                 assert_int_equal(test_version(t.s, "k"), before + !rows[i].same);
         }
         test_store_end(&t);

@@ -184,6 +184,7 @@ struct err *store_losses_mended(struct store *s, uint64_t losses)
                 return NULL;
         memcpy(p.mended, p.absent, sizeof p.mended);
         p.nmended = p.nabsent;
+        p.doubt = 0;
         store__set_withdraw(s);
         TRY(peers__publish(s, &p));
         bool declared_lost = !atomic_load(&s->may_return);

@@ -70,6 +70,19 @@ struct err *peers__load_outdated(struct mountpath *mp, struct peers *p)
         return NULL;
 }
 
+static struct err *load_trust(struct mountpath *mp, struct peers *p)
+{
+        AUTO_RECORDS_VALUE struct records_value running = { STR_NONE, NULL }, doubt = { STR_NONE, NULL };
+        struct err *e = records_get(mp->records, RECORDS_META, STR("running"), &running);
+        p->running |= !e;
+        if (!e || e->code == ERR_NOT_FOUND)
+                e = records_get(mp->records, RECORDS_META, STR("doubt"), &doubt);
+        struct buf_reader r = buf_reader_of(doubt.data);
+        if (!e && !p->doubt)
+                p->doubt = buf_get_u64(&r);
+        return err_code(e) == ERR_NOT_FOUND ? NULL : e;
+}
+
 static struct err *load_one(struct mountpath *mp, struct peers *p, char (*known)[32], unsigned *nknown,
                             unsigned *nwith_peers)
 {
@@ -92,6 +105,7 @@ static struct err *load_one(struct mountpath *mp, struct peers *p, char (*known)
                 TRY(get_ids(mp, STR("absent"), p->mended, &p->nmended, &found));
         TRY(get_ids(mp, STR("mixed"), unused, &nunused, &mixed));
         p->mixed |= mixed;
+        TRY(load_trust(mp, p));
         return peers__load_outdated(mp, p);
 }
 
@@ -128,7 +142,7 @@ struct err *peers__load(struct store *s, struct peers *ret)
 
 uint64_t peers__losses(const struct peers *p)
 {
-        uint64_t sum = 0;
+        uint64_t sum = p->doubt;
         for (unsigned i = 0; i < p->nabsent; i++)
                 if (!has((char(*)[32])(uintptr_t)p->mended, p->nmended, p->absent[i]))
                         sum += hash_xxh64(p->absent[i], strlen(p->absent[i]), 0) | 1;
@@ -157,6 +171,8 @@ struct err *peers__save(struct store *s, const struct peers *p)
                 { RECORDS_META, STR("absent"), buf_str(&absent_ids), p->nabsent == 0 },
                 { RECORDS_META, STR("mended"), buf_str(&mended_ids), false },
                 { RECORDS_META, STR("outdated"), buf_str(&outdated_ids), p->noutdated == 0 },
+                { RECORDS_META, STR("running"), STR(""), false },
+                { RECORDS_META, STR("doubt"), { (const char *)&p->doubt, sizeof p->doubt }, p->doubt == 0 },
                 { RECORDS_META, STR("mixed"), STR(""), !p->mixed }
         };
         for (unsigned i = 0; i < s->nmp; i++)

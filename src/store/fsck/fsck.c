@@ -121,7 +121,9 @@ static struct err *open_disk(struct fsck *f, struct fsck_disk *d)
         d->lossy = d->lacks != LACKS_NOTHING;
         if (d->lossy && f->mode != FSCK_REBUILD)
                 fsck_say(f, "%s: metadata records were lost before; --rebuild rebuilds them from the data files", d->path);
-        return fsck_open_records(d);
+        TRY(fsck_open_records(d));
+        bool incomplete = f->mode == FSCK_REBUILD || (f->mode != FSCK_CHECK && (d->fresh || d->lossy));
+        return d->records && incomplete ? fsck_note_doubt(d) : NULL;
 }
 
 static void close_disk(struct fsck_disk *d)

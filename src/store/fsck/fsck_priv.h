@@ -95,6 +95,8 @@ MUST_CHECK struct err *fsck_open_quarantine(struct fsck_disk *d);
 /* Records are lacking from now on: noted before anything is taken away, so that whoever comes later, after whatever end of
  * this run, does not take their contents for garbage. */
 MUST_CHECK struct err *fsck_note_loss(struct fsck_disk *d);
+/* Has the node compare its records with those of other targets, as after store_doubt(). */
+MUST_CHECK struct err *fsck_note_doubt(struct fsck_disk *d);
 /* Copies a row into quarantine/ and removes it. */
 MUST_CHECK struct err *fsck_quarantine_row(struct fsck_disk *d, enum records_family family, struct str key,
                                            struct str value);

@@ -65,6 +65,17 @@ struct err *fsck_put_row_unsynced(struct fsck_disk *d, enum records_family famil
         return write_rows(d, &(struct commit_row){ family, key, value, false }, 1, false);
 }
 
+struct err *fsck_note_doubt(struct fsck_disk *d)
+{
+        uint64_t id = random_u64() | 1;
+        const struct commit_row rows[] = {
+                { RECORDS_META, STR("doubt"), { (const char *)&id, sizeof(id) }, false },
+                { RECORDS_META, STR("running"), STR(""), false }, /* the next start begins an epoch */
+        };
+
+        return fsck_write_rows(d, rows, ARRAY_LEN(rows));
+}
+
 struct err *fsck_quarantine_row(struct fsck_disk *d, enum records_family family, struct str key, struct str value)
 {
         AUTO_BUF struct buf b = BUF_INIT;
@@ -83,6 +94,8 @@ struct err *fsck_quarantine_row(struct fsck_disk *d, enum records_family family,
                 { family, key, STR_NONE, true },
                 { RECORDS_META, STR("mixed"), STR(""), false }, /* another mountpath may have a copy: the next start looks on all */
         };
+        if (family == RECORDS_OBJECTS)
+                TRY(fsck_note_doubt(d));
         TRY(fsck_write_rows(d, rows, family == RECORDS_OBJECTS ? 2 : 1));
         d->fsck->report.repaired++;
         return NULL;

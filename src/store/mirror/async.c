@@ -97,7 +97,7 @@ bool mirror__commit_async(struct mp_set *set, struct mountpath *home, struct com
         struct mirror_number number = mirror__number(set, op->key.bid);
         if (number.most <= 1)
                 return store__commit_async(home, op);
-        if (number.want != number.most || number.want > set->n || op->attrs->same_is_noop || op->attrs->keep != VERSIONS_OFF)
+        if (number.want != number.most || number.want > set->n || op->attrs->same_keeps_version || op->attrs->keep != VERSIONS_OFF)
                 return false; /* the way that may wait can do these */
         uint64_t digest = obj_key_digest(&op->key);
         struct following *f = calloc(1, sizeof *f);

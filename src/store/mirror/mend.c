@@ -271,7 +271,7 @@ struct err *mirror__check(struct mountpath *mp, const struct obj_key *key)
         AUTO_BUF struct buf b = BUF_INIT;
         struct record r;
         TRY(store__record_here(mp, key, &b, &r));
-        return verify(mp, key, &r);
+        return r.layout == RECORD_DEFERRED ? err_static(ERR_NOT_FOUND) : verify(mp, key, &r);
 }
 
 struct err *mirror__mend(struct mp_set *set, struct mountpath *mp, const struct obj_key *key)

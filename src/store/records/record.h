@@ -20,6 +20,8 @@ enum record_where {
         RECORD_FILE,   /* content file `id` */
         RECORD_CHUNKS, /* content files `chunks`, in order */
 };
+/* Stands for obj_meta.deferred. No slices have this id, because its shape is 0. */
+#define RECORD_DEFERRED UINT64_C(128)
 struct record {
         bool tombstone; /* deleted; kept while an older copy may come back */
         bool moved;     /* handed to another node: where is EMPTY, whatever the size */
@@ -32,7 +34,7 @@ struct record {
         /* Replicated buckets: see struct obj_meta. */
         uint64_t revision_epoch;
         bool unconfirmed, backup;
-        uint64_t layout;
+        uint64_t layout; /* or RECORD_DEFERRED */
         uint64_t version, size;
         int64_t mtime_ns, atime_ns;
         enum cksum_type cksum_type;

@@ -275,13 +275,13 @@ static void test_single_and_subset(void **state)
         cleanup_finds(0); /* parts that were not listed, and the former object, are gone */
         check_object("x", (struct piece[]){ { 2, 20000 }, { 4, 40000 } }, 2, 2);
 
-        /* The same content again changes nothing, and ends the upload. */
-        attrs.same_is_noop = true;
+        /* The same content again keeps its version, and ends the upload. */
+        attrs.same_keeps_version = true;
         assert_ok(store_upload_create(store, &key, STR_NONE, id));
         assert_ok(try_part("x", id, 2, 2, 20000));
         assert_ok(try_part("x", id, 4, 4, 40000));
         assert_ok(store_upload_complete(store, &key, str_of(id), two, 2, &attrs, &r));
-        assert_true(r.noop);
+        assert_true(r.same);
         assert_err(store_upload_abort(store, &key, str_of(id)), ERR_UPLOAD_NOT_FOUND);
         settle_trash();
         check_object("x", (struct piece[]){ { 2, 20000 }, { 4, 40000 } }, 2, 2);

@@ -1,0 +1,97 @@
+/* flow/replica/sources.c: see sources.h. */
+#include "flow/replica/sources.h"
+
+#include "flow/own/ask.h"
+
+#define LOOKUP_WAIT_NS (2 * NS_PER_SEC)
+
+static bool is_other_target(const struct snapshot *s, const struct cluster_member *m)
+{
+        return m->target[0] != '\0' && !flow__is_self(s, m->target);
+}
+
+/* Finds the target's row of a version. The head is read twice, because the version may change places
+ * between the calls. NOT_FOUND. */
+static struct err *locate(struct node *n, const struct cluster_member *at, const struct parcel *row,
+                          struct arena *a, struct parcel *ret)
+{
+        char memory[OBJECT_KEY_MAX];
+        struct str name = object_name_of(row->name);
+        const struct str keys[] = { name, object_version_key(name, row->meta.born, memory), name };
+        for (size_t i = 0; i < ARRAY_LEN(keys); i++) {
+                TRY(flow__peer_record(n, at, row->bid, keys[i], 0, clock_mono_ns() + LOOKUP_WAIT_NS,
+                                      a, ret));
+                if (!ret->absent && flow__is_same_data(&ret->meta, &row->meta))
+                        return NULL;
+        }
+        return err_static(ERR_NOT_FOUND);
+}
+
+static struct err *try_source(struct node *n, const struct cluster_member *at,
+                              const struct parcel *row, use_source_fn *fn, void *arg)
+{
+        AUTO_ARENA struct arena a;
+        struct parcel there;
+        arena_init(&a, 4096, 0);
+        TRY(locate(n, at, row, &a, &there));
+        return fn(arg, at, &there);
+}
+
+struct err *flow__try_sources(struct node *n, const struct parcel *row, use_source_fn *fn,
+                              void *arg)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        const struct bucket *b = snapshot_bucket_by_id(s, row->bid);
+        AUTO_FREE bool *holds = calloc(s->member_count, sizeof(*holds));
+        if (holds == NULL)
+                return err_static(ERR_NO_MEMORY);
+        if (b != NULL)
+                flow__mark_holders(s, b, snapshot_digest(b, row->name), holds);
+        for (unsigned round = 0; round < 2; round++) {
+                for (unsigned i = 0; i < s->member_count; i++) {
+                        const struct cluster_member *m = &s->members[i];
+                        if (holds[i] != (round == 0) || !m->up || !is_other_target(s, m))
+                                continue;
+                        struct err *e = try_source(n, m, row, fn, arg);
+                        if (e == NULL || e->code == ERR_NO_SPACE)
+                                return e;
+                        err_free(e);
+                }
+        }
+        return err_new(ERR_UNAVAILABLE, "no target that responds has the data of this version");
+}
+
+static struct err *verify(void *node, const struct cluster_member *at, const struct parcel *there)
+{
+        AUTO_ARENA struct arena a;
+        struct parcel after;
+        arena_init(&a, 4096, 0);
+        AUTO_ERR struct err *e = flow__check_row(node, at, there->bid, there->name, &a);
+        TRY(locate(node, at, there, &a, &after));
+        bool lacks = err_code(e) == ERR_CORRUPT || err_code(e) == ERR_NOT_FOUND;
+        return lacks && str_eq(after.name, there->name) ? err_static(ERR_NOT_FOUND) : NULL;
+}
+
+bool flow__data_is_lost(struct node *n, const struct parcel *row)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        AUTO_ARENA struct arena a;
+        struct survey census;
+        arena_init(&a, 4096, 0);
+        const struct bucket *b = snapshot_bucket_by_id(s, row->bid);
+        if (b == NULL || b->coding.id != 0) /* the old slices may still have the data */
+                return false;
+        AUTO_ERR struct err *unknown = flow__survey(n, s, b, &STR(""), 1, NULL, false, &a, &census);
+        for (unsigned i = 0; i < s->member_count && unknown == NULL; i++) {
+                const struct cluster_member *m = &s->members[i];
+                const struct replica_report *r = flow__report_from(&census, 0, m->target);
+                if (m->target[0] != '\0' && (r == NULL || r->disk_away))
+                        return false;
+                if (!is_other_target(s, m))
+                        continue;
+                AUTO_ERR struct err *e = try_source(n, m, row, verify, n);
+                if (err_code(e) != ERR_NOT_FOUND)
+                        return false;
+        }
+        return unknown == NULL;
+}

@@ -1,0 +1,21 @@
+/* flow/replica/sources.h (inside flow): finding the data of a version on other targets.
+ *
+ * A target may have it under another key or stamp, because its copy of the name is older or newer.
+ * Threads: workers. */
+#ifndef ORLOP_FLOW_REPLICA_SOURCES_H
+#define ORLOP_FLOW_REPLICA_SOURCES_H
+
+#include "flow/replica/calls.h"
+
+/* Uses the data that the target `at` has in its row `there`. */
+typedef struct err *use_source_fn(void *arg, const struct cluster_member *at,
+                                  const struct parcel *there);
+/* Calls fn for each other target that has a record of the row's version, holders first, until it
+ * succeeds. NO_SPACE ends the search. UNAVAILABLE: no call succeeded. */
+MUST_CHECK struct err *flow__try_sources(struct node *n, const struct parcel *row,
+                                         use_source_fn *fn, void *arg);
+/* Whether no other target can have intact data of the version: all of them respond, and have all
+ * disks that may come back. */
+bool flow__data_is_lost(struct node *n, const struct parcel *row);
+
+#endif
