@@ -134,11 +134,22 @@ static struct err *handle_new_epoch(struct rpc_req *rq)
         return rpc_reply_json(rq, json_object());
 }
 
+/* If the target is this node, the next primary gets the next report. */
+static struct err *take_report(struct many *m, const char *reporter, struct str target)
+{
+        bool self;
+        TRY(cluster__exclude(m, reporter, target, &self));
+        if (!self)
+                return NULL;
+        log_warn("node %s cannot write to this node, which therefore hands over the primary role", reporter);
+        return cluster__hand_over(m);
+}
+
 struct err *cluster_report_unreachable(struct cluster *c, const char *target)
 {
         struct rpc_peer p;
         if (c->many != NULL && cluster__many_leads(c->many))
-                return cluster__exclude(c->many, c->id.member, str_of(target));
+                return take_report(c->many, c->id.member, str_of(target));
         if (c->many == NULL || !cluster__leader_peer(c, &p))
                 return err_new(ERR_UNAVAILABLE, "no primary is known");
         AUTO_JSON json_t *in = json_pack("{s:s}", "target", target);
@@ -152,7 +163,7 @@ static struct err *handle_unreachable(struct rpc_req *rq)
         if (!cluster__many_leads(m))
                 return cluster__not_leader(m, rq);
         TRY(rpc_read_json(rq, &j));
-        TRY(cluster__exclude(m, rq->peer_id, json_str(json_object_get(j, "target"))));
+        TRY(take_report(m, rq->peer_id, json_str(json_object_get(j, "target"))));
         return rpc_reply_json(rq, json_object());
 }
 

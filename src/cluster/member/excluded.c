@@ -14,7 +14,6 @@
 
 #define FIRST_NS (30 * NS_PER_SEC) /* doubled each time that the same node fails again soon */
 #define LONGEST_NS (600 * NS_PER_SEC)
-#define TRANSFER_NS (3 * NS_PER_SEC)
 #define TARGETS_MIN 3u /* two are left for writes */
 
 bool cluster__is_excluded(struct many *m, const char *member)
@@ -33,17 +32,6 @@ static bool may_exclude(const struct snapshot *s)
         return s->placement.n >= TARGETS_MIN;
 }
 
-/* The primary cannot declare itself down. */
-static struct err *hand_over(struct many *m)
-{
-        uint64_t voters[RAFT_VOTERS_MAX];
-        int64_t deadline = clock_mono_ns() + TRANSFER_NS;
-        if (cluster__many_voting(m, voters) > 1)
-                return engine_transfer(m->engine, 0, deadline);
-        uint64_t next = cluster__heir_next(m->c);
-        return next != 0 ? cluster__heir_lead(m, next, deadline) : err_new(ERR_CONFLICT, "no other proxy can become the primary");
-}
-
 /* Returns for how long, or 0 if a node is excluded already. */
 static int64_t begin_exclusion(struct many *m, const char *member)
 {
@@ -58,30 +46,18 @@ static int64_t begin_exclusion(struct many *m, const char *member)
         return m->excluded.length_ns;
 }
 
-struct err *cluster__exclude(struct many *m, const char *reporter, struct str target)
+struct err *cluster__exclude(struct many *m, const char *reporter, struct str target, bool *ret_self)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(m->c);
         const struct cluster_member *x = snapshot_member(s, target);
         if (x == NULL || !may_exclude(s))
                 return err_new(ERR_CONFLICT, "another node is down, or too few targets would be left");
-        if (strcmp(x->id, s->member_id) == 0) { /* the next primary gets the next report */
-                log_warn("node %s cannot write to this node, which therefore hands over the primary role", reporter);
-                return hand_over(m);
-        }
-        int64_t length_ns = begin_exclusion(m, x->id);
+        *ret_self = strcmp(x->id, s->member_id) == 0;
+        int64_t length_ns = *ret_self ? 0 : begin_exclusion(m, x->id);
         if (length_ns > 0)
                 log_warn("node %s cannot write to target %s, which is taken out of service for %lld s: check its disks and its "
                          "network", reporter, x->target, (long long)(length_ns / NS_PER_SEC));
         return NULL;
-}
-
-struct err *cluster_withdraw(struct cluster *c, bool out)
-{
-        struct many *m = c->many;
-        if (m == NULL)
-                return NULL;
-        atomic_store(&m->withdrawn, out);
-        return out && atomic_load(&m->led) ? hand_over(m) : NULL;
 }
 
 bool cluster_keeps_state_in(struct cluster *c, const char *path)

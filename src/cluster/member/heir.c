@@ -9,12 +9,14 @@
 #include "cluster/member/member.h"
 #include "cluster/state/instance.h"
 #include "cluster/state/state.h"
+#include "cluster/unreachable.h"
 #include "os/clock.h"
 
 #include <stdio.h>
 
 #define INHERIT_WAIT_NS (5 * NS_PER_SEC)
 #define LOOK_NS (20 * NS_PER_MS)
+#define TRANSFER_NS (3 * NS_PER_SEC)
 #define OLDER_NS (2 * NS_PER_SEC)
 
 /* Of those that may be elected the one with the largest digest: clients of the wire expect that. */
@@ -130,4 +132,23 @@ void cluster__heir_inherits(struct many *m)
                 e = next && is_there(m, next) ? cluster__heir_lead(m, next, deadline) : NULL;
         }
         log_err(LOG_WARN, LOG_FOLDER, e, "the other proxy did not become the only voter: the cluster may have no primary until this node is back");
+}
+
+struct err *cluster__hand_over(struct many *m)
+{
+        uint64_t voters[RAFT_VOTERS_MAX];
+        int64_t deadline = clock_mono_ns() + TRANSFER_NS;
+        if (cluster__many_voting(m, voters) > 1)
+                return engine_transfer(m->engine, 0, deadline);
+        uint64_t next = cluster__heir_next(m->c);
+        return next != 0 ? cluster__heir_lead(m, next, deadline) : err_new(ERR_CONFLICT, "no other proxy can become the primary");
+}
+
+struct err *cluster_withdraw(struct cluster *c, bool out)
+{
+        struct many *m = c->many;
+        if (m == NULL)
+                return NULL;
+        atomic_store(&m->withdrawn, out);
+        return out && atomic_load(&m->led) ? cluster__hand_over(m) : NULL;
 }

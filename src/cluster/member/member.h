@@ -327,7 +327,10 @@ int64_t cluster__clock_now(struct many *m);
 
 /* Whether the primary ignores this node's heartbeats. */
 bool cluster__is_excluded(struct many *m, const char *member);
-/* At the primary: acts on a node's report that it cannot write to a target. CONFLICT: the cluster needs that target. */
-MUST_CHECK struct err *cluster__exclude(struct many *m, const char *reporter, struct str target);
+/* At the primary: acts on a node's report that it cannot write to a target. CONFLICT: the cluster needs that target.
+ * *ret_self: the target is this node, which cannot declare itself down. */
+MUST_CHECK struct err *cluster__exclude(struct many *m, const char *reporter, struct str target, bool *ret_self);
+/* heir.c: makes any other proxy the primary. */
+MUST_CHECK struct err *cluster__hand_over(struct many *m);
 
 #endif
