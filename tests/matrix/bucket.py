@@ -24,6 +24,7 @@ class Stage:
     stable: bool = False  # nothing is missing or moving, so a read settles an uncertain write
     lists: bool = True  # False: lists may answer 503 in every bucket
     full: bool = False  # a write that is no delete may get 507, and then has no effect
+    sick: bool = False  # 500 is a violation, but is retried, so that the key is still checked
     brief: bool = False  # it ends by itself, so the writes come before the first comparison
 
 
@@ -92,7 +93,9 @@ class Bucket:
 
     def is_unavailable(self, key: Key | None, response: Response) -> bool:
         if response.status == 500:
-            return key is not None and key.may_be_corrupt
+            if self.stage.sick:
+                self.fail(None, "500 instead of a failover or 503", str(response))
+            return self.stage.sick or key is not None and key.may_be_corrupt
         return response.status == UNAVAILABLE
 
     def lacks_space(self, what: str, response: Response) -> bool:

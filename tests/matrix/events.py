@@ -127,7 +127,7 @@ def disk_hung(w: World) -> Steps:
 
 def disk_emptied(w: World) -> Steps:
     sick.empty(w.disk)
-    yield Stage("disk emptied", DISK)
+    yield Stage("disk emptied", DISK, sick=True)
     sick.return_disks(w.cluster, w.victim, replace=True)
 
 
@@ -135,7 +135,7 @@ def metadata_damaged(w: World) -> Steps:
     take_down(w, kill=False)
     sick.damage_metadata(w.disk, w.cluster.rng)
     bring_up(w)
-    yield Stage("metadata damaged", DISK)
+    yield Stage("metadata damaged", DISK, sick=True)
     sick.return_disks(w.cluster, w.victim, replace=True)
 
 

@@ -156,16 +156,17 @@ static struct err *arrange_one(struct walk *w, struct mp_set *set, struct mountp
 }
 
 /* Admits the copies that the mountpaths of a key lack. A move within one file system takes no space. */
-static struct err *take_space(struct mp_set *set, struct mountpath *from, struct str k, const struct obj_key *key,
-                              const struct record *r)
+static struct err *take_space(const struct walk *w, struct mp_set *set, struct mountpath *from, struct str k,
+                              const struct obj_key *key, const struct record *r)
 {
         struct mountpath *at[MIRROR_MAX];
         struct record there;
+        bool adds_copies = w->from.n > 0; /* store_mirror() */
         if (!record_alive(r) || r->size == 0 || r->layout != 0)
                 return NULL;
         unsigned n = mirror__places(set, obj_key_digest(key), MAX(mirror__number(set, key->bid).want, 1u), at);
         for (unsigned i = 0; i < n; i++)
-                if (at[i] != from && (n > 1 || at[i]->dev != from->dev) && !brief_of(at[i], k, &there))
+                if (at[i] != from && (adds_copies || at[i]->dev != from->dev) && !brief_of(at[i], k, &there))
                         TRY(store__space_take(at[i], r->size));
         return NULL;
 }
@@ -187,7 +188,7 @@ static struct err *visit(struct walk *w, struct mountpath *mp, struct str k, str
         struct mp_set *set = store__set_enter(w->store);
         struct mountpath *chosen = store__set_choose(set, obj_key_digest(&key));
         bool mirrored = r.copy || mirror__number(set, key.bid).most > 1;
-        struct err *e = chosen != mp || mirrored ? take_space(set, mp, k, &key, &r) : NULL;
+        struct err *e = chosen != mp || mirrored ? take_space(w, set, mp, k, &key, &r) : NULL;
         if (e) {
                 store__set_leave(set);
                 return e;
