@@ -33,6 +33,7 @@
 #include "jobs/kinds/withdraw.h"
 #include "jobs/table.h"
 #include "os/clock.h"
+#include "os/missing.h"
 #include "os/notify.h"
 #include "os/egress.h"
 #include "os/sandbox.h"
@@ -455,6 +456,17 @@ static struct err *enter_sandbox(const struct settings *s, struct sandbox_result
         return err_wrap(sandbox_enter(&o, ret), "enter the sandbox (--sandbox off disables it)");
 }
 
+static void log_missing_features(const struct settings *s)
+{
+        const struct missing *m;
+        missing_probe_kernel();
+        for (unsigned i = 0; i < s->ndirs; i++)
+                missing_probe_dir(s->dirs[i].p);
+        for (unsigned i = 0; (m = missing_at(i)) != NULL; i++)
+                if (!m->minor || s->etl.n > 0)
+                        log_warn("%s. %s", m->text, m->advice);
+}
+
 /* Any disk that is left has what this node is. */
 static struct err *find_home(struct service *v)
 {
@@ -486,6 +498,7 @@ static struct err *start(struct service *v, struct settings *s)
         TRY(start_log(v));
         log_info("sandbox: running programs is %s, writing outside the permitted directories is %s",
                  sandbox.calls ? "forbidden" : "not forbidden", sandbox.writes ? "forbidden" : "not forbidden");
+        log_missing_features(v->set);
         if (files < 1024)
                 log_warn("only %lu open files are allowed (ulimit -n): few connections can be served", (unsigned long)files);
         TRY(starting_begin());

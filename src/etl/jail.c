@@ -14,6 +14,7 @@
 #include <linux/filter.h>
 #include <linux/landlock.h>
 #include <linux/seccomp.h>
+#include <mntent.h>
 #include <sched.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -23,6 +24,7 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -98,8 +100,41 @@ static struct err *show_link(const char *path, const char *at)
         return symlink(to, at) == 0 || errno == EEXIST ? NULL : err_sys(errno, "%s", at);
 }
 
+/* Adds flags to one mount. Its present restrictions are repeated, because a user namespace cannot lift them. */
+static int restrict_mount(const char *at, unsigned long flags)
+{
+        struct statvfs now;
+        if (statvfs(at, &now) != 0)
+                return -1;
+        flags |= now.f_flag & (ST_RDONLY | ST_NOSUID | ST_NODEV | ST_NOEXEC); /* these equal the MS_ flags */
+        return mount(NULL, at, NULL, MS_REMOUNT | MS_BIND | flags, NULL);
+}
+
+/* Adds flags to a mount and to all mounts below it. Before Linux 5.12, that takes a call for each. */
+static struct err *restrict_mounts(const char *at, unsigned long flags)
+{
+        struct mount_attr a = { .attr_set = flags }; /* the four MS_ flags above equal the MOUNT_ATTR_ flags */
+        char top[PATH_MAX_HERE];
+        if (syscall(SYS_mount_setattr, AT_FDCWD, at, AT_RECURSIVE, &a, sizeof(a)) == 0)
+                return NULL;
+        if (realpath(at, top) == NULL || restrict_mount(top, flags) != 0)
+                return err_sys(errno, "restricting the mount");
+        FILE *mounts = setmntent("/proc/self/mounts", "re");
+        if (mounts == NULL)
+                return err_sys(errno, "/proc/self/mounts");
+        struct err *e = NULL;
+        size_t n = strlen(top);
+        /* ENOENT and EINVAL mean that another mount covers this one. */
+        for (const struct mntent *m; e == NULL && (m = getmntent(mounts)) != NULL;)
+                if (strncmp(m->mnt_dir, top, n) == 0 && m->mnt_dir[n] == '/' && restrict_mount(m->mnt_dir, flags) != 0 &&
+                    errno != ENOENT && errno != EINVAL)
+                        e = err_sys(errno, "restricting the mount %s", m->mnt_dir + strlen(NEW_ROOT));
+        endmntent(mounts);
+        return e;
+}
+
 /* Has a path of the old root be seen in the new one; one that is absent is passed over. */
-static struct err *show(const char *path, uint64_t attributes)
+static struct err *show(const char *path, unsigned long flags)
 {
         char at[PATH_MAX_HERE + sizeof(NEW_ROOT)];
         struct stat st;
@@ -111,11 +146,9 @@ static struct err *show(const char *path, uint64_t attributes)
                 return show_link(path, at);
         if (S_ISDIR(st.st_mode) ? mkdir(at, 0755) != 0 && errno != EEXIST : mknod(at, S_IFREG | 0644, 0) != 0 && errno != EEXIST)
                 return err_sys(errno, "%s", at);
-        struct mount_attr a = { .attr_set = attributes };
-        if (mount(path, at, NULL, MS_BIND | MS_REC, NULL) != 0 ||
-            syscall(SYS_mount_setattr, AT_FDCWD, at, AT_RECURSIVE, &a, sizeof(a)) != 0)
+        if (mount(path, at, NULL, MS_BIND | MS_REC, NULL) != 0)
                 return err_sys(errno, "bind-mounting %s", path);
-        return NULL;
+        return err_wrap(restrict_mounts(at, flags), "bind-mounting %s", path);
 }
 
 static struct err *mount_memory(const char *at, const char *options)
@@ -128,7 +161,7 @@ static struct err *mount_memory(const char *at, const char *options)
 static struct err *make_devices(void)
 {
         for (size_t i = 0; i < ARRAY_LEN(devices); i++)
-                TRY(show(devices[i], MOUNT_ATTR_NOSUID | MOUNT_ATTR_NOEXEC));
+                TRY(show(devices[i], MS_NOSUID | MS_NOEXEC));
         TRY(mount_memory(NEW_ROOT "/dev/shm", "mode=1777,size=64m"));
         if (symlink("/proc/self/fd", NEW_ROOT "/dev/fd") != 0 || symlink("/proc/self/fd/0", NEW_ROOT "/dev/stdin") != 0 ||
             symlink("/proc/self/fd/1", NEW_ROOT "/dev/stdout") != 0 || symlink("/proc/self/fd/2", NEW_ROOT "/dev/stderr") != 0)
@@ -145,10 +178,10 @@ static struct err *make_root(const struct etl_jail *j)
         snprintf(options, sizeof(options), "mode=1777,size=%llu", (unsigned long long)j->scratch);
         TRY(mount_memory(NEW_ROOT "/tmp", options));
         for (size_t i = 0; i < ARRAY_LEN(system_paths); i++)
-                TRY(show(system_paths[i], MOUNT_ATTR_RDONLY | MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV));
+                TRY(show(system_paths[i], MS_RDONLY | MS_NOSUID | MS_NODEV));
         TRY(make_devices());
         for (struct str rest = j->see; rest.n > 0;)
-                TRY(show(str_cut(&rest, '\0').p, MOUNT_ATTR_RDONLY | MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV));
+                TRY(show(str_cut(&rest, '\0').p, MS_RDONLY | MS_NOSUID | MS_NODEV));
         if (mkdir(NEW_ROOT "/proc", 0755) != 0 ||
             mount("proc", NEW_ROOT "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL) != 0)
                 return err_sys(errno, "mounting /proc");
@@ -157,10 +190,9 @@ static struct err *make_root(const struct etl_jail *j)
 
 static struct err *change_root(void)
 {
-        struct mount_attr fixed = { .attr_set = MOUNT_ATTR_RDONLY };
         if (chdir(NEW_ROOT) != 0 || syscall(SYS_pivot_root, ".", ".") != 0 || umount2(".", MNT_DETACH) != 0 || chdir("/") != 0)
                 return err_sys(errno, "changing the root");
-        if (syscall(SYS_mount_setattr, AT_FDCWD, "/", 0, &fixed, sizeof(fixed)) != 0)
+        if (restrict_mount("/", MS_RDONLY) != 0)
                 return err_sys(errno, "making the root read-only");
         return NULL;
 }

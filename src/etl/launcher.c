@@ -5,7 +5,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/close_range.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -111,7 +110,7 @@ static NORETURN void serve(int fd)
         signal(SIGCHLD, SIG_IGN); /* nobody waits for wardens */
         if (fd != 3 && dup3(fd, 3, O_CLOEXEC) != 3)
                 _exit(1);
-        (void)syscall(SYS_close_range, 4, ~0u, 0);
+        closefrom(4);
         for (;;) {
                 struct err *e = etl__receive(3, INT64_MAX, message, sizeof(message), &n, fds);
                 if (e != NULL)

@@ -7,6 +7,7 @@
 
 #include "os/clock.h"
 #include "os/file.h"
+#include "os/missing.h"
 #include "os/sysinfo.h"
 
 /* JSON cannot hold bytes that are not UTF-8. */
@@ -15,6 +16,15 @@ static json_t *text_of(struct str s)
         AUTO_BUF struct buf b = BUF_INIT;
         buf_add_text(&b, s);
         return json_string(b.n > 0 && buf_cstr(&b) != NULL ? b.p : "");
+}
+
+static json_t *missing_features(void)
+{
+        json_t *list = json_array();
+        const struct missing *m;
+        for (unsigned i = 0; (m = missing_at(i)) != NULL; i++)
+                json_array_append_new(list, json_pack("{s:o, s:s, s:b}", "text", text_of(str_of(m->text)), "advice", m->advice, "minor", m->minor));
+        return list;
 }
 
 json_t *machine_facts(void)
@@ -27,10 +37,10 @@ json_t *machine_facts(void)
         (void)getrlimit(RLIMIT_NOFILE, &files);
         err_free(file_read_all(AT_FDCWD, "/proc/sys/kernel/random/boot_id", 64, &boot)); /* it may be hidden */
         struct str lines = buf_str(&boot);
-        return json_pack("{s:o, s:o, s:o, s:i, s:I, s:I, s:I, s:[]}", "host", text_of(str_of(name.nodename)), "kernel",
+        return json_pack("{s:o, s:o, s:o, s:i, s:I, s:I, s:I, s:o, s:[]}", "host", text_of(str_of(name.nodename)), "kernel",
                          text_of(str_of(name.release)), "boot_id", text_of(str_cut(&lines, '\n')), "cpus", (int)sysinfo_cpus(),
                          "memory", (json_int_t)sysinfo_memory_limit(), "open_files", (json_int_t)MIN(files.rlim_max, (rlim_t)INT32_MAX),
-                         "time_ns", (json_int_t)now, "dirs");
+                         "time_ns", (json_int_t)now, "missing", missing_features(), "dirs");
 }
 
 void machine_add_dir(json_t *facts, const char *path, const struct fs_usage *fs)

@@ -5,7 +5,7 @@
 #include "base/json.h"
 
 struct fs_usage;
-/* {host, kernel, boot_id, cpus, memory, open_files, time_ns, dirs: []}. open_files is the hard limit, to which the
+/* {host, kernel, boot_id, cpus, memory, open_files, time_ns, missing, dirs: []}. open_files is the hard limit, to which the
  * daemon raises its own. Null when out of memory. The caller json_decref()s. */
 json_t *machine_facts(void);
 /* Appends {path, type, file_system, size, available, inodes, inodes_free} to "dirs". Two directories with the same

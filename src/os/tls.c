@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
@@ -176,6 +177,25 @@ static struct err *load_server(const struct tls_ctx *c, SSL_CTX **ret)
         return e;
 }
 
+/* OpenSSL knows only where the distribution that built it keeps its CA certificates. Returns 1 on success. */
+static int trust_system(SSL_CTX *s)
+{
+        static const char *const bundles[] = {
+                "/etc/ssl/certs/ca-certificates.crt",                /* Debian, Ubuntu, Arch */
+                "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", /* RHEL, Fedora */
+                "/etc/pki/tls/certs/ca-bundle.crt",                  /* Amazon Linux, older RHEL */
+                "/etc/ssl/ca-bundle.pem",                            /* SUSE */
+                "/etc/ssl/cert.pem",
+        };
+        bool found = getenv(X509_get_default_cert_file_env()) != NULL || getenv(X509_get_default_cert_dir_env()) != NULL ||
+                     access(X509_get_default_cert_file(), R_OK) == 0 || access(X509_get_default_cert_dir(), X_OK) == 0;
+
+        for (size_t i = 0; !found && i < ARRAY_LEN(bundles); i++)
+                found = SSL_CTX_load_verify_file(s, bundles[i]) == 1;
+        ERR_clear_error();
+        return SSL_CTX_set_default_verify_paths(s);
+}
+
 static struct err *load_client(const struct tls_ctx *c, const char *ca_file, SSL_CTX **ret)
 {
         SSL_CTX *s = NULL;
@@ -184,7 +204,7 @@ static struct err *load_client(const struct tls_ctx *c, const char *ca_file, SSL
         TRY(os__ssl_ctx_new(true, &s));
         SSL_CTX_set_verify(s, c->insecure ? SSL_VERIFY_NONE : SSL_VERIFY_PEER, NULL);
         if (!c->insecure)
-                ok = ca_file ? SSL_CTX_load_verify_locations(s, ca_file, NULL) : SSL_CTX_set_default_verify_paths(s);
+                ok = ca_file ? SSL_CTX_load_verify_locations(s, ca_file, NULL) : trust_system(s);
         if (ok != 1) {
                 SSL_CTX_free(s);
                 return os__ssl_err(ERR_INVALID, ca_file ? ca_file : "certificate authorities");

@@ -191,10 +191,19 @@ static void check_ports(struct doctor *d, const json_t *ports)
         }
 }
 
+static void check_features(struct doctor *d, const json_t *missing)
+{
+        for (size_t i = 0; i < json_array_size(missing); i++) {
+                const json_t *m = json_array_get(missing, i);
+                doctor_say(d, is_true(m, "minor") ? DOCTOR_NOTE : DOCTOR_WARNING, "features", cli__field(m, "advice"), "%s", cli__field(m, "text"));
+        }
+}
+
 void doctor_check_machine(struct doctor *d, const json_t *machine)
 {
         check_dirs(d, json_object_get(machine, "dirs"));
         check_limits(d, machine);
+        check_features(d, json_object_get(machine, "missing"));
         if (is_true(machine, "clock_adrift"))
                 doctor_say(d, DOCTOR_WARNING, "clock", "Run a time service such as systemd-timesyncd or chrony.", "the clock is not synchronized");
         check_certificate(d, machine, "clients", "Install a new certificate, then run `orlop tls load`.");

@@ -8,6 +8,7 @@
 #include "os/clock.h"
 #include "os/file.h"
 #include "os/machine.h"
+#include "os/missing.h"
 
 struct run {
         struct cli *cli;
@@ -28,6 +29,9 @@ static struct err *add_dir(json_t *facts, const char *path)
 
 static void examine_machine(struct run *r, const struct cli_args *a)
 {
+        missing_probe_kernel();
+        for (unsigned i = 0; i < a->npos; i++)
+                missing_probe_dir(a->pos[i]);
         json_t *facts = machine_facts();
         char text[512];
         if (json_object_set_new(r->documents, "machine", facts) != 0) {
