@@ -25,7 +25,7 @@ foreach(library JANSSON:jansson:libjansson-dev XXHASH:libxxhash:libxxhash-dev IS
   endif()
 endforeach()
 if(ORLOP_PYTHON)
-  find_package(Python 3.11 COMPONENTS Interpreter Development.SABIModule)
+  find_package(Python 3.10 COMPONENTS Interpreter Development.Module ${SKBUILD_SABI_COMPONENT})
   if(NOT Python_FOUND)
     list(APPEND missing python3-dev)
   endif()

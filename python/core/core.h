@@ -6,7 +6,9 @@
 #define ORLOP_PYTHON_CORE_H
 
 #define PY_SSIZE_T_CLEAN
-#define Py_LIMITED_API 0x030b0000
+#ifndef ORLOP_FULL_PYTHON_API
+#define Py_LIMITED_API 0x030b0000 /* Use only functions that 3.10 has too: the wheel serves it. */
+#endif
 #include <Python.h>
 
 #include <stdbool.h>
