@@ -5,12 +5,19 @@ if(NOT ORLOP_ANY_COMPILER AND NOT CMAKE_C_COMPILER AND NOT DEFINED ENV{CC})
   message(FATAL_ERROR "Orlop cannot be built without a C compiler. On Debian or Ubuntu, install one with:\n"
                       "  sudo apt-get install gcc libc6-dev\n")
 endif()
-project(orlop VERSION 0.1.0 LANGUAGES C)
+project(orlop VERSION 0.2.0 LANGUAGES C)
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
 include(orlop)
 enable_testing()
-file(WRITE ${CMAKE_BINARY_DIR}/generated/orlop_version.h.in "#define ORLOP_VERSION \"@PROJECT_VERSION@\"\n")
-configure_file(${CMAKE_BINARY_DIR}/generated/orlop_version.h.in ${CMAKE_BINARY_DIR}/generated/orlop_version.h @ONLY)
+# The version names the commit, so a new commit configures the build again.
+execute_process(COMMAND sh ${CMAKE_SOURCE_DIR}/dist/version OUTPUT_VARIABLE version OUTPUT_STRIP_TRAILING_WHITESPACE
+                COMMAND_ERROR_IS_FATAL ANY)
+execute_process(COMMAND git -C ${CMAKE_SOURCE_DIR} rev-parse --absolute-git-dir OUTPUT_VARIABLE git_dir
+                OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)
+if(EXISTS ${git_dir}/logs/HEAD)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${git_dir}/logs/HEAD)
+endif()
+file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/generated/orlop_version.h CONTENT "#define ORLOP_VERSION \"@version@\"\n" @ONLY)
 include_directories(${CMAKE_BINARY_DIR}/generated)
 
 option(ORLOP_PYTHON "the module of the Python package and what it stands on, nothing else (pyproject.toml)" OFF)

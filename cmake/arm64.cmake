@@ -1,16 +1,6 @@
 # Cross-compiles for arm64 with Debian's gcc-aarch64-linux-gnu. Libraries are those of the tree ORLOP_ARM64_ROOT, programs
 # run by qemu-user. tests/arm64 makes the tree and uses both.
-set(CMAKE_SYSTEM_NAME Linux)
-set(CMAKE_SYSTEM_PROCESSOR aarch64)
+set(cpu aarch64)
 set(root $ENV{ORLOP_ARM64_ROOT})
-set(CMAKE_C_COMPILER aarch64-linux-gnu-gcc)
-set(CMAKE_SYSROOT ${root})
-set(CMAKE_FIND_ROOT_PATH ${root})
-set(CMAKE_FIND_ROOT_PATH_MODE_PROGRAM NEVER)
-set(CMAKE_FIND_ROOT_PATH_MODE_LIBRARY ONLY)
-set(CMAKE_FIND_ROOT_PATH_MODE_INCLUDE ONLY)
-set(CMAKE_FIND_ROOT_PATH_MODE_PACKAGE ONLY)
-set(CMAKE_LIBRARY_ARCHITECTURE aarch64-linux-gnu)
+include(${CMAKE_CURRENT_LIST_DIR}/sysroot.cmake)
 set(CMAKE_CROSSCOMPILING_EMULATOR qemu-aarch64-static -L ${root})
-set(ENV{PKG_CONFIG_SYSROOT_DIR} ${root})
-set(ENV{PKG_CONFIG_LIBDIR} ${root}/usr/lib/aarch64-linux-gnu/pkgconfig:${root}/usr/share/pkgconfig)

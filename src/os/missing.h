@@ -12,6 +12,7 @@ struct missing {
         bool minor; /* it affects only a feature that is off by default */
 };
 
+/* Checks /proc, seccomp, Landlock, asynchronous I/O and user namespaces. */
 void missing_probe_kernel(void);
 /* Creates an unnamed file in the directory. A feature is reported only for the first directory
  * that lacks it. Other errors are left to the code that uses the directory. */

@@ -2,6 +2,11 @@
 orlop_packages: ""
 orlop_packages_state: present
 
+# A folder on this machine with the portable archives (build/package/out/portable). They are installed in
+# /usr/local, except on Debian hosts if orlop_packages is set.
+orlop_archives: ""
+orlop_use_archive: "{{ orlop_archives | length > 0 and (orlop_packages | length == 0 or ansible_facts.distribution != 'Debian') }}"
+
 # A list of {path, device}. A device without a file system is formatted with XFS, and is mounted at the path.
 # Without a device, the path is used as it is. If the list is empty, objects are stored in /var/lib/orlop.
 orlop_disks: []

@@ -14,10 +14,16 @@
       failed_when: orlop_on_disk.rc not in [0, 2]
 
     - name: "{{ disk.path }}: tools of XFS"
+      when: ansible_facts.pkg_mgr == 'apt'
       ansible.builtin.apt:
         name: xfsprogs
         update_cache: true
         cache_valid_time: 3600
+
+    - name: "{{ disk.path }}: tools of XFS, without apt"
+      when: ansible_facts.pkg_mgr != 'apt'
+      ansible.builtin.package:
+        name: xfsprogs
 
     - name: "{{ disk.path }}: XFS on an empty device"
       ansible.builtin.command:

@@ -15,7 +15,7 @@
 
 - name: Whether the service is new here
   ansible.builtin.stat:
-    path: /usr/bin/orlopd
+    path: "{{ '/usr/local' if orlop_use_archive | bool else '/usr' }}/bin/orlopd"
   register: orlop_program
 
 - name: Folder of its secrets

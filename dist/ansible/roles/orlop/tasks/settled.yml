@@ -2,6 +2,7 @@
   ansible.builtin.shell:
     cmd: |
       set -e
+      PATH=$PATH:/usr/local/bin
       ORLOP_TOKEN=$(orlop token make --key /etc/orlop/token.key --user ansible --admin --expires 10m)
       export ORLOP_TOKEN
       orlop --endpoint "$URL" --json cluster show

@@ -1,0 +1,25 @@
+name: release
+on:
+  push:
+    tags: ["v*"]
+permissions:
+  contents: write
+jobs:
+  release:
+    runs-on: ubuntu-latest
+    timeout-minutes: 150
+    container:
+      image: buildpack-deps:bookworm-scm # Debian with git, which the checkout requires
+      options: --privileged --init --volume /tmp
+    env: # The checkout belongs to another user than the container's.
+      GIT_CONFIG_COUNT: 1
+      GIT_CONFIG_KEY_0: safe.directory
+      GIT_CONFIG_VALUE_0: "*"
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - run: ./dev test
+      - run: ./dev release --publish
+        env:
+          GH_TOKEN: ${{ github.token }}

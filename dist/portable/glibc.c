@@ -1,0 +1,138 @@
+/* What Orlop and Debian 12's static libraries use and glibc 2.28 lacks. */
+#include <dirent.h>
+#include <dlfcn.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <pthread.h>
+#include <search.h>
+#include <spawn.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/random.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+#define NS_PER_SEC INT64_C(1000000000)
+
+char __libc_single_threaded; /* false is always safe */
+
+/* Static libraries refer to glibc's variables by copy relocations, which work neither in a shared
+ * library nor with Zig's stubs. dist/portable/make points the libraries to these instead. */
+FILE *portable_stdin, *portable_stdout, *portable_stderr;
+char *portable_progname;
+char **portable_environ; /* for uv_spawn() and uv_os_environ(), which nothing calls */
+const struct in6_addr portable_in6addr_any = IN6ADDR_ANY_INIT;
+
+static int (*glibc_clockwait)(pthread_cond_t *, pthread_mutex_t *, clockid_t,
+                              const struct timespec *);
+
+/* This runs before the constructors of the libraries. */
+__attribute__((constructor(101))) static void start(void)
+{
+        portable_stdin = stdin;
+        portable_stdout = stdout;
+        portable_stderr = stderr;
+        portable_progname = program_invocation_short_name;
+        portable_environ = environ;
+        *(void **)&glibc_clockwait = dlsym(RTLD_NEXT, "pthread_cond_clockwait");
+}
+
+pid_t gettid(void)
+{
+        return (pid_t)syscall(SYS_gettid);
+}
+
+void arc4random_buf(void *buffer, size_t size)
+{
+        for (size_t done = 0; done < size;) {
+                ssize_t n = getrandom((char *)buffer + done, size - done, 0);
+                if (n < 0 && errno != EINTR)
+                        abort(); /* as glibc does: there is no way to report it */
+                done += n > 0 ? (size_t)n : 0;
+        }
+}
+
+uint32_t arc4random(void)
+{
+        uint32_t value;
+        arc4random_buf(&value, sizeof(value));
+        return value;
+}
+
+/* Before glibc 2.30 this waits on the wall clock, as C++ programs there do, but only `clock` decides
+ * whether the time is up. It returns after a second at most, which callers treat as a spurious wakeup. */
+int pthread_cond_clockwait(pthread_cond_t *cond, pthread_mutex_t *mutex, clockid_t clock,
+                           const struct timespec *end)
+{
+        struct timespec now;
+        if (glibc_clockwait != NULL)
+                return glibc_clockwait(cond, mutex, clock, end);
+        if (clock_gettime(clock, &now) != 0)
+                return EINVAL;
+        int64_t left =
+                end->tv_sec > now.tv_sec ? NS_PER_SEC - now.tv_nsec : end->tv_nsec - now.tv_nsec;
+        if (end->tv_sec < now.tv_sec || left <= 0)
+                return ETIMEDOUT;
+        (void)clock_gettime(CLOCK_REALTIME, &now);
+        left += now.tv_nsec;
+        struct timespec wall = { now.tv_sec + left / NS_PER_SEC, left % NS_PER_SEC };
+        int result = pthread_cond_timedwait(cond, mutex, &wall);
+        return result == ETIMEDOUT ? 0 : result;
+}
+
+/* No open descriptor is above this. It allocates nothing, so it may run after fork(). */
+static int highest_descriptor(void)
+{
+        _Alignas(struct dirent64) char entries[4096] = { 0 };
+        int dir = open("/proc/self/fd", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        long highest = dir, n = -1;
+        while (dir >= 0 && (n = syscall(SYS_getdents64, dir, entries, sizeof(entries))) > 0) {
+                for (long at = 0; at < n;) {
+                        const struct dirent64 *entry = (void *)(entries + at);
+                        long fd = strtol(entry->d_name, NULL, 10);
+                        highest = fd > highest ? fd : highest;
+                        at += entry->d_reclen;
+                }
+        }
+        if (dir >= 0)
+                close(dir);
+        return n == 0 ? (int)highest : getdtablesize() - 1;
+}
+
+void closefrom(int first)
+{
+        for (int fd = highest_descriptor(); fd >= first; fd--)
+                close(fd);
+}
+
+/* This covers the descriptors that are open now. Orlop opens all of its own with O_CLOEXEC. */
+int posix_spawn_file_actions_addclosefrom_np(posix_spawn_file_actions_t *actions, int first)
+{
+        int problem = 0;
+        for (int fd = highest_descriptor(); fd >= first && problem == 0; fd--)
+                if (fcntl(fd, F_GETFD) == 0)
+                        problem = posix_spawn_file_actions_addclose(actions, fd);
+        return problem;
+}
+
+static _Thread_local struct walk {
+        void (*action)(const void *, VISIT, void *);
+        void *closure;
+} walk;
+
+static void visit(const void *node, VISIT which, int depth)
+{
+        (void)depth;
+        walk.action(node, which, walk.closure);
+}
+
+void twalk_r(const void *root, void (*action)(const void *, VISIT, void *), void *closure)
+{
+        struct walk outer = walk;
+        walk = (struct walk){ action, closure };
+        twalk(root, visit);
+        walk = outer;
+}

@@ -1,0 +1,62 @@
+"""./dev on a system without apt, the version, and the checks of a release. Nothing is built."""
+
+import os
+import re
+import shutil
+import subprocess
+
+import pytest
+
+from lib.orlop import ROOT
+
+GIT = "git -c user.name=test -c user.email=test@example.org -c commit.gpgsign=false"
+
+
+@pytest.fixture
+def tree(tmp_path):
+    shutil.copytree(ROOT / "dist", tmp_path / "dist")
+    for name in ("dev", "CMakeLists.txt", "pyproject.toml", ".gitattributes", ".gitignore"):
+        shutil.copy(ROOT / name, tmp_path)
+    return tmp_path
+
+
+def sh(tree, command, status=0):
+    done = subprocess.run(command, shell=True, cwd=tree, env={"PATH": os.environ["PATH"]}, text=True,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    assert done.returncode == status, done.stdout
+    return done.stdout.strip()
+
+
+def stand_in(path, script):
+    path.write_text(f"#!/bin/sh\n{script}\n")
+    path.chmod(0o755)
+
+
+def test_without_apt(tree):
+    (tree / "bin").mkdir()
+    for tool in ("bash", "dirname", "nproc", "realpath", "mkdir", "cat", "cksum", "cut", "id"):
+        (tree / "bin" / tool).symlink_to(shutil.which(tool))
+    dev = f"PATH={tree}/bin ./dev"
+    assert "use Debian 12 or 13" in sh(tree, f"{dev} bench", 1)
+    assert not (tree / "build").exists()
+    assert re.search("(?s)no libraft.*no apt-get.*podman.*--portable", sh(tree, f"{dev} demo", 1))
+    stand_in(tree / "bin/podman", 'echo "podman $*"')
+    assert re.search(f"podman run .* --volume {tree}:{tree} .* ./dev demo --once$", sh(tree, f"{dev} demo --once"))
+
+
+def test_version_and_release(tree):
+    stand_in(tree / "dev", 'cd build/package/out/portable && echo 1 >"orlop-$("$OLDPWD/dist/version")-linux.tar.gz"')
+    (tree / "build/package/out/portable").mkdir(parents=True)
+    number = sh(tree, "dist/version").partition(".dev0")[0]
+    (tree / "CHANGELOG.md").write_text(f"## {number}\n")
+    commit = sh(tree, f"git init -q && git add . && {GIT} commit -qm first && git rev-parse HEAD")
+    exported = "git archive HEAD | tar -xC build && build/dist/version"
+    assert sh(tree, "dist/version") == sh(tree, exported) == f"{number}.dev0+g{commit[:8]}"
+    assert f"the tag v{number}" in sh(tree, "dist/release --publish", 1)
+    sh(tree, f"git tag v{number}")
+    assert sh(tree, "dist/version") == sh(tree, exported) == number
+    sh(tree, "dist/release --portable")
+    out = tree / "build/releases" / number
+    assert sh(out, "sha256sum -c SHA256SUMS").count(": OK") == len(os.listdir(out)) - 1 == 3
+    assert "uncommitted" in sh(tree, "echo >>dev; dist/release --portable", 1)
+    assert ".dev0" in sh(tree, "dist/version")
