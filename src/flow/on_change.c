@@ -126,6 +126,17 @@ static void sweep_slices(struct node *n, struct slice_sweep *p, int64_t settled_
         log_err(LOG_DEBUG, LOG_FOLDER, e, "unused slices stay until the next sweep");
 }
 
+/* A repair that keeps failing takes at most a tenth of the time. */
+static void repair_copies(struct node *n, int64_t *next_ns)
+{
+        int64_t began = clock_mono_ns();
+        if (began < *next_ns)
+                return;
+        struct err *e = flow__repair_due(n, go_on_sweeping, n);
+        *next_ns = e != NULL ? began + 10 * (clock_mono_ns() - began) : 0;
+        log_err(err_code(e) == ERR_CANCELLED ? LOG_DEBUG : LOG_WARN, LOG_FOLDER, e, "repair copies that differ");
+}
+
 struct due {
         bool tombstones_off, tend;
         int64_t settled_ns;
@@ -182,6 +193,7 @@ static void keep(void *arg)
         struct node *n = arg;
         struct name_purge names = { .youngest_ns = clock_mono_ns(), .again = true };
         struct slice_sweep slices = { 0, 0 };
+        int64_t repair_ns = 0;
         struct due due;
         while (next_due(n->work, &due)) {
                 drop_slices(n, &due.codings);
@@ -199,7 +211,7 @@ static void keep(void *arg)
                 flow__list_cursors_expire(n->work->cursors, clock_mono_ns());
                 if (due.tend && n->store != NULL) {
                         flow__staged_expire(n, clock_mono_ns());
-                        log_err(LOG_WARN, LOG_FOLDER, flow__repair_due(n, go_on_sweeping, n), "repair copies that differ");
+                        repair_copies(n, &repair_ns);
                         purge_names(n, &names, due.settled_ns);
                         sweep_slices(n, &slices, due.settled_ns);
                 }

@@ -24,7 +24,8 @@
 
 static struct err *promise(struct put *p, uint64_t bytes)
 {
-        TRY(store__space_take(p->mp, bytes));
+        if (p->kind != PUT_REPLACEMENT)
+                TRY(store__space_take(p->mp, bytes));
         bytes = MIN(bytes, PROMISE_MAX);
         p->promised += bytes;
         atomic_fetch_add(&p->mp->promised, bytes);
@@ -55,7 +56,8 @@ struct err *store__put_new(struct store *s, enum put_kind kind, const struct obj
         char kb[RECORD_KEY_MAX];
         struct str k;
         TRY(record_key(key, kb, &k)); /* the name's length */
-        TRY(store__space_check(s));
+        if (kind != PUT_REPLACEMENT)
+                TRY(store__space_check(s));
         TRY(store__writable(mp));
         struct put *p = calloc(1, sizeof *p);
         char *name = str_dup(key->name);
@@ -101,6 +103,20 @@ struct err *store_put_begin(struct store *s, const struct obj_key *key, int64_t 
         struct mp_set *set = store__set_enter(s);
         struct err *e = store__put_new(s, PUT_OBJECT, key, store__set_choose(set, obj_key_digest(key)), size_hint,
                                        s->o.small_max, ret);
+        store__set_leave(set);
+        return e;
+}
+
+struct err *store_put_begin_replacement(struct store *s, const struct obj_key *key, int64_t size, struct put **ret)
+{
+        struct fs_usage fs;
+        struct mp_set *set = store__set_enter(s);
+        struct mountpath *mp = store__set_choose(set, obj_key_digest(key));
+        struct err *e = fs_usage(mp->orlop_fd, &fs);
+        if (!e) {
+                bool fits = (uint64_t)size + atomic_load(&mp->promised) <= fs.avail / 2;
+                e = store__put_new(s, fits ? PUT_REPLACEMENT : PUT_OBJECT, key, mp, size, s->o.small_max, ret);
+        }
         store__set_leave(set);
         return e;
 }
@@ -399,7 +415,7 @@ static struct err *stage(struct put *p, const struct obj_meta *m, bool to_file, 
 
 struct err *store_put_stage(struct put *p, const struct obj_meta *meta, bool to_file, struct staged **ret)
 {
-        ASSERT(p->kind == PUT_OBJECT);
+        ASSERT(p->kind == PUT_OBJECT || p->kind == PUT_REPLACEMENT);
         struct staged *d = calloc(1, sizeof *d);
         struct err *e = d ? stage(p, meta, to_file, d) : err_static(ERR_NO_MEMORY);
         store__put_free(p);

@@ -5,7 +5,7 @@
 #include "store/engine.h"
 #include "store/joined.h"
 
-enum put_kind { PUT_OBJECT, PUT_PART, PUT_APPEND };
+enum put_kind { PUT_OBJECT, PUT_PART, PUT_APPEND, PUT_REPLACEMENT };
 /* A content being written. Owned by one worker at a time. */
 struct put {
         struct store *store;

@@ -70,7 +70,8 @@ static struct err *fetch(struct installing *in, const struct parcel *row, const 
         struct rpc_peer peer = cluster_peer_of(at);
         AUTO_REPLY struct http_reply *reply = NULL;
         struct put *put;
-        TRY(store_put_begin(n->store, &(struct obj_key){ row->bid, row->name }, (int64_t)row->meta.size, &put));
+        TRY((str_eq(row->name, in->o->damaged) ? store_put_begin_replacement : store_put_begin)(
+                n->store, &(struct obj_key){ row->bid, row->name }, (int64_t)row->meta.size, &put));
         struct cksum_ctx *sum = cksum_new(row->meta.cksum_type);
         char *step = bulk_take();
         struct err *e = sum != NULL && step != NULL

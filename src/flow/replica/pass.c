@@ -260,6 +260,8 @@ struct err *flow_replica_repair(struct node *n, uint64_t bid, flow_go_on_fn *go_
                 }
                 if (e != NULL)
                         return err_first(e, left);
+                if (moved.left > 0)
+                        flow__repair_soon(n, s, b);
                 if (moved.left > 0 && left == NULL)
                         left = err_new(ERR_UNAVAILABLE, "copies of %lu objects in bucket %s could not be repaired: see the log",
                                        (unsigned long)moved.left, b->bck.name);

@@ -289,6 +289,13 @@ static void test_name_is_dropped_from_one_of_two_disks(void **state)
                         disk_returns();
                 drain(A);
                 (void)rebalance_all();
+                if (!returns_first)
+                        disk_returns();
+                resilver();
+                return_to_service(A);
+                world_inform_all();
+                read_and_list();
+                require(stored_state(A, histories).rows == stored_state(B, histories).rows, "an owner lacks versions");
                 end();
         }
 }

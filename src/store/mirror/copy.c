@@ -110,7 +110,7 @@ static struct content *open_spare(struct content *c, struct mountpath *mp)
                 return NULL;
         struct err *e = store__record_here(mp, &c->key, &b, &r);
         bool same = !e && mp == c->mp && content_id_eq(record_first_id(&r), record_first_id(&c->record));
-        if (!e && !same && record_alive(&r) && stamp_cmp(r.stamp, c->record.stamp) == 0)
+        if (!e && !same && record_alive(&r) && r.layout == c->record.layout && stamp_cmp(r.stamp, c->record.stamp) == 0)
                 e = store__content_open(mp, &c->key, &r, &spare);
         err_free(e);
         mountpath_leave(mp);
