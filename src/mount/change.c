@@ -18,7 +18,9 @@ static int outcome(int error, const struct patience *p)
 static int remove_object(struct mount *m, const char *name)
 {
         struct patience p = { .tries = 0 };
-        int error;
+        int error = mount__retain(m, name);
+        if (error)
+                return error;
         do
                 error = mount__errno(orlop_remove(m->h, &m->o.bucket, name, NULL));
         while (mount__again(m, &p, &error));
@@ -252,9 +254,8 @@ int mount_rename(struct mount *m, struct mount_node *from, const char *name, str
                 error = mount_lookup(m, from, name, &node);
         if (error)
                 return error;
-        if (node->folder)
-                error = rename_folder(m, old.text, new.text);
-        else if (!is_fresh(m, old.text))
+        error = node->folder ? rename_folder(m, old.text, new.text) : mount__retain(m, new.text);
+        if (!error && !node->folder && !is_fresh(m, old.text))
                 error = rename_object(m, old.text, new.text);
         mutex_lock(&m->lock);
         if (!error)

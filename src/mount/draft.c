@@ -92,6 +92,14 @@ static int begin(struct file *f, uint64_t keep)
         return 0;
 }
 
+int mount__draft_fill(struct file *f)
+{
+        enter(f);
+        int error = begin(f, UINT64_MAX);
+        leave(f);
+        return error;
+}
+
 static void changed(struct file *f)
 {
         f->dirty = true;

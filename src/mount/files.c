@@ -64,15 +64,40 @@ void mount_close(struct mount *m, struct mount_node *node, int flags)
         mount_forget(m, node, 1);
 }
 
-/* An object that others read is not emptied under their hands: the name gets a new node. */
-static bool is_read(struct mount *m, struct mount_node *node)
+/* ESTALE means that another client has replaced the object, so nothing is left to retain. */
+static int retain(struct file *f)
 {
+        int error = mount__draft_fill(f);
+        return error == ESTALE ? 0 : error;
+}
+
+int mount__retain(struct mount *m, const char *name)
+{
+        mutex_lock(&m->lock);
+        struct mount_node *node = mount__find(m, name);
+        struct file *f = node && node->file ? take(m, node, O_RDONLY) : NULL;
+        mutex_unlock(&m->lock);
+        if (!f)
+                return 0;
+        int error = retain(f);
+        mount_close(m, node, O_RDONLY);
+        return error;
+}
+
+/* An object that others read is not emptied under their hands: they retain it, and the name gets a new node. */
+static int open_truncated(struct mount *m, struct file *f)
+{
+        mutex_lock(&m->lock);
+        bool is_read = f->handles > 1 && f->writers == 1 && atomic_load(&f->fd) < 0;
+        mutex_unlock(&m->lock);
+        if (!is_read)
+                return mount__draft_resize(f, 0);
+        int error = retain(f);
+        if (error)
+                return error;
         LOCK_SCOPE(&m->lock);
-        const struct file *f = node->file;
-        if (f->handles == 1 || f->writers > 1 || atomic_load(&f->fd) >= 0)
-                return false;
-        mount__leave(m, node);
-        return true;
+        mount__leave(m, f->node);
+        return ESTALE;
 }
 
 int mount_open(struct mount *m, struct mount_node *node, int flags)
@@ -84,7 +109,7 @@ int mount_open(struct mount *m, struct mount_node *node, int flags)
         if (!f)
                 return node->folder ? EISDIR : ENOMEM;
         if (writes(flags) && (flags & O_TRUNC))
-                error = is_read(m, node) ? ESTALE : mount__draft_resize(f, 0);
+                error = open_truncated(m, f);
         else if (atomic_load(&f->fd) < 0)
                 error = mount__content_open(f);
         if (error)
@@ -121,8 +146,12 @@ int mount_read(struct mount *m, struct mount_node *node, void *p, size_t n, uint
         struct file *f = node->file;
         int fd = atomic_load(&f->fd);
         (void)m;
-        if (fd < 0)
-                return mount__content_read(f, p, n, offset, ret_n);
+        if (fd < 0) {
+                int error = mount__content_read(f, p, n, offset, ret_n);
+                fd = atomic_load(&f->fd); /* the object may have been retained and deleted meanwhile */
+                if (error != ESTALE || fd < 0)
+                        return error;
+        }
         ssize_t got = pread(fd, p, n, (off_t)offset);
         if (got < 0)
                 return errno;

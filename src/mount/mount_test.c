@@ -484,6 +484,37 @@ static void test_change(void **state)
         leave(to);
 }
 
+/* An open file keeps its data when this mount deletes it, renames another over it, or writes it again. */
+static void test_retained(void **state)
+{
+        static char large[2 << 20]; /* too large to be read when it is opened */
+        (void)state;
+        memset(large, 'w', sizeof(large) - 1);
+        for (unsigned how = 0; how < 3; how++) {
+                char path[] = { 'k', '/', (char)('0' + how), '\0' }, text[4];
+                size_t n;
+                put_text(path, large);
+                put_text("k/new", "new");
+                struct mount_node *folder = at("k"), *node = at(path);
+                assert_int_equal(mount_open(f.m, node, O_RDONLY), 0);
+                if (how == 0) {
+                        assert_int_equal(mount_unlink(f.m, folder, path + 2), 0);
+                } else if (how == 1) {
+                        assert_int_equal(mount_rename(f.m, folder, "new", folder, path + 2, false), 0);
+                } else {
+                        assert_int_equal(mount_open(f.m, node, O_WRONLY | O_TRUNC), ESTALE);
+                        put_text(path, "new");
+                }
+                assert_int_equal(mount_read(f.m, node, text, 4, 1 << 20, &n), 0);
+                assert_memory_equal(text, "wwww", 4);
+                f.puts = 0;
+                mount_close(f.m, node, O_RDONLY);
+                assert_int_equal(f.puts, 0);
+                leave(node);
+                leave(folder);
+        }
+}
+
 static void come_back(void *arg)
 {
         (void)arg;
@@ -513,6 +544,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_names),   cmocka_unit_test(test_versions), cmocka_unit_test(test_write),
                 cmocka_unit_test(test_refused), cmocka_unit_test(test_change),   cmocka_unit_test(test_away),
+                cmocka_unit_test(test_retained),
         };
         return cmocka_run_group_tests(tests, set_up, tear_down);
 }

@@ -153,9 +153,14 @@ void mount__content_close(struct file *f);
 
 /* Ends what nobody has open. */
 void mount__file_free(struct file *f);
+/* Call before this mount deletes or replaces an object. If the object is open, it is copied to a scratch file, so that its
+ * readers and memory mappings keep their data. */
+int mount__retain(struct mount *m, const char *name);
 
 /* ---- draft.c: the scratch file ---- */
 
+/* Copies the whole object into it, unless it exists. */
+int mount__draft_fill(struct file *f);
 /* Gives it a length. */
 int mount__draft_resize(struct file *f, uint64_t size);
 /* See mount_write. */
