@@ -7,7 +7,7 @@
         image = decode(sample)          # any buffer will do: no copy is made
 
 `orlop.torch` has data sets and checkpoints for PyTorch, `orlop.fs` the file system for fsspec, `orlop.shards` the samples
-of WebDataset's archives.
+of WebDataset's archives, and `orlop.corpus` text and tokens for language models.
 """
 
 from ._core import Epoch, Sample

@@ -29,8 +29,10 @@ def _parser() -> argparse.ArgumentParser:
         "--unit",
         choices=UNITS,
         default="objects",
-        help="what a sample is: an object (default), a member of a shard, or a WebDataset sample",
+        help="what a sample is: an object (default), a member of a shard, a WebDataset sample, "
+        "a row of Parquet, a line of JSON Lines, or tokens in .npy, Megatron or raw files",
     )
+    add("--dtype", metavar="TYPE", help="the type of the tokens in raw files, such as uint16")
     add("--replace", action="store_true", help="overwrite the destination if it exists")
     add("--endpoint", metavar="URL", help="address of the cluster (default: ORLOP_ENDPOINT)")
     add("--token-file", metavar="FILE", help="file with a bearer token (default: ORLOP_TOKEN)")
@@ -41,33 +43,34 @@ def _parser() -> argparse.ArgumentParser:
 
 def main() -> int:
     args = _parser().parse_args()
-    shown = time.monotonic()
+    shown, noun = time.monotonic(), "tokens" if args.unit == "tokens" else "samples"
 
     def progress(samples: int) -> None:
         nonlocal shown
         if time.monotonic() > shown + 5:
             shown = time.monotonic()
-            print(f"{samples:,} samples so far", file=sys.stderr)
+            print(f"{samples:,} {noun} so far", file=sys.stderr)
 
     try:
         frozen = freeze(
             args.source,
             args.destination,
             unit=args.unit,
+            dtype=args.dtype,
             replace=args.replace,
             progress=progress,
             endpoint=args.endpoint,
             token_file=args.token_file,
             ca_file=args.ca_file,
         )
-    except (OSError, ValueError) as e:
+    except (ImportError, OSError, ValueError) as e:
         print(f"orlop freeze: {e}", file=sys.stderr)
         return _EXIT_CODES.get(type(e), 1)
     digest = f"{frozen.digest:016x}"
     if args.json:
         print(json.dumps({"name": frozen.uri, "samples": len(frozen), "digest": digest}))
     else:
-        print(f"{frozen.uri}: {len(frozen):,} samples, digest {digest}")
+        print(f"{frozen.uri}: {len(frozen):,} {noun}, digest {digest}")
     return 0
 
 

@@ -1,8 +1,8 @@
 """What a data set must know about the code that reads it: its rank, and the DataLoader around it.
 
-PyTorch tells a data set nothing about its DataLoader, and accelerate does not tell it that it divides the samples among
-the ranks itself. Both decide which samples a worker has to yield, so they are looked up on the call stack
-(docs/adr/0044-training-position.md).
+PyTorch tells a data set nothing about its DataLoader, and neither accelerate nor Hugging Face datasets tells it that they
+divide the samples themselves. These facts decide which samples a worker has to yield, so they are looked up on the call
+stack (docs/adr/0044-training-position.md).
 """
 
 from __future__ import annotations
@@ -15,34 +15,59 @@ from typing import Any, NamedTuple
 
 import torch.distributed as dist
 from torch.utils.data import DataLoader, get_worker_info
+from torch.utils.data.dataloader import _BaseDataLoaderIter
 
 _TORCH = "torch.utils.data.dataloader"
+_FETCHER = "torch.utils.data._utils.fetch"
 _TORCHDATA = "torchdata.stateful_dataloader.stateful_dataloader"
+_TORCHDATA_WORKER = "torchdata.stateful_dataloader.worker"
 _ACCELERATE = "accelerate.data_loader"
+_DATASETS = "datasets.iterable_dataset"
+_TRAINER = "transformers.trainer"
 _LIGHTNING = ("lightning.pytorch.loops.fit_loop", "pytorch_lightning.loops.fit_loop")
+_COMBINED = ("lightning.pytorch.utilities.combined_loader", "pytorch_lightning.utilities.combined_loader")
 
 
 class Loader(NamedTuple):
     batch_size: int = 1  # the items that are taken from one worker before the next has its turn
-    divides_among: int = 0  # the ranks among which accelerate divides the items; 0: it does not
+    divides_among: int = 0  # the ranks among which the framework divides the items; 0: it does not
     sets_epoch: bool = False  # Lightning says when an epoch begins (_lightning.py)
+    epoch: int | None = None  # the framework's own number, at which a new data set begins
+    passes_are_epochs: bool = False  # however early they end
+    resumes: bool = False  # Lightning resumes within an epoch
+    resumes_at_end: bool = False  # or after an epoch's last batch
+    replays: bool = False  # accelerate resumes by discarding batches
+    evaluates: bool = False  # Trainer.evaluate() or predict(), which expect the stored order
+    data_seed: int | None = None  # of Trainer
+    shards: int = 0  # of a Hugging Face IterableDataset, which gives each shard to one worker
+
+    @property
+    def spends(self) -> int | None:
+        """The framework's epoch that a pass uses up."""
+        return self.epoch if self.passes_are_epochs else None
 
 
-def _callers(*modules: str) -> Iterator[Any]:
-    """The objects of these modules whose methods are running, the innermost first."""
+def _frames(*modules: str) -> Iterator[FrameType]:
+    """The running functions of these modules, the innermost first."""
     frame: FrameType | None = sys._getframe(1)
     while frame is not None:
         if frame.f_globals.get("__name__") in modules:
-            yield frame.f_locals.get("self")
+            yield frame
         frame = frame.f_back
 
 
+def _callers(*modules: str) -> Iterator[Any]:
+    return (frame.f_locals.get("self") for frame in _frames(*modules))
+
+
 def calling_loader() -> Loader:
-    batch_size = divides_among = 0
+    batch_size = divides_among = skipped = 0
     for caller in _callers(_TORCH, _TORCHDATA, _ACCELERATE):
         kind = type(caller).__name__
+        if kind in ("DataLoaderDispatcher", "DataLoaderShard"):
+            skipped = getattr(caller, "skip_batches", 0)
         if kind == "DataLoaderDispatcher":
-            divides_among = caller.state.num_processes
+            divides_among = sys.modules["accelerate"].PartialState().num_processes
         elif kind == "DataLoaderShard":
             divides_among = divides_among or 1
         if kind == "DataLoaderShard" or isinstance(caller, DataLoader):
@@ -51,8 +76,39 @@ def calling_loader() -> Loader:
         if type(caller).__name__ == "IterableDatasetShard":
             divides_among = caller.num_processes
             batch_size = (caller.batch_size or 1) * (1 if caller.split_batches else divides_among)
-    sampler = getattr(lightning_training()[1], "sampler", None)
-    return Loader(batch_size or 1, divides_among, hasattr(sampler, "set_epoch"))
+    return _under_trainer(_under_lightning(Loader(batch_size or 1, divides_among, replays=skipped > 0)))
+
+
+def _under_lightning(loader: Loader) -> Loader:
+    if hasattr(getattr(lightning_training()[1], "sampler", None), "set_epoch"):
+        return loader._replace(sets_epoch=True)
+    loop = next(_callers(*_LIGHTNING), None)
+    if loop is None or not loop.trainer.training or not any(_frames(*_COMBINED)):
+        return loader
+    loader = loader._replace(passes_are_epochs=True)
+    epochs, batches = loop.epoch_progress.current, loop.epoch_loop.batch_progress
+    if loop.restarting and batches.is_last_batch:
+        return loader._replace(epoch=epochs.started, resumes_at_end=True)
+    return loader._replace(epoch=epochs.processed, resumes=bool(loop.restarting and batches.current.ready))
+
+
+def _under_trainer(loader: Loader) -> Loader:
+    for frame in _frames(_TRAINER):
+        if frame.f_code.co_name == "evaluation_loop":
+            return loader._replace(evaluates=True, divides_among=loader.divides_among or 1)
+        if frame.f_code.co_name == "train":
+            return loader._replace(data_seed=frame.f_locals["self"].args.data_seed)
+    return loader
+
+
+def _under_datasets(loader: Loader) -> Loader:
+    kind = getattr(sys.modules.get(_DATASETS), "IterableDataset", ())
+    around = [*_callers(_DATASETS), getattr(get_worker_info(), "dataset", None)]
+    outer: Any = next((data for data in reversed(around) if isinstance(data, kind)), None)
+    if outer is None:
+        return loader
+    ranks = outer._distributed.world_size if outer._distributed else loader.divides_among
+    return loader._replace(shards=outer.num_shards, divides_among=ranks, epoch=outer.epoch or loader.epoch)
 
 
 def lightning_training() -> tuple[Any, Any]:
@@ -65,15 +121,57 @@ def lightning_training() -> tuple[Any, Any]:
     return None, None
 
 
+def prepared_stateful_loader() -> Any:
+    """The calling DataLoader, if accelerate has prepared it with use_stateful_dataloader=True."""
+    return next((c for c in _callers(_ACCELERATE) if getattr(c, "use_stateful_dataloader", False)), None)
+
+
+def iteration() -> Any:
+    """An object that lives as long as the calling DataLoader's `for` loop in this process, or None."""
+    if get_worker_info() is None:
+        return next((c for c in _callers(_TORCH, _TORCHDATA) if isinstance(c, _BaseDataLoaderIter)), None)
+    fetchers = (f.f_locals.get("self") or f.f_locals.get("fetcher") for f in _frames(_FETCHER, _TORCHDATA_WORKER))
+    return next(filter(None, fetchers), None)
+
+
 def is_torchdata(loader: Any) -> bool:
     return type(loader).__module__ == _TORCHDATA
 
 
 def in_stateful_loader() -> bool:
-    return get_worker_info() is not None or bool(list(_callers(_TORCHDATA)))
+    return any(_frames(_TORCHDATA, _TORCHDATA_WORKER))
 
 
-def _distributed_ranks() -> tuple[int, int] | None:
+def is_wrapped() -> bool:
+    """Whether the calling DataLoader's data set is not one of this package."""
+    data = getattr(next(_callers(_FETCHER), None), "dataset", None)
+    return data is not None and all(kind.__module__ != "orlop.torch" for kind in type(data).__mro__)
+
+
+def stateless_wrapper() -> str | None:
+    """The class of a StatefulDataLoader's data set, if the loader can save nothing of it."""
+    fetcher: Any = next(_callers(_FETCHER), None)
+    if not hasattr(fetcher, "dataset_iter") or not in_stateful_loader():
+        return None
+    data = fetcher.dataset
+    if type(data).__name__ == "IterableDatasetShard":
+        data = data.dataset
+    has_state = hasattr(data, "state_dict") or hasattr(fetcher.dataset_iter, "state_dict")
+    return None if has_state else type(data).__name__
+
+
+def items_to_replay() -> int:
+    """The items that were read before, if a StatefulDataLoader without workers loads a state that has no position.
+
+    The loader replays them only for a data set without state_dict(), which earlier releases' `a + b` was."""
+    for frame in _frames(_TORCHDATA) if get_worker_info() is None else ():
+        saved = frame.f_locals.get("state_dict") or {}
+        if saved.get("dataset_state", True) is None:
+            return int(saved["_num_yielded"] * calling_loader().batch_size)
+    return 0
+
+
+def distributed_ranks() -> tuple[int, int] | None:
     if dist.is_available() and dist.is_initialized():
         return dist.get_rank(), dist.get_world_size()
     return None
@@ -88,14 +186,14 @@ class Parent:
 
     def __getstate__(self) -> dict[str, Any]:
         loader = calling_loader()
-        return {"_ranks": _distributed_ranks(), "_loader": loader if loader != Loader() else None}
+        return {"_ranks": distributed_ranks(), "_loader": loader if loader != Loader() else None}
 
     def ranks(self) -> tuple[int, int]:
         return (
-            _distributed_ranks()
+            distributed_ranks()
             or (self._ranks if get_worker_info() else None)
             or (int(os.environ.get("RANK", "0")), int(os.environ.get("WORLD_SIZE", "1")))
         )
 
     def loader(self) -> Loader:
-        return (self._loader if get_worker_info() else None) or calling_loader()
+        return _under_datasets((self._loader if get_worker_info() else None) or calling_loader())

@@ -13,11 +13,12 @@ import warnings
 from typing import TYPE_CHECKING, Any
 
 from . import _frameworks
+from .errors import _add_note
 
 if TYPE_CHECKING:
     from .torch import Samples
 
-State = dict[str, int]
+State = dict[str, Any]
 
 
 def follow(data: Samples) -> None:
@@ -32,13 +33,6 @@ def follow(data: Samples) -> None:
     has_own_state = hasattr(type(loader), "state_dict") and not _frameworks.is_torchdata(loader)
     if loader.dataset is data and len(loop._combined_loader.flattened) == 1 and not has_own_state:
         loop._orlop_follower = Follower(loop, loader, before)
-    elif loop.restarting and not has_own_state and not data._position.read()["moves"]:
-        warnings.warn(
-            "Lightning resumes, but this Samples starts again at epoch 0, because it is wrapped in another "
-            "data set or is one of several: add the callback orlop.lightning.Resume(data), "
-            "or use torchdata's StatefulDataLoader",
-            stacklevel=3,
-        )
 
 
 class Follower:
@@ -139,7 +133,7 @@ class Follower:
             self._data.load_state_dict(saved)
         except ValueError as e:
             if done and self._is_within_epoch():
-                e.add_note("a checkpoint from the end of an epoch can be resumed with other samples")
+                _add_note(e, "a checkpoint from the end of an epoch can be resumed with other samples")
                 raise
             warnings.warn(f"the next epoch is read from a changed data set: {e}", stacklevel=1)
         if self._loop.restarting and saved["batches"] != self._batches_from(0):

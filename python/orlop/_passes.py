@@ -1,239 +1,291 @@
-"""One pass over a data set: which samples a rank and each of its workers read, and the iterator that yields them.
+"""One pass of one worker over a data set: where it begins, and what it records in the shared position.
 
-All ranks compute the same order. Each step takes the next `world * batch` samples of it. A rank's steps are dealt to its
-workers in the turns in which a DataLoader asks them, so a rank sees the same sequence with any number of workers, and
-one number, the samples of the order that are done, says where a run stands.
+A pass begins at the first of these that applies:
+
+1. the state that a StatefulDataLoader has loaded
+2. the next epoch, if a wrapper repeats the data set within one loop over a DataLoader
+3. where another worker has begun the same pass
+4. the shared position, or the next epoch if the previous pass was a whole epoch
 """
 
 from __future__ import annotations
 
-import logging
-from collections.abc import Iterator, Sequence
-from itertools import chain, islice
-from typing import TYPE_CHECKING, Any, NamedTuple
+import os
+import warnings
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Any
 
 from torch.utils.data import get_worker_info
 
-from . import _core
-from ._position import State
-from ._source import Bad
-from .errors import Error
+from . import _frameworks
+from ._cursors import Cursor, furthest, position_of
+from ._frameworks import Loader
+from ._position import Loop, State, move
+from ._reading import Reading
+from ._shares import Share, Turns
 
 if TYPE_CHECKING:
     from .torch import Samples
 
 _PASSES_KEPT = 4
-_SUBSTITUTE_TRIES = 1000
-
-
-class Share(NamedTuple):
-    """A rank's part of an order of `n` samples. `done` is the number of samples before the first step."""
-
-    n: int
-    rank: int
-    world: int
-    batch: int
-    drop_last: bool
-    pad: bool
-
-    def steps(self, done: int) -> int:
-        whole, rest = divmod(self.n - done, self.world * self.batch)
-        return whole + (not self.drop_last and rest > (0 if self.pad else self.rank))
-
-    def after(self, done: int, steps: int) -> int:
-        return min(done + steps * self.world * self.batch, self.n)
-
-    def is_over(self, done: int) -> bool:
-        """Whether no rank has a step left."""
-        return self._replace(rank=0).steps(done) == 0
-
-    def places(self, done: int, step: int) -> range:
-        """The places in the order that this rank reads in a step."""
-        first = done + step * self.world * self.batch
-        size, larger = divmod(min(self.n - first, self.world * self.batch), self.world)
-        if size == 0 and self.rank >= larger:
-            padding = (self.rank - larger) % self.n
-            return range(padding, padding + 1)
-        first += self.rank * size + min(self.rank, larger)
-        return range(first, first + size + (self.rank < larger))
+_TURNS_UNTIL_IN_STEP = 256  # more than a DataLoader prefetches and a job accumulates
 
 
 class Pass(Iterator[Any]):
-    """What iter(Samples) returns. A worker yields `turn` items before the DataLoader goes on to the next worker."""
+    """What iter(Samples) returns."""
 
-    def __init__(self, data: Samples, share: Share, turn: int, epoch_is_set: bool) -> None:
-        info = get_worker_info()
-        self._epoch_is_set = epoch_is_set
-        self._data, self._share, self._turn = data, share, turn
-        self._worker: int = info.id if info else 0
-        self._workers: int = info.num_workers if info else 1
-        self._rank = f"{share.rank}/{share.world}"
+    def __init__(self, data: Samples) -> None:
+        self._data, self._start = data, _Start(data)
         self._items: Iterator[Any] | None = None
-        self._reading: _Reading | None = None
-        self._token = None
-        with data._position.change() as state:
-            data._position.passes_begun += 1
-            if info and self._workers > 1:
-                self._token = f"{self._rank}/{info.seed - info.id}/{data._position.passes_begun}"
-            self._start = self._join(state)
-
-    def _join(self, state: State) -> State:
-        """The first worker of a pass decides where it starts. A slow one may begin after the rank has advanced."""
-        passes = state["passes"]
-        start = passes.get(self._token)
-        if start is None or self._worker in start["joined"]:
-            self._next_epoch_if_due(state)
-            state.update(running=True, ended=None)
-            start = {key: state[key] for key in ("seed", "epoch", "done", "moves")}
-            start.update(first_worker=0, joined=[], loaded=False)
-            if self._token:
-                passes.pop(self._token, None)
-                state["passes"] = dict([*passes.items(), (self._token, start)][-_PASSES_KEPT:])
-        start["joined"].append(self._worker)
-        self._data._position.completed = None
-        return dict(start)
-
-    def _next_epoch_if_due(self, state: State) -> None:
-        completed = self._data._position.completed
-        if self._epoch_is_set or (state["counted"] and not self._share.is_over(state["done"])):
-            return
-        if completed and completed[1] == state["moves"]:
-            # A wrapper that repeats the data set within a worker does not wait for the other workers.
-            state.update(epoch=completed[0] + 1, done=0, counted=False)
-        elif state["ended"] == self._rank:
-            state.update(epoch=state["epoch"] + 1, done=0, counted=False)
+        # A loaded state is resumed at the first item, when every worker has loaded its own.
+        self._cursor = None if self._start.loop.loaded else self._start.begin()
 
     def __next__(self) -> Any:
         if self._items is None:
-            if self._token and self._start["loaded"]:  # by now every worker has loaded its state
-                self._start = self._data._position.read()["passes"].get(self._token, self._start)
-            mine = (self._worker - self._start["first_worker"]) % self._workers
-            self._reading = _Reading(self._data, self._share, self._start, self._rank)
-            self._items = self._reading.items(mine, self._workers, self._turn)
+            self._cursor = self._cursor or self._start.begin()
+            self._items = self._start.items(self._cursor)
         return next(self._items)
 
     def close(self) -> None:
         """Stops reading ahead."""
         self._items = iter(())
 
-    # ---- torchdata's StatefulDataLoader ----
+    def state_dict(self) -> State:
+        return self._cursor.save() if self._cursor else worker_state(self._data)
 
-    def state_dict(self) -> dict[str, int]:
-        """The position of the whole run after this worker's latest item."""
-        start, steps = self._start, self._reading.steps_done if self._reading else 0
-        return {
-            "seed": start["seed"],
-            "epoch": start["epoch"],
-            "done": self._share.after(start["done"], steps),
-            "next_worker": (self._worker + 1) % self._workers if steps else start["first_worker"],
-        }
-
-    def load_state_dict(self, saved: dict[str, int]) -> None:
-        """The state that is furthest ahead holds for all workers."""
-        with self._data._position.change() as state:
-            start = state["passes"].get(self._token, self._start)
-            if not start["loaded"] or saved["done"] > start["done"]:
-                start.update({key: saved[key] for key in ("seed", "epoch", "done")})
-                start.update(loaded=True, first_worker=saved["next_worker"] % self._workers)
-            start["moves"] = state["moves"]
-            state.update({key: start[key] for key in ("seed", "epoch", "done")}, counted=False)
-            state["ended"] = self._rank if self._share.is_over(start["done"]) else None
-        self._start, self._items, self._reading = dict(start), None, None
+    def load_state_dict(self, saved: State) -> None:
+        load_worker_state(self._data, saved)
+        self._cursor = self._items = None
 
 
-class _Reading:
-    """Reads and decodes one worker's items. It does not refer to its Pass, so that dropping the Pass ends the read-ahead."""
+def current(state: State) -> State:
+    """Without advance(), the epoch of a data set that is repeated is known only from its workers."""
+    if state["reached"] > state["epoch"] and not state["counted"]:
+        state.update(epoch=state["reached"], done=0)
+    return state
 
-    def __init__(self, data: Samples, share: Share, start: State, rank: str) -> None:
-        self._data, self._share, self._start, self._rank = data, share, start, rank
-        self.steps_done = 0  # of the rank, up to the latest item of this worker
 
-    def items(self, worker: int, workers: int, turn: int) -> Iterator[Any]:
-        data, start, share = self._data, self._start, self._share
-        steps = share.steps(start["done"])
-        order: Sequence[int] = range(share.n)
-        if data.shuffle:
-            order = memoryview(_core.order(start["seed"], start["epoch"], share.n)).cast("I")
-        turn = turn if workers > 1 else max(steps, 1)
-        turns = range(worker * turn, steps, turn * workers)
+def advance(state: State, share: Share, steps: int) -> None:
+    while state["reached"] > state["epoch"] and steps > (left := share.steps(state["done"])):
+        if state.pop("uneven", False):
+            warnings.warn(
+                "Samples.advance() is not exact if a wrapper repeats the data set in several workers and a batch "
+                "spans two epochs: give the batch size to Samples, or use torchdata's StatefulDataLoader",
+                stacklevel=3,
+            )
+        steps -= left
+        deals = [[0, *deal[1:]] for deal in state["deals"][-1:]]
+        state.update(epoch=state["epoch"] + 1, done=0, deals=deals)
+    state.update(done=share.after(state["done"], steps), counted=True)
 
-        def mine() -> Iterator[int]:
-            return chain.from_iterable(range(at, min(at + turn, steps)) for at in turns)
 
-        def indexes(at: int) -> Iterator[int]:
-            """Those of the turn that begins with this step."""
-            end = min(at + turn, steps)
-            begin, last = share.places(start["done"], at), share.places(start["done"], end - 1)
-            if share.batch == 1:  # one slice, except for the last step, which may be padding
-                stop = begin.start + (end - 1 - at) * share.world
-                return chain(order[begin.start : stop : share.world], order[last.start : last.stop])
-            places = (share.places(start["done"], step) for step in range(at, end))
-            return chain.from_iterable(order[p.start : p.stop] for p in places)
+def worker_state(data: Samples) -> State:
+    loop = _loop(data)
+    return loop.loaded or (loop.cursor or _Start(data).foresee()).save()
 
-        samples = self._read(chain.from_iterable(map(indexes, turns)))
-        good: list[Any] = []  # the latest decoded samples
-        if steps == 0:
-            self._end()
-        for step in mine():
-            size = share.batch if step < steps - 1 else len(share.places(start["done"], step))
-            good = self._decode(islice(samples, size)) or good[-1:] or self._substitute(order)
-            item = data.collate(good) if data.batch_size else good[0]
-            self.steps_done = step + 1
-            if step == steps - 1:
-                self._end()  # now: Lightning stops after len() items, without asking for another
-            yield item
-        if workers > 1:
-            data._position.completed = start["epoch"], start["moves"]
 
-    def _end(self) -> None:
-        with self._data._position.change() as state:
-            if (state["epoch"], state["seed"]) == (self._start["epoch"], self._start["seed"]):
-                state.update(running=False, ended=self._rank)
+def load_worker_state(data: Samples, saved: State) -> None:
+    """Collects the states of all workers. The shared position is that of the worker that is furthest ahead."""
+    start, info = _Start(data), get_worker_info()
+    worker, group = (str(info.id), info.seed - info.id) if info else ("0", None)
+    if start.loader.resumes_at_end:  # Lightning takes this pass for its next epoch
+        saved = {**saved, **start.blank.at({**position_of(saved), "epoch": saved["epoch"] + 1, "done": 0}).save()}
+    start.loop.loaded, start.loop.cursor = dict(saved), None
+    with data._position.change() as state:
+        loaded = state["loaded"]
+        if not loaded or loaded["group"] != group or loaded["pids"].get(worker, os.getpid()) != os.getpid():
+            loaded = state["loaded"] = {"group": group, "pids": {}, "states": {}}
+        loaded["pids"][worker], loaded["states"][worker] = os.getpid(), saved
+        move(state, **position_of(furthest(list(loaded["states"].values()))))
+        if state["done"] and start.blank.share.steps(state["done"]) == 0:
+            state["ended"] = start.rank
+        state["spent"] = start.loader.spends
 
-    def _read(self, indexes: Iterator[int]) -> Iterator[Any]:
-        data = self._data
-        return data._source.read(
-            indexes,
-            verify=data.verify,
-            skip_bad=bool(data.skip_bad),
-            batch=data.request,
-            ahead=data.ahead,
-            ahead_bytes=data.ahead_bytes,
-            etl=data.etl,
-            etl_args=data.etl_args,
+
+def _loop(data: Samples) -> Loop:
+    data._position.detach_rank()
+    return data._position.local.loop(_frameworks.iteration())
+
+
+def _splits_workers(data: Samples, loader: Loader, workers: int) -> bool:
+    if loader.evaluates and data._corpus is not None:  # one worker reads, to keep the stored order
+        return False
+    if data.split_workers is None and loader.shards == workers:
+        warnings.warn(
+            "Samples is read by a Hugging Face data set with a shard for each worker. Pass split_workers=False if each "
+            "shard has its own samples, or samples are lost. Pass split_workers=True if all shards have the same",
+            stacklevel=2,
         )
-
-    def _decode(self, samples: Iterator[Any], report: bool = True) -> list[Any]:
-        decode, skip_bad = self._data.decode, self._data.skip_bad
-        good = []
-        for sample in samples:
-            if type(sample) is not Bad:
-                try:
-                    good.append(decode(sample))
-                    continue
-                except MemoryError:
-                    raise
-                except Exception as e:
-                    sample = Bad(_name_of(sample), e)
-                    e.add_note(f"while decoding the sample {sample.name!r}")
-            if not skip_bad:
-                raise sample.error
-            if report and callable(skip_bad):
-                skip_bad(*sample)
-            elif report:
-                logging.getLogger("orlop").warning("skipped the sample %r: %s", *sample)
-        return good
-
-    def _substitute(self, order: Sequence[int]) -> list[Any]:
-        """A good sample for a worker whose first step has only bad ones."""
-        for sample in self._read(iter(order[:_SUBSTITUTE_TRIES])):
-            if good := self._decode(iter([sample]), report=False):
-                return good
-        tried = min(len(order), _SUBSTITUTE_TRIES)
-        raise Error(f"none of {tried} samples could be read and decoded; see the skipped samples")
+    return loader.shards in (0, workers) if data.split_workers is None else data.split_workers
 
 
-def _name_of(sample: Any) -> Any:
-    if isinstance(sample, dict):
-        return sample.get("__url__"), sample.get("__key__")
-    return sample.name
+class _Start:
+    """Begins a pass. It does not refer to its Pass, so that dropping the Pass ends the read-ahead."""
+
+    def __init__(self, data: Samples) -> None:
+        self._data, self.loader, self.loop = data, data._parent.loader(), _loop(data)
+        share, info = data._share(self.loader), get_worker_info()
+        if share.n and share.is_over(0):
+            raise ValueError(
+                f"drop_last=True leaves nothing: the data set has {share.n} samples, "
+                f"and one step of all ranks takes {share.world * share.batch}"
+            )
+        self.rank, self._worker = f"{share.rank}/{share.world}", info.id if info else 0
+        self._group = f"{self.rank}/{info.seed - info.id}" if info and info.num_workers > 1 else None
+        turns = Turns(1, 1)
+        if info and info.num_workers > 1 and _splits_workers(data, self.loader, info.num_workers):
+            turns = Turns(info.num_workers, 1 if data.batch_size else self.loader.batch_size)
+        lanes = 0 if data._corpus is None else data.shuffle_blocks
+        self.blank = Cursor(share, turns, self._worker % turns.workers, lanes)
+        self._warnings: list[str] = []
+        self._begun: Any = None  # equal on ranks that have begun as many passes
+
+    def foresee(self) -> Cursor:
+        """The cursor with which the next pass would begin."""
+        return self._join(self._data._position.read())
+
+    def begin(self) -> Cursor:
+        loop, before = self.loop, self.loop.cursor
+        if self.loader.evaluates:
+            return self.blank.at({"seed": 0, "epoch": 0, "done": 0, "deals": []})
+        with self._data._position.change() as state:
+            if loop.loaded:
+                cursor = self._resume(state, loop.loaded)
+            elif before and before.taken == before.items() and loop.moves == state["moves"]:
+                cursor = before.next_epoch()
+                if cursor.epoch > state["reached"]:
+                    state.update(reached=cursor.epoch, running=True, ended=None)
+                self._begun = f"repeat {cursor.epoch}"
+                state["uneven"] = before.share.steps(before.done) % before.turns.length > 0
+            else:
+                cursor = self._join(state)
+                self._data._position.local.passes_begun += 1
+            loop.cursor, loop.loaded, loop.moves = cursor, None, state["moves"]
+            self._begun = self._begun or state["begun"]
+        return cursor
+
+    def _resume(self, state: State, saved: State) -> Cursor:
+        alone = self.blank.turns.workers == 1
+        cursor = self.blank.resume(saved, [saved] if alone else list(state["loaded"]["states"].values()))
+        if cursor.epoch == state["epoch"]:
+            state["deals"] = cursor.deals
+        if not cursor.has_saved(saved) and _frameworks.is_wrapped():
+            self._warnings.append(
+                "a wrapped Samples resumes from the state of another rank. That is exact only if the wrapper neither "
+                "filters nor packs samples; otherwise load each rank's own state, or use orlop.corpus"
+            )
+        return cursor
+
+    def _join(self, state: State) -> Cursor:
+        """The first worker of a pass decides where it starts. A slow one may begin after the rank has advanced."""
+        passes, number = state["passes"], self._data._position.local.passes_begun
+        token = self._group and f"{self._group}/{number}"
+        start = passes.pop(token, None)
+        if start is None or self._worker in start["joined"]:
+            self._choose_seed(state)
+            self._choose_epoch(current(state))
+            deals = self.blank.at(state).deals
+            if deals and state["running"] and state["counted"] and list(deals[-1]) not in state["deals"]:
+                self._warnings.append(
+                    "this corpus is now read with other workers within an epoch. If the earlier loop goes on, its "
+                    "state_dict() is wrong: use a second Samples to look at samples or to evaluate"
+                )
+            state.update(running=True, ended=None, spent=self.loader.spends, reached=0)
+            state.update(begun=state["begun"] + 1, deals=deals)
+            start = {"joined": [], **{key: state[key] for key in ("seed", "epoch", "done", "deals")}}
+        start["joined"].append(self._worker)
+        if token:
+            state["passes"] = dict([*passes.items(), (token, start)][-_PASSES_KEPT:])
+        return self.blank.at(start)
+
+    def _choose_seed(self, state: State) -> None:
+        seed = self.loader.data_seed
+        if seed is not None and not self._data._has_seed and state["done"] == 0:
+            state["seed"] = seed
+        elif seed not in (None, state["seed"]):
+            self._warnings.append(f"Samples has the seed {state['seed']}, so data_seed={seed} has no effect")
+
+    def _choose_epoch(self, state: State) -> None:
+        loader = self.loader
+        if loader.sets_epoch or (state["counted"] and not self.blank.share.is_over(state["done"])):
+            return
+        # A persistent worker knows only the number of its first epoch.
+        is_persistent = get_worker_info() is not None and self._data._position.local.passes_begun > 0
+        is_spent = state["spent"] is not None and (is_persistent or state["spent"] != loader.epoch)
+        if is_spent or state["ended"] == self.rank:
+            state.update(epoch=state["epoch"] + 1, done=0, counted=False, restarts=0)
+            if loader.shards and loader.epoch is None and _frameworks.in_stateful_loader():
+                self._warnings.append(
+                    "the state of a Hugging Face data set lacks the epoch of the Samples within it: "
+                    "call set_epoch() on the Hugging Face data set before each pass"
+                )
+        elif loader.epoch is not None and not state["moves"]:
+            state["epoch"] = max(state["epoch"], loader.epoch)
+            if loader.resumes:
+                self._warnings.append(
+                    "Lightning resumes within an epoch, but this Samples starts that epoch again, because it is "
+                    "wrapped in another data set or is one of several: add the callback "
+                    "orlop.lightning.Resume(data), or use torchdata's StatefulDataLoader"
+                )
+        elif state["running"] and self._data.shuffle:
+            state["restarts"] += 1
+            if state["restarts"] == 2:  # a single restart follows a look at the first batch
+                self._warnings.append(
+                    f"Samples repeats the same samples of epoch {state['epoch']}, because its passes end early: "
+                    "call set_epoch() before each pass or advance() after each step, or pass shuffle=False"
+                )
+
+    def items(self, cursor: Cursor) -> Iterator[Any]:
+        data = self._data
+        if self.loader.evaluates:
+            if cursor.worker == self._worker or data._corpus is None:
+                yield from Reading(data, cursor, False).items()
+            return
+        self._warn()
+        items, steps = cursor.items(), cursor.share.steps(cursor.done)
+        last = items if cursor.steps_with(items) == steps else None
+        in_step = cursor.taken + min((items - cursor.taken) * 3 // 4, _TURNS_UNTIL_IN_STEP * self.loader.batch_size)
+        if steps == 0:
+            self._end(cursor)
+        self._compare(cursor, False)
+        if in_step - cursor.taken < 4 * cursor.turns.length:  # a DataLoader prefetches so far
+            in_step = 0
+        for item in Reading(data, cursor, data.shuffle).items():
+            cursor.taken += 1
+            if cursor.taken == in_step:
+                self._compare(cursor, True)
+            if cursor.taken == last:
+                self._end(cursor)  # now: Lightning stops after len() items, without asking for another
+            yield item
+
+    def _warn(self) -> None:
+        if self._worker == 0 and (wrapper := _frameworks.stateless_wrapper()):
+            self._warnings.append(
+                f"StatefulDataLoader cannot save the epoch and position of a Samples within {wrapper}: give that "
+                "class state_dict() and load_state_dict() that call those of Samples, or use `a + b` or orlop.corpus"
+            )
+        if self._worker == 0 and self.loader.replays and self._data._corpus is not None:
+            self._warnings.append(
+                "this job resumes a corpus by discarding batches. Samples is then exact only with the same global "
+                "batch size and num_workers as before, and with several workers, the same number of ranks"
+            )
+        while self._warnings:
+            warnings.warn(self._warnings.pop(), stacklevel=2)
+
+    def _compare(self, cursor: Cursor, is_in_step: bool) -> None:
+        data, share = self._data, cursor.share
+        if data._peers is None or share.world == 1 or self._worker > 0:
+            return
+        order = f"seed {cursor.seed}, epoch {cursor.epoch}" if data.shuffle else "no shuffling"
+        workers = f", {cursor.turns.workers} workers" if cursor.lanes else ""
+        mine = {
+            "data": f"{share.n} samples (digest {data._digest:x}) in steps of {share.batch}",
+            "position": f"sample {cursor.done} ({order}{workers})",
+            "pass": self._begun,
+        }
+        data._peers.compare(share.rank, share.world, mine, is_in_step)
+
+    def _end(self, cursor: Cursor) -> None:
+        with self._data._position.change() as state:
+            if (max(state["epoch"], state["reached"]), state["seed"]) == (cursor.epoch, cursor.seed):
+                state.update(running=False, ended=self.rank)

@@ -4,9 +4,16 @@ A worker has a copy of the data set, and a persistent worker keeps that copy for
 a small JSON document in an anonymous file, under a POSIX lock, which a worker that is killed cannot keep:
 
     seed, epoch, done   the order, and how many of its samples all ranks together have trained on
+    deals               how a corpus was divided among readers in this epoch (_shares.py)
     counted             advance() was called in this epoch, so `done` tells whether the epoch is over
     running             a pass has begun and has not ended
     ended               "rank/world" of the pass that handed out the epoch's last sample, else None
+    spent               Lightning's number for the latest pass, which is a whole epoch however early it ends
+    reached             the latest epoch of a wrapper that repeats the data set; workers get there before `epoch` does
+    uneven              a batch of that wrapper spans two epochs
+    begun, restarts     how many passes have begun, and how many in a row at the start of an unfinished one
+    offset              from accelerate's count of epochs to ours; None if it has to be computed again
+    loaded              the states that the workers of a StatefulDataLoader have loaded
     moves               how often the program has set the position
     passes              for the latest passes with workers: where they began, and which workers have joined
 """
@@ -28,36 +35,58 @@ from torch.utils.data import get_worker_info
 
 State = dict[str, Any]
 
+_UNREAD = {"running": False, "ended": None, "spent": None, "reached": 0, "restarts": 0}
+
 _all: weakref.WeakSet[Position] = weakref.WeakSet()
+
+
+class Loop:
+    """What a process knows within one `for` loop over a DataLoader."""
+
+    cursor: Any = None  # of the latest pass
+    moves = 0  # when that pass began
+    loaded: State | None = None  # by a StatefulDataLoader, for the next pass
+
+
+class Local:
+    """What one process knows by itself."""
+
+    def __init__(self) -> None:
+        self.passes_begun = 0
+        self._loops: weakref.WeakKeyDictionary[Any, Loop] = weakref.WeakKeyDictionary()
+        self._next = Loop()  # a worker loads its state before its loop exists
+
+    def loop(self, iteration: Any) -> Loop:
+        self._next.cursor = None
+        if iteration is None:
+            return self._next
+        if iteration not in self._loops:
+            self._loops[iteration], self._next = self._next, Loop()
+        return self._loops[iteration]
+
+
+def move(state: State, **values: Any) -> None:
+    """Sets where the next pass begins."""
+    state.update(_UNREAD, moves=state["moves"] + 1, **values)
+    if state["done"] == 0:
+        state["deals"] = [[0, *deal[1:]] for deal in state["deals"][-1:]]
 
 
 class Position:
     def __init__(self, seed: int) -> None:
-        self._create(
-            {
-                "seed": int(seed),
-                "epoch": 0,
-                "done": 0,
-                "counted": False,
-                "running": False,
-                "ended": None,
-                "moves": 0,
-                "passes": {},
-            }
-        )
+        self._create({"seed": int(seed), "epoch": 0, "done": 0, "counted": False, "moves": 0, "passes": {}})
 
     def _create(self, state: State) -> None:
         memory = "/dev/shm" if os.access("/dev/shm", os.W_OK) else None
         with tempfile.TemporaryFile(dir=memory) as file:
             self._attach(os.dup(file.fileno()), os.getpid())
-        self._store(state)
+        self._store({**_UNREAD, "deals": [], "begun": 0, "offset": 0, "loaded": None, **state})
 
     def _attach(self, fd: int, owner: int) -> None:
         self._fd, self._owner = fd, owner
         self._close = weakref.finalize(self, os.close, fd)
         self._close.atexit = False
-        self.passes_begun = 0  # by this process
-        self.completed: tuple[int, int] | None = None  # epoch and `moves` of its last whole share
+        self.local = Local()
         _all.add(self)
 
     def _load(self) -> State:
@@ -105,9 +134,8 @@ class Position:
             self._store(state)
 
     def move(self, **values: Any) -> None:
-        """Sets where the next pass begins."""
         with self.change() as state:
-            state.update(values, running=False, ended=None, moves=state["moves"] + 1)
+            move(state, **values)
 
     def __getstate__(self) -> Any:
         state = self.read()
@@ -127,7 +155,7 @@ def _before_fork() -> None:
 
 def _in_child() -> None:
     for position in list(_all):
-        position.passes_begun, position.completed = 0, None
+        position.local = Local()
 
 
 os.register_at_fork(before=_before_fork, after_in_child=_in_child)

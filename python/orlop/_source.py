@@ -17,7 +17,7 @@ from xml.etree import ElementTree
 from . import _core, shards
 from .bucket import Bucket, Name, _raw, locate
 from .errors import Changed, Denied, Error, Invalid, NotFound
-from .frozen import Frozen, is_frozen, listing
+from .frozen import BLOCK_UNITS, Frozen, is_frozen, listing
 
 _WINDOW = 16_384  # samples whose names are looked up at a time
 
@@ -35,16 +35,25 @@ class _OldVersion(bytearray):
 
 
 def copy_out(sample: Any) -> Any:
-    """The default of `decode`: bytes, or for a WebDataset sample a dict with bytes."""
-    if isinstance(sample, dict):
-        return {k: v if isinstance(v, str) else bytes(v) for k, v in sample.items()}
-    return bytes(sample)
+    """The default of `decode`: bytes, or for a WebDataset sample a dict with bytes. Rows and tokens are unchanged."""
+    if isinstance(sample, dict) and "__key__" in sample:
+        return {k: copy_out(v) for k, v in sample.items()}
+    return bytes(sample) if isinstance(sample, (_core.Sample, bytearray, memoryview)) else sample
+
+
+def name_of(sample: Any) -> Any:
+    """For messages. A row, line or window has no name, so its beginning is shown."""
+    if isinstance(sample, dict) and "__key__" in sample:
+        return sample.get("__url__"), sample["__key__"]
+    return sample.name if hasattr(sample, "name") else f"{sample!r:.100}"
 
 
 class Source:
     def __init__(
         self, where: str | Bucket | Frozen, names: Sequence[Name] | None, options: dict[str, Any]
     ) -> None:
+        if not isinstance(where, (str, Bucket, Frozen)):
+            raise TypeError(f"expected a URI, a Bucket or a Frozen, not {where!r:.100}")
         if not isinstance(where, Frozen):
             self.bucket, prefix = locate(where, options)
             if isinstance(where, str) and is_frozen(self.bucket, prefix):
@@ -60,6 +69,7 @@ class Source:
         else:
             self._learn_endpoints()
         self.names: Sequence[Name] = names
+        self.has_blocks = isinstance(names, Frozen) and names.unit in BLOCK_UNITS
 
     def _learn_endpoints(self) -> None:
         """Workers come and go. Only what this process knows of the cluster reaches those of later epochs."""

@@ -140,8 +140,9 @@ class Version:
 
     def __init__(self, bucket: Bucket, name: str) -> None:
         self._bucket, self._name = bucket, name
-        self._info = bucket.info(name)
-        self.size = self._info.size
+        self.info = bucket.info(name)
+        self.size, self.uri = self.info.size, f"{bucket.uri}/{name}"
+        self.parsed: Any = None  # a reader's cache for the file's own metadata
 
     def read(self, start: int, end: int) -> bytes:
         data = bytearray(max(min(end, self.size) - start, 0))
@@ -159,7 +160,7 @@ class Version:
             self._fill(start, view)
 
     def _fill(self, start: int, view: memoryview) -> None:
-        was = self._info
+        was = self.info
         try:
             n, size, checksum, version, etag = self._bucket._core.get_into(
                 _raw(self._name), start, view
@@ -180,7 +181,7 @@ class Version:
             raise self._changed()
 
     def _confirm(self) -> None:
-        was = self._info
+        was = self.info
         try:
             now = self._bucket.info(self._name)
         except NotFound:

@@ -20,15 +20,23 @@ from itertools import islice
 from pathlib import Path
 from typing import Any
 
-from . import _core, _streams, shards
+from . import _core, _formats, _streams, shards
 from .bucket import AHEAD_BYTES, Bucket, Entry, Name, _raw, locate
-from .errors import Damaged, Error, Exists, Invalid, NotFound
+from .errors import Damaged, Denied, Error, Exists, Invalid, NotFound
 
 SUFFIX = ".frozen"
-UNITS = ("objects", "members", "samples")
+BLOCK_UNITS = ("rows", "lines", "tokens")
+UNITS = ("objects", "members", "samples", *BLOCK_UNITS)
 
 _NOT_SHARDS = (".md", ".txt", ".json", ".csv", ".parquet", ".idx", ".yaml", ".gitattributes")
-_MAGIC, _FORMAT = b"ORLOPSET", 1
+_NOT_DATA = (".md", ".idx", ".yaml", ".yml", ".crc", ".py", ".gitattributes", ".ds_store", "_success", "license")
+_LEFT_OUT = {
+    "rows": (*_NOT_DATA, ".txt", ".json", "_metadata"),
+    "lines": (*_NOT_DATA, "readme.txt", "dataset_info.json", "dataset_infos.json"),
+    "tokens": (*_NOT_DATA, ".txt", ".json", ".csv", ".csv.gz", ".pkl", ".model"),
+}
+_PROBES = 8
+_MAGIC, _FORMAT, _BLOCK_FORMAT = b"ORLOPSET", 1, 2
 _START = struct.Struct("<8sIIQ")  # magic, format, length of the header, XXH64 of all that follows
 
 
@@ -46,8 +54,8 @@ def listing(bucket: Bucket, prefix: str) -> Iterator[Entry]:
             yield e
     if empty and shards.expand(prefix) != [prefix]:
         raise NotFound(
-            f"{bucket.uri}/{prefix} has no samples: a pattern is accepted only by freeze() with the unit "
-            '"samples" or "members"; freeze the shards, and read the frozen data set'
+            f"{bucket.uri}/{prefix} has no samples: a pattern is accepted only by freeze() with a unit "
+            'other than "objects"; freeze the shards, and read the frozen data set'
         )
     if empty:
         raise NotFound(f"{bucket.uri}/{prefix} has no samples: no object's name begins with it")
@@ -66,12 +74,16 @@ class Frozen(Sequence[Name]):
     """A frozen data set, as the sequence of its samples' names.
 
     A name is an object, (shard, member), or (shard, key) for a WebDataset sample. The list is downloaded once per machine
-    into ORLOP_CACHE (default: ~/.cache/orlop) and mapped into memory, where all ranks and workers share it."""
+    into ORLOP_CACHE (default: ~/.cache/orlop) and mapped into memory, where all ranks and workers share it.
+    Rows, lines and tokens have no names; read them with `orlop.corpus.load()` or `orlop.torch.Samples`.
 
-    def __init__(self, where: str, **options: Any) -> None:
-        self._open(*locate(where, options), None)
+    `bucket` says where the samples are. By default that is the list's own bucket if it has them, as after a copy or a
+    restore, and otherwise the bucket that was frozen."""
 
-    def _open(self, home: Bucket, name: str, digest: int | None) -> None:
+    def __init__(self, where: str, *, bucket: str | None = None, **options: Any) -> None:
+        self._open(*locate(where, options), None, bucket)
+
+    def _open(self, home: Bucket, name: str, digest: int | None, bucket: str | None = None) -> None:
         self._home, self._name = home, name
         self.uri = f"{home.uri}/{name}"
         with _cached(home, name, digest).open("rb") as f:
@@ -81,11 +93,53 @@ class Frozen(Sequence[Name]):
             self._parse(length)
         except (KeyError, TypeError, ValueError) as e:
             raise Damaged(f"{self.uri} is not a valid frozen data set: {e}") from None
+        if bucket is not None:
+            self.bucket = Bucket(bucket, **home._options)
+        elif self.bucket.uri != home.uri and (found := self._found_in(home)):
+            if found == 1 or found > self._found_in(self.bucket):
+                self.bucket = home
+
+    def _found_in(self, bucket: Bucket) -> float:
+        """The fraction of a few evenly spread samples that a bucket has unchanged."""
+        n = len(self._files if self.unit in BLOCK_UNITS else self)
+        probes = {(n - 1) * i // (_PROBES - 1) for i in range(_PROBES)}
+        return sum(self._is_in(bucket, i) for i in probes) / len(probes)
+
+    def _is_in(self, bucket: Bucket, i: int) -> bool:
+        try:
+            if self.unit in BLOCK_UNITS:
+                return _formats.is_same(self._files[i], _streams.Version(bucket, self._files[i]["name"]))
+            number = self.files(i)[0]
+            name, checksum = self.file(i, number), self.checksums[number]
+            name, member = name if isinstance(name, tuple) else (name, None)
+            if bucket.info(name).checksum == f"{checksum:016x}":
+                return True
+            return bool(_core.xxh64(bucket.get(name, member=member)) == checksum)
+        except (Denied, Invalid, NotFound):
+            return False
+
+    def _parse_blocks(self, header: dict[str, Any], at: int) -> None:
+        self._samples, self._files = int(header["samples"]), list(header["files"])
+        self._blocks = memoryview(self._map)[at:].cast("q")
+        width = len(_formats.Block._fields)
+        if len(self._blocks) % width or sum(self._blocks[3::width]) != self._samples:
+            raise ValueError("its header does not match its tables")
+
+    def _require_names(self) -> None:
+        if self.unit in BLOCK_UNITS:
+            raise Invalid(
+                f"{self.uri} has {self.unit}, which are read in blocks: "
+                "use orlop.corpus.load() or orlop.torch.Samples"
+            )
 
     def _parse(self, length: int) -> None:
         at = _START.size + length
         header = json.loads(self._map[_START.size : at])
         self.unit: str = header["unit"]
+        self.bucket = Bucket(header["bucket"], **self._home._options)
+        if self.unit in BLOCK_UNITS:
+            self._parse_blocks(header, at)
+            return
         self._samples, files = int(header["samples"]), int(header["files"])
         self._prefix, self._shards = str(header["prefix"]), list(header["shards"])
         grouped = self.unit != "objects"
@@ -106,12 +160,11 @@ class Frozen(Sequence[Name]):
         listed = self._first_files[-1] if grouped else self._samples
         if self.unit not in UNITS or listed != files or at + self._starts[-1] != len(self._map):
             raise ValueError("its header does not match its tables")
-        self.bucket = Bucket(header["bucket"], **self._home._options)
 
-    def __getstate__(self) -> tuple[Bucket, str, int]:
-        return self._home, self._name, self.digest
+    def __getstate__(self) -> tuple[Bucket, str, int, str]:
+        return self._home, self._name, self.digest, self.bucket.uri
 
-    def __setstate__(self, state: tuple[Bucket, str, int]) -> None:
+    def __setstate__(self, state: tuple[Bucket, str, int, str]) -> None:
         self._open(*state)
 
     def __repr__(self) -> str:
@@ -148,6 +201,7 @@ class Frozen(Sequence[Name]):
         """The numbers of sample i's files, which also index `checksums`."""
         if self.unit == "objects":
             return range(i, i + 1)
+        self._require_names()
         return range(self._first_files[i], self._first_files[i + 1])
 
     def file(self, i: int, number: int) -> Any:
@@ -170,7 +224,7 @@ def _cached(bucket: Bucket, name: str, digest: int | None) -> Path:
         if len(start) < _START.size or not start.startswith(_MAGIC):
             raise Invalid(f"{uri} is not a frozen data set")
         _, number, _, digest = _START.unpack(start)
-        if number != _FORMAT:
+        if number not in (_FORMAT, _BLOCK_FORMAT):
             raise Invalid(f"{uri} has format {number}, which requires a newer version of orlop")
     base = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
     folder = Path(os.environ.get("ORLOP_CACHE") or f"{base}/orlop")
@@ -266,30 +320,70 @@ class _Builder:
         self.shards.append(name)
 
     def encode(self) -> tuple[bytes, bytes]:
-        """The first bytes of the file, and the rest."""
-        header = json.dumps(
-            {
-                "bucket": self.bucket.uri,
-                "unit": self.unit,
-                "prefix": self.prefix,
-                "shards": self.shards,
-                "samples": len(self),
-                "files": len(self.checksums),
-            }
-        ).encode()
-        header += b" " * (-len(header) % 8)
+        header = {
+            "bucket": self.bucket.uri,
+            "unit": self.unit,
+            "prefix": self.prefix,
+            "shards": self.shards,
+            "samples": len(self),
+            "files": len(self.checksums),
+        }
         ends = array("I", [len(self.checksums)] if self.unit != "objects" else [])
         tables = self.starts, self.checksums, self.first_files, ends, self.shard_of
-        rest = b"".join([header, *tables, self.names])
-        return _START.pack(_MAGIC, _FORMAT, len(header), _core.xxh64(rest)), rest
+        return _encode(_FORMAT, header, *tables, self.names)
 
 
-def _shards(bucket: Bucket, prefix: str) -> list[str]:
+class _BlockBuilder:
+    def __init__(self, bucket: Bucket, unit: str, report: Callable[[int], object]) -> None:
+        self._bucket, self._unit, self._report = bucket, unit, report
+        self._files: list[_formats.File] = []
+        self._blocks, self._samples = array("q"), 0
+
+    def __len__(self) -> int:
+        return self._samples
+
+    def add_files(self, names: list[str], dtype: str | None) -> None:
+        versions = [_streams.Version(self._bucket, name) for name in names]
+        target = _formats.block_bytes(sum(version.size for version in versions))
+        for name, version in zip(names, versions):
+            file, before = _formats.describe(name, version), self._samples
+            if self._unit == "lines":
+                blocks = _formats.index_lines(version, file, target, lambda n: self._report(before + n))
+            elif self._unit == "rows":
+                blocks = _formats.index_rows(version, file)
+            else:
+                blocks = _formats.index_tokens(version, file, self._bucket, dtype)
+            for block in blocks:
+                if block.rows:
+                    self._blocks.extend(block._replace(file=len(self._files)))
+                    self._samples += block.rows
+            version.parsed = None
+            self._files.append(file)
+            self._report(self._samples)
+
+    def encode(self) -> tuple[bytes, bytes]:
+        header = {"bucket": self._bucket.uri, "unit": self._unit, "samples": len(self), "files": self._files}
+        return _encode(_BLOCK_FORMAT, header, self._blocks)
+
+
+def _encode(number: int, header: dict[str, Any], *tables: Any) -> tuple[bytes, bytes]:
+    """The first bytes of the file, and the rest."""
+    text = json.dumps(header).encode()
+    text += b" " * (-len(text) % 8)
+    rest = b"".join([text, *tables])
+    return _START.pack(_MAGIC, number, len(text), _core.xxh64(rest)), rest
+
+
+def _shards(bucket: Bucket, prefix: str, unit: str) -> list[str]:
     """A folder of shards often has a README, and an index or statistics beside each shard."""
     if (names := shards.expand(prefix)) != [prefix]:
         return names
     names = [e.name for e in listing(bucket, prefix)]
-    others = {name for name in names if name.lower().endswith(_NOT_SHARDS)}
+    if unit in BLOCK_UNITS and prefix in names:
+        return [prefix]
+    if unit == "tokens":
+        names = [name for name in names if not name.endswith(".idx")]  # read with their .bin
+    others = {name for name in names if name.lower().endswith((*_LEFT_OUT.get(unit, _NOT_SHARDS), ".counts"))}
     if others:
         logging.getLogger("orlop").warning(
             "%s/%s: left out %d objects that are not shards, such as %r",
@@ -306,6 +400,7 @@ def freeze(
     to: str,
     *,
     unit: str = "objects",
+    dtype: str | None = None,
     replace: bool = False,
     progress: Callable[[int], object] | None = None,
     **options: Any,
@@ -313,9 +408,12 @@ def freeze(
     """Stores the list of the samples in `where`, with their checksums, as the object `to`, whose name ends in ".frozen".
 
     `where` is a bucket or a folder. `unit` says what a sample is: each of the "objects"; each of the "members" of the
-    shards; or WebDataset's "samples", the members of a shard that differ only in their extension. For the last two, `where`
-    may be a pattern such as "ais://data/train-{000..127}.tar", and every shard is read once. `progress` is called with the
-    number of samples so far. The `options` are those of `Bucket`."""
+    shards; WebDataset's "samples", the members of a shard that differ only in their extension; the "rows" of Parquet files;
+    the "lines" of JSON Lines files; or "tokens" in .npy, Megatron or raw files. Raw files require a `dtype` such as "uint16".
+    Except for objects, `where` may be a pattern such as "ais://data/train-{000..127}.tar". Shards and JSON Lines are read
+    once. `progress` is called with the number of samples so far. The `options` are those of `Bucket`."""
+    if dtype is not None and unit != "tokens":
+        raise Invalid('dtype requires the unit "tokens"')
     if unit not in UNITS:
         raise Invalid(f"unit must be one of {', '.join(UNITS)}, not {unit!r}")
     (bucket, prefix), (home, name) = locate(where, options), locate(to, options)
@@ -324,18 +422,22 @@ def freeze(
     if not replace and name in home:
         raise Exists(f"{to} exists; choose another name, or replace it explicitly")
     report = progress or (lambda samples: None)
-    if unit == "objects":
+    builder: _Builder | _BlockBuilder
+    if unit in BLOCK_UNITS:
+        builder = _BlockBuilder(bucket, unit, report)
+        builder.add_files(_shards(bucket, prefix, unit), dtype)
+    elif unit == "objects":
         builder, entries = _Builder(bucket, unit, prefix), listing(bucket, prefix)
         while page := list(islice(entries, 1000)):
             builder.add_objects(page)
             report(len(builder))
     else:
         builder = _Builder(bucket, unit, "")
-        for shard in _shards(bucket, prefix):
+        for shard in _shards(bucket, prefix, unit):
             builder.add_shard(shard)
             report(len(builder))
     if len(builder) == 0:
         raise NotFound(f"the shards of {where} have no {unit}")
     pieces = builder.encode()
     _streams.upload(home, name, lambda file: [file.write(p) for p in pieces])
-    return Frozen(to, **options)
+    return Frozen(to, bucket=bucket.uri, **options)

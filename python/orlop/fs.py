@@ -11,16 +11,18 @@ import logging
 import shutil
 import sys
 import warnings
+from collections import deque
 from collections.abc import Iterator, Sequence
-from datetime import UTC, datetime
+from datetime import datetime, timezone
 from email.utils import parsedate_to_datetime
 from functools import lru_cache
 from opcode import opmap
 from tempfile import SpooledTemporaryFile
 from types import FrameType
-from typing import Any
+from typing import Any, NamedTuple
 
 import fsspec
+from fsspec.caching import BaseCache
 from fsspec.mapping import FSMap
 from fsspec.spec import AbstractBufferedFile, AbstractFileSystem
 
@@ -72,6 +74,9 @@ class OrlopFileSystem(AbstractFileSystem):
         provider: str = "ais",
         **kwargs: Any,
     ) -> None:
+        # Hugging Face datasets passes these options of its HTTP client along with every compressed file.
+        if (kwargs.get("client_kwargs") or {}).keys() <= {"requote_redirect_url", "trust_env"}:
+            kwargs.pop("client_kwargs", None)
         if unknown := sorted(kwargs.keys() - _COMMON_OPTIONS):
             raise TypeError(
                 f"ais:// has no option {', '.join(unknown)}; its options are endpoint, token, "
@@ -220,7 +225,7 @@ class OrlopFileSystem(AbstractFileSystem):
 
     def modified(self, path: str) -> datetime:
         b, name = self._object(path)
-        return parsedate_to_datetime(b.info(name).last_modified).astimezone(UTC)
+        return parsedate_to_datetime(b.info(name).last_modified).astimezone(timezone.utc)  # noqa: UP017 (Python 3.10)
 
     def checksum(self, path: str) -> str:
         b, name = self._object(path)
@@ -404,12 +409,54 @@ def _raise_unless_absent(error: OSError) -> None:
         raise error
 
 
+class _Piece(NamedTuple):
+    start: int
+    data: bytes
+    run: int  # the bytes that were fetched in sequence, up to the end of this piece
+
+
+class _ProportionalCache(BaseCache):
+    """Reads ahead an eighth of what was read in sequence so far, so that little is wasted when the reader seeks."""
+
+    name = "proportional"
+    _SMALLEST, _PIECES = 2048, 4
+
+    def __init__(self, *args: Any) -> None:
+        super().__init__(*args)
+        self._pieces: deque[_Piece] = deque(maxlen=self._PIECES)
+
+    def _fetch(self, start: int | None, stop: int | None) -> bytes:
+        at, stop = start or 0, self.size if stop is None else min(stop, self.size)
+        parts = []
+        while at < stop:
+            cached = (p for p in self._pieces if 0 <= at - p.start < len(p.data))
+            piece = next(cached, None) or self._load(at, stop)
+            parts.append(piece.data[at - piece.start : stop - piece.start])
+            at += len(parts[-1])
+        return b"".join(parts)
+
+    def _load(self, start: int, stop: int) -> _Piece:
+        run = max((p.run for p in self._pieces if p.start + len(p.data) == start), default=0)
+        stop = max(stop, start + min(max(run // 8, self._SMALLEST), self.blocksize))
+        data = self.fetcher(start, min([stop, *(p.start for p in self._pieces if p.start > start)]))
+        piece = _Piece(start, data, run + len(data))
+        if len(data) <= self.blocksize:
+            self._pieces.append(piece)
+        return piece
+
+
 class _Reader(AbstractBufferedFile):
     """Reads the version that was current when the file was opened, or raises `orlop.Changed`."""
 
     def __init__(self, version: _streams.Version, *args: Any, **kwargs: Any) -> None:
         self._version = version
         super().__init__(*args, **kwargs)
+        if "cache_type" not in kwargs:
+            self.cache = _ProportionalCache(self.blocksize, version.read, self.size)
+
+    def readuntil(self, char: bytes = b"\n", blocks: int | None = None) -> bytes:
+        # fsspec reads a whole block for each line. It misses a longer separator that spans two reads.
+        return bytes(super().readuntil(char, blocks or (2048 if len(char) == 1 else None)))
 
     def _fetch_range(self, start: int, end: int) -> bytes:
         return self._version.read(start, end)
@@ -435,8 +482,13 @@ class _Writer(SpooledTemporaryFile):  # type: ignore[type-arg]
     def __init__(self, bucket: Bucket, name: str, begin: Any, autocommit: bool) -> None:
         super().__init__(max_size=_IN_MEMORY)
         self._bucket, self._name, self._autocommit = bucket, name, autocommit
-        self._handling = sys.exception()  # a file may be written in order to report this one
+        self._handling = sys.exc_info()[1]  # a file may be written in order to report this one
         self.write(begin)
+
+    def readable(self) -> bool:
+        return True
+
+    writable = seekable = readable  # the base class lacks these in Python 3.10
 
     def __exit__(self, kind: Any, value: Any, trace: Any) -> None:
         if kind is not None:
@@ -461,7 +513,7 @@ class _Writer(SpooledTemporaryFile):  # type: ignore[type-arg]
 
     def _interruption(self) -> str | None:
         """The exception because of which the file is being closed."""
-        error = sys.exception()
+        error = sys.exc_info()[1]
         if error is not None and error is not self._handling and _exception_leaves_with_block():
             return repr(error)
         return self._fatal if sys.is_finalizing() else None

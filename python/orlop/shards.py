@@ -97,18 +97,17 @@ def samples(
 
 
 def _group(url: str, files: Iterator[tuple[str, memoryview]]) -> Iterator[dict[str, Any]]:
-    sample: dict[str, Any] = {}
-    last = ""  # its key
+    """The members of a sample need not be neighbours. A name that occurs again begins another sample."""
+    found: list[dict[str, Any]] = []
+    latest: dict[str, dict[str, Any]] = {}
     for path, content in files:
         key, ending = split(path)
         if not ending or not key or key[-1] == "/":
             continue
         ending = ending.lower()
-        if key == last and ending not in sample:
-            sample[ending] = content
-            continue
-        if sample:
-            yield sample
-        sample, last = {"__key__": key, "__url__": url, ending: content}, key
-    if sample:
-        yield sample
+        sample = latest.get(key)
+        if sample is None or ending in sample:
+            sample = latest[key] = {"__key__": key, "__url__": url}
+            found.append(sample)
+        sample[ending] = content
+    return iter(found)

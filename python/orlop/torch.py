@@ -7,19 +7,32 @@ orlop.torch.save(model.state_dict(), "ais://runs/1/model.pt")
 
 from __future__ import annotations
 
+import json
 import warnings
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import Any
+from itertools import chain, islice
+from typing import TYPE_CHECKING, Any
 
 import torch
-from torch.utils.data import Dataset, IterableDataset, default_collate, get_worker_info
+from torch.utils.data import (
+    ChainDataset,
+    Dataset,
+    IterableDataset,
+    default_collate,
+)
 
-from . import _frameworks, _lightning, _streams
-from ._passes import Pass, Share
+from . import _accelerate, _frameworks, _lightning, _passes, _streams
+from ._cursors import position_of
+from ._orders import LANES, Order
 from ._position import Position
+from ._ranks import Peers
+from ._shares import Share
 from ._source import Source, copy_out
 from .bucket import AHEAD_BYTES, Bucket, Name, locate_object
 from .frozen import Frozen
+
+if TYPE_CHECKING:
+    from .corpus import Corpus
 
 
 class _Data:
@@ -47,7 +60,7 @@ class _Data:
 def _shared(key: str) -> Any:
     """An attribute of the position, which a DataLoader's workers see too."""
     return property(
-        lambda self: self._position.read()[key],
+        lambda self: _passes.current(self._position.read())[key],
         lambda self, value: self._position.move(**{key: int(value)}),
     )
 
@@ -60,13 +73,17 @@ class Samples(_Data, IterableDataset[Any]):
             for batch in DataLoader(data, batch_size=None, num_workers=4):
                 ...
 
-    `where` is a bucket, a folder or a frozen data set. `names` (objects, or pairs of archive and member) replace the
-    listing. `decode` gets each sample as a buffer with a `name`, or as a dict of them if it is a WebDataset sample. With
+    `where` is a bucket, a folder, a frozen data set or an `orlop.corpus.Corpus`. `names` (objects, or pairs of archive and
+    member) replace the listing. `columns` and `window` are those of `orlop.corpus.load()`, and each worker interleaves
+    `shuffle_blocks` blocks of a corpus. `seed` defaults to Trainer's `data_seed`, else to 0.
+
+    `decode` gets each sample as a buffer with a `name`, or as a dict of them if it is a WebDataset sample. With
     `batch_size` the data set yields batches, put together by `collate`; without it, single samples.
 
     Each complete pass is followed by the next epoch. All ranks take the same number of steps: the last step's samples are
     divided among the ranks, and a rank that would get none repeats one (`pad`). `drop_last` leaves out an incomplete last
     step instead. `rank` and `world` default to those of torch.distributed, else to RANK and WORLD_SIZE.
+    `split_workers=False` gives every worker all samples of its rank, for a wrapper that divides them itself.
 
     `skip_bad` is True to log, or a function of name and exception to report, samples that are missing or cannot be
     decoded, instead of raising. Such a sample is left out of its batch; where that would leave a step empty, a good sample
@@ -78,13 +95,18 @@ class Samples(_Data, IterableDataset[Any]):
 
     seed, epoch, done = _shared("seed"), _shared("epoch"), _shared("done")
 
+    # Data sets that were pickled by earlier releases lack these attributes.
+    _corpus: Order | None = None
+    _peers: Peers | None = None
+    _has_seed, split_workers = True, None
+
     def __init__(
         self,
-        where: str | Bucket | Frozen,
+        where: str | Bucket | Frozen | Corpus,
         names: Sequence[Name] | None = None,
         *,
         batch_size: int | None = None,
-        seed: int = 0,
+        seed: int | None = None,
         decode: Callable[[Any], Any] = copy_out,
         collate: Callable[[list[Any]], Any] = default_collate,
         request: int = 256,
@@ -99,6 +121,10 @@ class Samples(_Data, IterableDataset[Any]):
         skip_bad: bool | Callable[[Name, Exception], object] = False,
         ahead_bytes: int = AHEAD_BYTES,
         verify: bool = True,
+        columns: Sequence[str] | None = None,
+        window: int | None = None,
+        shuffle_blocks: int = LANES,
+        split_workers: bool | None = None,
         **options: Any,
     ) -> None:
         if batch_size is not None and batch_size < 1:
@@ -107,17 +133,46 @@ class Samples(_Data, IterableDataset[Any]):
             rank is None or world is None or not 0 <= rank < world
         ):
             raise ValueError(f"rank={rank}, world={world}: give both, with 0 <= rank < world")
-        self._source = Source(where, names, options)
-        self._source.check_options(etl, verify)
+        if shuffle_blocks < 1:
+            raise ValueError(f"shuffle_blocks must be at least 1, not {shuffle_blocks}")
+        self._open(where, names, columns, window, options)
+        if self._corpus is None:
+            self._source.check_options(etl, verify)
+        elif etl or not verify:
+            raise ValueError("a corpus cannot be read with `etl` or verify=False")
+        self.shuffle_blocks, self.split_workers = shuffle_blocks, split_workers
         self.batch_size, self.decode, self.collate = batch_size, decode, collate
         self.request, self.ahead, self.ahead_bytes = request, ahead, ahead_bytes
         self.etl, self.etl_args, self.verify = etl, etl_args, verify
         self.shuffle, self.drop_last, self.pad = shuffle, drop_last, pad
         self.skip_bad = skip_bad
         self._ranks = None if rank is None or world is None else (rank, world)
-        self._position = Position(seed)
+        self._position, self._has_seed = Position(seed or 0), seed is not None
         self._parent = _frameworks.Parent()
-        self._epoch_offset: int | None = 0  # from accelerate's count of epochs to ours
+        self._peers = None if self._ranks else Peers()
+
+    def _open(
+        self, where: Any, names: Any, columns: Sequence[str] | None, window: int | None, options: dict[str, Any]
+    ) -> None:
+        if isinstance(getattr(where, "_order", None), Order):
+            if options or (names, columns, window) != (None, None, None):
+                raise ValueError("give names, columns, window and connection options to orlop.corpus.load()")
+            self._corpus = where._order
+            return
+        self._source = Source(where, names, options)
+        if self._source.has_blocks or (columns, window) != (None, None):
+            from .corpus import load  # which requires NumPy
+
+            where = self.names if self._source.has_blocks else where
+            self._corpus = load(where, names, columns=columns, window=window, **options)._order
+
+    @property
+    def _size(self) -> int:
+        return len(self.names) if self._corpus is None else self._corpus.size
+
+    @property
+    def _digest(self) -> int:
+        return (self._corpus or self._source).digest
 
     def _share(self, loader: _frameworks.Loader) -> Share:
         if loader.divides_among > 1 and self._ranks and self._ranks[1] > 1:
@@ -126,7 +181,7 @@ class Samples(_Data, IterableDataset[Any]):
                 "leave out `rank` and `world`, or do not prepare the DataLoader"
             )
         rank, world = self._ranks or ((0, 1) if loader.divides_among else self._parent.ranks())
-        return Share(len(self.names), rank, world, self.batch_size or 1, self.drop_last, self.pad)
+        return Share(self._size, rank, world, self.batch_size or 1, self.drop_last, self.pad)
 
     def __len__(self) -> int:
         """This rank's batches in a whole epoch, or its samples without a `batch_size`."""
@@ -138,42 +193,46 @@ class Samples(_Data, IterableDataset[Any]):
         return self._share(_frameworks.Loader()).steps(self.done)
 
     def __iter__(self) -> Iterator[Any]:
-        loader = self._parent.loader()
-        share = self._share(loader)
-        if share.n and share.is_over(0):
-            raise ValueError(
-                f"drop_last=True leaves nothing: the data set has {share.n} samples, "
-                f"and one step of all ranks takes {share.world * share.batch}"
-            )
-        return Pass(self, share, 1 if self.batch_size else loader.batch_size, loader.sets_epoch)
+        return _passes.Pass(self)
+
+    def __add__(self, other: Any) -> ChainDataset:
+        return _chained(self, other)
 
     def set_epoch(self, epoch: int) -> None:
         """Selects the epoch of the next pass. The position is kept if that epoch is the current, unfinished one."""
-        now = self._position.read()
-        if _frameworks.calling_loader().divides_among:
+        loader = _frameworks.calling_loader()
+        if loader.evaluates:
+            return
+        _accelerate.follow()
+        now, offset = _passes.current(self._position.read()), None
+        if loader.divides_among:
             # accelerate counts from 0 in each run, and fails on a pass without samples.
-            if self._epoch_offset is None:
-                finished = now["done"] > 0 and self.steps_left() == 0
-                self._epoch_offset = max(now["epoch"] + finished - epoch, 0)
-            epoch += self._epoch_offset
+            if (offset := now["offset"]) is None:
+                finished = bool(now["ended"]) or (now["done"] > 0 and self.steps_left() == 0)
+                offset = max(now["epoch"] + finished - epoch, 0)
+            epoch += offset
         else:
-            self._epoch_offset = None
             self._position.detach_worker()
         if epoch != now["epoch"] or now["ended"]:
             self._position.move(epoch=int(epoch), done=0, counted=False)
+        with self._position.change() as state:
+            state["offset"] = offset
 
     def advance(self, steps: int = 1) -> None:
         """Records that every rank has trained on `steps` more batches (samples, without a `batch_size`)."""
         share = self._share(_frameworks.Loader())
         self._position.detach_worker()
         with self._position.change() as now:
-            now["done"] = share.after(now["done"], steps)
-            now["counted"] = True
+            _passes.advance(now, share, steps)
 
-    def state_dict(self) -> dict[str, int]:
-        """The epoch, and the position in it that `advance()` has counted. It is the same on all ranks."""
+    def state_dict(self) -> dict[str, Any]:
+        """The epoch, and the position in it that `advance()` has counted. It is the same on all ranks.
+
+        If a StatefulDataLoader asks, also through a wrapper, it is the position of the calling worker."""
+        if _frameworks.in_stateful_loader():
+            return {**self._identity(), **_passes.worker_state(self)}
         now = self._position.read()
-        if now["running"] and not now["counted"] and not _frameworks.in_stateful_loader():
+        if now["running"] and not now["counted"]:
             warnings.warn(
                 "Samples.state_dict() lacks the progress within this epoch: "
                 "call advance() after each step, or use torchdata's StatefulDataLoader",
@@ -181,24 +240,22 @@ class Samples(_Data, IterableDataset[Any]):
             )
         return self._state()
 
-    def _state(self) -> dict[str, int]:
-        now = self._position.read()
-        return {
-            "seed": now["seed"],
-            "epoch": now["epoch"],
-            "done": now["done"],
-            "samples": len(self.names),
-            "digest": self._source.digest,
-            "shuffle": int(self.shuffle),
-        }
+    def _identity(self) -> dict[str, int]:
+        return {"samples": self._size, "digest": self._digest, "shuffle": int(self.shuffle)}
 
-    def load_state_dict(self, state: dict[str, int]) -> None:
+    def _state(self) -> dict[str, Any]:
+        now = _passes.current(self._position.read())
+        state = {"seed": now["seed"], "epoch": now["epoch"], "done": now["done"], **self._identity()}
+        # A string, because torch.distributed.checkpoint loads only into a state of the same shape.
+        return state if self._corpus is None else {**state, "deals": json.dumps(now["deals"])}
+
+    def load_state_dict(self, state: dict[str, Any]) -> None:
         """Resumes from a saved position. Raises ValueError if the data set has other samples."""
-        if state["samples"] != len(self.names):
+        if state["samples"] != self._size:
             raise ValueError(
-                f"the data set has {len(self.names)} samples, and had {state['samples']} when it was left"
+                f"the data set has {self._size} samples, and had {state['samples']} when it was left"
             )
-        if state.get("digest", self._source.digest) != self._source.digest:
+        if state.get("digest", self._digest) != self._digest:
             raise ValueError(
                 "the data set has other samples than when its state was saved; "
                 "orlop.freeze() keeps a data set the same while its bucket changes"
@@ -208,11 +265,44 @@ class Samples(_Data, IterableDataset[Any]):
                 f"the state was saved within an epoch with shuffle={not self.shuffle}, "
                 "which has another order: finish that epoch with the same setting"
             )
-        self._position.move(
-            seed=state["seed"], epoch=state["epoch"], done=state["done"], counted=False
-        )
-        if get_worker_info() is None:
-            self._epoch_offset = None
+        if _frameworks.in_stateful_loader():
+            _passes.load_worker_state(self, state)
+        else:
+            self._position.move(**position_of(state))
+
+
+class _Chain(ChainDataset):
+    """`a + b`, with the state of both."""
+
+    datasets: list[Any]
+
+    def __iter__(self) -> Iterator[Any]:
+        # Every Samples begins its pass now, so that all are in the same epoch.
+        parts = [iter(data) if isinstance(data, Samples) else data for data in self.datasets]
+        return islice(chain(*parts), _frameworks.items_to_replay(), None)
+
+    def __add__(self, other: Any) -> ChainDataset:
+        return _chained(self, other)
+
+    def set_epoch(self, epoch: int) -> None:
+        for data in self.datasets:
+            if hasattr(data, "set_epoch"):
+                data.set_epoch(epoch)
+
+    def state_dict(self) -> dict[str, Any]:
+        return {str(i): data.state_dict() for i, data in enumerate(self.datasets)}
+
+    def load_state_dict(self, state: dict[str, Any]) -> None:
+        if len(state) != len(self.datasets):
+            raise ValueError(f"the state is not that of a chain of {len(self.datasets)} data sets")
+        for i, data in enumerate(self.datasets):
+            data.load_state_dict(state[str(i)])
+
+
+def _chained(*both: Any) -> ChainDataset:
+    parts = [part for data in both for part in (data.datasets if isinstance(data, _Chain) else [data])]
+    has_state = all(hasattr(part, "state_dict") for part in parts) and len(set(map(id, parts))) == len(parts)
+    return _Chain(parts) if has_state else ChainDataset(parts)
 
 
 class Objects(_Data, Dataset[Any]):

@@ -62,3 +62,10 @@ def silent():
     """The address of a server that takes connections and says nothing."""
     with socket.create_server(("127.0.0.1", 0)) as s:
         yield f"http://127.0.0.1:{s.getsockname()[1]}"
+
+
+@pytest.fixture(scope="session")
+def corpora(node):
+    from corpora import build  # which requires pyarrow
+
+    return build(orlop.Bucket("ais://corpora", endpoint=node.url).create())

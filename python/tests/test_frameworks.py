@@ -10,8 +10,10 @@ import multiprocessing
 import multiprocessing.forkserver
 import os
 import runpy
+import signal
 import subprocess
 import sys
+import warnings
 from collections import Counter
 
 import pytest
@@ -19,7 +21,7 @@ import torch.distributed as dist
 import training
 
 import orlop
-from lib.orlop import PATIENCE, ROOT, free_port
+from lib.orlop import PATIENCE, ROOT, Cluster, free_port, until
 from orlop.torch import Samples
 
 os.environ.update(HF_HUB_OFFLINE="1", HF_HUB_DISABLE_TELEMETRY="1")  # read when it is imported
@@ -57,7 +59,7 @@ def pytest_generate_tests(metafunc):
         metafunc.parametrize("framework,workers", every if metafunc.config.option.long else SAMPLE)
 
 
-def on_ranks(world, job, launcher=True):
+def on_ranks(world, job, launcher=True, exitcode=0):
     """Runs job(rank) in so many processes, with the environment that torchrun gives them."""
     port = free_port()
 
@@ -81,7 +83,7 @@ def on_ranks(world, job, launcher=True):
     try:
         for p in ranks:
             p.join(5 * PATIENCE)
-            assert p.exitcode == 0
+            assert p.exitcode == exitcode
     finally:
         for p in ranks:
             p.kill()
@@ -166,6 +168,78 @@ def test_accelerate_refuses_a_second_division(filled):
     on_ranks(2, job)
 
 
+@pytest.mark.parametrize("world,dispatch,num_workers", [(1, None, 2), (2, None, 0), (2, False, 2)])
+def test_accelerates_stateful_loader(filled, tmp_path, world, dispatch, num_workers):
+    from accelerate import Accelerator, DataLoaderConfiguration
+
+    def prepare():
+        config = DataLoaderConfiguration(use_stateful_dataloader=True, dispatch_batches=dispatch)
+        accelerator = Accelerator(cpu=True, dataloader_config=config)
+        data = Samples(filled, filled.names()[:48], decode=training.number)
+        return accelerator, accelerator.prepare(training.DataLoader(data, batch_size=4, num_workers=num_workers))
+
+    def job(rank):
+        (accelerator, loader), whole, steps = prepare(), [], 12 // world
+        stops = {1: 3, steps + 3: 2, 2 * steps: 1}  # with the passes that are left
+        for batch in (batch for _ in range(3) for batch in loader):
+            whole.append(accelerator.gather(batch).tolist())
+            if len(whole) in stops:
+                accelerator.save_state(tmp_path / str(len(whole)))
+        assert sorted(sum(whole[steps : 2 * steps], [])) == list(range(48)) and whole[0] != whole[steps]
+        for stop, passes in stops.items():
+            accelerator, loader = prepare()
+            accelerator.load_state(tmp_path / str(stop))
+            assert [accelerator.gather(b).tolist() for _ in range(passes) for b in loader] == whole[stop:], stop
+
+    on_ranks(world, job, launcher=world > 1)
+
+
+def test_trainers_data_seed_and_predict(filled, corpora, tmp_path):
+    from transformers import Trainer, TrainingArguments
+
+    seen = []
+
+    class Echo(training.Model):
+        def forward(self, numbers):
+            seen.extend(numbers.tolist())
+            return super().forward(numbers) if self.training else {"logits": numbers}
+
+    def job(_):
+        data = Samples(filled, filled.names()[:N], decode=training.as_features)
+        options = {"use_cpu": True, "save_strategy": "no", "disable_tqdm": True, "dataloader_num_workers": 2}
+        run = Trainer(Echo(), TrainingArguments(tmp_path, num_train_epochs=1, data_seed=5, **options), train_dataset=data)
+        run.train()
+        assert seen == list(Samples(filled, data.names, seed=5, decode=training.number))
+        assert run.predict(data).predictions.tolist() == list(range(N))
+        lines = Samples(corpora["lines"][0], decode=lambda row: {"numbers": row["n"]})
+        assert run.predict(lines).predictions.tolist() == list(range(101))
+
+    on_ranks(1, job, launcher=False)
+
+
+@pytest.mark.parametrize("num_workers", [0, 1])
+def test_ranks_compare_what_they_read(filled, num_workers):
+    def job(rank):
+        def read(data):
+            return list(training.DataLoader(data, batch_size=50, num_workers=num_workers))
+
+        dist.init_process_group("gloo")
+        warnings.filterwarnings("error", "Samples")
+        same, other, later = Samples(filled), Samples(filled, filled.names()[rank:]), Samples(filled)
+        later.set_epoch(rank)
+        if rank == 0:
+            assert read(same) and read(other) and read(later)
+        dist.barrier()
+        if rank == 1:
+            assert read(same)
+            with pytest.raises(ValueError, match="rank 1 reads 499 samples.*rank 0 reads 500"):
+                read(other)
+            with pytest.raises(UserWarning, match="epoch 1.*epoch 0"):
+                read(later)
+
+    on_ranks(2, job)
+
+
 # ---- examples/ ----
 
 EXAMPLES = ROOT / "examples/training"
@@ -199,3 +273,45 @@ def test_example_under_torchrun(pictures):
     environment = {**os.environ, "GLOO_SOCKET_IFNAME": "lo"}
     subprocess.run([*torchrun, *address, EXAMPLES / "with_ddp.py"], env=environment, check=True)
     assert orlop.torch.load("ais://pictures/runs/ddp.pt")["data"]["epoch"] == 2
+
+
+def test_the_language_model_is_killed_and_loses_a_node(tmp_path, monkeypatch):
+    monkeypatch.syspath_prepend(EXAMPLES)
+    importlib.import_module(IMPORTS["ddp"])
+    example, texts = importlib.import_module("language_model"), importlib.import_module("texts")
+
+    def run(world, step, disturb, exitcode):
+        def job(rank):
+            log, train_step, steps = open(tmp_path / f"{world}-{rank}", "w"), example.train_step, []
+
+            def noting(model, optimizer, batch):
+                loss = train_step(model, optimizer, batch)
+                print(json.dumps([loss, batch.tolist()]), file=log, flush=True)
+                steps.append(loss)
+                if len(steps) == step:
+                    dist.barrier()
+                    disturb(rank)
+                return loss
+
+            example.train_step = noting
+            example.main()
+
+        on_ranks(world, job, exitcode=exitcode)
+        return [[json.loads(line) for line in (tmp_path / f"{world}-{r}").open()] for r in range(world)]
+
+    def die(rank):
+        (tmp_path / f"dying{rank}").touch()  # a rank that died within the barrier would fail the other
+        until("both ranks have left the barrier", lambda: len(list(tmp_path.glob("dying*"))) == 2)
+        os.kill(os.getpid(), signal.SIGKILL)
+
+    with Cluster(proxies=0, targets=0, both=3, copies=3, mountpaths=1, root=tmp_path / "cluster") as cluster:
+        victim = cluster.proxies[1]
+        monkeypatch.setenv("ORLOP_ENDPOINT", f"http://127.0.0.1:{victim.port}")
+        texts.main()
+        expected = Counter(tuple(window.tolist()) for window in example.corpus().read(seed=example.SEED))
+        before = run(2, example.SAVE_EVERY + 3, die, -signal.SIGKILL)
+        after = run(3, 2, lambda rank: rank or os.kill(victim.pid, signal.SIGKILL), 0)
+        victim.kill()
+    kept = [steps[: example.SAVE_EVERY] for steps in before] + after
+    assert Counter(tuple(window) for steps in kept for _, batch in steps for window in batch) == expected
+    assert after[0][-1][0] < before[0][0][0] / 2

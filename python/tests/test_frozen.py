@@ -221,3 +221,10 @@ def test_an_encrypted_bucket(tmp_path, monkeypatch):
         contents["train/m.pt"] = bucket.get("train/m.pt")
         bucket.put("train/a", b"new")
         assert read(frozen) == contents
+
+
+def test_the_members_of_a_sample_need_not_be_neighbours(bucket):
+    bucket.put("s.tar", tar({f"{n}.{e}": b"%d" % n for e in ("jpg", "cls") for n in range(3)}))
+    frozen = orlop.freeze(bucket.uri, f"{bucket.uri}/s.frozen", unit="samples")
+    for samples in frozen.read(), orlop.shards.samples(bucket, "s.tar"):
+        assert [bytes(s["jpg"]) + bytes(s["cls"]) for s in samples] == [b"00", b"11", b"22"]

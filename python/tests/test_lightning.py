@@ -44,7 +44,7 @@ class Run:
                 self.weight = torch.nn.Parameter(torch.ones(1))
 
             def training_step(self, numbers):
-                seen.append(numbers.tolist())
+                seen.append((numbers[0] if isinstance(numbers, list) else numbers).tolist())
                 return self.weight.sum()
 
             def validation_step(self, numbers):
@@ -178,3 +178,26 @@ def test_a_wrapped_data_set_needs_the_callback(samples, tmp_path):
         assert run().fit(path).seen == unbroken(samples())[n:]
     with pytest.warns(UserWarning, match="Resume\\(data\\)"):
         Run(lambda: batches_of(Wrapped(samples()))).fit(whole.saved[4][0])
+
+
+@pytest.mark.parametrize("kind", ["wrapped", "persistent", "two loaders", "two loaders with workers"])
+def test_an_epoch_that_ends_early_is_followed_by_the_next(samples, tmp_path, kind):
+    def loader():
+        if "two" in kind:
+            return [StatefulDataLoader(samples(n), batch_size=None, num_workers=2 * ("workers" in kind)) for n in (100, 20)]
+        workers = {"num_workers": 2, "persistent_workers": True} if kind == "persistent" else {}
+        return batches_of(Wrapped(samples(100)), **workers)
+
+    whole = Run(loader, tmp_path, limit_train_batches=2).fit()
+    assert whole.seen == unbroken(samples(100), steps=2)
+    for path, n in whole.saved[3 if "two" in kind else 4 : 6]:
+        assert Run(loader, limit_train_batches=2).fit(path).seen == whole.seen[n:], path
+
+
+def test_a_corpus_resumes_with_other_workers(corpora, tmp_path):
+    def loader(workers):
+        return batches_of(Samples(corpora["lines"][0], batch_size=30, decode=lambda row: row["n"]), num_workers=workers)
+
+    whole = Run(lambda: loader(2), tmp_path, max_epochs=2).fit()
+    path, n = whole.saved[6]
+    assert sorted(sum(whole.seen[4:n] + Run(lambda: loader(0), max_epochs=2).fit(path).seen, [])) == list(range(101))

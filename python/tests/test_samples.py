@@ -11,7 +11,7 @@ from torchdata.stateful_dataloader import StatefulDataLoader
 from training import number
 
 import orlop
-from orlop._passes import Share
+from orlop._shares import Share
 from orlop.torch import Objects, Samples
 
 

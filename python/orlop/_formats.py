@@ -1,0 +1,354 @@
+"""Parquet, JSON Lines and token arrays: how a file is divided into blocks, and how a block is read.
+
+A block can be read without the rest of its file. It is decoded in chunks, from its start, so that a large block (a row
+group or a compressed file) needs no more memory than a small one. docs/format/frozen-set.md describes the stored index.
+"""
+
+from __future__ import annotations
+
+import codecs
+import io
+import json
+import math
+import struct
+import zlib
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from importlib import import_module
+from itertools import chain, islice
+from typing import Any, NamedTuple
+
+from . import _core
+from ._streams import Version, _Ranges
+from .bucket import Bucket
+from .errors import Changed, Error, Invalid
+
+BLOCK_BYTES = 256 << 10
+CHUNK_BYTES = 2 << 20
+LONGEST_LINE = 256 << 20
+_PROBE_BYTES = 4096
+_CHUNK_ROWS = 65_536
+_READ_BYTES = 256 << 10
+_INFLATE_BYTES = 16 << 10  # the input of one call, which bounds its output
+
+_MEGATRON = struct.Struct("<9sQBQQ")  # magic, version, type, sequences, documents
+_MEGATRON_TYPES = {1: "u1", 2: "i1", 3: "<i2", 4: "<i4", 5: "<i8", 8: "<u2"}
+
+File = dict[str, Any]  # an entry of the index's header
+Wanted = Iterable[tuple[int, Any]]  # ascending chunk numbers, each with an array of rows of that chunk
+
+
+class Block(NamedTuple):
+    file: int
+    start: int  # a byte offset, or the number of a row group
+    stop: int
+    rows: int
+    chunk_rows: int
+
+
+def require(module: str, purpose: str) -> Any:
+    try:
+        return import_module(module)
+    except ImportError as e:
+        package = module.partition(".")[0]
+        raise ImportError(f"{purpose} requires the package {package}: pip install {package}") from e
+
+
+def block_bytes(total: int) -> int:
+    """Blocks grow with a corpus above 64 GiB, to keep their table small."""
+    return min(max(BLOCK_BYTES, total >> 18), 16 * BLOCK_BYTES)
+
+
+def _chunk_rows(rows: int, size: int) -> int:
+    return max(min(rows * CHUNK_BYTES // max(size, 1), rows, _CHUNK_ROWS), 1)
+
+
+def _fingerprint(version: Version) -> str:
+    starts = 0, version.size // 2, max(version.size - _PROBE_BYTES, 0)
+    return f"{_core.xxh64(b''.join(version.read(at, at + _PROBE_BYTES) for at in starts)):016x}"
+
+
+def describe(name: str, version: Version) -> File:
+    keys = "size", "checksum_type", "checksum", "etag", "version"
+    return {"name": name, "fingerprint": _fingerprint(version), **{key: getattr(version.info, key) for key in keys}}
+
+
+def is_same(file: File, version: Version) -> bool:
+    info = version.info
+    if info.checksum and file["checksum"]:
+        if info.checksum_type != file["checksum_type"]:  # as in a copy of a multipart upload
+            return (info.size, _fingerprint(version)) == (file["size"], file["fingerprint"])
+        key = "checksum"
+    else:
+        key = "etag" if info.etag and file["etag"] else "version"
+    return (info.size, getattr(info, key)) == (file["size"], file[key])
+
+
+def open_frozen(bucket: Bucket, file: File) -> Version:
+    version = Version(bucket, file["name"])
+    if not is_same(file, version):
+        raise Changed(f"{version.uri} was changed after it was frozen: restore it, or freeze again")
+    return version
+
+
+# ---- JSON Lines ----
+
+
+def _compression(version: Version) -> str | None:
+    magic = version.read(0, 4)
+    if magic == b"\x28\xb5\x2f\xfd" or magic[1:] == b"\x2a\x4d\x18":  # a frame or a skippable frame
+        return "zstd"
+    if magic.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        return "utf-16"
+    return "gzip" if magic.startswith(b"\x1f\x8b") else None
+
+
+def _text(version: Version, codec: str | None, start: int, stop: int) -> Iterator[tuple[bytes, int]]:
+    """Yields pieces of UTF-8. The number is the offset at which decoding can begin again after the piece, or 0."""
+    size = _READ_BYTES if stop - start > 2 * _READ_BYTES else 2 * _READ_BYTES
+    pieces = (version.read(at, min(at + size, stop)) for at in range(start, stop, size))
+    if codec is None:
+        yield from ((piece, 0) for piece in pieces)
+    elif codec == "utf-16":
+        try:
+            yield from ((text.encode(), 0) for text in codecs.iterdecode(pieces, codec))
+        except UnicodeError as e:
+            raise Invalid(f"{version.uri} is not valid UTF-16: {e}") from None
+    else:
+        yield from _decompress(version.uri, codec, pieces, start)
+
+
+def _decompress(uri: str, codec: str, pieces: Iterator[bytes], at: int) -> Iterator[tuple[bytes, int]]:
+    zstd = require("zstandard", uri) if codec == "zstd" else None
+    context = zstd and zstd.ZstdDecompressor(max_window_size=1 << 31)
+    damage, frame = zstd.ZstdError if zstd else zlib.error, None
+    for data in (p[i : i + _INFLATE_BYTES] for p in pieces for i in range(0, len(p), _INFLATE_BYTES)):
+        at += len(data)
+        while data := data if frame else data.lstrip(b"\0"):  # zeros may follow a frame
+            frame = frame or (context.decompressobj() if context else zlib.decompressobj(31))
+            try:
+                text = frame.decompress(data)
+            except damage as e:
+                raise Invalid(f"{uri} is not valid {codec} data: {e}") from None
+            data, frame = (frame.unused_data, None) if frame.eof else (b"", frame)
+            yield text, 0 if frame else at - len(data)
+    if frame:
+        raise Invalid(f"{uri} is truncated: it ends within its {codec} data")
+
+
+def _lines(version: Version, codec: str | None, start: int, stop: int) -> Iterator[tuple[list[bytes], int]]:
+    """Like _text(), but yields whole lines."""
+    partial = bytearray()
+    for text, restart in _text(version, codec, start, stop):
+        lines = io.BytesIO(text).readlines()
+        rest = lines.pop() if lines and not text.endswith(b"\n") else b""
+        if lines and partial:
+            lines[0] = bytes(partial) + lines[0]
+            partial.clear()
+        partial += rest
+        if len(partial) > LONGEST_LINE:
+            raise Invalid(f"{version.uri} has a line of more than {LONGEST_LINE >> 20} MiB")
+        yield lines, 0 if partial else restart
+    yield [bytes(partial)] if partial else [], 0
+
+
+def _trim(line: bytes) -> bytes:
+    """Files that were concatenated have byte order marks within them."""
+    return line.removeprefix(codecs.BOM_UTF8).strip()
+
+
+def index_lines(
+    version: Version, file: File, target: int, found: Callable[[int], object]
+) -> Iterator[Block]:
+    """Parses every line. `found` is called with the number of samples so far."""
+    codec = file["codec"] = _compression(version)
+    number = total = start = rows = size = 0
+    for lines, restart in _lines(version, codec, 0, version.size):
+        for i, line in enumerate(lines, 1):
+            size += len(line)
+            if text := _trim(line):
+                try:
+                    json.loads(text.decode())
+                except (ValueError, RecursionError) as e:
+                    why = f"{e.msg} (column {e.colno})" if isinstance(e, json.JSONDecodeError) else e
+                    raise Invalid(f"{version.uri}, line {number + i} is not valid JSON: {why}") from None
+                rows, total = rows + 1, total + 1
+            if size >= target and (codec is None or (restart and i == len(lines))):
+                stop = restart or start + size
+                yield Block(0, start, stop, rows, _chunk_rows(rows, size))
+                start, rows, size = stop, 0, 0
+        number += len(lines)
+        found(total)
+    yield Block(0, start, version.size, rows, _chunk_rows(rows, size))
+
+
+class Lines:
+    def __init__(self, columns: Sequence[str] | None) -> None:
+        self._columns = columns
+
+    def read(self, version: Version, file: File, block: Block, wanted: Wanted) -> Iterator[Any]:
+        pieces = _lines(version, file["codec"], block.start, block.stop)
+        lines = filter(None, map(_trim, chain.from_iterable(piece for piece, _ in pieces)))
+        at = 0
+        for number, rows in wanted:
+            skip = (number - at) * block.chunk_rows
+            chunk, at = list(islice(lines, skip, skip + block.chunk_rows)), number + 1
+            yield self._parse(version.uri, [chunk[row] for row in rows.tolist()])
+
+    def _parse(self, uri: str, lines: list[bytes]) -> Iterator[Any]:
+        parse, columns = json.JSONDecoder().raw_decode, self._columns
+        for line in lines:
+            row = parse(line.decode())[0]
+            if columns is not None:
+                try:
+                    row = {column: row[column] for column in columns}
+                except (KeyError, TypeError):
+                    raise Invalid(f"{uri}: the line {line[:80]!r} lacks one of {columns}") from None
+            yield row
+
+
+# ---- Parquet ----
+
+
+@contextmanager
+def _parquet(version: Version) -> Iterator[Any]:
+    """The footer is read once for each Version, and without the 64 KiB that pyarrow would add."""
+    arrow, parquet = require("pyarrow", version.uri), require("pyarrow.parquet", version.uri)
+    ranges = _Ranges(version)
+    try:
+        if version.parsed is None:
+            end = version.read(max(version.size - 8, 0), version.size)
+            start = version.size - 8 - int.from_bytes(end[:4], "little")
+            if end[4:] != b"PAR1" or start < 4:
+                raise Invalid(f"{version.uri} is not a Parquet file, or is truncated or encrypted")
+            footer = b"PAR1" + version.read(start, version.size)
+            version.parsed = parquet.read_metadata(arrow.BufferReader(footer))
+        yield parquet.ParquetFile(
+            ranges, metadata=version.parsed, buffer_size=_READ_BYTES, pre_buffer=False
+        )
+    except (Error, MemoryError):
+        raise
+    except (OSError, ValueError, arrow.ArrowException) as e:
+        raise ranges.error or Invalid(f"{version.uri} is not a readable Parquet file: {e}") from None
+
+
+def index_rows(version: Version, file: File) -> Iterator[Block]:
+    with _parquet(version) as table:
+        file["columns"] = table.schema_arrow.names
+        for i in range(table.num_row_groups):
+            group = table.metadata.row_group(i)
+            yield Block(0, i, i + 1, group.num_rows, _chunk_rows(group.num_rows, group.total_byte_size))
+
+
+class Rows:
+    def __init__(self, columns: Sequence[str] | None) -> None:
+        self._columns = columns
+        require("pyarrow.parquet", "Parquet")
+
+    def read(self, version: Version, file: File, block: Block, wanted: Wanted) -> Iterator[Any]:
+        with _parquet(version) as table:
+            batches = table.iter_batches(block.chunk_rows, [block.start], self._columns, use_threads=False)
+            batch, end = None, 0  # pyarrow may return shorter batches than it was asked for
+            for number, rows in wanted:
+                at = number * block.chunk_rows
+                stop, chunk = min(at + block.chunk_rows, block.rows), []
+                while at < stop:
+                    while batch is None or end <= at:
+                        batch = next(batches)
+                        end += len(batch)
+                    chunk += batch.slice(at - end + len(batch), stop - at).to_pylist()
+                    at = end
+                yield [chunk[row] for row in rows.tolist()]
+
+
+# ---- token arrays ----
+
+
+def _npy(version: Version) -> tuple[Any, int, int]:
+    npy = require("numpy.lib.format", version.uri)
+    header = io.BytesIO(version.read(0, 16 << 10))
+    try:
+        is_short = npy.read_magic(header) == (1, 0)
+        shape, fortran, dtype = (npy.read_array_header_1_0 if is_short else npy.read_array_header_2_0)(header)
+    except Exception as e:  # the header is parsed as Python source
+        raise Invalid(f"{version.uri} is not a valid .npy file: {e}") from None
+    if fortran:
+        raise Invalid(f"{version.uri} is in Fortran order: save numpy.ascontiguousarray() of it")
+    return dtype, header.tell(), math.prod(shape)
+
+
+def _megatron(index: Version) -> tuple[Any, int, int]:
+    """After its header, an .idx file has each sequence's length (32 bits), and then each one's offset (64 bits)."""
+    header = index.read(0, _MEGATRON.size).ljust(_MEGATRON.size)
+    magic, number, code, sequences, _ = _MEGATRON.unpack(header)
+    lengths_end, offsets_end = _MEGATRON.size + 4 * sequences, _MEGATRON.size + 12 * sequences
+    if (magic, number) != (b"MMIDIDX\0\0", 1) or code not in _MEGATRON_TYPES or offsets_end > index.size:
+        raise Invalid(f"{index.uri} is not a complete Megatron index of integer tokens")
+    dtype = require("numpy", index.uri).dtype(_MEGATRON_TYPES[code])
+    last_length = int.from_bytes(index.read(lengths_end - 4, lengths_end), "little")
+    last_offset = int.from_bytes(index.read(offsets_end - 8, offsets_end), "little")
+    return dtype, 0, last_offset // dtype.itemsize + last_length if sequences else 0
+
+
+def index_tokens(version: Version, file: File, bucket: Bucket, raw: str | None) -> Iterator[Block]:
+    """One block for the whole array. Readers divide it when they know the length of a window."""
+    try:
+        given = None if raw is None else require("numpy", version.uri).dtype(raw)
+    except TypeError:
+        raise Invalid(f"dtype must be a NumPy type such as uint16, not {raw!r}") from None
+    index = file["name"].removesuffix(".bin") + ".idx"
+    if version.read(0, 6) == b"\x93NUMPY":
+        dtype, start, count = _npy(version)
+    elif index in bucket:
+        dtype, start, count = _megatron(Version(bucket, index))
+    elif file["name"].endswith((".gz", ".zst", ".npz", ".parquet", ".jsonl")):
+        raise Invalid(f"{version.uri} is not an uncompressed array of tokens")
+    elif given is None:
+        raise Invalid(f"{version.uri} has no .npy header and no .idx file: give its dtype, such as uint16")
+    else:
+        dtype, start, count = given, 0, version.size // max(given.itemsize, 1)
+    if dtype.kind not in "iu" or (given is not None and given != dtype):
+        raise Invalid(f"{version.uri} has the type {dtype}; expected {raw if dtype.kind in 'iu' else 'integers'}")
+    if (size := start + count * dtype.itemsize) != version.size:
+        raise Invalid(f"{version.uri} has {version.size} bytes, but {count} tokens of {dtype} take {size}")
+    file["dtype"] = dtype.str
+    yield Block(0, start, version.size, count, 1)
+
+
+class Windows:
+    def __init__(self, window: int, stride: int) -> None:
+        self._window, self._stride = window, stride
+
+    def divide(self, arrays: Any) -> Any:
+        """Turns the table of the arrays into a table of blocks of windows."""
+        import numpy
+
+        target, tables = block_bytes(int(arrays[:, 2].sum())), []
+        for file, start, stop, tokens, _ in arrays.tolist():
+            step = (stop - start) // tokens * self._stride
+            windows, rows = (tokens - self._window) // self._stride + 1, max(target // step, 1)
+            first = numpy.arange(0, windows, rows)
+            columns = file, start + first * step, stop, numpy.minimum(windows - first, rows), rows
+            tables.append(numpy.stack(numpy.broadcast_arrays(*columns), axis=1))
+        return numpy.concatenate(tables)
+
+    def read(self, version: Version, file: File, block: Block, wanted: Wanted) -> Iterator[Any]:
+        """Fetches only the wanted windows, with one request for those that are neighbours."""
+        import numpy
+
+        dtype, window, stride = numpy.dtype(file["dtype"]), self._window, self._stride
+        size, step = window * dtype.itemsize, stride * dtype.itemsize
+        for _, rows in wanted:
+            data = numpy.empty((block.rows - 1) * step + size, "u1")
+            runs: Any = [range(block.rows)]
+            if len(rows) < 0.9 * block.rows:
+                ordered = numpy.sort(rows)
+                runs = numpy.split(ordered, numpy.flatnonzero(numpy.diff(ordered) > 1) + 1)
+            for run in runs:
+                start, stop = int(run[0]) * step, int(run[-1]) * step + size
+                version.read_into(block.start + start, data.data[start:stop])
+            yield _widen(numpy.ndarray((block.rows, window), dtype, data, 0, (step, dtype.itemsize)), rows)
+
+
+def _widen(windows: Any, rows: Any) -> Iterator[Any]:
+    return (windows[row].astype("int64") for row in rows.tolist())

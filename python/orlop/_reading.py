@@ -1,0 +1,129 @@
+"""Reads and decodes the items that a cursor has left."""
+
+from __future__ import annotations
+
+import logging
+import sys
+from collections.abc import Iterator, Sequence
+from functools import cached_property
+from itertools import chain, islice
+from typing import TYPE_CHECKING, Any
+
+import torch
+from torch.utils.data import default_collate
+
+from . import _core, _orders
+from ._shares import Deal, Progress, progress
+from ._source import Bad, name_of
+from .errors import Error, _add_note
+
+if TYPE_CHECKING:
+    from ._cursors import Cursor
+    from .torch import Samples
+
+_SUBSTITUTE_TRIES = 1000
+
+
+def _stack_tokens(samples: list[Any]) -> Any:
+    """The result of default_collate(), without making a tensor of each array of tokens first."""
+    numpy, first = sys.modules.get("numpy"), samples[0]
+    if numpy and all(type(s) is numpy.ndarray and s.dtype.char == "l" and s.shape == first.shape for s in samples):
+        return torch.from_numpy(numpy.array(samples))
+    return default_collate(samples)
+
+
+class Reading:
+    def __init__(self, data: Samples, cursor: Cursor, shuffle: bool) -> None:
+        self._data, self._cursor = data, cursor
+        self._seed = cursor.seed if shuffle else None
+        self._options: dict[str, Any] = {
+            "verify": data.verify,
+            "skip_bad": bool(data.skip_bad),
+            "batch": data.request,
+            "ahead": data.ahead,
+            "ahead_bytes": data.ahead_bytes,
+            "etl": data.etl,
+            "etl_args": data.etl_args,
+        }
+
+    def items(self) -> Iterator[Any]:
+        data, cursor = self._data, self._cursor
+        items, batch = cursor.items(), cursor.share.batch
+        if cursor.taken == items:
+            return
+        if data._corpus is None:
+            samples = data._source.read(self._indexes(cursor.taken, items), **self._options)
+        else:
+            samples = chain(self._own_blocks(), self._first(1))  # the last step may be padding
+        collate = _stack_tokens if data.collate is default_collate else data.collate
+        good: list[Any] = []  # the latest decoded samples
+        for item in range(cursor.taken, items):
+            size = batch if item < items - 1 else len(cursor.places(item))
+            good = self._decode(islice(samples, size)) or good[-1:] or self._substitute()
+            yield collate(good) if data.batch_size else good[0]
+
+    @cached_property
+    def _order(self) -> Sequence[int]:
+        n = self._cursor.share.n
+        if self._seed is None:
+            return range(n)
+        return memoryview(_core.order(self._seed, self._cursor.epoch, n)).cast("I")
+
+    def _indexes(self, item: int, items: int) -> Iterator[int]:
+        cursor, order = self._cursor, self._order
+        share, turn = cursor.share, cursor.turns.length if cursor.turns.workers > 1 else items
+        while item < items:
+            places, run = cursor.places(item), min(turn - item % turn, items - 1 - item)
+            if share.batch == 1 and run:  # one slice, except for the last step, which may be padding
+                yield from order[places.start : places.start + run * share.world : share.world]
+                item += run
+            else:
+                yield from order[places.start : places.stop]
+                item += 1
+
+    def _own_blocks(self) -> Iterator[Any]:
+        cursor, share = self._cursor, self._cursor.share
+        deals = [Deal(*deal) for deal in cursor.deals]
+        workers = cursor.turns.workers
+        reader = share.rank * workers + (deals[-1].worker_at(cursor.done) + cursor.place_in_turn) % workers
+        counts = progress(deals, share.n, cursor.done)
+        counts[-1].delivered[reader] += cursor.taken * share.batch
+        return self._from_corpus(counts, reader)
+
+    def _from_corpus(self, deals: list[Progress], reader: int) -> Iterator[Any]:
+        assert self._data._corpus is not None
+        return _orders.read(self._data._corpus, self._seed, self._cursor.epoch, deals, reader, self._options)
+
+    def _first(self, n: int) -> Iterator[Any]:
+        if self._data._corpus is None:
+            return self._data._source.read(iter(self._order[:n]), **self._options)
+        return self._from_corpus([Progress([min(n, self._cursor.share.n)], [0], 1)], 0)
+
+    def _decode(self, samples: Iterator[Any], report: bool = True) -> list[Any]:
+        decode, skip_bad = self._data.decode, self._data.skip_bad
+        good = []
+        for sample in samples:
+            if type(sample) is not Bad:
+                try:
+                    good.append(decode(sample))
+                    continue
+                except MemoryError:
+                    raise
+                except Exception as e:
+                    sample = Bad(name_of(sample), e)
+                    _add_note(e, f"while decoding the sample {sample.name!r}")
+            if not skip_bad:
+                raise sample.error
+            if report and callable(skip_bad):
+                skip_bad(*sample)
+            elif report:
+                logging.getLogger("orlop").warning("skipped the sample %r: %s", *sample)
+        return good
+
+    def _substitute(self) -> list[Any]:
+        """A good sample for a worker whose first step has only bad ones."""
+        for sample in self._first(_SUBSTITUTE_TRIES):
+            if good := self._decode(iter([sample]), report=False):
+                return good
+        tried = min(self._cursor.share.n, _SUBSTITUTE_TRIES)
+        raise Error(f"none of {tried} samples could be read and decoded; see the skipped samples")

@@ -1,0 +1,162 @@
+"""Rows, lines, token windows and objects as samples that can be split, packed and mixed. It requires NumPy.
+
+    web, held_out = orlop.corpus.load("ais://text/web.frozen", columns=["text"]).split([0.99, 0.01])
+    code = orlop.corpus.load("ais://text/code.frozen", window=2048)
+    both = orlop.corpus.mix([web.pack(2048, tokenize), code], [0.7, 0.3])
+    data = orlop.torch.Samples(both, batch_size=8)
+"""
+
+from __future__ import annotations
+
+import math
+import operator
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from itertools import accumulate
+from typing import Any
+
+import numpy
+
+from . import _orders
+from ._blocks import Blocks, Objects, Selection
+from ._packing import Packed
+from ._shares import Progress
+from ._source import Bad, Source
+from .bucket import Bucket, Name
+from .errors import Invalid
+from .frozen import Frozen
+
+
+class Corpus:
+    """An immutable set of samples, made by `load()` or `mix()`. `len()` is the number of samples in an epoch.
+
+    Give it to `orlop.torch.Samples`, which holds the position. Iterating over it yields the samples without shuffling."""
+
+    def __init__(self, order: _orders.Order) -> None:
+        self._order = order
+
+    def __len__(self) -> int:
+        return self._order.size
+
+    def __repr__(self) -> str:
+        return f"<orlop.corpus.Corpus of {len(self)} samples>"
+
+    def __iter__(self) -> Iterator[Any]:
+        return self.read(shuffle=False)
+
+    def read(self, *, seed: int = 0, epoch: int = 0, start: int = 0, shuffle: bool = True) -> Iterator[Any]:
+        """Yields an epoch, except for its first `start` samples. It does not require PyTorch."""
+        if not 0 <= start <= len(self):
+            raise Invalid(f"start must be between 0 and {len(self)}, not {start}")
+        deals = [Progress([len(self)], [start], _orders.LANES)]
+        for sample in _orders.read(self._order, seed if shuffle else None, epoch, deals, 0, {}):
+            if type(sample) is Bad:
+                raise sample.error
+            yield sample
+
+    def _selection(self, call: str) -> Selection:
+        if not isinstance(self._order, Selection):
+            raise Invalid(f"call {call}() before map(), pack() and mix()")
+        return self._order
+
+    def subset(self, indexes: Iterable[int]) -> Corpus:
+        """The samples with these numbers, such as `range(1000)`. They keep the order that they have in the corpus."""
+        whole = self._selection("subset")
+        if isinstance(indexes, range) and indexes.step == 1:
+            if not 0 <= indexes.start < indexes.stop <= len(self):
+                raise Invalid(f"{indexes} is empty, or is not within the {len(self)} samples")
+            return Corpus(whole.between(None, indexes))
+        numbers = numpy.sort(numpy.fromiter(map(operator.index, indexes), "int64"))
+        if not (len(numbers) and 0 <= numbers[0] <= numbers[-1] < len(self) and numpy.diff(numbers).all()):
+            raise Invalid(f"a subset requires one or more different numbers from 0 to {len(self) - 1}")
+        return Corpus(whole.only(numbers))
+
+    def split(self, weights: Sequence[float], *, seed: int = 0) -> list[Corpus]:
+        """Divides the samples at random into parts of these relative sizes. Most blocks go to one part as a whole."""
+        whole = self._selection("split")
+        sizes = _apportion(len(self), _checked(weights))
+        ends = accumulate(sizes)
+        return [Corpus(whole.between(seed, range(end - n, end))) for n, end in zip(sizes, ends)]
+
+    def map(self, function: Callable[[Any], Any]) -> Corpus:
+        """Applies a function to each sample when it is read, for example to give the parts of a mix the same form."""
+        return Corpus(_orders.Mapped(self._order, function))
+
+    def pack(
+        self,
+        length: int,
+        tokenize: Callable[[Any], Sequence[int]],
+        *,
+        eos: int | None = None,
+        pad: int | None = None,
+        counts: str | None = None,
+        progress: Callable[[int], object] | None = None,
+    ) -> Corpus:
+        """Concatenates the tokens of the shuffled documents, and cuts them into int64 arrays of `length` tokens.
+
+        `tokenize` must always return the same tokens for a sample. `eos` is appended to each document. The last, incomplete
+        array of an epoch is filled with `pad`, or is left out if there is no `pad`.
+
+        This call tokenizes every document to count the tokens, and calls `progress` with the number of documents so far.
+        `counts` names an object, such as "ais://text/web.counts", in which the result is stored for later calls."""
+        if length < 1:
+            raise Invalid(f"length must be at least 1, not {length}")
+        return Corpus(Packed(self._selection("pack"), length, tokenize, eos, pad, counts, progress))
+
+
+def load(
+    where: str | Bucket | Frozen,
+    names: Sequence[Name] | None = None,
+    *,
+    columns: Sequence[str] | None = None,
+    window: int | None = None,
+    stride: int | None = None,
+    **options: Any,
+) -> Corpus:
+    """Opens a frozen data set of any unit, or the objects of a bucket or folder.
+
+    A row or line is a dict, with only the `columns` if they are given. Token arrays require `window`: a sample is an int64
+    array of that many tokens, and one begins every `stride` tokens (default: `window`). The `options` are those of `Bucket`."""
+    source = Source(where, names, options)
+    unit = getattr(source.names, "unit", "objects")
+    if columns is not None and unit not in ("rows", "lines"):
+        raise Invalid(f'`columns` requires a data set that was frozen with the unit "rows" or "lines", not {unit}')
+    if (window, stride) != (None, None) and unit != "tokens":
+        raise Invalid(f'`window` and `stride` require a data set that was frozen with the unit "tokens", not {unit}')
+    if isinstance(source.names, Frozen) and source.has_blocks:
+        return Corpus(Blocks(source.names, columns, window, stride))
+    return Corpus(Objects(source))
+
+
+def mix(
+    corpora: Sequence[Corpus], weights: Sequence[float] | None = None, *, samples: int | None = None
+) -> Corpus:
+    """Interleaves corpora evenly. `weights` are their shares of the samples; by default, each sample is read once per epoch.
+
+    An epoch has `samples` samples. By default it ends when the first corpus is used up. In the next epoch, each corpus
+    continues where it stopped, and it is shuffled again whenever it is used up."""
+    if not corpora or not all(isinstance(corpus, Corpus) for corpus in corpora):
+        raise Invalid("mix() requires a list of corpora: open each with orlop.corpus.load()")
+    weights = _checked([len(corpus) for corpus in corpora] if weights is None else weights)
+    if len(weights) != len(corpora):
+        raise Invalid(f"mix() got {len(corpora)} corpora and {len(weights)} weights")
+    if samples is None:
+        scale = min(len(corpus) / weight for corpus, weight in zip(corpora, weights))
+        sizes = [max(round(scale * weight), 1) for weight in weights]
+    else:
+        sizes = _apportion(samples, weights)
+    return Corpus(_orders.Mixed([corpus._order for corpus in corpora], sizes))
+
+
+def _checked(weights: Sequence[float]) -> Sequence[float]:
+    if len(weights) == 0 or not all(0 < weight < math.inf for weight in weights):
+        raise Invalid(f"weights must be positive numbers, not {weights}")
+    return [float(weight) for weight in weights]
+
+
+def _apportion(n: int, weights: Sequence[float]) -> list[int]:
+    sums = [0, *accumulate(weights)]
+    ends = [round(n * part / sums[-1]) for part in sums]
+    sizes = [end - start for start, end in zip(ends, ends[1:])]
+    if min(sizes) < 1:
+        raise Invalid(f"{n} samples are too few for the weights {weights}: a part would be empty")
+    return sizes

@@ -1,0 +1,222 @@
+"""Each sample arrives once, however Samples is wrapped, divided and resumed."""
+
+import gzip
+import random
+from itertools import islice
+
+import pytest
+import torch
+from corpora import SEED, jsonl, numbers, rows
+from torch.utils.data import ChainDataset, DataLoader, IterableDataset
+from torchdata.stateful_dataloader import StatefulDataLoader
+from training import number
+
+from orlop.torch import Samples
+
+pytestmark = pytest.mark.filterwarnings("ignore:This DataLoader will create", "ignore:a wrapped Samples resumes")
+
+
+class Forwarding(IterableDataset):
+    def __init__(self, *parts):
+        self.parts = parts
+
+    def __iter__(self):
+        for part in self.parts:
+            yield from part
+
+    def state_dict(self):
+        return {i: part.state_dict() for i, part in enumerate(self.parts)}
+
+    def load_state_dict(self, state):
+        for i, part in enumerate(self.parts):
+            part.load_state_dict(state[i])
+
+
+class Packing(Forwarding):
+    """Takes a varying number of samples for each item, so its workers drift apart."""
+
+    def __iter__(self):
+        item = []
+        for sample in super().__iter__():
+            item += sample
+            if sum(sample) % 3 == 0:
+                yield item
+                item = []
+        if item:
+            yield item
+
+
+class Repeating(Forwarding):
+    def __iter__(self):
+        while True:
+            yield from super().__iter__()
+
+
+def joined(lists):
+    return [n for part in lists for n in part]
+
+
+# How to wrap two data sets, and whether the number of ranks may change.
+WRAPPERS = {
+    "advance": (lambda a, b: Forwarding(a), True),
+    "bare": (lambda a, b: a, True),
+    "forwarding": (lambda a, b: Forwarding(a), True),
+    "packing": (lambda a, b: Packing(a), False),
+    "sum": (lambda a, b: b + a, False),
+    "own chain": (lambda a, b: Forwarding(b, a), False),
+}
+
+
+@pytest.mark.parametrize("wrapper", WRAPPERS)
+def test_each_sample_arrives_once(corpora, filled, wrapper, request):
+    """Source × wrapper × ranks × workers × point of resumption, in the first or second epoch. Ranks run one by one."""
+    rng, names = random.Random(f"{SEED} {wrapper}"), filled.names()
+    wrap, elastic = WRAPPERS[wrapper]
+    cases = [(source, 0) for source in ("names", *corpora)]
+    for _ in range(10 if request.config.option.long else 1):
+        cases += [(rng.choice(["names", "names", *corpora]), rng.choice([2, 2, 3]))]
+    for source, workers in cases:
+        corpus, expected = corpora.get(source, (None, list(range(77))))
+        if wrapper in ("sum", "own chain"):
+            expected = [*range(-13, 0), *expected]
+        batch, own_batches, epoch = rng.randint(1, 4), rng.random() < 0.5, rng.randrange(2)
+        seen, states, runs, world = [], [], [], rng.randint(1, 2 if workers else 3)
+        for steps in rng.randint(1, 8), rng.randint(1, 3), None:
+            if elastic:
+                world = rng.randint(1, 3)
+            if wrapper == "advance" and workers:
+                workers = rng.randint(1, 3)
+            runs.append((world, workers, steps))
+            saved, states = states, []
+            for rank in range(world):
+                options = {"rank": rank, "world": world, "pad": False, "collate": joined}
+                options["batch_size"] = batch if own_batches else None
+                a = Samples(filled, names[:77], decode=lambda s: [number(s)], **options)
+                a = Samples(corpus, decode=numbers, **options) if corpus else a
+                b = Samples(filled, names[:13], decode=lambda s: [number(s) - 13], **options)
+                loader = (DataLoader if wrapper == "advance" else StatefulDataLoader)(
+                    wrap(a, b),
+                    batch_size=1 if own_batches else batch,
+                    collate_fn=joined,
+                    num_workers=workers,
+                    persistent_workers=workers > 0 and rng.random() < 0.5,
+                )
+                holder = a if wrapper == "advance" else loader
+                if saved:
+                    holder.load_state_dict(saved[0 if elastic else rank])
+                elif epoch:
+                    list(loader)
+                if not saved or not saved[0 if elastic else rank].get("_iterator_finished"):
+                    for item in islice(loader, steps):
+                        seen += item
+                        if wrapper == "advance":
+                            a.advance(1 if own_batches else batch)
+                    states.append(holder.state_dict())
+                else:
+                    states.append(saved[0 if elastic else rank])
+        assert sorted(seen) == expected, (source, batch, own_batches, epoch, runs)
+
+
+@pytest.mark.parametrize("workers", [0, 2])
+@pytest.mark.parametrize("wrap,stateful", [(Repeating, False), (Repeating, True), (Forwarding, True)])
+def test_a_resumed_run_equals_an_unbroken_one(corpora, wrap, stateful, workers):
+    def run(state, steps):
+        data, seen = Samples(corpora["lines"][0], batch_size=15, decode=numbers, collate=joined), []
+        loader = (StatefulDataLoader if stateful else DataLoader)(wrap(data), batch_size=None, num_workers=workers)
+        holder = loader if stateful else data
+        if state:
+            holder.load_state_dict(state)
+        while len(seen) < steps:
+            for batch in islice(loader, steps - len(seen)):
+                seen.append(batch)
+                if not stateful:
+                    data.advance()
+        return seen, holder.state_dict()
+
+    seen, state = [], None
+    for steps in 6, 2, 6, 7:  # an epoch has 7
+        more, state = run(state, steps)
+        seen += more
+    assert seen == run(None, 21)[0]
+    assert sorted(joined(seen[7:14])) == list(range(101)) and seen[:7] != seen[7:14]
+
+
+def test_ranks_of_a_corpus_take_the_same_number_of_steps(corpora):
+    ranks = [list(Samples(corpora["lines"][0], batch_size=5, rank=r, world=4)) for r in range(4)]
+    assert [len(batches) for batches in ranks] == [6] * 4
+    assert {int(n) for batch in joined(ranks) for n in batch["n"]} == set(range(101))
+
+
+def test_a_frozen_set_of_tokens_gives_tensors(corpora, node):
+    batches = list(Samples("ais://corpora/tokens.frozen", window=4, batch_size=45, shuffle=False, endpoint=node.url))
+    assert torch.equal(torch.stack(batches), torch.arange(1000, 1360).view(2, 45, 4))
+
+
+def test_what_cannot_be_exact_is_said(filled):
+    data = Samples(filled, decode=number)
+    with pytest.warns(UserWarning, match="end early: call set_epoch"):
+        for _ in range(3):
+            list(zip(range(20), data))
+    with pytest.warns(UserWarning, match="within ChainDataset: give"):
+        next(iter(StatefulDataLoader(ChainDataset([Samples(filled)]))))
+
+    def packed(world):
+        data = Samples(filled, decode=lambda s: [number(s)], rank=0, world=world)
+        return StatefulDataLoader(Packing(data), batch_size=None, num_workers=2)
+
+    first, second = packed(1), packed(2)
+    list(islice(first, 9))
+    second.load_state_dict(first.state_dict())
+    with pytest.raises(ValueError, match="only with the same number of ranks"):
+        list(second)
+
+
+@pytest.mark.filterwarnings("ignore:StatefulDataLoader cannot save")
+@pytest.mark.parametrize("workers", [0, 2])
+@pytest.mark.parametrize("chained", [False, True])
+def test_the_loader_states_of_earlier_releases(filled, workers, chained):
+    """They have no cursor, and those of `a + b` have no position at all."""
+
+    def earlier(state):
+        return {k: earlier(v) if isinstance(v, dict) else v for k, v in state.items() if k not in ("cursor", "deals")}
+
+    def make(chain):
+        a, b = (Samples(filled, decode=number, seed=seed) for seed in (1, 2))
+        return StatefulDataLoader(chain(a, b) if chained else a, batch_size=50, collate_fn=list, num_workers=workers)
+
+    first, second = make(lambda *both: ChainDataset(both)), make(lambda a, b: a + b)
+    batches = iter(first)
+    list(islice(batches, 3))
+    second.load_state_dict(earlier(first.state_dict()))
+    assert list(second) == list(batches)
+
+
+@pytest.fixture
+def datasets(monkeypatch, tmp_path):
+    monkeypatch.setenv("HF_HUB_OFFLINE", "1")
+    monkeypatch.setenv("HF_HOME", str(tmp_path))
+    import datasets
+
+    return datasets
+
+
+def test_within_a_hugging_face_data_set(datasets, filled):
+    def generate(parts):
+        for names in parts:
+            yield from ({"n": n} for n in Samples(filled, names, decode=number))
+
+    for shards in 1, 3:
+        parts = [filled.names()[i:60:shards] for i in range(shards)]
+        data, epochs = datasets.IterableDataset.from_generator(generate, gen_kwargs={"parts": parts}), []
+        for epoch in range(2):
+            data.set_epoch(epoch)
+            epochs.append([row["n"] for row in DataLoader(data, batch_size=None, num_workers=2)])
+        assert epochs[0] != epochs[1] and sorted(epochs[0]) == sorted(epochs[1]) == list(range(60))
+
+
+def test_datasets_streams_compressed_files(datasets, node, bucket):
+    import orlop.fs  # noqa: F401
+
+    bucket.put("a.jsonl.gz", gzip.compress(jsonl(rows(0, 9))))
+    options = {"split": "train", "streaming": True, "storage_options": {"endpoint": node.url}}
+    assert list(datasets.load_dataset("json", data_files=f"{bucket.uri}/a.jsonl.gz", **options)) == rows(0, 9)
