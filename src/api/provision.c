@@ -16,6 +16,7 @@
 #include "os/clock.h"
 #include "os/file.h"
 #include "os/random.h"
+#include "os/secret.h"
 
 #define FILE_MAX ((size_t)4 << 20)
 #define SECRET_MAX ((size_t)4096)
@@ -49,7 +50,7 @@ static struct err *read_secret(struct arena *a, struct str path, struct str *ret
         AUTO_BUF struct buf text = BUF_INIT;
         if (path.n == 0)
                 return NULL;
-        TRY(file_read_all(AT_FDCWD, path.p, SECRET_MAX, &text));
+        TRY(secret_read(path.p, SECRET_MAX, &text));
         struct str rest = buf_str(&text), line = str_cut(&rest, '\n');
         if (line.n == 0 || rest.n > 0 || !str_is_utf8(line))
                 return err_new(ERR_INVALID, "%s must have exactly one line of text", path.p);

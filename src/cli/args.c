@@ -11,6 +11,7 @@
 
 const struct cli_option cli_global_options[] = {
         { 0, "endpoint", "URL", "URL of any node, or several separated by commas (default: ORLOP_ENDPOINT, AIS_ENDPOINT, http://127.0.0.1:8080)", CLI_NOTHING },
+        { 0, "profile", "NAME", "use this saved endpoint and login (default: ORLOP_PROFILE; see \"orlop profile set\")", CLI_NOTHING },
         { 0, "token-file", "FILE", "file with a bearer token (default: ORLOP_TOKEN, AIS_AUTHN_TOKEN, AIS_AUTHN_TOKEN_FILE)", CLI_FILE },
         { 0, "ca-file", "FILE", "CA certificates to trust, in PEM (default: ORLOP_CA_FILE)", CLI_FILE },
         { 0, "insecure", NULL, "do not verify the server's certificate", CLI_NOTHING },
@@ -173,6 +174,7 @@ static const char *const other_names[][2] = {
         { "remove", "rm" },     { "del", "rm" },         { "info", "head" },    { "show", "head" },
         { "mkdir", "bucket create" },                    { "rmdir", "bucket rm" },
         { "mirror", "sync" },   { "rsync", "sync" },     { "health", "status" },
+        { "presign", "share" }, { "alias", "profile set" },
 };
 
 /* As many of the typed words as the name has are compared with it. */

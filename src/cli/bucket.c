@@ -4,6 +4,7 @@
 
 #include "cli/keys.h"
 #include "cli/priv.h"
+#include "cli/settings.h"
 #include "meta/name.h"
 
 static const char *text_of(const struct orlop_bucket *b, char buf[static 256])
@@ -176,8 +177,15 @@ int cli__run_bucket_create(struct cli *c, const struct cli_args *a)
 }
 
 struct emptiness {
-        uint64_t objects;
+        uint64_t objects, versions;
 };
+
+static bool count_version(void *arg, const json_t *version)
+{
+        struct emptiness *s = arg;
+        s->versions += !json_is_true(json_object_get(version, "delete_marker"));
+        return s->versions == 0;
+}
 
 static bool count_one(void *arg, const struct orlop_entry *e)
 {
@@ -192,18 +200,24 @@ static int may_destroy(struct cli *c, const struct cli_args *a, const struct orl
 {
         struct emptiness s = { 0 };
         struct orlop_error e;
-        char uri[256], question[320];
-        if (cli_has(a, "force") || strcmp(b->provider, "ais") != 0) /* the cluster does not destroy what lies in a cloud */
+        char uri[256], question[400];
+        if ((cli_has(a, "force") && !c->dry) || strcmp(b->provider, "ais") != 0) /* the cluster does not destroy what lies in a cloud */
                 return CLI_OK;
         enum orlop_code code = orlop_list(c->h, b, "", NULL, ORLOP_LIST_RECURSIVE, count_one, &s, &e);
-        if (code && code != ORLOP_CANCELLED)
+        if (!code) {
+                code = cli__each_version(c, b, "", count_version, &s, &e);
+                if (code == ORLOP_INVALID || code == ORLOP_UNSUPPORTED || code == ORLOP_NOT_FOUND) /* no version history there */
+                        code = ORLOP_OK;
+        }
+        if (code && s.objects + s.versions == 0)
                 return cli__fail(&e, "remove %s", text_of(b, uri));
-        if (s.objects == 0)
+        if (s.objects + s.versions == 0 || cli_has(a, "force"))
                 return CLI_OK;
-        snprintf(question, sizeof(question), "%s is not empty. Remove it with all its objects?", text_of(b, uri));
-        if (c->tty_err && cli__confirm(question))
+        const char *what = s.objects > 0 ? "objects" : "noncurrent versions";
+        snprintf(question, sizeof(question), "%s is not empty. Remove it with all its %s?", text_of(b, uri), what);
+        if (!c->dry && c->tty_err && cli__confirm(question))
                 return CLI_OK;
-        cli__error("%s is not empty: use --force to remove it with all its objects", uri);
+        cli__error("%s is not empty: use --force to remove it with all its %s", uri, what);
         return CLI_FAILED;
 }
 
@@ -218,12 +232,14 @@ int cli__run_bucket_rm(struct cli *c, const struct cli_args *a)
                 int code = cli__uri_bucket(a->pos[i], &u);
                 if (!code)
                         code = may_destroy(c, a, &u.bucket);
-                if (!code && orlop_bucket_remove(c->h, &u.bucket, &e))
+                if (!code && c->dry) {
+                        cli__would(c, "remove", NULL, text_of(&u.bucket, uri));
+                } else if (!code && orlop_bucket_remove(c->h, &u.bucket, &e)) {
                         code = cli__fail(&e, "remove %s", text_of(&u.bucket, uri));
-                if (!code)
+                } else if (!code) {
                         cli__done(c, text_of(&u.bucket, uri), "removed");
-                if (!code)
                         cli__say_kept(c, uri);
+                }
                 good += code == CLI_OK;
                 worst = worst ? worst : code;
         }
@@ -269,6 +285,21 @@ int cli__run_bucket_mv(struct cli *c, const struct cli_args *a)
         return cli__job_started(c, a, "rename", job);
 }
 
+struct dry_copy {
+        const struct cli *cli;
+        const struct orlop_bucket *from, *to;
+        const char *prepend;
+};
+
+static bool would_copy(void *arg, const struct orlop_entry *e)
+{
+        const struct dry_copy *d = arg;
+        char name[2 * ORLOP_OBJECT_MAX], from[ORLOP_OBJECT_MAX + 256], to[sizeof(name) + 256];
+        snprintf(name, sizeof(name), "%s%s", d->prepend ? d->prepend : "", e->name);
+        cli__would(d->cli, "copy", orlop_uri_text(d->from, e->name, from, sizeof(from)), orlop_uri_text(d->to, name, to, sizeof(to)));
+        return !cli__interrupted();
+}
+
 int cli__run_bucket_cp(struct cli *c, const struct cli_args *a)
 {
         struct cli_uri from, to;
@@ -277,6 +308,10 @@ int cli__run_bucket_cp(struct cli *c, const struct cli_args *a)
         int code = two_buckets(a, &from, &to);
         if (code)
                 return code;
+        struct dry_copy d = { c, &from.bucket, &to.bucket, cli_opt(a, "prepend") };
+        if (c->dry)
+                return orlop_list(c->h, d.from, cli_opt(a, "prefix"), NULL, ORLOP_LIST_RECURSIVE, would_copy, &d, &e) ?
+                       cli__fail(&e, "list %s", text_of(d.from, uri)) : CLI_OK;
         if (orlop_bucket_copy(c->h, &from.bucket, &to.bucket, cli_opt(a, "prefix"), cli_opt(a, "prepend"), job, &e))
                 return cli__fail(&e, "copy %s", text_of(&from.bucket, uri));
         return cli__job_started(c, a, "copy", job);

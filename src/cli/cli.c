@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "cli/priv.h"
+#include "cli/profile.h"
 #include "os/clock.h"
 
 static int open_handle(struct cli *c, const struct cli_args *a)
@@ -47,6 +48,13 @@ static int run_with_role(struct cli *c, const struct cli_args *a)
 
 static int run(struct cli *c, const struct cli_args *a)
 {
+        struct err *e = cli_filter_of(a, &c->filter);
+        if (e)
+                return cli__usage(a, e);
+        if (!a->command->offline || strcmp(c->command, "mount") == 0)
+                e = cli_profile_apply(a);
+        if (e)
+                return cli__fail_err(e);
         int code = a->command->offline ? CLI_OK : open_handle(c, a);
         if (!code)
                 code = run_with_role(c, a);
@@ -87,6 +95,7 @@ int cli_main(int argc, char **argv)
                 .command = a.command ? a.command->name : "",
                 .json = cli_has(&a, "json"),
                 .quiet = cli_has(&a, "quiet"),
+                .dry = cli_has(&a, "dry-run"),
                 .tty_out = isatty(STDOUT_FILENO),
                 .tty_err = isatty(STDERR_FILENO),
         };

@@ -2,6 +2,7 @@
 #include "cli/doctor/doctor.h"
 #include "cli/keys.h"
 #include "cli/priv.h"
+#include "cli/profile.h"
 #include "cli/replication.h"
 
 #define OPT_RECURSIVE(text) { 'r', "recursive", NULL, text, CLI_NOTHING }
@@ -12,7 +13,12 @@
 #define OPT_UPLOAD                                                                                                     \
         { 0, "checksum", "TYPE", "checksum for the server to verify: xxhash2, crc32c, md5, sha256, sha512 or none", CLI_NOTHING }, \
         { 0, "part-size", "SIZE", "use multipart upload with parts of this size (default: 64MiB, for files above 256MiB)", CLI_NOTHING }, \
+        { 0, "content-type", "TYPE", "content type of uploaded files (default: by the extension of the object name)", CLI_NOTHING }, \
         { 0, "custom", "KEY=VALUE", "custom metadata; may be repeated", CLI_NOTHING }
+#define OPT_DRY_RUN { 'n', "dry-run", NULL, "only print what would be done", CLI_NOTHING }
+#define OPT_FILTER                                                                                                     \
+        { 0, "include", "PATTERN", "only files or directories that match, such as '*.jpg'; may be repeated", CLI_NOTHING }, \
+        { 0, "exclude", "PATTERN", "leave out files or directories that match, even if included; may be repeated", CLI_NOTHING }
 #define OPT_RANGE { 0, "range", "A-B", "read bytes A to B; A- reads from A to the end, -N the last N bytes", CLI_NOTHING }
 #define OPT_ARCHPATH { 0, "archpath", "NAME", "read one member of an archive (tar, tgz, tar.lz4, zip)", CLI_NOTHING }
 #define OPT_NO_VERIFY { 0, "no-verify", NULL, "do not verify the checksum", CLI_NOTHING }
@@ -29,16 +35,19 @@ static const struct cli_option ls_options[] = {
         { 0 },
 };
 static const struct cli_option put_options[] = {
-        OPT_RECURSIVE("upload directories recursively"), OPT_JOBS, OPT_UPLOAD, OPT_PROGRESS, { 0 },
+        OPT_RECURSIVE("upload directories recursively"), OPT_FILTER, OPT_DRY_RUN,
+        OPT_JOBS, OPT_UPLOAD, OPT_PROGRESS, { 0 },
 };
 static const struct cli_option get_options[] = {
-        OPT_RECURSIVE("all objects whose names begin with the URI"), OPT_JOBS, OPT_RANGE, OPT_ARCHPATH, OPT_NO_VERIFY, OPT_PROGRESS, { 0 },
+        OPT_RECURSIVE("all objects whose names begin with the URI"), OPT_FILTER, OPT_DRY_RUN,
+        OPT_JOBS, OPT_RANGE, OPT_ARCHPATH, OPT_NO_VERIFY, OPT_PROGRESS, { 0 },
 };
 static const struct cli_option cat_options[] = { OPT_RANGE, OPT_ARCHPATH, OPT_NO_VERIFY, { 0 } };
 static const struct cli_option get_batch_options[] = {
         { 0, "from", "FILE", "read names from FILE (- for stdin), one per line; NAME<tab>PATH selects an archive member", CLI_FILE },
         { 0, "format", "TYPE", "tar, tgz, tar.lz4 or zip (default: from the file name, otherwise tar)", CLI_NOTHING },
         { 0, "missing-ok", NULL, "return missing objects as empty members under __404__/ instead of failing", CLI_NOTHING },
+        OPT_DRY_RUN,
         { 0 },
 };
 static const struct cli_option rm_options[] = {
@@ -47,10 +56,44 @@ static const struct cli_option rm_options[] = {
         { 'f', "force", NULL, "do not ask for confirmation; ignore missing objects", CLI_NOTHING },
         OPT_JOBS,
         OPT_PROGRESS,
+        OPT_FILTER,
+        OPT_DRY_RUN,
         { 0 },
 };
 static const struct cli_option cp_options[] = {
-        OPT_RECURSIVE("include everything under a directory or prefix"), OPT_JOBS, OPT_UPLOAD, OPT_NO_VERIFY, OPT_PROGRESS, { 0 },
+        OPT_RECURSIVE("include everything under a directory or prefix"), OPT_FILTER, OPT_DRY_RUN,
+        OPT_JOBS, OPT_UPLOAD, OPT_NO_VERIFY, OPT_PROGRESS, { 0 },
+};
+static const struct cli_option mv_options[] = {
+        OPT_RECURSIVE("include everything under a directory or prefix"), OPT_FILTER, OPT_DRY_RUN,
+        { 'f', "force", NULL, "do not ask for confirmation", CLI_NOTHING },
+        OPT_JOBS, OPT_UPLOAD, OPT_NO_VERIFY, OPT_PROGRESS,
+        { 0 },
+};
+static const struct cli_option find_options[] = {
+        { 0, "name", "PATTERN", "the last part of the name matches, such as '*.jpg'", CLI_NOTHING },
+        { 0, "larger", "SIZE", "larger than this size, such as 100MiB", CLI_NOTHING },
+        { 0, "smaller", "SIZE", "smaller than this size", CLI_NOTHING },
+        { 0, "newer-than", "DURATION", "written less than this long ago, such as 12h or 7d", CLI_NOTHING },
+        { 0, "older-than", "DURATION", "written at least this long ago", CLI_NOTHING },
+        OPT_FILTER,
+        { 'l', "long", NULL, "also show size and modification time", CLI_NOTHING },
+        { '0', "print0", NULL, "end each URI with a NUL byte, for xargs -0", CLI_NOTHING },
+        { 0 },
+};
+static const struct cli_option share_options[] = {
+        { 0, "expires", "DURATION", "lifetime of the link (default 1h, at most 7d)", CLI_NOTHING },
+        { 0 },
+};
+static const struct cli_option shard_create_options[] = {
+        { 0, "size", "SIZE", "start a new shard after this much data (default 256MiB)", CLI_NOTHING },
+        { 0, "overwrite", NULL, "replace existing shards", CLI_NOTHING },
+        OPT_FILTER, OPT_DRY_RUN, OPT_PROGRESS,
+        { 0 },
+};
+static const struct cli_option shard_ls_options[] = {
+        { 'l', "long", NULL, "also show sizes", CLI_NOTHING },
+        { 0 },
 };
 static const struct cli_option sync_options[] = {
         { 0, "delete", NULL, "delete files or objects that exist only at the destination", CLI_NOTHING },
@@ -58,13 +101,15 @@ static const struct cli_option sync_options[] = {
         { 'f', "force", NULL, "allow --delete when the source is empty", CLI_NOTHING },
         OPT_JOBS,
         OPT_PROGRESS,
+        OPT_FILTER,
         { 0 },
 };
 #define VERSION_ID_OPTION { 0, "version-id", "ID", "a version of the object instead of the current one", CLI_NOTHING }
 #define BYPASS_OPTION { 0, "bypass-governance", NULL, "override retention in governance mode", CLI_NOTHING }
 static const struct cli_option version_id_options[] = { VERSION_ID_OPTION, { 0 } };
 static const struct cli_option retention_options[] = { VERSION_ID_OPTION, BYPASS_OPTION, { 0 } };
-static const struct cli_option bypass_options[] = { BYPASS_OPTION, { 0 } };
+static const struct cli_option versions_rm_options[] = { BYPASS_OPTION, OPT_DRY_RUN, { 0 } };
+static const struct cli_option dry_run_options[] = { OPT_DRY_RUN, { 0 } };
 static const struct cli_option quota_options[] = {
         { 0, "size", "SIZE", "maximum bytes stored", CLI_NOTHING },
         { 0, "objects", "N", "maximum number of objects, including noncurrent versions", CLI_NOTHING },
@@ -79,6 +124,8 @@ static const struct cli_option replication_wait_options[] = {
 static const struct cli_option demote_options[] = { { 'f', "force", NULL, "do not ask for confirmation", CLI_NOTHING }, { 0 } };
 static const struct cli_option du_options[] = {
         { 'd', "depth", "N", "show directories down to this depth (default 1)", CLI_NOTHING },
+        { 0, "versions", NULL, "also show noncurrent versions, on lines of their own", CLI_NOTHING },
+        { 'a', "all", NULL, "also show noncurrent versions and unfinished multipart uploads", CLI_NOTHING },
         { 0 },
 };
 static const struct cli_option promote_options[] = {
@@ -95,6 +142,7 @@ static const struct cli_option create_options[] = {
 };
 static const struct cli_option bucket_rm_options[] = {
         { 'f', "force", NULL, "delete a bucket that is not empty, without confirmation", CLI_NOTHING },
+        OPT_DRY_RUN,
         { 0 },
 };
 #define OPT_LIFT { 0, "force", NULL, "use the new name even if it lifts a restriction in a role or policy (administrators only)", CLI_NOTHING }
@@ -109,6 +157,7 @@ static const struct cli_option purge_options[] = {
         { 0, "all", NULL, "purge all removed buckets", CLI_NOTHING },
         { 0, "id", "ID", "select among removed buckets of the same name (default: all)", CLI_NOTHING },
         { 'f', "force", NULL, "do not ask for confirmation", CLI_NOTHING },
+        OPT_DRY_RUN,
         { 0 },
 };
 static const struct cli_option wait_options[] = { OPT_WAIT, { 0 } };
@@ -116,6 +165,7 @@ static const struct cli_option bucket_cp_options[] = {
         { 0, "prefix", "TEXT", "only names with this prefix", CLI_NOTHING },
         { 0, "prepend", "TEXT", "add this prefix to each name at the destination", CLI_NOTHING },
         OPT_WAIT,
+        OPT_DRY_RUN,
         { 0 },
 };
 static const struct cli_option bucket_ls_options[] = {
@@ -213,6 +263,7 @@ static const struct cli_option login_options[] = {
         { 0, "issuer", "URL", "log in with a browser at this OpenID Connect issuer", CLI_NOTHING },
         { 0, "client", "ID", "OAuth client ID; a client secret is read from ORLOP_CLIENT_SECRET", CLI_NOTHING },
         { 0, "scope", "TEXT", "scopes to request (default \"openid profile email\", plus \"groups\" if supported)", CLI_NOTHING },
+        { 0, "save", NULL, "remember the login for later commands, and do not print the token", CLI_NOTHING },
         { 0 },
 };
 #define OPT_POLICY \
@@ -305,7 +356,6 @@ static const struct cli_option s3_key_options[] = {
 #define OPT_S3_ENDPOINT                                                                            \
         { 0, "s3-endpoint", "URL", "S3 endpoint of the backups (default: AWS_ENDPOINT_URL, or AWS)",   \
           CLI_NOTHING }
-#define OPT_DRY_RUN { 0, "dry-run", NULL, "only print what would be done", CLI_NOTHING }
 static const struct cli_option recover_options[] = { OPT_DRY_RUN, { 0 } };
 static const struct cli_option backup_options[] = {
         { 0, "all", NULL, "back up every bucket", CLI_NOTHING },
@@ -416,7 +466,7 @@ static const struct cli_command commands[] = {
         { .name = "rm", .synopsis = "URI...", .summary = "delete objects",
           .details = "With -r, \"ais://data/train/\" means a directory and \"ais://data\" every object in the bucket. On a\n"
                      "terminal, -r and --glob ask for confirmation. In a script, --glob requires --force; -r requires it\n"
-                     "only if ORLOP_CAREFUL is set.",
+                     "only if ORLOP_CAREFUL is set. Without its last \"/\", the URI is a prefix: run1 also matches run10/.",
           .examples = "  orlop rm ais://data/a ais://data/b\n"
                       "  orlop rm -r ais://data/train/\n"
                       "  orlop rm --glob 'ais://data/*.tmp'",
@@ -431,9 +481,10 @@ static const struct cli_command commands[] = {
           .options = cp_options, .min_args = 2, .max_args = 100000, .complete = CLI_FILE, .run = cli__run_cp },
         { .name = "mv", .synopsis = "SOURCE... DESTINATION", .summary = "rename or move objects or files",
           .details = "Works like cp, and deletes each source after its copy is stored and verified. Within one bucket,\n"
-                     "objects are renamed. A source is not deleted if its copy lacks its tags or lock.",
+                     "objects are renamed. A source is not deleted if its copy lacks its tags or lock.\n"
+                     "If two sources have the same destination, the second stays where it is and the command fails.",
           .examples = "  orlop mv ais://data/a ais://data/b",
-          .options = cp_options, .min_args = 2, .max_args = 100000, .complete = CLI_FILE, .run = cli__run_mv },
+          .options = mv_options, .min_args = 2, .max_args = 100000, .complete = CLI_FILE, .run = cli__run_mv },
         { .name = "sync", .synopsis = "SOURCE DESTINATION", .summary = "copy new and changed files between directories and buckets",
           .details = "Each side is a directory or a URI with its scheme. Copies whatever is new or differs in size or\n"
                      "checksum. If an object has no checksum, a newer copy of the same size counts as up to date.\n"
@@ -447,6 +498,26 @@ static const struct cli_command commands[] = {
                       "  orlop du ais://data\n"
                       "  orlop du --depth 3 ais://data/train/",
           .options = du_options, .max_args = 1000, .complete = CLI_URI, .run = cli__run_du },
+        { .name = "find", .synopsis = "URI...", .summary = "find objects by name, size or age",
+          .details = "Prints the URI of each object in a bucket or directory that meets all conditions.",
+          .examples = "  orlop find ais://data --name '*.ckpt' --larger 1GiB --older-than 30d",
+          .options = find_options, .min_args = 1, .max_args = 1000, .complete = CLI_URI, .run = cli__run_find },
+        { .name = "share", .synopsis = "OBJECT", .summary = "print a presigned link that downloads an object without credentials",
+          .details = "The link uses the address of your endpoint. With a login it lasts up to 12h, and no longer than the\n"
+                     "login. Otherwise it is signed with the S3 key in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.",
+          .examples = "  orlop share ais://data/report.pdf --expires 8h",
+          .options = share_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_share },
+        { .name = "shard create", .synopsis = "DIR|URI SHARD", .summary = "pack files or objects into shards",
+          .details = "SHARD ends in .tar, .tgz, .tar.lz4 or .zip. With %06d in its name, a series is written, numbered from 0.\n"
+                     "Files are packed in order of names, and those of one sample (a.jpg, a.json) stay in one shard.\n"
+                     "TMPDIR (default /var/tmp) needs space for one shard.",
+          .examples = "  orlop shard create ./train ais://data/train-%06d.tar --size 1GiB\n"
+                      "  orlop shard create ais://data/labels/ ais://data/labels.zip",
+          .options = shard_create_options, .min_args = 2, .max_args = 2, .complete = CLI_FILE, .run = cli__run_shard_create },
+        { .name = "shard ls", .synopsis = "SHARD", .summary = "list the members of a shard",
+          .details = "\"orlop cat SHARD --archpath NAME\" reads a member.",
+          .examples = "  orlop shard ls -l ais://data/train-000000.tar",
+          .options = shard_ls_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_shard_ls },
         { .name = "head", .alias = "stat", .synopsis = "URI...", .summary = "show the size, checksum, version and metadata of objects",
           .details = "\"copies\" counts the mirror copies on the owner's disks. \"orlop health\" reports the copies on other\n"
                      "nodes.",
@@ -493,11 +564,11 @@ static const struct cli_command commands[] = {
         { .name = "versions restore", .synopsis = "OBJECT VERSION", .summary = "copy a version to a new current version",
           .details = "The copy has the version's data, metadata and tags. It is private, and has only the bucket's default retention.",
           .examples = "  orlop versions restore ais://models/config.json 18f2a4c09b3e7d00",
-          .min_args = 2, .max_args = 2, .complete = CLI_URI, .run = cli__run_versions_restore },
+          .options = dry_run_options, .min_args = 2, .max_args = 2, .complete = CLI_URI, .run = cli__run_versions_restore },
         { .name = "versions rm", .synopsis = "OBJECT VERSION...", .summary = "delete versions or delete markers permanently",
           .details = "If the current version is deleted, the next older one becomes current.",
           .examples = "  orlop versions rm ais://models/config.json 18f2a4c09b3e7d00",
-          .options = bypass_options, .min_args = 2, .max_args = 10000, .complete = CLI_URI, .run = cli__run_versions_rm },
+          .options = versions_rm_options, .min_args = 2, .max_args = 10000, .complete = CLI_URI, .run = cli__run_versions_rm },
         { .name = "tags show", .synopsis = "OBJECT|BUCKET", .summary = "show the tags of an object or a bucket",
           .examples = "  orlop tags show ais://data/a.jpg",
           .options = version_id_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_tags_show },
@@ -875,15 +946,32 @@ static const struct cli_command commands[] = {
           .options = demote_options, .min_args = 1, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_replication_demote },
         { .name = "login", .synopsis = "[USER]", .summary = "get a bearer token with a password or through OpenID Connect",
           .section = "Users and credentials",
-          .details = "Prints the token. Its permissions follow the user's roles. Treat it as a password.",
-          .examples = "  (umask 077; orlop login alice > alice.token)\n"
+          .details = "Prints the token. Its permissions follow the user's roles. Treat it as a password.\n"
+                     "With --save, or if the output is a terminal, later commands for the same profile or endpoint use it.",
+          .examples = "  orlop login alice --save\n"
+                      "  (umask 077; orlop login alice > alice.token)\n"
                       "  orlop --token-file alice.token ls\n"
                       "  (umask 077; orlop login --issuer https://id.example --client orlop > me.token)",
           .options = login_options, .max_args = 1, .run = cli__run_login },
-        { .name = "logout", .synopsis = "FILE", .summary = "revoke your own token on all nodes",
-          .details = "FILE contains the token, as printed by \"orlop login\".",
+        { .name = "logout", .synopsis = "[FILE]", .summary = "revoke your own token on all nodes",
+          .details = "Without FILE, ends the saved login. FILE contains a token, as printed by \"orlop login\".",
           .examples = "  orlop logout alice.token",
-          .min_args = 1, .max_args = 1, .complete = CLI_FILE, .run = cli__run_logout },
+          .max_args = 1, .complete = CLI_FILE, .run = cli__run_logout },
+        { .name = "profile set", .synopsis = "NAME URL", .summary = "save a cluster's address under a name",
+          .details = "Also saves the paths of --ca-file and --token-file. A new URL discards them, and the saved login.\n"
+                     "Select the profile with --profile, ORLOP_PROFILE or \"orlop profile use\".",
+          .examples = "  orlop profile set prod https://node1:8080 --ca-file ca.pem",
+          .min_args = 2, .max_args = 2, .offline = true, .run = cli__run_profile_set },
+        { .name = "profile use", .synopsis = "NAME", .summary = "make a profile the default",
+          .details = "The default applies unless an option or the environment names an endpoint or a profile.",
+          .examples = "  orlop profile use prod",
+          .min_args = 1, .max_args = 1, .offline = true, .run = cli__run_profile_use },
+        { .name = "profile ls", .synopsis = "", .summary = "list the profiles; * marks the default",
+          .examples = "  orlop profile ls",
+          .offline = true, .run = cli__run_profile_ls },
+        { .name = "profile rm", .synopsis = "NAME", .summary = "delete a profile and its saved login",
+          .examples = "  orlop profile rm prod",
+          .min_args = 1, .max_args = 1, .offline = true, .run = cli__run_profile_rm },
         { .name = "whoami", .synopsis = "", .summary = "show the user and permissions of the current token",
           .examples = "  orlop --token-file alice.token whoami",
           .run = cli__run_whoami },

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "cli/priv.h"
+#include "cli/profile.h"
 
 #define OBJECTS_MAX 500
 #define TIMEOUT_MS 2000
@@ -189,7 +190,8 @@ int cli__complete(int argc, char **argv)
                 .insecure = cli_has(&x.args, "insecure"),
                 .timeout_ms = TIMEOUT_MS,
         };
-        if (orlop_open(&o, &x.cli.h, NULL))
+        AUTO_ERR struct err *unusable = cli_profile_apply(&x.args);
+        if (unusable || orlop_open(&o, &x.cli.h, NULL))
                 x.cli.h = NULL;
         complete(&x, argv, before);
         orlop_close(x.cli.h);

@@ -1,12 +1,30 @@
 /* cli/copy.c: put, get, cp, mv and cat: which bytes go where. Each is a producer that names pairs, and workers that move them. */
+#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/guard.h"
 #include "cli/pattern.h"
 #include "cli/priv.h"
 #include "os/clock.h"
 #include "os/file.h"
+
+/* What the sources of one command share. */
+struct transfer {
+        const struct cli_args *args;
+        bool remove;    /* mv */
+        bool several;   /* sources: the destination is a directory, and their names can clash */
+        json_t *claims; /* see cli__claim() */
+};
+
+/* A step of a dry run. */
+static bool would(struct cli_work *w, const struct transfer *t, const char *from, const char *to)
+{
+        cli__would(w->cli, t->remove ? "move" : "copy", from, to);
+        cli__work_done(w, true, clock_mono_ns());
+        return !cli__interrupted();
+}
 
 /* ---- uploads ---- */
 
@@ -16,8 +34,15 @@ struct upload {
         struct cli_put_how how;
         struct cli_uri to;
         const char *prefix; /* of the objects of this source */
-        bool remove;
+        struct transfer t;
 };
+
+static bool is_unchanged(const char *path, const struct stat *before)
+{
+        struct stat now;
+        return stat(path, &now) == 0 && now.st_ino == before->st_ino && now.st_size == before->st_size &&
+               now.st_mtim.tv_sec == before->st_mtim.tv_sec && now.st_mtim.tv_nsec == before->st_mtim.tv_nsec;
+}
 
 static int upload_item(struct cli_work *w, struct cli_item *item)
 {
@@ -26,8 +51,14 @@ static int upload_item(struct cli_work *w, struct cli_item *item)
                 return cli__put_part(w, item);
         if (cli__interrupted())
                 return CLI_INTERRUPTED;
+        struct stat before;
+        bool known = u->t.remove && stat(item->from, &before) == 0;
         int code = cli__put_file(w, &u->how, item->from, &u->to.bucket, item->to);
-        if (!code && u->remove && unlink(item->from) != 0) {
+        if (!code && u->t.remove && !(known && is_unchanged(item->from, &before))) {
+                cli__error("%s was not deleted, because it changed during the upload", item->from);
+                return CLI_FAILED;
+        }
+        if (!code && u->t.remove && unlink(item->from) != 0) {
                 cli__error("%s is stored but could not be removed", item->from);
                 return CLI_FAILED;
         }
@@ -39,14 +70,18 @@ static bool upload_add(struct upload *u, const char *path, const char *object, u
 {
         if (strlen(object) > ORLOP_OBJECT_MAX) {
                 cli__error("%s: object names have at most %d bytes, skipped", path, ORLOP_OBJECT_MAX);
-                int none = CLI_OK;
-                atomic_compare_exchange_strong(&u->work.worst, &none, CLI_FAILED);
-                atomic_fetch_add(&u->work.progress.failed, 1);
+                cli__work_refused(&u->work);
                 return true;
         }
+        char uri[ORLOP_OBJECT_MAX + 256];
+        orlop_uri_text(&u->to.bucket, object, uri, sizeof(uri));
+        if (u->t.several && !cli__claim(&u->work, u->t.claims, path, uri))
+                return true;
+        if (u->cli->dry)
+                return would(&u->work, &u->t, path, uri);
         atomic_fetch_add(&u->work.progress.total, 1);
         atomic_fetch_add(&u->work.progress.bytes_total, size);
-        if (size > u->how.part_above && !u->remove) {
+        if (size > u->how.part_above && !u->t.remove) {
                 int none = CLI_OK, code = cli__put_parts(&u->work, &u->how, path, size, &u->to.bucket, object);
                 if (code)
                         atomic_compare_exchange_strong(&u->work.worst, &none, code);
@@ -64,17 +99,19 @@ static bool upload_found(void *arg, const char *path, const char *below, uint64_
 }
 
 /* One source of the command line. Returns an exit code for what cannot even start. */
-static int upload_source(struct upload *u, const char *source, bool recursive, bool several)
+static int upload_source(struct upload *u, const char *source, bool recursive)
 {
         struct stat st;
         const char *object = u->to.object;
         size_t n = strlen(object);
-        bool into = !n || object[n - 1] == '/' || several;
+        bool into = !n || object[n - 1] == '/' || u->t.several;
         if (strcmp(source, "-") == 0) {
                 if (into) {
                         cli__error("standard input requires an object name: ais://BUCKET/OBJECT");
                         return CLI_USAGE;
                 }
+                if (u->cli->dry)
+                        return upload_add(u, source, object, 0) ? CLI_OK : CLI_INTERRUPTED;
                 atomic_fetch_add(&u->work.progress.total, 1);
                 return cli__put_stdin(&u->work, &u->how, &u->to.bucket, object);
         }
@@ -89,7 +126,8 @@ static int upload_source(struct upload *u, const char *source, bool recursive, b
                 }
                 unsigned skipped = 0;
                 u->prefix = object;
-                struct err *e = cli__tree_walk(source, !u->remove, upload_found, u, &skipped);
+                const struct cli_walk walk = { .follow = !u->t.remove, .filter = &u->cli->filter, .file = upload_found, .arg = u };
+                struct err *e = cli__tree_walk(source, &walk, &skipped);
                 if (e)
                         return cli__fail_err(e);
                 return skipped ? CLI_FAILED : CLI_OK;
@@ -97,19 +135,23 @@ static int upload_source(struct upload *u, const char *source, bool recursive, b
         AUTO_FREE char *name = cli__join(into ? object : "", into ? cli__basename(source) : object);
         if (!name)
                 return cli__fail_err(err_static(ERR_NO_MEMORY));
-        upload_add(u, source, name, (uint64_t)st.st_size);
+        if (cli_filter_selects(&u->cli->filter, cli__basename(source)))
+                upload_add(u, source, name, (uint64_t)st.st_size);
         return CLI_OK;
 }
 
-int cli__upload(struct cli *c, const struct cli_args *a, const char *const *sources, unsigned n, const char *uri, bool remove, const char *verb)
+/* Files, directories or "-" to the URI in the last argument. */
+static int upload(struct cli *c, const struct cli_args *a, bool remove)
 {
+        AUTO_JSON json_t *claims = json_object();
+        unsigned n = a->npos - 1;
         const char *custom[CLI_OPTIONS_MAX + 1];
         unsigned jobs;
         AUTO_FREE struct upload *u = calloc(1, sizeof(*u));
         if (!u)
                 return cli__fail_err(err_static(ERR_NO_MEMORY));
-        *u = (struct upload){ .cli = c, .remove = remove };
-        int code = cli__uri(uri, &u->to);
+        *u = (struct upload){ .cli = c, .t = { a, remove, n > 1, claims } };
+        int code = cli__uri(a->pos[n], &u->to);
         if (code)
                 return code;
         struct err *e = cli__put_how(a, custom, &u->how);
@@ -122,13 +164,13 @@ int cli__upload(struct cli *c, const struct cli_args *a, const char *const *sour
                 return cli__fail_err(e);
         for (unsigned i = 0; i < n && !cli__interrupted(); i++) {
                 int none = CLI_OK;
-                code = upload_source(u, sources[i], cli_has(a, "recursive"), n > 1);
+                code = upload_source(u, a->pos[i], cli_has(a, "recursive"));
                 if (code)
                         atomic_compare_exchange_strong(&u->work.worst, &none, code);
         }
         code = cli__work_finish(&u->work);
         if (atomic_load(&u->work.progress.done) || atomic_load(&u->work.progress.failed) || !code)
-                cli__work_summary(&u->work, verb);
+                cli__work_summary(&u->work, c->command);
         return code;
 }
 
@@ -142,7 +184,8 @@ struct download {
         const struct orlop_get_options *options; /* null: whole objects */
         char pattern[ORLOP_OBJECT_MAX + 1]; /* only names that fit it; "": all */
         size_t cut; /* bytes of a name that are not part of the local path */
-        bool remove;
+        struct transfer t;
+        bool found, warned; /* the listing had a name; one outside the named directory */
         json_t *squeezed; /* as keys, the local paths of names with empty elements; null: none yet */
         bool (*add)(struct download *d, const struct orlop_entry *e);
 };
@@ -169,7 +212,7 @@ static int download_item(struct cli_work *w, struct cli_item *item)
         if (cli__interrupted())
                 return CLI_INTERRUPTED;
         int code = cli__get_file(w, d->options, &d->from.bucket, item->from, item->to);
-        return !code && d->remove ? remove_source(d, item->from) : code;
+        return !code && d->t.remove ? remove_source(d, item->from) : code;
 }
 
 static bool found_entry(void *arg, const struct orlop_entry *e)
@@ -177,6 +220,11 @@ static bool found_entry(void *arg, const struct orlop_entry *e)
         struct download *d = arg;
         if (e->dir || (d->pattern[0] && !cli_pattern_match(str_of(d->pattern), str_of(e->name))))
                 return true;
+        d->found = true;
+        if (!cli_filter_selects(&d->cli->filter, cli_prefix_relative(d->from.object, e->name)))
+                return !cli__interrupted();
+        if (d->t.remove)
+                cli__warn_overreach(d->from.object, e->name, &d->warned);
         atomic_fetch_add(&d->work.progress.total, 1);
         atomic_fetch_add(&d->work.progress.bytes_total, e->size);
         return d->add(d, e);
@@ -190,7 +238,7 @@ static int make_folder(struct download *d, const struct orlop_entry *e, const ch
                                                 "\"%s\" has a folder's name and %" PRIu64 " bytes",
                                                 e->name, e->size)
                                       : file_mkdir_all(path, 0777);
-        int code = bad ? cli__fail_err(bad) : d->remove ? remove_source(d, e->name) : CLI_OK;
+        int code = bad ? cli__fail_err(bad) : d->t.remove ? remove_source(d, e->name) : CLI_OK;
         cli__work_done(&d->work, code == CLI_OK, start);
         return code;
 }
@@ -207,11 +255,39 @@ static bool is_taken(struct download *d, const char *name, const char *file)
         if (!orlop_head(d->cli->h, &d->from.bucket, twin, &info, &e) || e.code != ORLOP_NOT_FOUND)
                 return true;
         AUTO_FREE char *path = cli__join(d->dest, file);
-        if (d->remove && (!path || access(path, F_OK) == 0)) /* the other object may have been moved already */
+        if (d->t.remove && (!path || access(path, F_OK) == 0)) /* the other object may have been moved already */
                 return true;
         if (!d->squeezed)
                 d->squeezed = json_object();
         return json_object_get(d->squeezed, file) || json_object_set_new_nocheck(d->squeezed, file, json_true()) != 0;
+}
+
+/* Links in the destination can lead two paths to one file. */
+static bool claim_file(struct download *d, const char *uri, const char *path)
+{
+        AUTO_FREE char *real = cli__real_place(path);
+        if (real)
+                return cli__claim(&d->work, d->t.claims, uri, real);
+        cli__error("%s skipped: %s: %s", uri, path, strerror(errno));
+        cli__work_refused(&d->work);
+        return false;
+}
+
+static bool download_queue(struct download *d, const struct cli_item *item)
+{
+        char uri[ORLOP_OBJECT_MAX + 256];
+        orlop_uri_text(&d->from.bucket, item->from, uri, sizeof(uri));
+        if ((d->t.several || d->t.remove) && cli__basename(item->to)[0] && !claim_file(d, uri, item->to))
+                return true;
+        return d->cli->dry ? would(&d->work, &d->t, uri, item->to) : cli__work_add(&d->work, item);
+}
+
+/* A dry run fails for a missing object, as the real one would. */
+static int check_named(struct download *d)
+{
+        struct orlop_info info;
+        struct orlop_error e;
+        return d->cli->dry && orlop_head(d->cli->h, &d->from.bucket, d->from.object, &info, &e) ? cli__fail(&e, "%s", d->from.object) : CLI_OK;
 }
 
 static bool download_add(struct download *d, const struct orlop_entry *e)
@@ -230,16 +306,15 @@ static bool download_add(struct download *d, const struct orlop_entry *e)
         AUTO_FREE char *path = cli__join(d->dest, below);
         if (path && !folder && is_taken(d, e->name, below)) {
                 cli__error("\"%s\" skipped: another object also maps to the file %s", e->name, path);
-                atomic_fetch_add(&d->work.progress.failed, 1);
-                note(d, CLI_FAILED);
+                cli__work_refused(&d->work);
                 return true;
         }
-        if (path && folder) {
+        if (path && folder && !d->cli->dry) {
                 note(d, make_folder(d, e, path));
                 return true;
         }
         struct cli_item item = { .from = (char *)(uintptr_t)e->name, .to = path, .size = e->size };
-        return path && cli__work_add(&d->work, &item);
+        return path && download_queue(d, &item);
 }
 
 /* Names below "dir/" lose all of it; names that begin with "pre" lose what is before its last slash. */
@@ -254,8 +329,11 @@ static int list_into(struct download *d)
 {
         struct orlop_error e;
         char uri[ORLOP_OBJECT_MAX + 256];
+        int refused = d->t.remove && !cli_has(d->t.args, "force") ? cli__confirm_overreach(d->cli, &d->from, &d->warned) : CLI_OK;
+        if (refused)
+                return refused;
         enum orlop_code code = orlop_list(d->cli->h, &d->from.bucket, d->from.object, NULL, ORLOP_LIST_RECURSIVE, found_entry, d, &e);
-        if (!code && atomic_load(&d->work.progress.total) == 0) {
+        if (!code && !d->found) {
                 if (d->pattern[0])
                         cli__error("%s: no object has this name", orlop_uri_text(&d->from.bucket, d->pattern, uri, sizeof(uri)));
                 else
@@ -296,14 +374,14 @@ static int download_one(struct download *d, const struct orlop_get_options *o, c
 {
         const char *base = o->archive_path ? cli__basename(o->archive_path) : cli__basename(d->from.object);
         size_t n = strlen(dest);
-        bool into = cli__is_dir(dest) || (n && dest[n - 1] == '/');
+        bool into = d->t.several || cli__is_dir(dest) || (n && dest[n - 1] == '/');
         AUTO_FREE char *path = into ? cli__join(dest, base) : strdup(dest);
         if (!path)
                 return cli__fail_err(err_static(ERR_NO_MEMORY));
         d->options = o;
         atomic_fetch_add(&d->work.progress.total, 1);
         struct cli_item item = { .from = d->from.object, .to = path };
-        return cli__work_add(&d->work, &item) ? CLI_OK : CLI_FAILED;
+        return download_queue(d, &item) ? CLI_OK : CLI_FAILED;
 }
 
 /* A "*" may be part of a name; only when there is no such object it stands for others. */
@@ -321,15 +399,17 @@ static bool take_pattern(struct download *d)
         return true;
 }
 
-int cli__download(struct cli *c, const struct cli_args *a, const char *uri, const char *dest, bool remove, const char *verb)
+/* A URI to a file, a directory or "-". */
+static int download(struct cli *c, const struct transfer *t, const char *uri, const char *dest)
 {
+        const struct cli_args *a = t->args;
         struct orlop_get_options o;
         unsigned jobs;
         bool recursive = cli_has(a, "recursive"), to_stdout = strcmp(dest, "-") == 0;
         AUTO_FREE struct download *d = calloc(1, sizeof(*d));
         if (!d)
                 return cli__fail_err(err_static(ERR_NO_MEMORY));
-        *d = (struct download){ .cli = c, .dest = dest, .remove = remove, .add = download_add };
+        *d = (struct download){ .cli = c, .dest = dest, .t = *t, .add = download_add };
         int code = cli__uri(uri, &d->from);
         if (!code && !recursive && !d->from.object[0] && !to_stdout) {
                 cli__error("%s is a bucket: name an object, or use -r to read all of them", uri);
@@ -339,7 +419,7 @@ int cli__download(struct cli *c, const struct cli_args *a, const char *uri, cons
                 code = cli__uri_object(uri, &d->from);
         if (code)
                 return code;
-        if (!recursive && !to_stdout && !remove && !cli_has(a, "range") && !cli_has(a, "archpath"))
+        if (!recursive && !to_stdout && !t->remove && !cli_has(a, "range") && !cli_has(a, "archpath"))
                 recursive = take_pattern(d);
         struct err *e = get_options(a, &o);
         if (!e)
@@ -348,13 +428,19 @@ int cli__download(struct cli *c, const struct cli_args *a, const char *uri, cons
                 e = err_new(ERR_INVALID, "-r cannot be combined with \"-\", --range or --archpath");
         if (e)
                 return cli__usage(a, e);
+        code = recursive ? CLI_OK : check_named(d);
+        if (code || (!recursive && !cli_filter_selects(&c->filter, cli__basename(d->from.object))))
+                return code;
         e = cli__work_start(&d->work, c, a, to_stdout || !recursive ? 1 : jobs, download_item, d);
         if (e)
                 return cli__fail_err(e);
         d->cut = cut_of(d->from.object);
-        if (to_stdout) {
+        d->work.durable = t->remove;
+        if (to_stdout && c->dry) {
+                would(&d->work, t, uri, dest);
+        } else if (to_stdout) {
                 code = cli__get_stdout(&d->work, &o, &d->from.bucket, d->from.object);
-                if (!code && remove)
+                if (!code && t->remove)
                         code = remove_source(d, d->from.object);
         } else {
                 code = recursive ? list_into(d) : download_one(d, &o, dest);
@@ -363,7 +449,7 @@ int cli__download(struct cli *c, const struct cli_args *a, const char *uri, cons
         json_decref(d->squeezed);
         code = cli__work_finish(&d->work);
         if (!to_stdout && (atomic_load(&d->work.progress.done) || atomic_load(&d->work.progress.failed)))
-                cli__work_summary(&d->work, verb);
+                cli__work_summary(&d->work, c->command);
         return code;
 }
 
@@ -398,19 +484,13 @@ static int remote_copy(struct remote *r, const char *from, const char *to, uint6
         struct orlop_error e;
         char uri[ORLOP_OBJECT_MAX + 256];
         const struct orlop_bucket *b = &r->from.from.bucket;
-        bool same = strcmp(b->name, r->to.bucket.name) == 0 && strcmp(b->provider, r->to.bucket.provider) == 0 &&
-                    strcmp(b->namespace_, r->to.bucket.namespace_) == 0;
         orlop_uri_text(b, from, uri, sizeof(uri));
-        if (same && strcmp(from, to) == 0) {
-                cli__error("%s: source and destination are the same", uri);
-                return CLI_FAILED;
-        }
-        if (same && r->from.remove)
+        if (cli__same_bucket(b, &r->to.bucket) && r->from.t.remove)
                 return orlop_rename(r->from.cli->h, b, from, to, &e) ? cli__fail(&e, "move %s", uri) : CLI_OK;
         int code = cli__copy_object(&r->from.work, b, from, &r->to.bucket, to, bytes);
-        if (code == CLI_PARTIAL && r->from.remove)
+        if (code == CLI_PARTIAL && r->from.t.remove)
                 cli__error("%s was not deleted, because its copy is incomplete", uri);
-        return !code && r->from.remove ? remove_source(&r->from, from) : code;
+        return !code && r->from.t.remove ? remove_source(&r->from, from) : code;
 }
 
 static int remote_item(struct cli_work *w, struct cli_item *item)
@@ -426,12 +506,37 @@ static int remote_item(struct cli_work *w, struct cli_item *item)
         return code;
 }
 
+/* A destination can be among the sources: "a/a/x" becomes "a/x" when "a/" moves up. */
+static bool remote_queue(struct remote *r, const struct cli_item *item)
+{
+        struct download *d = &r->from;
+        struct orlop_info info;
+        char from[ORLOP_OBJECT_MAX + 256], to[ORLOP_OBJECT_MAX + 256];
+        orlop_uri_text(&d->from.bucket, item->from, from, sizeof(from));
+        orlop_uri_text(&r->to.bucket, item->to, to, sizeof(to));
+        if (json_object_get(d->t.claims, from)) /* this command has written it */
+                return true;
+        bool same = strcmp(from, to) == 0, among = cli__is_source(d->t.args, &r->to.bucket, item->to);
+        bool marker = item->size == 0 && !cli__basename(item->to)[0];
+        if (same || (among && orlop_head(d->cli->h, &r->to.bucket, item->to, &info, NULL) != ORLOP_NOT_FOUND)) {
+                if (same)
+                        cli__error("%s: source and destination are the same", from);
+                else
+                        cli__error("%s skipped: it would overwrite %s, which is also a source", from, to);
+                cli__work_refused(&d->work);
+                return true;
+        }
+        if ((among || (d->t.several && !marker)) && !cli__claim(&d->work, d->t.claims, from, to))
+                return true;
+        return d->cli->dry ? would(&d->work, &d->t, from, to) : cli__work_add(&d->work, item);
+}
+
 static bool remote_add(struct download *d, const struct orlop_entry *e)
 {
         struct remote *r = CONTAINER_OF(d, struct remote, from);
         AUTO_FREE char *to = cli__join(r->to.object, e->name + MIN(r->cut, strlen(e->name)));
         struct cli_item item = { .from = (char *)(uintptr_t)e->name, .to = to, .size = e->size };
-        return to && cli__work_add(&d->work, &item);
+        return to && remote_queue(r, &item);
 }
 
 static int remote_one(struct remote *r)
@@ -439,31 +544,30 @@ static int remote_one(struct remote *r)
         struct download *d = &r->from;
         const char *name = r->to.object;
         size_t n = strlen(name);
-        bool into = !n || name[n - 1] == '/';
+        bool into = !n || name[n - 1] == '/' || d->t.several;
         AUTO_FREE char *to = cli__join(into ? name : "", into ? cli__basename(d->from.object) : name);
         if (!to)
                 return cli__fail_err(err_static(ERR_NO_MEMORY));
         atomic_fetch_add(&d->work.progress.total, 1);
         struct cli_item item = { .from = d->from.object, .to = to };
-        return cli__work_add(&d->work, &item) ? CLI_OK : CLI_FAILED;
+        return remote_queue(r, &item) ? CLI_OK : CLI_FAILED;
 }
 
 /* Copies below their own source would be found by the list that feeds them, and copied again. */
 static bool feeds_itself(const struct remote *r)
 {
-        const struct orlop_bucket *from = &r->from.from.bucket, *to = &r->to.bucket;
-        return strcmp(from->name, to->name) == 0 && strcmp(from->provider, to->provider) == 0 &&
-               strcmp(from->namespace_, to->namespace_) == 0 && str_starts(str_of(r->to.object), str_of(r->from.from.object));
+        return cli__same_bucket(&r->from.from.bucket, &r->to.bucket) && str_starts(str_of(r->to.object), str_of(r->from.from.object));
 }
 
-static int remote(struct cli *c, const struct cli_args *a, const char *from, const char *to, bool remove, const char *verb)
+static int remote(struct cli *c, const struct transfer *t, const char *from, const char *to)
 {
+        const struct cli_args *a = t->args;
         unsigned jobs;
         bool recursive = cli_has(a, "recursive");
         AUTO_FREE struct remote *r = calloc(1, sizeof(*r));
         if (!r)
                 return cli__fail_err(err_static(ERR_NO_MEMORY));
-        r->from = (struct download){ .cli = c, .remove = remove, .add = remote_add };
+        r->from = (struct download){ .cli = c, .t = *t, .add = remote_add };
         int code = recursive ? cli__uri(from, &r->from.from) : cli__uri_object(from, &r->from.from);
         if (!code)
                 code = cli__uri(to, &r->to);
@@ -471,9 +575,12 @@ static int remote(struct cli *c, const struct cli_args *a, const char *from, con
                 return code;
         struct err *e = cli__jobs(a, &jobs);
         if (!e && recursive && feeds_itself(r))
-                e = err_new(ERR_INVALID, "%s -r: the destination is inside the source", verb);
+                e = err_new(ERR_INVALID, "%s -r: the destination is inside the source", c->command);
         if (e)
                 return cli__usage(a, e);
+        code = recursive ? CLI_OK : check_named(&r->from);
+        if (code || (!recursive && !cli_filter_selects(&c->filter, cli__basename(r->from.from.object))))
+                return code;
         e = cli__work_start(&r->from.work, c, a, jobs, remote_item, r);
         if (e)
                 return cli__fail_err(e);
@@ -482,7 +589,7 @@ static int remote(struct cli *c, const struct cli_args *a, const char *from, con
         note(&r->from, code);
         code = cli__work_finish(&r->from.work);
         if (atomic_load(&r->from.work.progress.done) || atomic_load(&r->from.work.progress.failed))
-                cli__work_summary(&r->from.work, verb);
+                cli__work_summary(&r->from.work, c->command);
         return code;
 }
 
@@ -490,18 +597,18 @@ static int remote(struct cli *c, const struct cli_args *a, const char *from, con
 
 int cli__run_put(struct cli *c, const struct cli_args *a)
 {
-        return cli__upload(c, a, a->pos, a->npos - 1, a->pos[a->npos - 1], false, "put");
+        return upload(c, a, false);
 }
 
 int cli__run_get(struct cli *c, const struct cli_args *a)
 {
-        return cli__download(c, a, a->pos[0], a->npos > 1 ? a->pos[1] : ".", false, "get");
+        return download(c, &(struct transfer){ .args = a }, a->pos[0], a->npos > 1 ? a->pos[1] : ".");
 }
 
 int cli__run_cat(struct cli *c, const struct cli_args *a)
 {
         for (unsigned i = 0; i < a->npos; i++) {
-                int code = cli__download(c, a, a->pos[i], "-", false, "cat");
+                int code = download(c, &(struct transfer){ .args = a }, a->pos[i], "-");
                 if (code)
                         return code;
         }
@@ -511,18 +618,19 @@ int cli__run_cat(struct cli *c, const struct cli_args *a)
 /* Without a scheme on either side nobody can tell which is local. */
 static int copy_or_move(struct cli *c, const struct cli_args *a, bool remove)
 {
-        const char *verb = remove ? "mv" : "cp";
         const char *to = a->pos[a->npos - 1];
         bool to_remote = orlop_uri_has_scheme(to), from_remote = orlop_uri_has_scheme(a->pos[0]);
         for (unsigned i = 1; i + 1 < a->npos; i++)
                 if (orlop_uri_has_scheme(a->pos[i]) != from_remote)
                         return cli__usage(a, err_new(ERR_INVALID, "sources must all be local, or all be remote"));
         if (!to_remote && !from_remote)
-                return cli__usage(a, err_new(ERR_INVALID, "%s: source or destination must be a URI with a scheme, like ais://bucket/object", verb));
+                return cli__usage(a, err_new(ERR_INVALID, "%s: source or destination must be a URI with a scheme, like ais://bucket/object", c->command));
         if (!from_remote)
-                return cli__upload(c, a, a->pos, a->npos - 1, to, remove, verb);
+                return upload(c, a, remove);
+        AUTO_JSON json_t *claims = json_object();
+        const struct transfer t = { a, remove, a->npos > 2, claims };
         for (unsigned i = 0; i + 1 < a->npos; i++) {
-                int code = to_remote ? remote(c, a, a->pos[i], to, remove, verb) : cli__download(c, a, a->pos[i], to, remove, verb);
+                int code = to_remote ? remote(c, &t, a->pos[i], to) : download(c, &t, a->pos[i], to);
                 if (code)
                         return code;
         }

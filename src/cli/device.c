@@ -4,6 +4,7 @@
 
 #include "backend/proxy.h"
 #include "cli/priv.h"
+#include "cli/profile.h"
 #include "os/clock.h"
 #include "os/tls.h"
 
@@ -252,10 +253,8 @@ int cli__login_device(struct cli *c, const struct cli_args *a)
         const char *token = cli__field(answer, "id_token");
         if (!code && !token[0])
                 token = cli__field(answer, "access_token");
-        if (!code && c->json)
-                cli__json_line(answer);
-        else if (!code)
-                printf("%s\n", token);
+        if (!code)
+                code = cli_login_finish(c, a, token, answer);
         json_decref(d.about);
         json_decref(d.asked);
         http_client_free(d.http);

@@ -2,14 +2,13 @@
  *
  * A file appears under its name only when it is whole: bytes go to a temporary name beside it first, removed when something fails. */
 #include <errno.h>
-#include <limits.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/output.h"
 #include "cli/priv.h"
 #include "os/clock.h"
 #include "os/file.h"
-#include "os/random.h"
 
 struct sink {
         struct cli_work *work;
@@ -107,53 +106,26 @@ int cli__get_stdout(struct cli_work *w, const struct orlop_get_options *o, const
         return code;
 }
 
-/* Devices and pipes are written in place. */
-static bool is_special(const char *path)
-{
-        struct stat st;
-        return stat(path, &st) == 0 && !S_ISREG(st.st_mode);
-}
-
-static int file_failed(const char *path)
-{
-        cli__error("%s: %s", path, strerror(errno));
-        return CLI_FAILED;
-}
-
+/* Without options, a listing has named the object, and the user has not named the file. */
 static int get_new_file(struct cli_work *w, const struct orlop_get_options *o, const struct orlop_bucket *b, const char *object, const char *path)
 {
-        char suffix[16];
-        AUTO_BUF struct buf name = BUF_INIT;
-        random_id(suffix, 8);
-        bool special = is_special(path);
-        buf_adds(&name, str_of(path));
-        if (!special) { /* a name of full length leaves no room behind it */
-                size_t base = strlen(cli__basename(path));
-                name.n -= base - MIN(base, (size_t)NAME_MAX - strlen(".part-12345678"));
-                buf_printf(&name, ".part-%s", suffix);
-        }
-        const char *tmp = buf_cstr(&name);
-        if (!tmp)
-                return cli__fail_err(err_static(ERR_NO_MEMORY));
-        AUTO_FD int fd = open(tmp, O_WRONLY | O_CLOEXEC | (special ? 0 : O_CREAT | O_EXCL), 0666);
-        if (fd < 0 && errno == EISDIR) {
+        AUTO_OUTPUT struct cli_output out = { .fd = -1 };
+        if (o != NULL ? cli__is_dir(path) : cli_output_is_special(path)) {
                 char uri[ORLOP_OBJECT_MAX + 256];
-                if (o != NULL && is_directory(w, b, object)) /* without options, a listing has named the object */
+                if (o != NULL && is_directory(w, b, object))
                         return CLI_NOT_FOUND;
-                cli__error("get %s: %s is a directory", orlop_uri_text(b, object, uri, sizeof(uri)), path);
+                cli__error("get %s: %s is %s", orlop_uri_text(b, object, uri, sizeof(uri)), path,
+                           cli__is_dir(path) ? "a directory" : "not a regular file");
                 return CLI_FAILED;
         }
-        if (fd < 0)
-                return file_failed(path);
-        struct sink s = { .work = w, .fd = fd, .add_total = o != NULL };
-        int code = get_into(&s, o, b, object, path);
-        if (!special && code)
-                (void)unlink(tmp);
-        if (!special && !code && rename(tmp, path) != 0) {
-                code = file_failed(path);
-                (void)unlink(tmp);
-        }
-        return code;
+        struct err *e = cli_output_begin(&out, path);
+        struct sink s = { .work = w, .fd = out.fd, .add_total = o != NULL };
+        int code = e ? CLI_FAILED : get_into(&s, o, b, object, path);
+        if (!code)
+                e = cli_output_commit(&out, w->durable);
+        if (e)
+                (void)cli__fail_err(e);
+        return e ? CLI_FAILED : code;
 }
 
 int cli__get_file(struct cli_work *w, const struct orlop_get_options *o, const struct orlop_bucket *b, const char *object, const char *path)

@@ -3,7 +3,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "cli/priv.h"
+#include "cli/s3_call.h"
+#include "cli/settings.h"
 
 #define DEPTH_MAX 16
 #define LINE "%12s  %14s  "
@@ -15,6 +16,9 @@ struct level {
 struct usage {
         const struct cli *cli;
         const struct orlop_bucket *bucket;
+        bool versions, uploads;        /* are counted too */
+        const char *kind;              /* what is being counted; null: current objects */
+        int code;                      /* of the first bucket that failed */
         unsigned depth, open;          /* directories below the URI that have begun */
         size_t below;                  /* bytes of the URI's own part of names */
         struct level level[DEPTH_MAX]; /* of those */
@@ -28,6 +32,8 @@ static void print_line(const struct usage *u, const char *name, uint64_t objects
         if (!u->cli->json) {
                 printf(LINE, cli__bytes(bytes, size), cli__count(objects, count));
                 printf("%s", uri);
+                if (u->kind)
+                        printf(" (%s)", u->kind);
                 putchar('\n');
                 return;
         }
@@ -36,6 +42,8 @@ static void print_line(const struct usage *u, const char *name, uint64_t objects
         jw_init(&w, &b, false);
         jw_object(&w, NULL);
         jw_cstr(&w, "uri", uri);
+        if (u->kind)
+                jw_cstr(&w, "kind", u->kind);
         jw_uint(&w, "objects", objects);
         jw_uint(&w, "bytes", bytes);
         cli__json_end(&w);
@@ -77,6 +85,40 @@ static bool add(void *arg, const struct orlop_entry *e)
         return !cli__interrupted() && !ferror(stdout);
 }
 
+static bool add_version(void *arg, const json_t *v)
+{
+        const struct orlop_entry e = { .name = cli__field(v, "name"), .size = cli__number(v, "size") };
+        return json_is_true(json_object_get(v, "latest")) || json_is_true(json_object_get(v, "delete_marker")) || add(arg, &e);
+}
+
+static void print_total(struct usage *u, const struct cli_uri *at)
+{
+        close_levels(u, NULL);
+        print_line(u, at->object, u->objects, u->bytes);
+        u->objects = u->bytes = 0;
+}
+
+/* What takes space without being listed. A cloud stores the versions of its buckets itself. */
+static int hidden_usage(struct usage *u, const struct cli_uri *at)
+{
+        struct orlop_error e;
+        u->objects = u->bytes = u->open = 0;
+        if (u->versions && strcmp(at->bucket.provider, "ais") == 0) {
+                u->kind = "noncurrent versions";
+                if (cli__each_version(u->cli, &at->bucket, at->object, add_version, u, &e))
+                        return cli__fail(&e, "versions of %s", at->bucket.name);
+                print_total(u, at);
+        }
+        if (u->uploads) {
+                u->kind = "unfinished uploads";
+                int code = cli_s3_each_upload(u->cli, at, add, u);
+                if (code)
+                        return code;
+                print_total(u, at);
+        }
+        return CLI_OK;
+}
+
 static int usage_of(struct usage *u, const char *text)
 {
         struct cli_uri at;
@@ -87,6 +129,7 @@ static int usage_of(struct usage *u, const char *text)
                 return code;
         size_t n = strlen(at.object);
         u->bucket = &at.bucket;
+        u->kind = NULL;
         u->below = n + (n && at.object[n - 1] != '/');
         u->objects = u->bytes = u->open = 0;
         enum orlop_code r = orlop_list(u->cli->h, &at.bucket, at.object, NULL, ORLOP_LIST_RECURSIVE, add, u, &e);
@@ -94,16 +137,18 @@ static int usage_of(struct usage *u, const char *text)
                 return CLI_OK; /* told by cli__flush */
         if (r)
                 return cli__fail(&e, "list %s", orlop_uri_text(&at.bucket, at.object, uri, sizeof(uri)));
-        close_levels(u, NULL);
-        print_line(u, at.object, u->objects, u->bytes);
-        return CLI_OK;
+        print_total(u, &at);
+        return hidden_usage(u, &at);
 }
 
 static bool usage_of_bucket(void *arg, const struct orlop_summary *s)
 {
         struct usage *u = arg;
         u->bucket = &s->bucket;
+        u->kind = NULL;
         print_line(u, "", s->objects, s->bytes);
+        int code = s->bucket.name[0] == '.' ? CLI_OK : hidden_usage(u, &(struct cli_uri){ .bucket = s->bucket }); /* not of system buckets */
+        u->code = u->code ? u->code : code;
         return !cli__interrupted();
 }
 
@@ -119,11 +164,13 @@ int cli__run_du(struct cli *c, const struct cli_args *a)
         if (!u)
                 return cli__fail_err(err_static(ERR_NO_MEMORY));
         u->cli = c;
-        u->depth = (unsigned)depth;
+        u->depth = a->npos > 0 ? (unsigned)depth : 0;
+        u->uploads = cli_has(a, "all");
+        u->versions = u->uploads || cli_has(a, "versions");
         if (c->tty_out && !c->json)
                 printf(LINE "%s\n", "SIZE", "OBJECTS", "NAME");
         if (a->npos == 0)
-                return orlop_bucket_summary(c->h, NULL, NULL, usage_of_bucket, u, &error) ? cli__fail(&error, "list buckets") : CLI_OK;
+                return orlop_bucket_summary(c->h, NULL, NULL, usage_of_bucket, u, &error) ? cli__fail(&error, "list buckets") : u->code;
         for (unsigned i = 0; i < a->npos && !code; i++)
                 code = usage_of(u, a->pos[i]);
         return code;

@@ -166,7 +166,8 @@ static void test_tree(void **state)
         assert_int_equal(symlink(root, loop), 0);
         assert_int_equal(symlink("/nonexistent", dangling), 0);
         assert_int_equal(symlink("b", link), 0);
-        assert_null(cli__tree_walk(root, true, on_file, &f, &skipped));
+        const struct cli_walk walk = { .follow = true, .filter = &(struct cli_filter){ 0 }, .file = on_file, .arg = &f };
+        assert_null(cli__tree_walk(root, &walk, &skipped));
         assert_string_equal(f.names, "a/y/x a/z b link ");
         assert_int_equal(f.bytes, 7);
         assert_int_equal(skipped, 0);
@@ -174,9 +175,9 @@ static void test_tree(void **state)
         make(root, "zz", "");
         f = (struct found){ .names = "" };
         AUTO_FREE char *slash = cli__join(root, "");
-        assert_null(cli__tree_walk(slash, true, on_file, &f, &skipped));
+        assert_null(cli__tree_walk(slash, &walk, &skipped));
         assert_string_equal(f.names, "a/y/x a/z b link stop ");
-        AUTO_ERR struct err *e = cli__tree_walk("/nonexistent", true, on_file, &f, &skipped);
+        AUTO_ERR struct err *e = cli__tree_walk("/nonexistent", &walk, &skipped);
         assert_int_equal(err_code(e), ERR_NOT_FOUND);
         assert_null(file_remove_tree(AT_FDCWD, root));
 }

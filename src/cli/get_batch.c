@@ -7,7 +7,9 @@
 #include <unistd.h>
 
 #include "base/text.h"
+#include "cli/output.h"
 #include "cli/priv.h"
+#include "os/file.h"
 
 struct names {
         struct orlop_item *items;
@@ -65,9 +67,16 @@ static struct err *read_names(const char *path, struct buf *b, struct buf *room,
         return NULL;
 }
 
+struct sink {
+        int fd;
+        struct err *failed;
+};
+
 static bool to_file(void *arg, const void *p, size_t n)
 {
-        return fwrite(p, 1, n, arg) == n && !cli__interrupted();
+        struct sink *s = arg;
+        s->failed = file_write_full(s->fd, p, n);
+        return !s->failed && !cli__interrupted();
 }
 
 static const char *format_of(const struct cli_args *a, const char *path)
@@ -83,23 +92,16 @@ static const char *format_of(const struct cli_args *a, const char *path)
 static int fetch(struct cli *c, const struct cli_args *a, const struct cli_uri *u, const struct names *l, const char *path)
 {
         bool out = strcmp(path, "-") == 0;
-        AUTO_BUF struct buf name = BUF_INIT;
-        buf_printf(&name, "%s.part", path);
-        const char *part = buf_cstr(&name);
-        struct orlop_error e;
-        FILE *f = out ? stdout : part ? fopen(part, "we") : NULL;
-        if (!f)
-                return cli__fail_err(err_sys(errno, "%s", path));
-        enum orlop_code r = orlop_batch_archive(c->h, &u->bucket, l->items, l->n, format_of(a, path), cli_has(a, "missing-ok"), to_file, f, &e);
-        bool failed = out ? fflush(f) != 0 : fclose(f) != 0;
-        if (!r && !out && !failed && rename(part, path) == 0)
-                return CLI_OK;
-        int saved = errno;
-        if (!out)
-                (void)unlink(part);
-        if (r)
-                return cli__fail(&e, "get-batch from bucket %s", u->bucket.name);
-        return out && !failed ? CLI_OK : cli__fail_err(err_sys(saved, "%s", path));
+        AUTO_OUTPUT struct cli_output file = { .fd = -1 };
+        struct orlop_error error;
+        struct err *e = out ? NULL : cli_output_begin(&file, path);
+        if (e)
+                return cli__fail_err(e);
+        struct sink s = { .fd = out ? STDOUT_FILENO : file.fd };
+        if (orlop_batch_archive(c->h, &u->bucket, l->items, l->n, format_of(a, path), cli_has(a, "missing-ok"), to_file, &s, &error))
+                return s.failed ? cli__fail_err(err_wrap(s.failed, "%s", path)) : cli__fail(&error, "get-batch from bucket %s", u->bucket.name);
+        e = cli_output_commit(&file, false);
+        return e ? cli__fail_err(e) : CLI_OK;
 }
 
 static void tell(const struct cli *c, size_t n, const char *path)
@@ -131,9 +133,11 @@ int cli__run_get_batch(struct cli *c, const struct cli_args *a)
                 code = cli__usage(a, err_new(ERR_INVALID, "no object names: give them as arguments or with --from"));
         if (e)
                 code = cli__fail_err(e);
-        if (!code)
+        for (size_t i = 0; !code && c->dry && i < l.n; i++)
+                cli__would(c, "pack", l.items[i].object, a->pos[1]);
+        if (!code && !c->dry)
                 code = fetch(c, a, &u, &l, a->pos[1]);
-        if (!code && strcmp(a->pos[1], "-") != 0)
+        if (!code && !c->dry && strcmp(a->pos[1], "-") != 0)
                 tell(c, l.n, a->pos[1]);
         free(l.items);
         return code;

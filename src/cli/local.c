@@ -121,6 +121,8 @@ int cli__run_mount(struct cli *c, const struct cli_args *a)
         arena_init(&words, 0, 0);
         for (unsigned i = 0; i < a->nset; i++) {
                 const struct cli_option *o = a->set[i].option;
+                if (strcmp(o->name, "profile") == 0) /* it is in the environment by now */
+                        continue;
                 struct str word = o->letter == 'o' ? str_printf(&words, "-o%s", a->set[i].value) :
                                   o->value         ? str_printf(&words, "--%s=%s", o->name, a->set[i].value) :
                                                      str_printf(&words, "--%s", o->name);

@@ -72,6 +72,23 @@ void cli__say(const struct cli *c, const char *fmt, ...)
         va_end(ap);
 }
 
+void cli__would(const struct cli *c, const char *action, const char *from, const char *to)
+{
+        struct buf b = BUF_INIT;
+        struct json_w w;
+        if (!c->json) {
+                cli__say(c, "%s %s%s%s\n", action, from ? from : "", from ? " to " : "", to);
+                return;
+        }
+        jw_init(&w, &b, false);
+        jw_object(&w, NULL);
+        jw_cstr(&w, "action", action);
+        if (from)
+                jw_cstr(&w, "from", from);
+        jw_cstr(&w, "to", to);
+        cli__json_end(&w);
+}
+
 void cli__json_begin(const struct cli *c, struct json_w *w, struct buf *b)
 {
         jw_init(w, b, c->tty_out);
@@ -312,4 +329,9 @@ int cli__uri_bucket(const char *text, struct cli_uri *ret)
                 code = CLI_USAGE;
         }
         return code;
+}
+
+bool cli__same_bucket(const struct orlop_bucket *a, const struct orlop_bucket *b)
+{
+        return strcmp(a->name, b->name) == 0 && strcmp(a->provider, b->provider) == 0 && strcmp(a->namespace_, b->namespace_) == 0;
 }

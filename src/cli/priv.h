@@ -7,6 +7,7 @@
 
 #include "base/json.h"
 #include "cli/args.h"
+#include "cli/filter.h"
 #include "cli/terminal.h"
 #include "client/orlop.h"
 
@@ -26,6 +27,8 @@ struct cli {
         const char *program; /* argv[0] */
         const char *command; /* the name of the running command, for error messages */
         bool json, quiet, tty_out, tty_err;
+        bool dry; /* --dry-run */
+        struct cli_filter filter;
 };
 
 /* ---- out.c, fail.c: what the user reads ---- */
@@ -48,6 +51,8 @@ int cli__exit_code(enum orlop_code code);
 void cli__done(const struct cli *c, const char *name, const char *done);
 /* As cli__done(), where `done` does not make a sentence: people see "NAME: TEXT". */
 void cli__done_as(const struct cli *c, const char *name, const char *done, const char *text);
+/* One step of a dry run: "copy A to B", or without `from`, "remove B". Any thread. */
+void cli__would(const struct cli *c, const char *action, const char *from, const char *to);
 /* Text for people, on stdout, unless --json or --quiet. */
 void cli__say(const struct cli *c, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* Starts a JSON object of one line (or indented for a terminal); ends and prints it. */
@@ -96,6 +101,8 @@ int cli__uri(const char *text, struct cli_uri *ret);
 int cli__uri_object(const char *text, struct cli_uri *ret);
 /* See cli__uri_object. */
 int cli__uri_bucket(const char *text, struct cli_uri *ret);
+/* Whether both name one bucket. */
+bool cli__same_bucket(const struct orlop_bucket *a, const struct orlop_bucket *b);
 
 /* ---- latency.c: durations of operations ---- */
 
@@ -156,6 +163,7 @@ struct cli_work {
         struct cli_latency latency;
         atomic_int worst; /* exit code of the first failure */
         struct cli_pool *pool;
+        bool durable; /* downloaded files are synced, because their source is deleted next */
 };
 /* Starts `threads` workers. */
 MUST_CHECK struct err *cli__work_start(struct cli_work *w, const struct cli *c, const struct cli_args *a, unsigned threads, cli_work_fn *fn,
@@ -166,6 +174,8 @@ bool cli__work_add(struct cli_work *w, const struct cli_item *item);
 int cli__work_finish(struct cli_work *w);
 /* Counts one finished operation. Any worker. */
 void cli__work_done(struct cli_work *w, bool ok, int64_t start_ns);
+/* Counts an operation that was refused before it was queued. */
+void cli__work_refused(struct cli_work *w);
 /* Prints the closing summary ("put", …), as text or JSON. */
 void cli__work_summary(struct cli_work *w, const char *verb);
 /* --jobs, 1 to 256, default 16. */
@@ -173,13 +183,19 @@ MUST_CHECK struct err *cli__jobs(const struct cli_args *a, unsigned *ret);
 
 /* ---- tree.c: local files ---- */
 
-/* Calls fn(arg, path, path below root, size) for each regular file below root, names in order;
- * symbolic links are followed to files, and with `follow` to directories. False from fn stops. What
- * is left out is reported; what cannot be read is counted in *ret_skipped. */
-MUST_CHECK struct err *cli__tree_walk(const char *root, bool follow,
-                                      bool (*fn)(void *arg, const char *path, const char *below,
-                                                 uint64_t size),
-                                      void *arg, unsigned *ret_skipped);
+struct cli_walk {
+        bool follow;                     /* links to directories; links to files are always followed */
+        const struct cli_filter *filter;
+        /* Gets each regular file, in order of names. `below` is its path below the root. False stops the walk. */
+        bool (*file)(void *arg, const char *path, const char *below, uint64_t size);
+        void (*skipped)(void *arg, const char *below); /* gets each path that was reported as skipped; may be null */
+        void *arg;
+};
+/* Walks a directory. What is left out is reported; what cannot be read is counted in *ret_skipped. */
+MUST_CHECK struct err *cli__tree_walk(const char *root, const struct cli_walk *how, unsigned *ret_skipped);
+/* The absolute path at which a file would be created, with the links in its directories resolved. Heap.
+ * Null, with errno, if a directory is a broken link or cannot be searched. */
+char *cli__real_place(const char *path);
 /* Whether the path is a directory. */
 bool cli__is_dir(const char *path);
 /* The part after the last slash. */
@@ -198,6 +214,7 @@ MUST_CHECK struct err *cli__make_parents(const char *path);
 struct cli_put_how {
         const char *cksum;        /* type by name, or null: what the server keeps */
         const char *const *custom;
+        const char *content_type; /* null: by the extension */
         uint64_t part_size, part_above;
 };
 /* Reads the options of put and cp. ERR_INVALID. */
@@ -218,10 +235,6 @@ int cli__get_stdout(struct cli_work *w, const struct orlop_get_options *o, const
 
 /* ---- whole transfers, shared by put, get, cp, mv ---- */
 
-/* Local file, directory or "-" to a URI. remove: unlink each file when it is stored. */
-int cli__upload(struct cli *c, const struct cli_args *a, const char *const *sources, unsigned n, const char *uri, bool remove, const char *verb);
-/* URI to local file, directory or "-". remove: delete each object when it is here. */
-int cli__download(struct cli *c, const struct cli_args *a, const char *uri, const char *dest, bool remove, const char *verb);
 /* Copies an object inside the cluster, and prints what fails. CLI_PARTIAL: the copy lacks the source's tags or lock.
  * `bytes` keeps its value unless the server reports a size. */
 int cli__copy_object(struct cli_work *w, const struct orlop_bucket *from, const char *from_object, const struct orlop_bucket *to,
@@ -327,6 +340,10 @@ int cli__run_rm(struct cli *c, const struct cli_args *a);
 int cli__run_cp(struct cli *c, const struct cli_args *a);
 int cli__run_sync(struct cli *c, const struct cli_args *a);
 int cli__run_du(struct cli *c, const struct cli_args *a);
+int cli__run_find(struct cli *c, const struct cli_args *a);
+int cli__run_share(struct cli *c, const struct cli_args *a);
+int cli__run_shard_create(struct cli *c, const struct cli_args *a);
+int cli__run_shard_ls(struct cli *c, const struct cli_args *a);
 int cli__run_mv(struct cli *c, const struct cli_args *a);
 int cli__run_head(struct cli *c, const struct cli_args *a);
 int cli__run_append(struct cli *c, const struct cli_args *a);

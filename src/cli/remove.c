@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/guard.h"
 #include "cli/pattern.h"
 #include "cli/priv.h"
 #include "os/clock.h"
@@ -15,8 +16,10 @@ struct removal {
         struct cli *cli;
         struct cli_work work;
         struct cli_uri u;
+        char prefix[ORLOP_OBJECT_MAX + 1]; /* of the listing */
         struct str pattern; /* of names; empty: all below the URI */
         bool force, person; /* somebody can be asked */
+        bool warned;        /* about names outside the directory */
         atomic_bool absent; /* an object did not exist */
 };
 
@@ -29,14 +32,13 @@ static int remove_item(struct cli_work *w, struct cli_item *item)
         if (cli__interrupted())
                 return CLI_INTERRUPTED;
         int64_t start = clock_mono_ns();
-        const struct orlop_bucket *b = &r->u.bucket;
-        /* Several names of the command line may lie in several buckets. */
-        if (item->to) {
-                if (cli__uri(item->to, &u))
-                        return CLI_USAGE;
-                b = &u.bucket;
-        }
-        enum orlop_code code = orlop_remove(w->cli->h, b, item->from, &e);
+        if (cli__uri(item->to, &u)) /* each argument can name another bucket */
+                return CLI_USAGE;
+        const struct orlop_bucket *b = &u.bucket;
+        struct orlop_info info;
+        enum orlop_code code = w->cli->dry ? orlop_head(w->cli->h, b, item->from, &info, &e) : orlop_remove(w->cli->h, b, item->from, &e);
+        if (!code && w->cli->dry)
+                cli__would(w->cli, "remove", NULL, orlop_uri_text(b, item->from, uri, sizeof(uri)));
         bool ok = !code || (code == ORLOP_NOT_FOUND && r->force && !strstr(e.tcode, "Bck"));
         if (code == ORLOP_NOT_FOUND)
                 atomic_store(&r->absent, true);
@@ -48,19 +50,30 @@ static int remove_item(struct cli_work *w, struct cli_item *item)
 
 /* ---- many ---- */
 
-static bool is_meant(const struct removal *r, const struct orlop_entry *e)
+static bool is_meant(struct removal *r, const struct orlop_entry *e)
 {
-        return !r->pattern.n || cli_pattern_match(r->pattern, str_of(e->name));
+        if ((r->pattern.n && !cli_pattern_match(r->pattern, str_of(e->name))) ||
+            !cli_filter_selects(&r->cli->filter, cli_prefix_relative(r->prefix, e->name)))
+                return false;
+        if (!r->pattern.n)
+                cli__warn_overreach(r->prefix, e->name, &r->warned);
+        return true;
 }
 
 static bool remove_found(void *arg, const struct orlop_entry *e)
 {
         struct removal *r = arg;
-        struct cli_item item = { .from = (char *)(uintptr_t)e->name, .size = e->size };
+        char uri[ORLOP_OBJECT_MAX + 256];
+        struct cli_item item = { .from = (char *)(uintptr_t)e->name, .to = uri, .size = e->size };
         if (!is_meant(r, e))
                 return true;
         atomic_fetch_add(&r->work.progress.total, 1);
         atomic_fetch_add(&r->work.progress.bytes_total, e->size);
+        if (r->cli->dry) {
+                cli__would(r->cli, "remove", NULL, orlop_uri_text(&r->u.bucket, e->name, uri, sizeof(uri)));
+                return !cli__interrupted();
+        }
+        orlop_uri_text(&r->u.bucket, NULL, uri, sizeof(uri));
         return cli__work_add(&r->work, &item);
 }
 
@@ -68,8 +81,8 @@ static bool remove_found(void *arg, const struct orlop_entry *e)
 static int each_meant(struct removal *r, bool (*fn)(void *arg, const struct orlop_entry *e), void *arg)
 {
         struct orlop_error e;
-        char uri[ORLOP_OBJECT_MAX + 256], prefix[ORLOP_OBJECT_MAX + 1];
-        str_copy(prefix, sizeof(prefix), str_of(r->u.object));
+        char uri[ORLOP_OBJECT_MAX + 256], *prefix = r->prefix;
+        str_copy(prefix, sizeof(r->prefix), str_of(r->u.object));
         if (r->pattern.n)
                 prefix[cli_pattern_plain(r->pattern)] = '\0';
         orlop_uri_text(&r->u.bucket, prefix, uri, sizeof(uri));
@@ -78,7 +91,7 @@ static int each_meant(struct removal *r, bool (*fn)(void *arg, const struct orlo
 }
 
 struct count {
-        const struct removal *of;
+        struct removal *of;
         uint64_t objects, bytes;
 };
 
@@ -97,7 +110,7 @@ static int allowed(struct removal *r, const char *text)
         struct count n = { .of = r };
         char question[ORLOP_OBJECT_MAX + 256], count[32], size[32];
         const char *careful = getenv("ORLOP_CAREFUL");
-        if (r->force || (!r->person && !r->pattern.n && !(careful && careful[0])))
+        if (r->force || r->cli->dry || (!r->person && !r->pattern.n && !(careful && careful[0])))
                 return CLI_OK;
         int code = each_meant(r, count_found, &n);
         if (code || n.objects == 0)
@@ -119,7 +132,8 @@ static int remove_many(struct removal *r, const char *text)
         if (!code)
                 code = each_meant(r, remove_found, r);
         if (!code && atomic_load(&r->work.progress.total) == before && !r->force) {
-                cli__error(r->pattern.n ? "%s: no object has this name" : "%s: no object has this prefix", text);
+                bool filtered = r->cli->filter.includes + r->cli->filter.excludes > 0;
+                cli__error("%s: no object %s", text, filtered ? "matches the filters" : r->pattern.n ? "has this name" : "has this prefix");
                 code = CLI_NOT_FOUND;
         }
         return code;
@@ -131,7 +145,7 @@ static int remove_named(struct removal *r, const char *text)
 {
         struct cli_uri u;
         int code = cli__uri_object(text, &u);
-        if (code)
+        if (code || !cli_filter_selects(&r->cli->filter, cli__basename(u.object)))
                 return code;
         char bucket[256];
         struct cli_item item = { .from = u.object, .to = (char *)(uintptr_t)orlop_uri_text(&u.bucket, NULL, bucket, sizeof(bucket)) };

@@ -161,12 +161,14 @@ static int purge(struct cli *c, const json_t *all, const char *uri, const char *
                 char text[256];
                 if (!is_meant(one, uri, id))
                         continue;
-                code = act(c, "purge-bucket", one, NULL, false);
-                if (!code)
+                code = c->dry ? CLI_OK : act(c, "purge-bucket", one, NULL, false);
+                if (c->dry)
+                        cli__would(c, "purge", NULL, uri_of(one, text));
+                else if (!code)
                         cli__done(c, uri_of(one, text), "deleted permanently");
                 done++;
         }
-        return code == CLI_OK && done == 0 && uri != NULL ? none(uri) : code;
+        return code == CLI_OK && done == 0 && (uri != NULL || id != NULL) ? none(uri != NULL ? uri : id) : code;
 }
 
 int cli__run_bucket_purge(struct cli *c, const struct cli_args *a)
@@ -175,14 +177,14 @@ int cli__run_bucket_purge(struct cli *c, const struct cli_args *a)
         char uri[256];
         if ((a->npos == 0) != cli_has(a, "all"))
                 return cli__usage(a, err_new(ERR_INVALID, "expecting removed buckets, or --all"));
-        if (!cli_has(a, "force") &&
+        if (!c->dry && !cli_has(a, "force") &&
             !(c->tty_err && cli__confirm("The buckets cannot be restored afterwards. Continue?"))) {
                 cli__error("nothing was removed: use --force to delete permanently without confirmation");
                 return CLI_FAILED;
         }
         int code = cli__get_json(c, PATH, "", NULL, NULL, &all);
         if (!code && a->npos == 0)
-                return purge(c, all, NULL, NULL);
+                return purge(c, all, NULL, cli_opt(a, "id"));
         for (unsigned i = 0; i < a->npos && !code; i++) {
                 code = uri_arg(a->pos[i], uri);
                 if (!code)

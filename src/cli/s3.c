@@ -4,22 +4,15 @@
 
 #include "base/text.h"
 #include "cli/policy.h"
-#include "os/file.h"
+#include "os/secret.h"
 
 #define SECRET_MAX 4096
 
 /* A secret never stands in the command line, where others see it. Prints failures. */
 static int read_secret(const char *path, struct buf *ret)
 {
-        bool own = strcmp(path, "-") != 0;
-        struct err *e = NULL;
-        if (own) {
-                e = file_read_all(AT_FDCWD, path, SECRET_MAX, ret);
-        } else {
-                char text[SECRET_MAX];
-                buf_add(ret, text, fread(text, 1, sizeof(text), stdin));
-        }
-        return e ? cli__fail_err(err_wrap(e, "--secret-file %s", path)) : CLI_OK;
+        struct err *e = secret_read(path, SECRET_MAX, ret);
+        return e ? cli__fail_err(err_wrap(e, "--secret-file")) : CLI_OK;
 }
 
 int cli__run_s3_key_add(struct cli *c, const struct cli_args *a)

@@ -37,13 +37,14 @@ struct side {
         bool beside_files;  /* the other side is a directory */
         bool source;
         unsigned skipped;
+        const struct cli_filter *filter;
+        json_t *unseen;     /* as keys, the paths that the walk has skipped; true once a message has named one */
 };
 struct sync {
         struct cli *cli;
         struct cli_work work;
         struct cli_put_how how;
         struct side from, to;
-        bool dry;
         atomic_uint_fast64_t copied, same, removed;
 };
 
@@ -74,6 +75,7 @@ static void side_fini(struct side *s)
                 free(s->v[i].object);
         }
         free(s->v);
+        json_decref(s->unseen);
 }
 
 static bool add_file(void *arg, const char *path, const char *below, uint64_t size)
@@ -83,6 +85,24 @@ static bool add_file(void *arg, const char *path, const char *below, uint64_t si
         if (t && stat(path, &st) == 0)
                 t->written_s = st.st_mtim.tv_sec;
         return t && !cli__interrupted();
+}
+
+static void add_unseen(void *arg, const char *below)
+{
+        struct side *s = arg;
+        if (!s->unseen)
+                s->unseen = json_object();
+        if (json_object_set_new_nocheck(s->unseen, below, json_false()) != 0)
+                s->failed = true;
+}
+
+/* The length of the skipped path that is the name or one of its directories; 0: there is none. */
+static size_t unseen_part(const struct side *s, const char *name)
+{
+        for (size_t n = 1; s->unseen && name[n - 1]; n++)
+                if ((name[n] == '/' || !name[n]) && json_object_getn(s->unseen, name, n))
+                        return n;
+        return 0;
 }
 
 /* custom: "[key:value key:value]". key has its colon. */
@@ -106,6 +126,8 @@ static bool add_object(void *arg, const struct orlop_entry *e)
         bool marker = str_ends(str_of(below), STR("/")), to_files = s->source && s->beside_files;
         if (!below[0] || (marker && s->beside_files && !s->source)) /* a directory has no markers to compare with */
                 return true;
+        if (!cli_filter_selects(s->filter, below))
+                return !cli__interrupted();
         if (!cli__is_below(below) || (marker && to_files && e->size > 0)) {
                 cli__error("\"%s\" is not a usable file name, skipped", e->name);
                 s->skipped++;
@@ -163,6 +185,7 @@ static int side_read(struct cli *c, struct side *s, bool source, const struct si
         struct orlop_error error;
         char uri[ORLOP_OBJECT_MAX + 256];
         s->source = source;
+        s->filter = &c->filter;
         s->beside_files = other->local;
         if (!s->local) {
                 enum orlop_code r = orlop_list(c->h, &s->at.bucket, s->at.object, NULL, ORLOP_LIST_RECURSIVE | ORLOP_LIST_DETAILS,
@@ -171,7 +194,8 @@ static int side_read(struct cli *c, struct side *s, bool source, const struct si
                         return cli__fail(&error, "list %s", orlop_uri_text(&s->at.bucket, s->at.object, uri, sizeof(uri)));
         } else if (cli__is_dir(s->dir)) {
                 /* What lies behind a link is not the destination's to remove. */
-                struct err *e = cli__tree_walk(s->dir, source, add_file, s, &s->skipped);
+                const struct cli_walk walk = { .follow = source, .filter = s->filter, .file = add_file, .skipped = add_unseen, .arg = s };
+                struct err *e = cli__tree_walk(s->dir, &walk, &s->skipped);
                 if (e)
                         return cli__fail_err(e);
         } else if (source || access(s->dir, F_OK) == 0) {
@@ -258,21 +282,24 @@ static bool is_same(const struct sync *s, const struct thing *from, const struct
 
 /* ---- what is done ---- */
 
-static void tell(const struct sync *s, const char *action, const char *from, const char *to)
+/* Behind a skipped path of the destination, such as a link to a directory, files are created but never replaced.
+ * Returns an exit code, or -1 if the file can be written. */
+static int check_unseen(struct sync *s, const struct thing *from)
 {
-        struct buf b = BUF_INIT;
-        struct json_w w;
-        if (!s->cli->json) {
-                cli__say(s->cli, "%s %s%s%s\n", action, from ? from : "", from ? " to " : "", to);
-                return;
+        struct stat st;
+        AUTO_FREE char *path = place_of(&s->to, from->name), *top = place_of(&s->to, "");
+        AUTO_FREE char *real = path ? cli__real_place(path) : NULL, *root = top ? cli__real_place(top) : NULL;
+        if (real && root && !str_starts(str_of(real), str_of(root))) { /* else the file has a second name in the destination */
+                if (stat(real, &st) != 0)
+                        return -1;
+                const struct thing to = { .name = from->name, .size = (uint64_t)st.st_size, .written_s = st.st_mtim.tv_sec };
+                if (S_ISREG(st.st_mode) && is_same(s, from, &to)) {
+                        atomic_fetch_add(&s->same, 1);
+                        return CLI_OK;
+                }
         }
-        jw_init(&w, &b, false);
-        jw_object(&w, NULL);
-        jw_cstr(&w, "action", action);
-        if (from)
-                jw_cstr(&w, "from", from);
-        jw_cstr(&w, "to", to);
-        cli__json_end(&w);
+        cli__error("%s was not written, because its directory was skipped; name that directory as the destination", path ? path : from->name);
+        return CLI_FAILED;
 }
 
 static int copy_object(struct sync *s, const char *from, const char *to, uint64_t bytes)
@@ -313,10 +340,14 @@ static int sync_item(struct cli_work *w, struct cli_item *item)
                 atomic_fetch_add(&s->same, 1);
                 return CLI_OK;
         }
-        int code = CLI_OK;
-        if (s->dry) {
+        size_t unseen = unseen_part(&s->to, from->name);
+        int code = unseen > 0 && from->name[unseen] ? check_unseen(s, from) : -1;
+        if (code >= 0)
+                return code;
+        code = CLI_OK;
+        if (s->cli->dry) {
                 AUTO_FREE char *a = place_of(&s->from, from->object ? from->object : from->name), *b = place_of(&s->to, from->name);
-                tell(s, "copy", a ? a : "", b ? b : "");
+                cli__would(s->cli, "copy", a ? a : "", b ? b : "");
         } else {
                 code = copy(s, from);
         }
@@ -345,8 +376,8 @@ static int remove_item(struct cli_work *w, struct cli_item *item)
                 return CLI_INTERRUPTED;
         if (!place || !object)
                 return cli__fail_err(err_static(ERR_NO_MEMORY));
-        if (s->dry) {
-                tell(s, "remove", NULL, place);
+        if (s->cli->dry) {
+                cli__would(s->cli, "remove", NULL, place);
         } else if (!s->to.local) {
                 if (orlop_remove(s->cli->h, &s->to.at.bucket, object, &e) && e.code != ORLOP_NOT_FOUND)
                         return cli__fail(&e, "remove %s", place);
@@ -378,6 +409,18 @@ static void queue_copies(struct sync *s)
         }
 }
 
+/* A skipped path of the source may be a link to a disk that is not mounted, so its copies stay. */
+static bool is_spared(struct sync *s, const char *name)
+{
+        size_t n = unseen_part(&s->from, name);
+        if (n > 0 && json_is_false(json_object_getn(s->from.unseen, name, n))) {
+                cli__error("%.*s was not deleted at the destination, because it was skipped in the source", (int)n, name);
+                json_object_setn_new_nocheck(s->from.unseen, name, n, json_true());
+                atomic_store(&s->work.worst, CLI_PARTIAL);
+        }
+        return n > 0;
+}
+
 static void queue_removals(struct sync *s)
 {
         size_t i = 0;
@@ -385,7 +428,7 @@ static void queue_removals(struct sync *s)
                 struct cli_item item = { .from = s->to.v[k].name };
                 while (i < s->from.n && strcmp(s->from.v[i].name, item.from) < 0)
                         i++;
-                if (i < s->from.n && strcmp(s->from.v[i].name, item.from) == 0)
+                if ((i < s->from.n && strcmp(s->from.v[i].name, item.from) == 0) || is_spared(s, item.from))
                         continue;
                 if (!cli__work_add(&s->work, &item))
                         return;
@@ -394,7 +437,7 @@ static void queue_removals(struct sync *s)
 
 static int run_phase(struct sync *s, const struct cli_args *a, unsigned jobs, cli_work_fn *fn, void (*queue)(struct sync *s))
 {
-        struct err *e = cli__work_start(&s->work, s->cli, a, s->dry ? 1 : jobs, fn, s);
+        struct err *e = cli__work_start(&s->work, s->cli, a, s->cli->dry ? 1 : jobs, fn, s);
         if (e)
                 return cli__fail_err(e);
         queue(s);
@@ -410,14 +453,14 @@ static void summary(const struct sync *s, uint64_t bytes, int64_t start_ns)
         struct json_w w;
         if (!s->cli->json) {
                 cli__say(s->cli, "sync: %s %s, %s the same, %s %s, %s in %s\n", cli__count(copied, count[0]),
-                         s->dry ? "to copy" : "copied", cli__count(same, count[1]), cli__count(removed, count[2]),
-                         s->dry ? "to remove" : "removed", cli__bytes(bytes, size), cli__elapsed(ns, took));
+                         s->cli->dry ? "to copy" : "copied", cli__count(same, count[1]), cli__count(removed, count[2]),
+                         s->cli->dry ? "to remove" : "removed", cli__bytes(bytes, size), cli__elapsed(ns, took));
                 return;
         }
         jw_init(&w, &b, false);
         jw_object(&w, NULL);
         jw_cstr(&w, "command", "sync");
-        jw_bool(&w, "dry_run", s->dry);
+        jw_bool(&w, "dry_run", s->cli->dry);
         jw_uint(&w, "copied", copied);
         jw_uint(&w, "same", same);
         jw_uint(&w, "removed", removed);
@@ -445,9 +488,7 @@ static int side_of(const char *text, struct side *s)
 /* One holds the other: what is copied would be a source of its own. */
 static bool overlap(const struct side *a, const struct side *b)
 {
-        const struct orlop_bucket *x = &a->at.bucket, *y = &b->at.bucket;
-        return !a->local && !b->local && strcmp(x->name, y->name) == 0 && strcmp(x->provider, y->provider) == 0 &&
-               strcmp(x->namespace_, y->namespace_) == 0 &&
+        return !a->local && !b->local && cli__same_bucket(&a->at.bucket, &b->at.bucket) &&
                (str_starts(str_of(a->at.object), str_of(b->at.object)) || str_starts(str_of(b->at.object), str_of(a->at.object)));
 }
 
@@ -458,7 +499,7 @@ static int sync_sides(struct sync *s, const struct cli_args *a, unsigned jobs)
         bool whole = code == CLI_OK, remove = cli_has(a, "delete");
         if (to || (code && code != CLI_FAILED))
                 return to ? to : code;
-        if (remove && s->from.n == 0 && s->to.n > 0 && !cli_has(a, "force") && !s->dry) {
+        if (remove && s->from.n == 0 && s->to.n > 0 && !cli_has(a, "force") && !s->cli->dry) {
                 cli__error("%s is empty: use --force to delete everything in %s", a->pos[0], a->pos[1]);
                 return CLI_FAILED;
         }
@@ -481,7 +522,6 @@ int cli__run_sync(struct cli *c, const struct cli_args *a)
         if (!s)
                 return cli__fail_err(err_static(ERR_NO_MEMORY));
         s->cli = c;
-        s->dry = cli_has(a, "dry-run");
         orlop_set_latest(c->h, true);
         struct err *e = cli__jobs(a, &jobs);
         if (!e)

@@ -6,6 +6,7 @@
 #include "cli/priv.h"
 #include "os/clock.h"
 #include "os/file.h"
+#include "os/secret.h"
 
 /* ---- make ---- */
 
@@ -141,12 +142,6 @@ int cli__run_token_make(struct cli *c, const struct cli_args *a)
 
 /* ---- show, revoke ---- */
 
-static struct err *read_token(const char *path, struct buf *b)
-{
-        TRY_WRAP(file_read_all(AT_FDCWD, path, AUTH_TOKEN_MAX, b), "%s", path);
-        return NULL;
-}
-
 static void show_time(const char *what, const json_t *claims, const char *name)
 {
         char when[32];
@@ -181,7 +176,7 @@ int cli__run_token_show(struct cli *c, const struct cli_args *a)
         AUTO_BUF struct buf b = BUF_INIT;
         struct auth_parts p;
         arena_init(&arena, 0, 0);
-        struct err *e = read_token(a->pos[0], &b);
+        struct err *e = secret_read(a->pos[0], AUTH_TOKEN_MAX, &b);
         if (e)
                 return cli__fail_err(e);
         if (!auth_token_parse(&arena, text_value(buf_str(&b)), &p))
@@ -211,7 +206,7 @@ int cli__run_token_revoke(struct cli *c, const struct cli_args *a)
         jw_array(&w, "tokens");
         for (unsigned i = 0; i < a->npos; i++) {
                 AUTO_BUF struct buf b = BUF_INIT;
-                struct err *e = read_token(a->pos[i], &b);
+                struct err *e = secret_read(a->pos[i], AUTH_TOKEN_MAX, &b);
                 if (e)
                         return cli__fail_err(e);
                 jw_str(&w, NULL, text_value(buf_str(&b)));

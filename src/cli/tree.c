@@ -65,13 +65,30 @@ struct err *cli__make_parents(const char *path)
         return dir ? file_mkdir_all(dir, 0777) : err_static(ERR_NO_MEMORY);
 }
 
+char *cli__real_place(const char *path)
+{
+        for (const char *rest = cli__basename(path);;) {
+                struct stat st;
+                size_t n = (size_t)(rest - path);
+                AUTO_FREE char *dir = n == 0 ? strdup(".") : strndup(path, MAX(n - 1, (size_t)1));
+                AUTO_FREE char *real = dir ? realpath(dir, NULL) : NULL;
+                if (real)
+                        return cli__join(real, rest);
+                if (!dir || n <= 1 || errno != ENOENT)
+                        return NULL;
+                if (lstat(dir, &st) != 0)
+                        rest = path + (cli__basename(dir) - dir);
+                else if (S_ISLNK(st.st_mode))
+                        return NULL;
+                /* Otherwise a worker has just created the directory. */
+        }
+}
+
 struct walk {
-        bool (*fn)(void *arg, const char *path, const char *below, uint64_t size);
-        void *arg;
+        struct cli_walk how;
         size_t root_len; /* path bytes before what is below the root */
         unsigned skipped;
         bool stop;
-        bool follow;     /* links to directories, too */
         struct {
                 dev_t dev;
                 ino_t ino;
@@ -113,9 +130,16 @@ static struct err *names_add(void *arg, const char *name, unsigned char type)
 
 static struct err *walk_dir(struct walk *w, const char *dir, unsigned depth);
 
-static void skip(struct walk *w, const char *path, const char *why)
+static void leave_out(struct walk *w, const char *path, const char *why)
 {
         cli__error("%s: %s, skipped", path, why);
+        if (w->how.skipped)
+                w->how.skipped(w->how.arg, path + w->root_len);
+}
+
+static void skip(struct walk *w, const char *path, const char *why)
+{
+        leave_out(w, path, why);
         w->skipped++;
 }
 
@@ -130,6 +154,9 @@ static bool is_inside(const struct walk *w, const struct stat *dir, unsigned dep
 static struct err *walk_entry(struct walk *w, const char *path, unsigned depth)
 {
         struct stat st;
+        const char *below = path + w->root_len;
+        if (cli_filter_excludes(w->how.filter, below, false))
+                return NULL;
         if (lstat(path, &st) != 0) {
                 skip(w, path, strerror(errno));
                 return NULL;
@@ -137,19 +164,21 @@ static struct err *walk_entry(struct walk *w, const char *path, unsigned depth)
         bool link = S_ISLNK(st.st_mode);
         if (link && stat(path, &st) != 0) {
                 if (errno == ENOENT)
-                        cli__error("%s: broken symbolic link, skipped", path);
+                        leave_out(w, path, "broken symbolic link");
                 else
                         skip(w, path, strerror(errno));
                 return NULL;
         }
         if (S_ISREG(st.st_mode))
-                w->stop = !w->fn(w->arg, path, path + w->root_len, (uint64_t)st.st_size);
+                w->stop = cli_filter_selects(w->how.filter, below) && !w->how.file(w->how.arg, path, below, (uint64_t)st.st_size);
         else if (!S_ISDIR(st.st_mode))
-                cli__error("%s: neither a file nor a directory, skipped", path);
-        else if (link && !w->follow)
+                leave_out(w, path, "neither a file nor a directory");
+        else if (cli_filter_excludes(w->how.filter, below, true))
+                return NULL;
+        else if (link && !w->how.follow)
                 skip(w, path, "a link to a directory");
         else if (is_inside(w, &st, depth))
-                cli__error("%s: loop of symbolic links, skipped", path);
+                leave_out(w, path, "loop of symbolic links");
         else
                 return walk_dir(w, path, depth + 1);
         return NULL;
@@ -187,16 +216,10 @@ static struct err *walk_dir(struct walk *w, const char *dir, unsigned depth)
         return NULL;
 }
 
-struct err *cli__tree_walk(const char *root, bool follow,
-                           bool (*fn)(void *arg, const char *path, const char *below,
-                                      uint64_t size),
-                           void *arg, unsigned *ret_skipped)
+struct err *cli__tree_walk(const char *root, const struct cli_walk *how, unsigned *ret_skipped)
 {
         size_t n = strlen(root);
-        struct walk w = { .fn = fn,
-                          .arg = arg,
-                          .root_len = n && root[n - 1] == '/' ? n : n + 1,
-                          .follow = follow };
+        struct walk w = { .how = *how, .root_len = n && root[n - 1] == '/' ? n : n + 1 };
         TRY(walk_dir(&w, root, 0));
         *ret_skipped = w.skipped;
         return NULL;

@@ -7,17 +7,22 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/content_type.h"
 #include "cli/priv.h"
 #include "os/clock.h"
 #include "os/file.h"
 
 #define SMALL_MAX ((uint64_t)4 << 20)
 #define DEFAULT_CKSUM "xxhash2"
+#define TYPE_KEY "content-type="
+#define TYPE_MAX 255
 #define HASH_PIECE ((size_t)1 << 20)
 
 struct err *cli__put_how(const struct cli_args *a, const char **custom, struct cli_put_how *ret)
 {
-        *ret = (struct cli_put_how){ .cksum = cli_opt(a, "checksum"), .custom = custom };
+        *ret = (struct cli_put_how){ .cksum = cli_opt(a, "checksum"), .custom = custom, .content_type = cli_opt(a, "content-type") };
+        if (ret->content_type && strlen(ret->content_type) > TYPE_MAX)
+                return err_new(ERR_INVALID, "--content-type: at most %d bytes", TYPE_MAX);
         if (ret->cksum && strcmp(ret->cksum, "none") != 0) {
                 struct orlop_cksum *c = orlop_cksum_new(ret->cksum);
                 if (!c)
@@ -34,10 +39,35 @@ struct err *cli__put_how(const struct cli_args *a, const char **custom, struct c
                 const char *eq = strchr(kv, '=');
                 if (!eq || eq == kv)
                         return err_new(ERR_INVALID, "--custom: expected KEY=VALUE, not \"%s\"", kv);
+                if (strncasecmp(kv, TYPE_KEY, strlen(TYPE_KEY)) == 0) {
+                        if (cli_has(a, "content-type"))
+                                return err_new(ERR_INVALID, "--content-type cannot be combined with --custom %s", kv);
+                        ret->content_type = str_starts(str_of(kv), STR(TYPE_KEY)) ? "" : eq + 1; /* S3 reads only the lowercase key */
+                }
                 custom[n] = kv;
         }
         custom[n] = NULL;
         return NULL;
+}
+
+struct metadata {
+        const char *list[CLI_OPTIONS_MAX + 2];
+        char type[sizeof(TYPE_KEY) + TYPE_MAX];
+};
+
+/* The custom metadata of one object, with its content type. The result points into m. */
+static const char *const *metadata_of(const struct cli_put_how *how, const char *object, struct metadata *m)
+{
+        const char *type = how->content_type ? how->content_type : cli_content_type(object);
+        size_t n = 0;
+        if (!type || !type[0])
+                return how->custom;
+        for (; how->custom && how->custom[n]; n++)
+                m->list[n] = how->custom[n];
+        snprintf(m->type, sizeof(m->type), TYPE_KEY "%s", type);
+        m->list[n] = m->type;
+        m->list[n + 1] = NULL;
+        return m->list;
 }
 
 /* ---- a descriptor as a source ---- */
@@ -152,7 +182,8 @@ static int put_small(struct cli_work *w, const struct cli_put_how *how, int fd, 
                 return cli__fail_err(err_wrap(e, "%s", path));
         struct orlop_memory m = { content, got, 0 };
         struct orlop_source source = orlop_source_memory(&m);
-        struct orlop_put_options o = { .custom = how->custom };
+        struct metadata metadata;
+        struct orlop_put_options o = { .custom = metadata_of(how, object, &metadata) };
         const char *type = how->cksum ? how->cksum : DEFAULT_CKSUM;
         struct orlop_cksum *c = orlop_cksum_new(type);
         if (c) {
@@ -188,7 +219,8 @@ static int put_large(struct cli_work *w, const struct cli_put_how *how, int fd, 
 {
         char hex[132] = "";
         bool verify = !how->cksum || strcmp(how->cksum, "none") != 0;
-        struct orlop_put_options o = { .custom = how->custom };
+        struct metadata metadata;
+        struct orlop_put_options o = { .custom = metadata_of(how, object, &metadata) };
         struct fd_source s = { .work = w, .fd = fd, .length = (int64_t)size, .type = DEFAULT_CKSUM };
         struct orlop_source source = { (int64_t)size, source_read, source_rewind, &s };
         struct orlop_info info;
@@ -237,7 +269,8 @@ int cli__put_stdin(struct cli_work *w, const struct cli_put_how *how, const stru
         struct fd_source s = { .work = w, .fd = STDIN_FILENO, .offset = -1, .length = -1, .type = how->cksum ? how->cksum : DEFAULT_CKSUM };
         s.cksum = orlop_cksum_new(s.type);
         struct orlop_source source = { -1, source_read, NULL, &s };
-        struct orlop_put_options o = { .custom = how->custom };
+        struct metadata metadata;
+        struct orlop_put_options o = { .custom = metadata_of(how, object, &metadata) };
         struct orlop_info info;
         struct orlop_error error;
         int64_t start = clock_mono_ns();
@@ -297,10 +330,7 @@ static int parts_unref(struct cli_work *w, struct parts *p)
                 code = put_failed(&error, 0, p->path, &p->bucket, p->object);
                 orlop_upload_abort(p->upload);
         } else {
-                if (p->how.custom && p->how.custom[0] && orlop_set_custom(w->cli->h, &p->bucket, p->object, p->how.custom, true, &error))
-                        code = put_failed(&error, 0, p->path, &p->bucket, p->object);
-                if (!code)
-                        code = parts_verify(w, p);
+                code = parts_verify(w, p);
         }
         cli__work_done(w, code == CLI_OK, p->start_ns);
         (void)close(p->fd);
@@ -363,7 +393,8 @@ int cli__put_parts(struct cli_work *w, const struct cli_put_how *how, const char
                 return CLI_FAILED;
         }
         p->fd = open(path, O_RDONLY | O_CLOEXEC);
-        if (p->fd < 0 || orlop_upload_begin(w->cli->h, b, object, &p->upload, &error)) {
+        struct metadata metadata;
+        if (p->fd < 0 || orlop_upload_begin_with(w->cli->h, b, object, metadata_of(how, object, &metadata), &p->upload, &error)) {
                 int code = p->fd < 0 ? open_failed(path) : put_failed(&error, 0, path, b, object);
                 cli__work_done(w, false, p->start_ns);
                 parts_drop(p);

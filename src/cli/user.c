@@ -5,10 +5,12 @@
 
 #include "base/text.h"
 #include "cli/policy.h"
+#include "cli/profile.h"
 #include "meta/bucket.h"
 #include "os/clock.h"
 #include "os/file.h"
 #include "os/random.h"
+#include "os/secret.h"
 
 #define PASSWORD_MOST 1024
 #define PASSWORD_MADE 20
@@ -47,16 +49,8 @@ int cli__password(const struct cli_args *a, struct buf *ret)
         if (path == NULL)
                 return type_password(ret) ? CLI_OK :
                        cli__usage(a, err_new(ERR_INVALID, "there is no terminal to ask for the password: use --password-file"));
-        struct err *e = NULL;
-        if (strcmp(path, "-") != 0) {
-                e = file_read_all(AT_FDCWD, path, PASSWORD_MOST, ret);
-        } else {
-                char text[PASSWORD_MOST];
-                buf_add(ret, text, fread(text, 1, sizeof(text), stdin));
-        }
-        if (e == NULL && text_value(buf_str(ret)).n == 0)
-                e = err_new(ERR_INVALID, "it is empty");
-        return e != NULL ? cli__fail_err(err_wrap(e, "--password-file %s", path)) : CLI_OK;
+        struct err *e = secret_read(path, PASSWORD_MOST, ret);
+        return e != NULL ? cli__fail_err(err_wrap(e, "--password-file")) : CLI_OK;
 }
 
 static void wipe(struct buf *b)
@@ -112,29 +106,28 @@ int cli__run_login(struct cli *c, const struct cli_args *a)
         wipe(&body);
         if (code)
                 return code;
-        if (c->json)
-                return cli__print_json(c, text, NULL);
         e = json_parse(str_of(text), SIZE_MAX, &answer);
         if (e != NULL)
                 return cli__fail_err(e);
-        printf("%s\n", cli__field(answer, "token"));
-        return CLI_OK;
+        return cli_login_finish(c, a, cli__field(answer, "token"), answer);
 }
 
 int cli__run_logout(struct cli *c, const struct cli_args *a)
 {
         AUTO_BUF struct buf token = BUF_INIT, body = BUF_INIT;
         struct json_w w;
-        struct err *e = file_read_all(AT_FDCWD, a->pos[0], (size_t)64 * 1024, &token);
+        struct err *e = a->npos > 0 ? secret_read(a->pos[0], (size_t)64 * 1024, &token) : cli_login_forget(&token);
         if (e != NULL)
-                return cli__fail_err(err_wrap(e, "%s", a->pos[0]));
+                return cli__fail_err(e);
         jw_init(&w, &body, false);
         jw_object(&w, NULL);
         jw_str(&w, "token", text_value(buf_str(&token)));
         jw_object_end(&w);
         int code = call(c, "DELETE", "/v1/authn/tokens", NULL, &body, NULL);
         if (!code)
-                cli__done(c, a->pos[0], "revoked");
+                cli__done(c, a->npos > 0 ? a->pos[0] : "login", "revoked");
+        else if (a->npos == 0)
+                cli__error("the saved login was deleted, but its token was not revoked");
         return code;
 }
 

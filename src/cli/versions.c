@@ -17,40 +17,50 @@ static void print_version(const json_t *v)
                retained && held ? "retention+hold" : retained ? "retention" : held ? "hold" : "", cli__field(v, "name"));
 }
 
-/* Prints the page after `token`, and replaces the token; by an empty one after the last page. */
-static int list_page(struct cli *c, const struct cli_uri *u, struct buf *token)
+enum orlop_code cli__each_version(const struct cli *c, const struct orlop_bucket *b, const char *prefix,
+                                  bool (*fn)(void *arg, const json_t *version), void *arg, struct orlop_error *ret_error)
 {
-        AUTO_TARGET struct cli_target t = { .path = "" };
         AUTO_JSON json_t *page = NULL;
-        AUTO_FREE char *text = NULL;
-        cli__target_of("versions", &u->bucket, "", NULL, &t);
-        cli__target_add(&t, "prefix", u->object);
-        cli__target_add(&t, "after", buf_cstr(token));
-        int code = cli__act(c, "GET", t.path, buf_cstr(&t.query), NULL, NULL, NULL, NULL, &text);
-        if (code)
-                return code;
-        struct err *e = json_parse(str_of(text), SIZE_MAX, &page);
-        if (e)
-                return cli__fail_err(err_wrap(e, "response of the server"));
-        const json_t *versions = json_object_get(page, "versions");
-        for (size_t i = 0; i < json_array_size(versions); i++)
-                (c->json ? cli__json_line : print_version)(json_array_get(versions, i));
-        buf_clear(token);
-        buf_adds(token, str_of(cli__field(page, "next")));
-        return token->bad ? cli__fail_err(buf_err(token)) : CLI_OK;
+        do {
+                AUTO_TARGET struct cli_target t = { .path = "" };
+                struct orlop_reply *r;
+                cli__target_of("versions", b, "", NULL, &t);
+                cli__target_add(&t, "prefix", prefix);
+                cli__target_add(&t, "after", cli__field(page, "next"));
+                const struct orlop_call call = { .method = "GET", .path = t.path, .query = buf_cstr(&t.query) };
+                if (orlop_call(c->h, &call, &r, ret_error))
+                        return ret_error->code;
+                json_decref(page);
+                page = NULL;
+                AUTO_ERR struct err *e = json_parse(str_of(orlop_reply_body(r, NULL)), SIZE_MAX, &page);
+                orlop_reply_free(r);
+                if (e) {
+                        *ret_error = (struct orlop_error){ .code = ORLOP_FAILED, .message = "the response of the server is not JSON" };
+                        return ORLOP_FAILED;
+                }
+                const json_t *versions = json_object_get(page, "versions");
+                for (size_t i = 0; i < json_array_size(versions); i++)
+                        if (cli__interrupted() || !fn(arg, json_array_get(versions, i))) {
+                                *ret_error = (struct orlop_error){ .code = ORLOP_CANCELLED };
+                                return ORLOP_CANCELLED;
+                        }
+        } while (cli__field(page, "next")[0]);
+        return ORLOP_OK;
+}
+
+static bool list_one(void *arg, const json_t *version)
+{
+        const struct cli *c = arg;
+        (c->json ? cli__json_line : print_version)(version);
+        return true;
 }
 
 int cli__run_versions_ls(struct cli *c, const struct cli_args *a)
 {
-        AUTO_BUF struct buf token = BUF_INIT;
         struct cli_uri u;
+        struct orlop_error e;
         int code = cli__uri(a->pos[0], &u);
-        while (!code) {
-                code = cli__interrupted() ? CLI_INTERRUPTED : list_page(c, &u, &token);
-                if (token.n == 0)
-                        break;
-        }
-        return code;
+        return !code && cli__each_version(c, &u.bucket, u.object, list_one, c, &e) ? cli__fail(&e, "%s", c->command) : code;
 }
 
 /* Writes the piece at *at to stdout. The version "null" can be replaced between two pieces, which its ETag shows. */
@@ -96,6 +106,34 @@ int cli__run_versions_cat(struct cli *c, const struct cli_args *a)
         return code;
 }
 
+struct wanted {
+        const char *name, *version;
+        bool found;
+};
+
+static bool find_one(void *arg, const json_t *version)
+{
+        struct wanted *w = arg;
+        bool same_name = strcmp(cli__field(version, "name"), w->name) == 0;
+        w->found = same_name && strcmp(cli__field(version, "version"), w->version) == 0;
+        return same_name && !w->found;
+}
+
+static int dry_change(struct cli *c, const struct cli_uri *u, const char *action, const char *version)
+{
+        struct wanted w = { u->object, version, false };
+        struct orlop_error e;
+        char uri[ORLOP_OBJECT_MAX + 256], text[sizeof(uri) + 128];
+        if (cli__each_version(c, &u->bucket, u->object, find_one, &w, &e) && (e.code != ORLOP_CANCELLED || cli__interrupted()))
+                return cli__fail(&e, "%s", c->command);
+        snprintf(text, sizeof(text), "%s version %.100s", orlop_uri_text(&u->bucket, u->object, uri, sizeof(uri)), version);
+        if (w.found)
+                cli__would(c, action, NULL, text);
+        else
+                cli__error("%s does not exist", text);
+        return w.found ? CLI_OK : CLI_NOT_FOUND;
+}
+
 static int change(struct cli *c, const struct cli_args *a, const char *method, const char *version, const char *done)
 {
         AUTO_TARGET struct cli_target t = { .path = "" };
@@ -104,6 +142,8 @@ static int change(struct cli *c, const struct cli_args *a, const char *method, c
         int code = cli__uri_object(a->pos[0], &u);
         if (code)
                 return code;
+        if (c->dry)
+                return dry_change(c, &u, strcmp(method, "DELETE") == 0 ? "remove" : "restore", version);
         cli__target_of("versions", &u.bucket, u.object, version, &t);
         if (cli_has(a, "bypass-governance"))
                 cli__target_add(&t, "bypass-governance", "true");

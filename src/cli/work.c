@@ -192,6 +192,12 @@ void cli__work_done(struct cli_work *w, bool ok, int64_t start_ns)
         }
 }
 
+void cli__work_refused(struct cli_work *w)
+{
+        atomic_fetch_add(&w->progress.failed, 1);
+        note_exit(w, CLI_FAILED);
+}
+
 static void summary_text(const struct cli_work *w, const char *verb, int64_t ns, double rate, int64_t p50, int64_t p99)
 {
         uint64_t objects = atomic_load(&w->progress.done), failed = atomic_load(&w->progress.failed);
@@ -207,6 +213,8 @@ static void summary_text(const struct cli_work *w, const char *verb, int64_t ns,
 
 void cli__work_summary(struct cli_work *w, const char *verb)
 {
+        if (w->cli->dry)
+                return;
         int64_t ns = MAX(clock_mono_ns() - w->progress.start_ns, 1);
         uint64_t objects = atomic_load(&w->progress.done), bytes = atomic_load(&w->progress.bytes), failed = atomic_load(&w->progress.failed);
         double rate = (double)bytes * 1e9 / (double)ns;

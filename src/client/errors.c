@@ -119,6 +119,11 @@ enum orlop_code client__error_status(struct orlop_error *ret, int status, struct
                 tcode = json_str(json_object_get(j, "tcode"));
                 message = json_str(json_object_get(j, "message"));
         }
+        const char *element = str_starts(text, STR("<?xml")) ? memmem(text.p, text.n, "<Message>", 9) : NULL; /* from /s3 */
+        if (element) {
+                struct str rest = str_skip(text, (size_t)(element - text.p) + 9);
+                message = str_cut(&rest, '<');
+        }
         if (!message.n) {
                 struct str rest = str_trim(text);
                 message = str_trim(str_cut(&rest, '\n'));

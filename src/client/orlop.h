@@ -99,6 +99,8 @@ void orlop_close(struct orlop *h);
 const char *orlop_endpoint(const struct orlop *h);
 /* All endpoints that the handle knows, as a text for orlop_options.endpoint in another process; free() it. Null: out of memory. */
 char *orlop_endpoints(const struct orlop *h);
+/* The bearer token in use, or "" if there is none; free() it. Null: out of memory. */
+char *orlop_token(struct orlop *h);
 #define ORLOP_RETRY_DISCOVER 1u /* read the cluster map once a minute, and fail over to its proxies too; they get the token */
 #define ORLOP_RETRY_FIRST 2u    /* also wait for endpoints that have never responded; otherwise a wrong address fails at once */
 /* While the cluster is unreachable or busy, calls are repeated for patience_ms. Reads, puts, copies, deletes and upload parts
@@ -390,6 +392,9 @@ struct orlop_upload;
 /* Starts an upload. Completing or aborting it frees *ret. */
 enum orlop_code orlop_upload_begin(struct orlop *h, const struct orlop_bucket *b, const char *object, struct orlop_upload **ret,
                                    struct orlop_error *ret_error);
+/* The same, with the object's custom metadata, as in orlop_put_options. */
+enum orlop_code orlop_upload_begin_with(struct orlop *h, const struct orlop_bucket *b, const char *object, const char *const *custom,
+                                        struct orlop_upload **ret, struct orlop_error *ret_error);
 /* Sends one part. Any thread. */
 enum orlop_code orlop_upload_part(struct orlop_upload *u, unsigned number, const struct orlop_source *body, struct orlop_error *ret_error);
 /* Creates the object from parts 1 to nparts. On success, frees the upload. */

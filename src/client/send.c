@@ -93,7 +93,7 @@ static struct err *send_once(struct orlop *h, const struct client_request *rq, c
                 LOCK_SCOPE(&h->lock);
                 buf_printf(&head, "Authorization: Bearer %s\r\n", h->token);
         }
-        if (rq->body.p)
+        if (rq->body.p && !str_starts(buf_str(&rq->head), STR("Content-Type:")))
                 buf_adds(&head, STR("Content-Type: application/json\r\n"));
         TRY(buf_err(&head));
         struct http_client_request out = {

@@ -2,6 +2,7 @@
 #include "base/text.h"
 #include "client/priv.h"
 #include "os/file.h"
+#include "os/secret.h"
 
 #define TOKEN_FILE_MAX ((size_t)64 * 1024)
 
@@ -10,7 +11,7 @@ struct err *client__token_read(const char *path, char **ret)
 {
         AUTO_BUF struct buf b = BUF_INIT;
         AUTO_JSON json_t *doc = NULL;
-        TRY_WRAP(file_read_all(AT_FDCWD, path, TOKEN_FILE_MAX, &b), "token file %s", path);
+        TRY_WRAP(secret_read(path, TOKEN_FILE_MAX, &b), "token file %s", path);
         struct str text = text_value(buf_str(&b));
         if (str_starts(text, STR("{"))) {
                 TRY_WRAP(json_parse_file(text, TOKEN_FILE_MAX, &doc), "token file %s", path);
@@ -30,4 +31,10 @@ void client__token_reload(struct orlop *h)
         LOCK_SCOPE(&h->lock);
         free(h->token);
         h->token = token;
+}
+
+char *orlop_token(struct orlop *h)
+{
+        LOCK_SCOPE(&h->lock);
+        return str_dup(str_of(h->token ? h->token : ""));
 }

@@ -60,9 +60,17 @@ enum orlop_code orlop_append(struct orlop *h, const struct orlop_bucket *b, cons
 enum orlop_code orlop_upload_begin(struct orlop *h, const struct orlop_bucket *b, const char *object, struct orlop_upload **ret,
                                    struct orlop_error *ret_error)
 {
+        return orlop_upload_begin_with(h, b, object, NULL, ret, ret_error);
+}
+
+enum orlop_code orlop_upload_begin_with(struct orlop *h, const struct orlop_bucket *b, const char *object, const char *const *custom,
+                                        struct orlop_upload **ret, struct orlop_error *ret_error)
+{
         AUTO_REQUEST struct client_request rq;
         AUTO_BUF struct buf body = BUF_INIT, reply = BUF_INIT;
         object_request(&rq, "POST", b, object);
+        for (const char *const *kv = custom; kv && *kv; kv++)
+                client__header_add(&rq, "Ais-Custom-Md", *kv);
         client__envelope(&body, "mpt-upload", "", NULL);
         rq.idempotent = true; /* the server removes an upload that is never used */
         rq.body = buf_str(&body);

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "base/text.h"
 #include "cluster/discover.h"
 #include "daemon/cluster_port.h"
 #include "daemon/left.h"
@@ -26,9 +27,11 @@ static struct err *read_secret(struct settings *s)
                 TRY_WRAP(file_read_secret(s->join_secret.p, SECRET_MAX, &text), "--join-secret %s", s->join_secret.p);
         else if (given != NULL)
                 buf_adds(&text, str_of(given));
-        s->join_secret_text = str_arena(&s->arena, str_trim(buf_str(&text)));
+        s->join_secret_text = str_arena(&s->arena, text_value(buf_str(&text)));
         if (text.p != NULL)
                 explicit_bzero(text.p, text.n);
+        if (s->join_secret.n > 0 && s->join_secret_text.n == 0)
+                return err_new(ERR_INVALID, "--join-secret: %s is empty", s->join_secret.p);
         return buf_err(&text);
 }
 

@@ -9,6 +9,7 @@
 #include "net/http_client.h"
 #include "os/clock.h"
 #include "os/file.h"
+#include "os/secret.h"
 #include "os/thread.h"
 #include "os/tls.h"
 #include "os/trace.h"
@@ -141,10 +142,8 @@ static struct err *make_head(const struct receiver *to, struct buf *head)
         buf_adds(head, STR("Content-Type: application/x-protobuf\r\n"));
         if (to->token_header.n == 0)
                 return buf_err(head);
-        TRY_WRAP(file_read_all(AT_FDCWD, to->token_file.p, TOKEN_MAX, &file), "token file");
+        TRY_WRAP(secret_read(to->token_file.p, TOKEN_MAX, &file), "token file");
         struct str token = buf_str(&file);
-        while (token.n > 0 && (unsigned char)token.p[token.n - 1] <= ' ')
-                token.n--;
         if (token.n == 0 || str_find(token, '\n') >= 0 || str_find(token, '\r') >= 0)
                 return err_new(ERR_INVALID, "token file %s must have exactly one line", to->token_file.p);
         buf_printf(head, "%s: " STR_FMT "\r\n", to->token_header.p, STR_ARG(token));

@@ -1,5 +1,6 @@
 /* s3/sig_sign.c: signing: chunks of a body, requests, and requests for others. Fails only when memory is short or the
  * caller's path is not encoded. */
+#include "s3/presign.h"
 #include "s3/priv.h"
 
 #include <stdio.h>
@@ -141,4 +142,30 @@ struct err *s3_sig_authorize(const struct s3_sig_signer *s, const struct s3_sig_
         }
         explicit_bzero(&m.key, sizeof(m.key));
         return buf_err(lines);
+}
+
+struct err *s3_sig_presign(const struct s3_sig_signer *s, const struct s3_sig_request *rq, struct str session, int64_t now_s,
+                           int64_t life_s, struct arena *a, struct buf *query)
+{
+        struct moment m;
+        struct s3_sig_request full = *rq;
+        char signature[S3_SIGNATURE_CHARS + 1];
+        size_t start = query->n;
+        TRY(moment_of(s, now_s, &m));
+        buf_adds(query, rq->query);
+        buf_printf(query, "%sX-Amz-Algorithm=" SIG_ALGORITHM "&X-Amz-Credential=", rq->query.n > 0 ? "&" : "");
+        buf_add_percent(query, s->access_key, false);
+        buf_adds(query, STR("%2F"));
+        buf_add_percent(query, str_of(m.scope), false);
+        buf_printf(query, "&X-Amz-Date=%s&X-Amz-Expires=%lld&X-Amz-SignedHeaders=host", m.date, (long long)life_s);
+        if (session.n > 0) {
+                buf_adds(query, STR("&X-Amz-Security-Token="));
+                buf_add_percent(query, session, false);
+        }
+        full.query = str_skip(buf_str(query), start);
+        struct err *e = signature_of(&full, STR("host"), STR(SIG_UNSIGNED), &m, a, signature);
+        explicit_bzero(&m.key, sizeof(m.key));
+        TRY(e);
+        buf_printf(query, "&X-Amz-Signature=%s", signature);
+        return buf_err(query);
 }

@@ -11,6 +11,7 @@
 #include "cluster/notifications.h"
 #include "net/http_client.h"
 #include "os/clock.h"
+#include "os/secret.h"
 #include "s3/event.h"
 
 #define AGE_MAX_NS (24 * 3600 * NS_PER_SEC)
@@ -132,10 +133,8 @@ static struct err *add_authorization(const struct webhook *h, struct buf *head)
         AUTO_BUF struct buf file = BUF_INIT;
         if (h->token_file[0] == '\0')
                 return NULL;
-        TRY_WRAP(file_read_all(AT_FDCWD, h->token_file, TOKEN_MAX, &file), "token file");
+        TRY_WRAP(secret_read(h->token_file, TOKEN_MAX, &file), "token file");
         struct str token = buf_str(&file);
-        while (token.n > 0 && (unsigned char)token.p[token.n - 1] <= ' ')
-                token.n--;
         bool printable = token.n > 0;
         for (size_t i = 0; i < token.n; i++)
                 printable = printable && token.p[i] >= ' ' && token.p[i] <= '~';

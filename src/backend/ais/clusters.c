@@ -5,6 +5,7 @@
 
 #include "os/clock.h"
 #include "os/file.h"
+#include "os/secret.h"
 
 #define ASK_NS (3 * NS_PER_SEC)
 #define TOKEN_MAX ((size_t)64 * 1024)
@@ -19,7 +20,7 @@ struct err *ais_token_line(const struct backends *be, struct str alias, struct a
         *ret = STR("");
         if (be->o.tokens.n == 0 || alias.n == 0 || alias.p[0] == '.' || str_find(alias, '/') >= 0)
                 return NULL;
-        struct err *e = path.p != NULL ? file_read_all(AT_FDCWD, path.p, TOKEN_MAX, &text) : err_static(ERR_NO_MEMORY);
+        struct err *e = path.p != NULL ? secret_read(path.p, TOKEN_MAX, &text) : err_static(ERR_NO_MEMORY);
         if (err_code(e) == ERR_NOT_FOUND) {
                 err_free(e);
                 return NULL;

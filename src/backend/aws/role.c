@@ -6,6 +6,7 @@
 
 #include "os/clock.h"
 #include "os/file.h"
+#include "os/secret.h"
 #include "s3/when.h"
 
 #define TOKEN_FILE_MAX ((size_t)64 * 1024)
@@ -83,7 +84,7 @@ struct err *aws_container_keys(struct aws_fetch *q, struct buf *ret_text, int64_
         AUTO_BUF struct buf file = BUF_INIT, text = BUF_INIT;
         struct http_client_request rq = { .method = "GET" };
         if (o->container_token_file.n > 0) { /* it is replaced now and then */
-                TRY(file_read_all(AT_FDCWD, o->container_token_file.p, TOKEN_FILE_MAX, &file));
+                TRY(secret_read(o->container_token_file.p, TOKEN_FILE_MAX, &file));
                 token = str_trim(buf_str(&file));
         }
         if (token.n > 0)
@@ -163,7 +164,7 @@ struct err *aws_role_keys(struct aws_fetch *q, const struct profile *by, struct 
         add_field(&form, "RoleSessionName", backend__first(p->session_name, STR("orlop")));
         add_field(&form, "ExternalId", p->external_id);
         if (p->token_file.n > 0) {
-                TRY_WRAP(file_read_all(AT_FDCWD, p->token_file.p, TOKEN_FILE_MAX, &file), "%s", p->token_file.p);
+                TRY_WRAP(secret_read(p->token_file.p, TOKEN_FILE_MAX, &file), "%s", p->token_file.p);
                 add_field(&form, "WebIdentityToken", str_trim(buf_str(&file)));
         }
         TRY(buf_err(&form));

@@ -3,6 +3,7 @@
 
 #include "os/clock.h"
 #include "os/file.h"
+#include "os/secret.h"
 
 #define VERSION "2023-11-03"
 #define SIGNED_MAX (CLOUD_HEADERS_MAX + 8u)
@@ -21,7 +22,7 @@ static struct err *fetch_token(void *arg, struct buf *ret_text, int64_t *ret_sec
                 return token_of_machine(f->be->near, f->az->login, STR("Metadata: true\r\n"), ret_text, ret_seconds);
         buf_adds(&form, f->az->form);
         if (f->az->token_file.n > 0) { /* somebody replaces it every hour or so */
-                TRY(file_read_all(AT_FDCWD, f->az->token_file.p, TOKEN_FILE_MAX, &file));
+                TRY(secret_read(f->az->token_file.p, TOKEN_FILE_MAX, &file));
                 buf_adds(&form, STR("&client_assertion_type="
                                     "urn%3Aietf%3Aparams%3Aoauth%3Aclient-assertion-type%3Ajwt-bearer"
                                     "&client_assertion="));

@@ -4,6 +4,7 @@
 
 #include "os/clock.h"
 #include "os/file.h"
+#include "os/secret.h"
 #include "s3/sig.h"
 
 #define TOKEN_MAX ((size_t)64 * 1024)
@@ -138,6 +139,6 @@ struct err *gcp_subject(struct backends *be, const json_t *credentials, bool tru
         if (kind == SOURCE_URL)
                 TRY(download(be, source, a, &text));
         else
-                TRY_WRAP(file_read_all(AT_FDCWD, gcp_member(source, "file").p, TOKEN_MAX, &text), "%s", gcp_member(source, "file").p);
+                TRY_WRAP(secret_read(gcp_member(source, "file").p, TOKEN_MAX, &text), "%s", gcp_member(source, "file").p);
         return extract(json_object_get(source, "format"), buf_str(&text), a, ret);
 }

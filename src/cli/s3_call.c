@@ -1,0 +1,173 @@
+/* cli/s3_call.c: see s3_call.h. */
+#include "cli/s3_call.h"
+
+#include <string.h>
+
+#include "os/clock.h"
+#include "s3/presign.h"
+
+struct cli_s3_key cli_s3_key_of_environment(void)
+{
+        struct cli_s3_key key = { str_of(getenv("ORLOP_ACCESS_KEY")),
+                                  str_of(getenv("ORLOP_SECRET_KEY")), STR_NONE };
+        if (key.access.n == 0)
+                key = (struct cli_s3_key){ str_of(getenv("AWS_ACCESS_KEY_ID")),
+                                           str_of(getenv("AWS_SECRET_ACCESS_KEY")),
+                                           str_of(getenv("AWS_SESSION_TOKEN")) };
+        return key.secret.n > 0 ? key : (struct cli_s3_key){ 0 };
+}
+
+static bool is_no_namesake(void *arg, const struct orlop_bucket *other)
+{
+        const struct orlop_bucket *b = arg;
+        return strcmp(b->name, other->name) != 0 || cli__same_bucket(b, other);
+}
+
+bool cli_s3_reaches(const struct cli *c, const struct orlop_bucket *b)
+{
+        struct orlop_bucket wanted = *b;
+        return !b->namespace_[0] && (strcmp(b->provider, "ais") == 0 ||
+                                     !orlop_bucket_list(c->h, NULL, is_no_namesake, &wanted, NULL));
+}
+
+struct str cli_s3_path(struct arena *a, const struct orlop_bucket *b, struct str object)
+{
+        struct str encoded = str_percent_encode(a, object, true);
+        return str_printf(a, "/s3/%s/" STR_FMT, b->name, STR_ARG(encoded));
+}
+
+int cli_s3_presign(const struct cli *c, struct arena *a, const struct cli_s3_key *key,
+                   int64_t life_s, struct orlop_call *call)
+{
+        AUTO_BUF struct buf query = BUF_INIT;
+        if (!call->path || !call->query)
+                return cli__fail_err(err_static(ERR_NO_MEMORY));
+        if (key->access.n == 0)
+                return CLI_OK;
+        struct str host = str_of(orlop_endpoint(c->h)), scheme = str_cut(&host, ':');
+        struct str usual_port = str_eq(scheme, STR("https")) ? STR(":443") : STR(":80");
+        host = str_skip(host, 2);
+        if (str_ends(host, usual_port)) /* clients leave it out of the header */
+                host.n -= usual_port.n;
+        const struct http_header header = { STR("host"), host };
+        const struct s3_sig_request rq = { .method = str_of(call->method),
+                                           .path = str_of(call->path),
+                                           .query = str_of(call->query),
+                                           .headers = &header,
+                                           .nheaders = 1 };
+        const struct s3_sig_signer signer = { .access_key = key->access,
+                                              .secret = key->secret,
+                                              .region = STR("us-east-1") };
+        struct err *e = s3_sig_presign(&signer, &rq, key->session, clock_wall_ns() / NS_PER_SEC,
+                                       life_s, a, &query);
+        call->query = str_arena(a, buf_str(&query)).p;
+        return e || !call->query ? cli__fail_err(e ? e : err_static(ERR_NO_MEMORY)) : CLI_OK;
+}
+
+int cli_s3_call(const struct cli *c, struct arena *a, const struct orlop_call *call,
+                const struct xml_node **ret)
+{
+        static const struct xml_limits limits = { .bytes = 16 << 20, .depth = 16, .nodes = 100000 };
+        struct orlop_reply *r;
+        struct orlop_error error;
+        if (orlop_call(c->h, call, &r, &error))
+                return error.code == ORLOP_NOT_FOUND ? CLI_NOT_FOUND
+                                                     : cli__fail(&error, "%s: S3 API", c->command);
+        struct err *e = xml_parse(a, str_of(orlop_reply_body(r, NULL)), &limits, ret);
+        orlop_reply_free(r);
+        return e ? cli__fail_err(err_wrap(e, "response of the server")) : CLI_OK;
+}
+
+/* ---- unfinished uploads ---- */
+
+/* Without a token, the S3 API can still require a key. */
+static int get(const struct cli *c, struct arena *a, struct str path, struct buf *query,
+               const struct xml_node **ret)
+{
+        AUTO_FREE char *token = orlop_token(c->h);
+        struct cli_s3_key key =
+                token && token[0] ? (struct cli_s3_key){ 0 } : cli_s3_key_of_environment();
+        struct orlop_call call = { .method = "GET", .path = path.p, .query = buf_cstr(query) };
+        int code =
+                cli__interrupted() ? CLI_INTERRUPTED : cli_s3_presign(c, a, &key, S3_SKEW_S, &call);
+        return code ? code : cli_s3_call(c, a, &call, ret);
+}
+
+static void add_parameter(struct buf *query, const char *name, struct str value)
+{
+        if (value.n == 0)
+                return;
+        buf_printf(query, "%s%s=", query->n > 0 ? "&" : "", name);
+        buf_add_percent(query, value, false);
+}
+
+static bool is_truncated(const struct xml_node *page)
+{
+        return str_eq(xml_child_text(page, "IsTruncated"), STR("true"));
+}
+
+static int add_parts(const struct cli *c, const struct orlop_bucket *b,
+                     const struct xml_node *upload, uint64_t *bytes)
+{
+        AUTO_ARENA struct arena a;
+        const struct xml_node *page = NULL;
+        arena_init(&a, 0, SIZE_MAX / 2);
+        do {
+                AUTO_BUF struct buf query = BUF_INIT;
+                add_parameter(&query, "uploadId", xml_child_text(upload, "UploadId"));
+                if (page)
+                        add_parameter(&query, "part-number-marker",
+                                      xml_child_text(page, "NextPartNumberMarker"));
+                int code = get(c, &a, cli_s3_path(&a, b, xml_child_text(upload, "Key")), &query,
+                               &page);
+                if (code)
+                        return code;
+                for (const struct xml_node *part = xml_child(page, "Part"); part;
+                     part = xml_same(part)) {
+                        uint64_t size;
+                        if (str_u64(xml_child_text(part, "Size"), &size))
+                                *bytes += size;
+                }
+        } while (is_truncated(page));
+        return CLI_OK;
+}
+
+int cli_s3_each_upload(const struct cli *c, const struct cli_uri *u,
+                       bool (*fn)(void *arg, const struct orlop_entry *e), void *arg)
+{
+        AUTO_ARENA struct arena a;
+        const struct xml_node *page = NULL;
+        arena_init(&a, 0, SIZE_MAX / 2);
+        do {
+                AUTO_BUF struct buf query = BUF_INIT;
+                buf_adds(&query, STR("uploads="));
+                add_parameter(&query, "prefix", str_of(u->object));
+                if (page) {
+                        add_parameter(&query, "key-marker", xml_child_text(page, "NextKeyMarker"));
+                        add_parameter(&query, "upload-id-marker",
+                                      xml_child_text(page, "NextUploadIdMarker"));
+                }
+                int code = cli_s3_reaches(c, &u->bucket)
+                                   ? get(c, &a, cli_s3_path(&a, &u->bucket, STR("")), &query, &page)
+                                   : CLI_NOT_FOUND;
+                if (code == CLI_NOT_FOUND)
+                        cli__error("the uploads of %s cannot be counted: the S3 API does not serve "
+                                   "this bucket",
+                                   u->bucket.name);
+                if (code)
+                        return code;
+                for (const struct xml_node *upload = xml_child(page, "Upload"); upload;
+                     upload = xml_same(upload)) {
+                        struct orlop_entry e = {
+                                .name = str_arena(&a, xml_child_text(upload, "Key")).p
+                        };
+                        code = e.name ? add_parts(c, &u->bucket, upload, &e.size)
+                                      : cli__fail_err(err_static(ERR_NO_MEMORY));
+                        if (code == CLI_NOT_FOUND) /* it has finished meanwhile */
+                                continue;
+                        if (code || !fn(arg, &e))
+                                return code ? code : cli__exit_code(ORLOP_CANCELLED);
+                }
+        } while (is_truncated(page));
+        return CLI_OK;
+}

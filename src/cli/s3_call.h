@@ -1,0 +1,28 @@
+/* cli/s3_call.h: requests to the cluster's own S3 API, for what the native API lacks. The functions that return an exit code
+ * print their failures. Strings live in the arena. */
+#ifndef ORLOP_CLI_S3_CALL_H
+#define ORLOP_CLI_S3_CALL_H
+
+#include "base/xml.h"
+#include "cli/priv.h"
+
+struct cli_s3_key {
+        struct str access, secret, session; /* `access` is empty if there is no key */
+};
+/* The key in ORLOP_ACCESS_KEY and ORLOP_SECRET_KEY, or else in AWS's variables. */
+struct cli_s3_key cli_s3_key_of_environment(void);
+/* Whether the bucket's name means this bucket in S3, which knows no providers and namespaces. */
+bool cli_s3_reaches(const struct cli *c, const struct orlop_bucket *b);
+/* "/s3/BUCKET/OBJECT", encoded. */
+struct str cli_s3_path(struct arena *a, const struct orlop_bucket *b, struct str object);
+/* Adds a signature to the call's query, unless the key is empty. */
+int cli_s3_presign(const struct cli *c, struct arena *a, const struct cli_s3_key *key,
+                   int64_t life_s, struct orlop_call *call);
+/* Sends a request and parses its response. CLI_NOT_FOUND is not printed. */
+int cli_s3_call(const struct cli *c, struct arena *a, const struct orlop_call *call,
+                const struct xml_node **ret);
+/* Calls fn with the name and the stored bytes of each unfinished multipart upload below a prefix. */
+int cli_s3_each_upload(const struct cli *c, const struct cli_uri *u,
+                       bool (*fn)(void *arg, const struct orlop_entry *e), void *arg);
+
+#endif

@@ -1,0 +1,332 @@
+/* cli/shard.c: packs files or objects into shards, and lists the members of a shard.
+ *
+ * The whole source is listed and divided first, so that nothing is written if a directory is unreadable or a shard exists.
+ * Each shard is built in an unnamed temporary file, and uploaded like any other file. */
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "archive/archive.h"
+#include "cli/settings.h"
+#include "os/file.h"
+
+#define LIST_ARCHIVES "8" /* flags of the AIStore API */
+#define ENTRY_ARCHIVE 512u
+
+struct member {
+        struct member *next;
+        const char *source, *name; /* the path or object; its end, which is the name in the shard */
+        uint64_t size;
+        unsigned shard;
+};
+struct packing {
+        struct cli_work work; /* without workers */
+        struct arena arena;
+        bool local;
+        struct cli_uri from, to;
+        const char *number,
+                *suffix; /* the "%06d" in to.object, and what follows it; null: there is one shard */
+        int width;
+        uint64_t limit, filled;
+        struct member *first, *last;
+        struct archive_writer *writer;
+        struct err *failed; /* in a callback */
+};
+
+/* ---- the plan ---- */
+
+/* As in WebDataset, the files of a sample have the same path up to the first dot of the file name. */
+static struct str sample_of(const char *name)
+{
+        const char *base = cli__basename(name);
+        return (struct str){ name, (size_t)(base - name) + strcspn(base, ".") };
+}
+
+static bool add_member(void *arg, const char *source, const char *name, uint64_t size)
+{
+        struct packing *p = arg;
+        struct member *m = arena_zalloc(&p->arena, sizeof(*m));
+        const char *copy = str_arena(&p->arena, str_of(source)).p;
+        if (!m || !copy) {
+                p->failed = err_static(ERR_NO_MEMORY);
+                return false;
+        }
+        *m = (struct member){ .source = copy,
+                              .name = copy + (name - source),
+                              .size = size,
+                              .shard = p->last ? p->last->shard : 0 };
+        if (p->number && p->last && p->filled >= p->limit &&
+            !str_eq(sample_of(name), sample_of(p->last->name))) {
+                m->shard++;
+                p->filled = 0;
+        }
+        p->filled += size;
+        p->work.progress.bytes_total += size;
+        *(p->last ? &p->last->next : &p->first) = m;
+        p->last = m;
+        return !cli__interrupted();
+}
+
+static bool add_object(void *arg, const struct orlop_entry *e)
+{
+        struct packing *p = arg;
+        const char *name = cli_prefix_relative(p->from.object, e->name);
+        bool marker = e->size == 0 && !cli__basename(name)[0];
+        if (marker || cli_prefix_overreaches(p->from.object, e->name) ||
+            !cli_filter_selects(&p->work.cli->filter, name))
+                return !cli__interrupted();
+        return add_member(p, e->name, name, e->size);
+}
+
+static int list_source(struct packing *p, const char *source)
+{
+        const struct cli_walk walk = {
+                .follow = true, .filter = &p->work.cli->filter, .file = add_member, .arg = p
+        };
+        struct orlop_error error;
+        unsigned skipped = 0;
+        if (p->local) {
+                struct err *e = cli__tree_walk(source, &walk, &skipped);
+                if (e)
+                        return cli__fail_err(e);
+        } else if (cli__uri(source, &p->from)) {
+                return CLI_USAGE;
+        } else if (orlop_list(p->work.cli->h, &p->from.bucket, p->from.object, NULL,
+                              ORLOP_LIST_RECURSIVE, add_object, p, &error) &&
+                   !p->failed) {
+                return cli__fail(&error, "list %s", source);
+        }
+        if (skipped > 0)
+                p->failed = err_new(ERR_IO,
+                                    "no shard was written, because parts of %s cannot be read; "
+                                    "--exclude leaves them out",
+                                    source);
+        return p->failed ? cli__fail_err(p->failed) : cli__interrupted() ? CLI_INTERRUPTED : CLI_OK;
+}
+
+static struct err *read_destination(struct packing *p, const struct cli_args *a)
+{
+        if (archive_format_of_name(str_of(p->to.object)) == ARCHIVE_NONE)
+                return err_new(ERR_INVALID, "the name of a shard must end in .tar, .tgz, .tar.gz, "
+                                            ".tar.lz4 or .zip, as in train-%%06d.tar");
+        const char *n = strchr(p->to.object, '%');
+        bool padded = n && n[1] == '0' && n[2] >= '1' && n[2] <= '9' && n[3] == 'd';
+        if (padded || (n && n[1] == 'd')) {
+                p->number = n;
+                p->suffix = n + (padded ? 4 : 2);
+                p->width = padded ? n[2] - '0' : 1;
+        } else if (cli_has(a, "size")) {
+                return err_new(ERR_INVALID, "--size requires a number in the name of the shards, "
+                                            "as in train-%%06d.tar");
+        }
+        return cli_opt_size(a, "size", (uint64_t)256 << 20, &p->limit);
+}
+
+struct shard_name {
+        char object[ORLOP_OBJECT_MAX + 16], uri[ORLOP_OBJECT_MAX + 256];
+};
+
+static void name_shard(const struct packing *p, unsigned i, struct shard_name *ret)
+{
+        if (p->number)
+                snprintf(ret->object, sizeof(ret->object), "%.*s%0*u%s",
+                         (int)(p->number - p->to.object), p->to.object, p->width, i, p->suffix);
+        else
+                str_copy(ret->object, sizeof(ret->object), str_of(p->to.object));
+        orlop_uri_text(&p->to.bucket, ret->object, ret->uri, sizeof(ret->uri));
+}
+
+/* The name after the last one is checked too: readers would take a longer, earlier series for part of this one. */
+static int check_names(const struct packing *p, unsigned count, bool overwrite)
+{
+        for (unsigned i = overwrite ? count : 0; i < count + (p->number != NULL); i++) {
+                struct shard_name name;
+                struct orlop_info info;
+                struct orlop_error e;
+                name_shard(p, i, &name);
+                enum orlop_code code =
+                        orlop_head(p->work.cli->h, &p->to.bucket, name.object, &info, &e);
+                if (code && code != ORLOP_NOT_FOUND)
+                        return cli__fail(&e, "head %s", name.uri);
+                if (!code && i < count)
+                        return cli__fail_err(err_new(ERR_EXISTS,
+                                                     "%s exists: use --overwrite to replace shards",
+                                                     name.uri));
+                if (!code)
+                        cli__error("warning: %s and any later shards are left from an earlier run",
+                                   name.uri);
+        }
+        return CLI_OK;
+}
+
+/* ---- packing ---- */
+
+static struct err *to_file(void *arg, const void *data, size_t n)
+{
+        return err_wrap(file_write_full(*(int *)arg, data, n),
+                        "temporary file (TMPDIR sets its directory)");
+}
+
+static bool to_archive(void *arg, const void *data, size_t n)
+{
+        struct packing *p = arg;
+        p->failed = cli__interrupted() ? err_new(ERR_CANCELLED, "interrupted")
+                                       : archive_writer_write(p->writer, data, n);
+        cli__progress_tick(&p->work.progress);
+        return !p->failed;
+}
+
+/* The writer refuses a member whose size has changed. Modes and times are fixed, so the same data gives the same shard. */
+static struct err *pack_member(struct packing *p, const struct member *m)
+{
+        struct orlop_error e;
+        char piece[65536];
+        TRY(archive_writer_member(p->writer, str_of(m->name), m->size, 0, 0));
+        if (!p->local) {
+                if (orlop_get(p->work.cli->h, &p->from.bucket, m->source, NULL, to_archive, p, NULL,
+                              &e) &&
+                    !p->failed)
+                        return err_new(ERR_IO, "%s", e.message);
+                return p->failed;
+        }
+        AUTO_FD int fd = open(m->source, O_RDONLY | O_CLOEXEC);
+        if (fd < 0)
+                return err_sys(errno, "open");
+        size_t n;
+        do
+                TRY(file_read(fd, piece, sizeof(piece), &n));
+        while (n > 0 && to_archive(p, piece, n));
+        return p->failed;
+}
+
+static struct err *pack(struct packing *p, const struct member *first, int fd)
+{
+        AUTO_ARCHIVE_WRITER struct archive_writer *writer = NULL;
+        TRY(archive_writer_new(archive_format_of_name(str_of(p->to.object)), to_file, &fd,
+                               &writer));
+        p->writer = writer;
+        for (const struct member *m = first; m && m->shard == first->shard; m = m->next)
+                TRY_WRAP(pack_member(p, m), "%s", m->source);
+        return archive_writer_finish(writer);
+}
+
+static int store(struct packing *p, const struct member *first, const char *object)
+{
+        const char *given = getenv("TMPDIR"), *dir = given && given[0] ? given : "/var/tmp";
+        AUTO_FREE char *temporary = cli__join(dir, "orlop-shard-XXXXXX");
+        AUTO_FD int fd = temporary ? mkostemp(temporary, O_CLOEXEC) : -1;
+        if (fd < 0 || unlink(temporary) != 0)
+                return cli__fail_err(err_sys(errno, "temporary file in %s", dir));
+        struct err *e = pack(p, first, fd);
+        if (e) {
+                (void)cli__fail_err(e);
+                return cli__interrupted() ? CLI_INTERRUPTED : CLI_FAILED;
+        }
+        char path[32];
+        snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+        return cli__put_file(&p->work, &(struct cli_put_how){ 0 }, path, &p->to.bucket, object);
+}
+
+static int create(struct packing *p, const struct cli_args *a)
+{
+        int code = list_source(p, a->pos[0]);
+        if (code)
+                return code;
+        if (!p->last) {
+                cli__error("%s: there is nothing to pack", a->pos[0]);
+                return CLI_NOT_FOUND;
+        }
+        p->work.progress.total = p->last->shard + 1;
+        p->work.progress.scanning = false;
+        code = check_names(p, p->last->shard + 1, cli_has(a, "overwrite"));
+        for (const struct member *m = p->first, *previous = NULL; m && !code;
+             previous = m, m = m->next) {
+                struct shard_name name;
+                name_shard(p, m->shard, &name);
+                if (p->work.cli->dry)
+                        cli__would(p->work.cli, "pack", m->source, name.uri);
+                else if (!previous || previous->shard != m->shard)
+                        code = store(p, m, name.object);
+        }
+        return code;
+}
+
+int cli__run_shard_create(struct cli *c, const struct cli_args *a)
+{
+        struct packing p = { .work.cli = c, .local = !orlop_uri_has_scheme(a->pos[0]) };
+        int code = cli__uri_object(a->pos[1], &p.to);
+        struct err *e = code ? NULL : read_destination(&p, a);
+        if (code || e)
+                return code ? code : cli__usage(a, e);
+        arena_init(&p.arena, 0, SIZE_MAX / 2);
+        cli__progress_init(c, a, &p.work.progress);
+        code = create(&p, a);
+        cli__progress_end(&p.work.progress);
+        arena_fini(&p.arena);
+        if (p.work.progress.done == 0)
+                return code;
+        cli__work_summary(&p.work, c->command);
+        return code && code != CLI_INTERRUPTED ? CLI_PARTIAL : code;
+}
+
+/* ---- listing ---- */
+
+/* The server lists the shard, and then each member as "SHARD/MEMBER". */
+static int list_page(struct cli *c, const struct cli_uri *u, json_t **ret)
+{
+        AUTO_TARGET struct cli_target t = { .path = "" };
+        AUTO_BUF struct buf body = BUF_INIT;
+        struct json_w w;
+        cli__target_of("buckets", &u->bucket, "", NULL, &t);
+        jw_init(&w, &body, false);
+        jw_object(&w, NULL);
+        jw_cstr(&w, "action", "list");
+        jw_object(&w, "value");
+        jw_cstr(&w, "prefix", u->object);
+        jw_cstr(&w, "props", "name,size");
+        jw_cstr(&w, "flags", LIST_ARCHIVES);
+        jw_uint(&w, "pagesize", 1);
+        jw_object_end(&w);
+        jw_object_end(&w);
+        return cli__get_json(c, t.path, buf_cstr(&t.query), NULL, buf_cstr(&body), ret);
+}
+
+int cli__run_shard_ls(struct cli *c, const struct cli_args *a)
+{
+        AUTO_JSON json_t *page = NULL;
+        struct cli_uri u;
+        struct orlop_info info;
+        struct orlop_error e;
+        int code = cli__uri_object(a->pos[0], &u);
+        if (!code)
+                code = orlop_head(c->h, &u.bucket, u.object, &info, &e)
+                               ? cli__fail(&e, "head %s", a->pos[0])
+                               : list_page(c, &u, &page);
+        if (code)
+                return code;
+        const json_t *entries = json_object_get(page, "entries"),
+                     *shard = json_array_get(entries, 0);
+        if (!(cli__number(shard, "flags") & ENTRY_ARCHIVE)) {
+                cli__error("%s cannot be read as a .tar, .tgz, .tar.lz4 or .zip archive",
+                           a->pos[0]);
+                return CLI_FAILED;
+        }
+        size_t skip = strlen(cli__field(shard, "name")) + 1;
+        bool details = cli_has(a, "long");
+        for (size_t i = 1; i < json_array_size(entries); i++) {
+                const char *name = cli__field(json_array_get(entries, i), "name");
+                uint64_t size = cli__number(json_array_get(entries, i), "size");
+                char text[32];
+                name += MIN(skip, strlen(name));
+                if (c->json) {
+                        AUTO_JSON json_t *row =
+                                json_pack("{ss,sI}", "name", name, "size", (json_int_t)size);
+                        cli__json_line(row);
+                } else if (details) {
+                        printf("%10s  %s\n", cli__bytes(size, text), name);
+                } else {
+                        printf("%s\n", name);
+                }
+        }
+        return CLI_OK;
+}
