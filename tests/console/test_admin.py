@@ -112,7 +112,7 @@ def test_users_roles_and_keys(admin, bed):
 
     admin.open("roles").click("Add a role")
     admin.fill({"Name": "writers", "Description": "<b>Write</b> checkpoints", "Bucket 1": "ais://checkpoints",
-                "Access to bucket 1": "Read and write", "All other buckets": "Read", "OpenID Connect groups": "ml, ops"})
+                "Access to bucket 1": "Read and write", "All other buckets": "Read", "OpenID Connect groups": "ml\nops"})
     admin.check("role")
     assert "--bucket checkpoints=rw --all ro --group ml --group ops" in admin.submit("Save", "Role saved")
     bed.orlop("role", "add", "same", "--bucket", "checkpoints=rw", "--all", "ro", "--group", "ml", "--group", "ops", "--desc", "<b>Write</b> checkpoints")

@@ -1,10 +1,12 @@
 """Maintenance, and a node that is down. These tests run last: they leave the cluster with two nodes."""
 
 import json
+import re
 
 from playwright.sync_api import expect
 
-from lib.orlop import until
+from bed import orlop
+from lib.orlop import Cluster, until
 
 
 def members(bed):
@@ -43,12 +45,15 @@ def test_node_down(admin, bed, tmp_path):
     victim = bed.cluster.members[2]
     member = next(m for m in members(bed) if m["port"] == victim.cluster_port)
     admin.open().sees("some data has only one copy")
+    address = f"{member['host']}:{member['port']}"
     victim.kill()
-    admin.sees("Some data is unavailable", f"Node {member['id']} is down", "2 of 3")
+    admin.sees("Some data is unavailable", f"Node {member['id']} ({address}) is down", "2 of 3")
+    for command in "health", "status", "doctor", "cluster nodes", "cluster show":
+        assert address in bed.orlop(*command.split(), check=False), command
     admin.check("down-overview")
     admin.open("buckets")
     expect(admin.row("scratch")).to_contain_text("Unavailable")
-    admin.open("browse", bucket="scratch").sees("This could not be loaded", "A node or disk may be down")  # never an empty or a shorter list
+    admin.open("browse", bucket="scratch").sees("This is unavailable", "A node or disk may be down")  # never an empty or a shorter list
     admin.check("down-browse")
 
     admin.open("object", bucket="landscapes", key="shards/train-000.tar").sees("30 samples", "coast at dusk")
@@ -82,3 +87,24 @@ def test_decommission(admin, bed):
     card.get_by_role("button", name="Cancel decommission…").click()
     admin.submit("Return to service", "Decommission cancelled")
     expect(card.get_by_role("heading")).to_contain_text("Up")
+
+
+def test_outage(tabs):
+    with Cluster(proxies=0, targets=0, both=3, copies=None, args=["--loops", 1]) as cluster:
+        cluster.rebalanced()
+        first, *others = cluster.members
+        orlop(first.node.url, "mb", "data")
+        orlop(first.node.url, "put", "-", "ais://data/x", stdin="x")
+        tab = tabs(first.node.url).open()
+        tab.sees("Your data is safe")
+        for member in others:
+            member.kill()
+        tab.sees("The cluster is unavailable", "1 of 3")
+        text = tab.main.inner_text()
+        assert set(re.findall(r"\d of 3\b(?![.\d])", text)) == {"1 of 3"} and not re.search("Healthy|is safe|can make", text), text
+        tab.check("outage-overview")
+        first.kill()
+        tab.sees("This is unavailable", "cannot be reached")
+        expect(tab.main).not_to_contain_text("1 of 3")
+        tab.check("outage-unreachable")
+        tab.page.close()

@@ -1,6 +1,7 @@
 // The frame around all views: sign-in, navigation and theme.
 import { Component, html, render, useEffect, useRef } from './vendor/preact.js';
 import { bucketOf } from './lib/native.js';
+import { restoreScroll } from './lib/place.js';
 import { href, route } from './lib/route.js';
 import { checkSession, session, signOut } from './lib/session.js';
 import { useLoad } from './lib/state.js';
@@ -87,7 +88,7 @@ function Shell({ me }) {
   useEffect(() => {
     if (first.current !== place) main.current.focus({ preventScroll: true });
     first.current = undefined;
-    scrollTo(0, 0);
+    return restoreScroll();
   }, [place]);
   return html`
     <button type="button" class="skip button primary" onClick=${() => main.current.focus()}>Skip to the content</button>

@@ -6,12 +6,15 @@ import { isAdmin } from './session.js';
 
 const MAINTENANCE = 4;
 const DECOMMISSION = 8;
+const STATS_WAIT_MS = 8000;
 
-// Only administrators get the states of objects.
+const withoutObjects = ({ healthy, serving, problems, notes, nodes }) => ({ healthy, serving, problems, notes, nodes });
+
+// Only administrators get the states of objects. In an outage they would mislead, because no object can be read.
 export async function loadHealth({ scanTime = '1s', without, signal } = {}) {
-  if (isAdmin()) return get('orlop/health', { scan_time: scanTime, without }, { signal, slow: scanTime !== '1s' });
-  const { healthy, problems, notes, nodes } = await get('orlop/health', { objects: false }, { signal });
-  return { healthy, problems, notes, nodes };
+  if (!isAdmin()) return withoutObjects(await get('orlop/health', { objects: false }, { signal }));
+  const report = await get('orlop/health', { scan_time: scanTime, without }, { signal, slow: scanTime !== '1s' });
+  return report.serving === false && !without ? withoutObjects(report) : report;
 }
 
 function stateOf(member, reported) {
@@ -33,7 +36,8 @@ function disksOf(stats, mountpaths, failed) {
 // Statistics fail while a target does not respond. The nodes are needed most then, so that failure is only reported.
 export async function loadNodes(signal) {
   let statsError;
-  const fromTargets = what => get('cluster', { what }, { signal }).catch(error => void (statsError = error));
+  const fromTargets = what => get('cluster', { what }, { signal: AbortSignal.any([signal, AbortSignal.timeout(STATS_WAIT_MS)]) })
+    .catch(error => void (statsError = error.name === 'TimeoutError' ? new Error('a target does not respond') : error));
   const [cluster, health, stats, mountpaths, smap] = await Promise.all([
     get('orlop/cluster', {}, { signal }),
     get('orlop/health', { objects: false }, { signal }),
@@ -49,6 +53,8 @@ export async function loadNodes(signal) {
       ...member,
       state: stateOf(member, reported),
       version: reported?.version,
+      address: reported?.address ?? member.host,
+      primary: member.primary && cluster.leased,
       url: (smap.pmap?.[member.proxy] ?? smap.tmap?.[member.target])?.public_net.direct_url,
       disks: disksOf(target, mountpaths?.targets?.[member.target], health.disks_down.filter(disk => disk.node === member.id)),
       tracker: target?.tracker,
@@ -57,7 +63,7 @@ export async function loadNodes(signal) {
     };
   }).sort((a, b) => a.joined - b.joined);
   recordRates(nodes);
-  return { nodes, statsError, leased: cluster.leased, rates: [...rates] };
+  return { nodes, report: withoutObjects(health), statsError, leased: cluster.leased, rates: [...rates] };
 }
 
 const RATES_KEPT = 90;

@@ -23,7 +23,7 @@ const SCHEMES = { aws: 's3', gcp: 'gs', azure: 'az', oci: 'oc' };
 
 export function bucketOf(name, provider = 'ais', namespace = '') {
   const uri = `${SCHEMES[provider] ?? provider}://${namespace && `${namespace}/`}${name}`;
-  return { name, provider, uri, path: `buckets/${encode(name)}?provider=${encode(provider)}` };
+  return { name, provider, uri, system: name.startsWith('.'), path: `buckets/${encode(name)}?provider=${encode(provider)}` };
 }
 
 // All buckets with their properties. S3 finds a bucket by its bare name, so only `browsable` ones can be opened.

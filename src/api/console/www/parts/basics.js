@@ -1,5 +1,5 @@
 // The building blocks of all views.
-import { html, useEffect, useState } from '../vendor/preact.js';
+import { html, useEffect, useLayoutEffect, useRef, useState } from '../vendor/preact.js';
 import { visible } from '../lib/format.js';
 import { Icon } from './icon.js';
 
@@ -55,11 +55,43 @@ export function Meter({ value, total, label, fills }) {
     <div class="meter ${tone}" role="progressbar" aria-label=${label} aria-valuenow=${percent}><div style=${{ width: `${percent ?? 100}%` }} /></div>`;
 }
 
+// A field that reports its text after a pause in typing.
+export function Search({ label, value, onSearch }) {
+  const [input, timer] = [useRef(), useRef()];
+  useLayoutEffect(() => void (input.current.value = value), [value]);
+  useLayoutEffect(() => () => clearTimeout(timer.current), []);
+  function onInput() {
+    clearTimeout(timer.current);
+    timer.current = setTimeout(() => onSearch(input.current.value), 250);
+  }
+  return html`
+    <label class="search"><${Icon} name="search" /><input ref=${input} type="search" aria-label=${label} placeholder=${label} onInput=${onInput} /></label>`;
+}
+
+export const BY_NAME = { by: 'key', down: false };
+
+// order: { by, down }. Rows without a value keep their order.
+export function sorted(rows, { by, down }) {
+  const compare = (a = -1, b = -1) => (a > b) - (a < b);
+  return rows.toSorted((a, b) => compare(a[by], b[by]) * (down ? -1 : 1));
+}
+
+// The first click puts the largest or newest first.
+function Heading({ column: { title, sort, class: kind }, order, onOrder }) {
+  if (!sort) return html`<th scope="col" class=${kind}><span>${title}</span></th>`;
+  const current = order.by === sort;
+  return html`
+    <th scope="col" class=${kind} aria-sort=${current ? (order.down ? 'descending' : 'ascending') : undefined}>
+      <button type="button" class="sort" onClick=${() => onOrder({ by: sort, down: current ? !order.down : sort !== BY_NAME.by })}>${title}</button>
+    </th>`;
+}
+
 // columns: [{ title, cell(row), class }]. The class "optional" hides a column on narrow screens, and "bare" hides its title.
-export const Table = ({ label, columns, rows, rowKey }) => html`
+// A column with `sort`, the name of a member of the rows, calls onOrder() when its title is pressed.
+export const Table = ({ label, columns, rows, rowKey, order, onOrder }) => html`
   <div class="scroll" role="group" aria-label=${label} tabindex="0">
     <table>
-      <thead><tr>${columns.map(column => html`<th scope="col" class=${column.class}><span>${column.title}</span></th>`)}</tr></thead>
+      <thead><tr>${columns.map(column => html`<${Heading} ...${{ column, order, onOrder }} />`)}</tr></thead>
       <tbody>
         ${rows.map(row => html`
           <tr key=${rowKey?.(row)}>${columns.map(column => html`<td class=${column.class}>${column.cell(row)}</td>`)}</tr>`)}
@@ -79,13 +111,14 @@ export const Tabs = ({ label, tabs }) => html`
     ${tabs.map(([text, to, current]) => html`<a href=${to} aria-current=${current ? 'page' : undefined}>${text}</a>`)}
   </nav>`;
 
+// Its buttons are never `disabled`, because they would lose the keyboard focus.
 export const Pager = ({ page, more, onPage, children }) => html`
   <div class="pager">
-    <span class="muted">${children}</span>
+    <span class="muted" aria-live="polite">${children}</span>
     ${(page > 0 || more) && html`
       <div class="buttons">
-        <${Button} disabled=${page === 0} onClick=${() => onPage(page - 1)}>Previous<//>
-        <${Button} disabled=${!more} onClick=${() => onPage(page + 1)}>Next<//>
+        <${Button} aria-disabled=${page === 0} onClick=${() => page > 0 && onPage(page - 1)}>Previous<//>
+        <${Button} aria-disabled=${!more} onClick=${() => more && onPage(page + 1)}>Next<//>
       </div>`}
   </div>`;
 

@@ -26,10 +26,12 @@ function valuesOf(form) {
   return Object.fromEntries([...data.keys()].map(entry));
 }
 
-// run(values, report) does the work, and may report(text) its progress. command(values) is the equivalent command.
+// run(values, report, edited) does the work, and may report(text) its progress. `edited` is the Set of the fields that the
+// user has touched; run() must leave the other settings as they are. command(values) is the equivalent command.
 // children are fields, or a function from the values to fields. `confirm` is a word that the user must type first.
 export function Form({ submit, danger, confirm, command, run, onDone, onCancel, children }) {
   const form = useRef();
+  const edited = useRef(new Set());
   const [values, setValues] = useState({});
   const [status, setStatus] = useState({});
   const read = () => {
@@ -38,7 +40,8 @@ export function Form({ submit, danger, confirm, command, run, onDone, onCancel, 
   };
   useLayoutEffect(read);
 
-  function onInput() {
+  function onInput({ target }) {
+    edited.current.add(target.name.replace('[]', ''));
     read();
     if (status.error) setStatus({});
   }
@@ -48,7 +51,7 @@ export function Form({ submit, danger, confirm, command, run, onDone, onCancel, 
     if (status.busy) return;
     setStatus({ busy: true });
     try {
-      const result = await run(valuesOf(form.current), progress => setStatus({ busy: true, progress }));
+      const result = await run(valuesOf(form.current), progress => setStatus({ busy: true, progress }), edited.current);
       setStatus({});
       onDone?.(result);
     } catch (error) {
@@ -71,6 +74,9 @@ export function Form({ submit, danger, confirm, command, run, onDone, onCancel, 
       </div>
     </form>`;
 }
+
+// A `run` that saves nothing unless a field was edited.
+export const ifEdited = run => (values, report, edited) => edited.size > 0 && run(values, edited);
 
 // The JSON of a policy field, or undefined if it is empty.
 export function parsePolicy(text) {

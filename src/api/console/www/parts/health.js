@@ -1,6 +1,7 @@
 // The report of `orlop health` as a picture.
 import { html } from '../vendor/preact.js';
 import { capital, count, duration, plural, sum } from '../lib/format.js';
+import { isAdmin } from '../lib/session.js';
 import { Badge } from './basics.js';
 import { Icon } from './icon.js';
 
@@ -23,15 +24,18 @@ export function HealthBar({ counts }) {
 // The worst state of a bucket's objects.
 export function HealthBadge({ counts }) {
   const tones = { unavailable: 'bad', at_risk: 'bad', degraded: 'warn', unprotected: '', unchecked: '', healthy: 'good' };
+  if (counts.incomplete && !counts.unavailable) return html`<${Badge} tone="bad">May be unavailable<//>`;
   const worst = Object.keys(tones).find(state => counts[state] > 0);
   return html`<${Badge} tone=${tones[worst]}>${STATES.find(([state]) => state === worst)?.[1] ?? 'Empty'}<//>`;
 }
 
 // [tone, title, sentence]. It claims no more than the report shows.
-function verdict({ healthy, objects, nodes }) {
+function verdict({ healthy, serving, objects, nodes, buckets }) {
   const up = `${nodes.filter(node => node.state === 'up').length} of ${plural(nodes.length, 'node')} up.`;
-  if (!objects) return [healthy ? 'good' : 'warn', healthy ? 'All nodes and disks are up' : 'The cluster needs attention', 'Administrators also see the state of the objects.'];
+  if (serving === false) return ['bad', 'The cluster is unavailable', `${up} This node cannot reach a majority of the voters, so it serves no reads or writes.`];
+  if (!objects) return [healthy ? 'good' : 'warn', healthy ? 'All nodes and disks are up' : 'The cluster needs attention', isAdmin() ? `${up} The state of the objects is not known yet.` : 'Administrators also see the state of the objects.'];
   if (objects.unavailable) return ['bad', 'Some data is unavailable', `${up} Unavailable objects can be read again when their node or disk returns.`];
+  if (buckets.some(row => row.incomplete)) return ['bad', 'Some data may be unavailable', `${up} More nodes have failed than a bucket tolerates.`];
   if (objects.at_risk) return ['bad', 'Some data is at risk', `${up} The loss of one more node can make it unreadable.`];
   if (objects.degraded) return ['warn', 'Redundancy is reduced', `${up} Degraded objects survive the loss of at least one more node.`];
   if (!healthy) return ['warn', 'The cluster needs attention', up];
@@ -46,8 +50,14 @@ function repairText({ running, objects_left: left, seconds_left: seconds }) {
 
 const FINDINGS_SHOWN = 3;
 
-function Findings({ title, lines }) {
-  const list = some => html`<ul>${some.map(line => html`<li>${capital(line)}</li>`)}</ul>`;
+// Adds the address behind the first mention of a node, but not inside a quoted command.
+const withAddresses = (line, nodes) => nodes.filter(node => node.address).reduce((text, { id, target, address }) => {
+  const mention = [`node ${id}`, `node ${target || id}`, `such as ${target || id}`].find(words => text.split('"')[0].includes(words));
+  return mention ? text.replace(mention, () => `${mention} (${address})`) : text;
+}, line);
+
+function Findings({ title, lines, nodes }) {
+  const list = some => html`<ul>${some.map(line => html`<li>${capital(withAddresses(line, nodes))}</li>`)}</ul>`;
   const more = lines.slice(FINDINGS_SHOWN);
   return lines.length > 0 && html`
     <div>
@@ -75,6 +85,6 @@ export function Health({ health, action }) {
           ${STATES.map(([state, name]) => html`<div class="${state} ${objects[state] ? '' : 'none'}"><dt>${name}</dt><dd>${count(objects[state])}</dd></div>`)}
         </dl>`}
       ${problems.length + repairs.length > 0 && html`
-        <div class="findings"><${Findings} title="Problems" lines=${problems} /><${Findings} title="Repair" lines=${repairs} /></div>`}
+        <div class="findings"><${Findings} title="Problems" lines=${problems} nodes=${health.nodes} /><${Findings} title="Repair" lines=${repairs} nodes=${health.nodes} /></div>`}
     </div>`;
 }

@@ -35,13 +35,13 @@ const SharedLink = ({ url, expires }) => html`
 export const Share = ({ bucket, name }) => html`
   <${Action} title="Share by link" submit="Create link" then=${result => open(SharedLink, result)}
     run=${({ seconds }) => link(bucket, name, Number(seconds), asAttachment(name))}
-    command=${({ seconds }) => command('aws s3 presign', `s3://${bucket.name}/${name}`, '--expires-in', seconds, '--endpoint-url', `${location.origin}/s3`)}>
+    command=${({ seconds }) => command('orlop share', `${bucket.uri}/${name}`, '--expires', `${seconds / 60}m`)}>
     <p>The link lets anyone download <strong><${Name} text=${name} /></strong> with your permissions.</p>
     <${Field} label="Valid for" name="seconds" options=${LIFETIMES} value="3600" />
   <//>`;
 
 // Calls visit(entries) for batches of the selected objects and of those in the selected folders, until it returns false.
-async function walk(bucket, selection, signal, visit) {
+export async function walk(bucket, selection, signal, visit) {
   const objects = selection.filter(entry => !entry.folder);
   if (objects.length && await visit(objects) === false) return;
   for (const { key: prefix } of selection.filter(entry => entry.folder)) {
@@ -83,7 +83,7 @@ export function Delete({ bucket, selection, then }) {
   useEffect(() => () => control.abort(), []);
   const commands = [[false, 'orlop rm'], [true, 'orlop rm -r']].flatMap(([folders, start]) => {
     const uris = selection.filter(entry => Boolean(entry.folder) === folders).map(entry => `${bucket.uri}/${entry.key}`);
-    return uris.length ? [command(start, uris)] : [];
+    return folders ? uris.map(uri => command(start, uri)) : uris.length ? [command(start, uris)] : [];
   });
   function run(_, report) {
     let deleted = 0;

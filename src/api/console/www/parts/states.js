@@ -37,7 +37,7 @@ export function Failure({ error, hint }) {
   if (error.needsKey) return html`<${NeedsKey} error=${error} />`;
   if (error.forbidden) return html`<${Empty} icon="lock" title="You do not have permission">${hint ?? capital(error.message)}<//>`;
   const retry = html`<${Button} onClick=${refresh}>Try again<//>`;
-  const title = error.status === 404 ? 'Not found' : 'This could not be loaded';
+  const title = error.status === 404 ? 'Not found' : error.status === 503 || error.status === 0 ? 'This is unavailable' : 'This could not be loaded';
   return html`<${Empty} icon="warning" tone="bad" title=${title} action=${retry}>${capital(error.message)}${error.status === 503 && html`<${Unavailable} />`}<//>`;
 }
 

@@ -7,7 +7,7 @@ const TONES = { up: 'good', done: 'good', running: 'info', maintenance: 'info', 
 
 export const StateBadge = ({ state }) => html`<${Badge} tone=${TONES[state] ?? 'bad'}>${capital(state)}<//>`;
 
-export const nodeAddress = node => node.url?.replace(/^\w+:\/\//, '') ?? node.host;
+export const nodeAddress = node => node.url?.replace(/^\w+:\/\//, '') ?? node.address;
 
 export function Usage({ used, size, label }) {
   if (!size) return html`<span class="muted">–</span>`;

@@ -1,9 +1,10 @@
 // The members of a shard, grouped into samples as WebDataset does: by their path up to the first dot of the file name.
-import { html, useState } from '../vendor/preact.js';
+import { html } from '../vendor/preact.js';
 import { bytes, command, plural } from '../lib/format.js';
 import { download } from '../lib/links.js';
 import { listMembers } from '../lib/native.js';
 import { kindOf, memberSource } from '../lib/source.js';
+import { setPlace, usePlace } from '../lib/place.js';
 import { useLoad } from '../lib/state.js';
 import { Button, Command, Name, Pager } from '../parts/basics.js';
 import { close, Dialog, open, toastError } from '../parts/dialog.js';
@@ -59,7 +60,8 @@ function Sample({ shard, name, members }) {
 }
 
 export function Shard({ source }) {
-  const [page, setPage] = useState(0);
+  const page = usePlace()[`page of ${source.id}`] ?? 0;
+  const setPage = number => setPlace({ [`page of ${source.id}`]: number });
   const result = useLoad(async signal => {
     const members = await listMembers(source.bucket, source.key, signal);
     return { count: members.length, samples: samplesOf(members) };

@@ -1,7 +1,8 @@
 // The tensors of a safetensors file. Only its header is read: a length of 8 bytes, then that many bytes of JSON.
-import { html, useState } from '../vendor/preact.js';
+import { html } from '../vendor/preact.js';
 import { bytes, count, plural, sum } from '../lib/format.js';
 import { WHOLE_MAX } from '../lib/source.js';
+import { setPlace, usePlace } from '../lib/place.js';
 import { useLoad } from '../lib/state.js';
 import { Badge, Facts, Name, Pager, Table } from '../parts/basics.js';
 import { Loaded } from '../parts/states.js';
@@ -35,7 +36,8 @@ const COLUMNS = [
 ];
 
 export function Tensors({ source }) {
-  const [page, setPage] = useState(0);
+  const page = usePlace()[`page of ${source.id}`] ?? 0;
+  const setPage = number => setPlace({ [`page of ${source.id}`]: number });
   const header = useLoad(signal => readHeader(source, signal), [source.id], { once: true });
   const show = ({ metadata, tensors }) => html`
     <div class="card-body summary">

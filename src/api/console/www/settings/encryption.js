@@ -4,7 +4,7 @@ import { commands } from '../lib/commands.js';
 import { call, callXml, tag, text, unlessMissing } from '../lib/s3.js';
 import { useLoad } from '../lib/state.js';
 import { Action } from '../parts/dialog.js';
-import { Field } from '../parts/form.js';
+import { Field, ifEdited } from '../parts/form.js';
 import { OFF, on, Setting } from './setting.js';
 
 const ALGORITHMS = [['', 'Off'], ['AES256', 'Master key (SSE-S3)'], ['aws:kms', 'Named key (SSE-KMS)']];
@@ -12,18 +12,18 @@ const query = { encryption: '' };
 
 async function load(bucket) {
   const root = await callXml('GET', bucket, undefined, { query }).catch(unlessMissing);
-  return { algorithm: text(root, 'SSEAlgorithm') ?? '', key: text(root, 'KMSMasterKeyID') };
+  return { algorithm: text(root, 'SSEAlgorithm') ?? '', key: text(root, 'KMSMasterKeyID'), bucketKey: text(root, 'BucketKeyEnabled') };
 }
 
-function save(bucket, { algorithm, key }) {
+function save(bucket, { algorithm, key }, { bucketKey }) {
   if (!algorithm) return call('DELETE', bucket, undefined, { query });
-  const rule = tag('Rule', [tag('ApplyServerSideEncryptionByDefault', [tag('SSEAlgorithm', algorithm), tag('KMSMasterKeyID', key)])]);
+  const rule = tag('Rule', [tag('ApplyServerSideEncryptionByDefault', [tag('SSEAlgorithm', algorithm), tag('KMSMasterKeyID', key)]), tag('BucketKeyEnabled', bucketKey)]);
   return call('PUT', bucket, undefined, { query, xml: tag('ServerSideEncryptionConfiguration', [rule]) });
 }
 
 const Edit = ({ bucket, data }) => html`
   <${Action} title="Change encryption" submit="Save" done="Encryption saved"
-    run=${values => save(bucket, values)} command=${({ algorithm, key }) => commands.encryption(bucket, algorithm, key)}>
+    run=${ifEdited(values => save(bucket, values, data))} command=${({ algorithm, key }) => commands.encryption(bucket, algorithm, key)}>
     ${({ algorithm }) => html`
       <${Field} label="Encrypt new objects" name="algorithm" options=${ALGORITHMS} value=${data.algorithm}
         hint="Existing objects stay as they are. If the nodes’ master key file is lost, encrypted objects are lost." />

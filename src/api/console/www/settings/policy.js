@@ -6,7 +6,7 @@ import { call, unlessMissing } from '../lib/s3.js';
 import { useLoad } from '../lib/state.js';
 import { Badge, Notice } from '../parts/basics.js';
 import { Action } from '../parts/dialog.js';
-import { Field, parsePolicy } from '../parts/form.js';
+import { Field, ifEdited, parsePolicy } from '../parts/form.js';
 import { Setting } from './setting.js';
 
 const query = { policy: '' };
@@ -26,7 +26,7 @@ const save = (bucket, text) => (parsePolicy(text) ? call('PUT', bucket, undefine
 
 const Edit = ({ bucket, data }) => html`
   <${Action} title="Change the bucket policy" submit="Save" done="Policy saved"
-    run=${({ policy }) => save(bucket, policy)} command=${({ policy }) => commands.policy(bucket, policy?.trim())}>
+    run=${ifEdited(({ policy }) => save(bucket, policy))} command=${({ policy }) => commands.policy(bucket, policy?.trim())}>
     ${({ policy }) => html`
       <${Field} label="Policy" name="policy" rows="12" value=${data ? JSON.stringify(data, null, 2) : ''}
         hint="JSON in the language of AWS IAM. An empty text removes the policy." />

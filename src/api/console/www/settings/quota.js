@@ -5,7 +5,7 @@ import { act, get } from '../lib/native.js';
 import { useLoad } from '../lib/state.js';
 import { Badge } from '../parts/basics.js';
 import { Action } from '../parts/dialog.js';
-import { Field } from '../parts/form.js';
+import { Field, ifEdited } from '../parts/form.js';
 import { Usage } from '../parts/status.js';
 import { Setting } from './setting.js';
 
@@ -22,9 +22,15 @@ function commandOf(bucket, values) {
   return command('orlop quota set', bucket.uri, '--size', size, '--objects', String(limits.objects));
 }
 
+const save = ({ name, provider }, limits, edited) => act('POST', 'orlop', 'set-quota', {
+  bucket: { name, provider },
+  bytes: edited.has('size') ? limits.bytes : undefined,
+  objects: edited.has('objects') ? limits.objects : undefined,
+});
+
 const Edit = ({ bucket, data }) => html`
   <${Action} title="Change the quota" submit="Save" done="Quota saved" command=${values => commandOf(bucket, values)}
-    run=${values => act('POST', 'orlop', 'set-quota', { bucket: { name: bucket.name, provider: bucket.provider }, ...limitsOf(values) })}>
+    run=${ifEdited((values, edited) => save(bucket, limitsOf(values), edited))}>
     <p class="muted">Writes beyond a limit are refused. An empty field means no limit.</p>
     <div class="fields">
       <${Field} label="Size in GiB" name="size" type="number" min="0" step="any" value=${data.bytes / GIB || ''} />

@@ -6,7 +6,7 @@ import { describeRedundancy, explainRedundancy, REDUNDANCIES, redundancyLabel } 
 import { useLoad } from '../lib/state.js';
 import { Notice } from '../parts/basics.js';
 import { Action } from '../parts/dialog.js';
-import { Field } from '../parts/form.js';
+import { Field, ifEdited } from '../parts/form.js';
 import { Setting } from './setting.js';
 
 function useTargetCount() {
@@ -23,7 +23,7 @@ export function RedundancyField({ value, chosen = value }) {
 
 const Edit = ({ bucket, data: { redundancy: now = '1' } }) => html`
   <${Action} title="Change redundancy" submit="Save" done="Redundancy changed"
-    run=${({ redundancy }) => act('PATCH', bucket.path, 'set-bprops', { redundancy })}
+    run=${ifEdited(({ redundancy }) => act('PATCH', bucket.path, 'set-bprops', { redundancy }))}
     command=${({ redundancy }) => command('orlop bucket props set', bucket.uri, `redundancy=${redundancy}`)}>
     ${({ redundancy = now }) => html`
       <${RedundancyField} value=${now} chosen=${redundancy} />

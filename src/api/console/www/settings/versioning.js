@@ -34,17 +34,18 @@ const QUERY = { 'object-lock': '' };
 
 async function loadLock(bucket) {
   const root = await callXml('GET', bucket, undefined, { query: QUERY }).catch(unlessMissing);
-  return root && { mode: text(root, 'Mode') ?? '', days: Number(text(root, 'Days') ?? 365 * (text(root, 'Years') ?? 0)) };
+  return root && { mode: text(root, 'Mode') ?? '', years: text(root, 'Years'), days: Number(text(root, 'Days') ?? 365 * (text(root, 'Years') ?? 0)) };
 }
 
-function saveLock(bucket, { mode, days }) {
-  const rule = mode ? tag('Rule', [tag('DefaultRetention', [tag('Mode', mode), tag('Days', days)])]) : '';
+function saveLock(bucket, { mode, days }, years) {
+  const rule = mode ? tag('Rule', [tag('DefaultRetention', [tag('Mode', mode), years ? tag('Years', years) : tag('Days', days)])]) : '';
   return call('PUT', bucket, undefined, { query: QUERY, xml: tag('ObjectLockConfiguration', [tag('ObjectLockEnabled', 'Enabled'), rule]) });
 }
 
 const EditLock = ({ bucket, data }) => html`
   <${Action} title=${data ? 'Change the default retention' : 'Enable Object Lock'} submit="Save" done="Object Lock saved"
-    run=${values => saveLock(bucket, values)} command=${({ mode, days }) => commands.lock(bucket, mode, days)}>
+    run=${(values, _, edited) => (!data || edited.size > 0) && saveLock(bucket, values, !edited.has('days') && data?.years)}
+    command=${({ mode, days }) => commands.lock(bucket, mode, days)}>
     ${({ mode }) => html`
       ${!data && html`<${Notice} tone="warn">Object Lock requires versioning. Neither can be switched off afterwards.<//>`}
       <div class="fields">

@@ -1,16 +1,18 @@
-// One folder of a bucket. It reads one page of the listing, however large the bucket is.
-import { html, useEffect, useRef, useState } from '../vendor/preact.js';
-import { bytes, plural, time, visible } from '../lib/format.js';
+// One folder of a bucket. Unless it is sorted or searched, it reads one page of the listing, however large the bucket is.
+import { html, useEffect, useLayoutEffect, useRef, useState } from '../vendor/preact.js';
+import { bytes, count, plural, time, visible } from '../lib/format.js';
 import { download } from '../lib/links.js';
+import { loadPage, scan, SCAN_MAX } from '../lib/listing.js';
 import { get } from '../lib/native.js';
+import { setPlace, usePlace } from '../lib/place.js';
 import { bucketHref } from '../lib/route.js';
-import { list, listVersions } from '../lib/s3.js';
 import { session } from '../lib/session.js';
 import { kindOf, objectSource } from '../lib/source.js';
 import { useLoad } from '../lib/state.js';
 import { droppedFiles, upload, uploading } from '../lib/upload.js';
-import { Badge, Button, Card, Name, Page, Pager, Table } from '../parts/basics.js';
+import { Badge, Button, BY_NAME, Card, Name, Notice, Page, Pager, Search, sorted, Table } from '../parts/basics.js';
 import { open, toastError } from '../parts/dialog.js';
+import { DownloadZip, NewFolder } from '../parts/folders.js';
 import { Icon } from '../parts/icon.js';
 import { crumbsOf, Delete, folderOf, Share } from '../parts/objects.js';
 import { Empty, Loaded } from '../parts/states.js';
@@ -19,12 +21,8 @@ import { Thumbnail } from '../previews/media.js';
 const PAGE = 100;
 const iconOf = entry => (entry.folder ? 'folder' : kindOf(entry.key));
 
-async function loadPage(bucket, prefix, withDeleted, token, signal) {
-  const options = { prefix, delimiter: '/', count: PAGE, signal };
-  if (!withDeleted) return list(bucket, { ...options, token });
-  const { entries, next } = await listVersions(bucket, { ...options, markers: token });
-  return { entries: entries.filter(entry => entry.folder || entry.latest), next };
-}
+// Another search or order starts on the first page.
+const restart = changes => setPlace({ ...changes, page: 0, tokens: [] });
 
 // Only a hint: conditions in policies can decide otherwise for the real request.
 async function isReadOnly(bucket, prefix) {
@@ -64,11 +62,13 @@ function useDrop(onFiles) {
   return over;
 }
 
-function Rows({ bucket, entries, linkOf, nameOf, selected, setSelected }) {
+function Rows({ bucket, prefix, order, entries, linkOf, nameOf, selected, setSelected }) {
   const deletable = entries.filter(entry => !entry.deleted).map(entry => entry.key);
   const toggle = key => setSelected(selected.includes(key) ? selected.filter(other => other !== key) : [...selected, key]);
   const isAll = selected.length > 0 && deletable.every(key => selected.includes(key));
   const actions = entry => html`
+    ${entry.folder && html`
+      <${Button} kind="quiet" icon="download" label="Download ${visible(nameOf(entry))}" onClick=${() => open(DownloadZip, { bucket, prefix, selection: [entry] })} />`}
     ${!entry.folder && html`
       <${Button} kind="quiet" icon="download" label="Download ${visible(nameOf(entry))}" onClick=${() => download(bucket, entry.key).catch(toastError)} />
       <${Button} kind="quiet" icon="link" label="Share ${visible(nameOf(entry))}" onClick=${() => open(Share, { bucket, name: entry.key })} />`}
@@ -80,12 +80,13 @@ function Rows({ bucket, entries, linkOf, nameOf, selected, setSelected }) {
       cell: entry => !entry.deleted && html`
         <input type="checkbox" aria-label="Select ${visible(nameOf(entry))}" checked=${selected.includes(entry.key)} onChange=${() => toggle(entry.key)} />`,
     },
-    { title: 'Name', cell: entry => html`<a class="entry" href=${linkOf(entry)}><${Icon} name=${iconOf(entry)} /><${Name} text=${nameOf(entry)} /></a>` },
-    { title: 'Size', class: 'number', cell: entry => (entry.deleted ? html`<${Badge} tone="warn">Deleted<//>` : !entry.folder && bytes(entry.size)) },
-    { title: 'Modified', class: 'optional nowrap muted', cell: entry => entry.modified && time(entry.modified) },
+    { title: 'Name', sort: 'key', cell: entry => html`<a class="entry" href=${linkOf(entry)}><${Icon} name=${iconOf(entry)} /><${Name} text=${nameOf(entry)} /></a>` },
+    { title: 'Size', sort: 'size', class: 'number', cell: entry => (entry.deleted ? html`<${Badge} tone="warn">Deleted<//>` : !entry.folder && bytes(entry.size)) },
+    { title: 'Modified', sort: 'modified', class: 'optional nowrap muted', cell: entry => entry.modified && time(entry.modified) },
     { title: 'Actions', class: 'optional bare actions', cell: entry => !entry.deleted && actions(entry) },
   ];
-  return html`<${Table} label="Objects" columns=${columns} rows=${entries} rowKey=${entry => `${entry.folder}${entry.key}`} />`;
+  return html`<${Table} label="Objects" columns=${columns} rows=${entries} rowKey=${entry => `${entry.folder}${entry.key}`}
+    order=${order} onOrder=${next => restart({ order: next })} />`;
 }
 
 const Grid = ({ bucket, entries, linkOf, nameOf }) => html`
@@ -100,56 +101,74 @@ const Grid = ({ bucket, entries, linkOf, nameOf }) => html`
       </li>`)}
   </ul>`;
 
-// It starts again on its first page when its key changes.
-function Listing({ bucket, prefix, search, withDeleted, grid }) {
-  const [tokens, setTokens] = useState([undefined]);
+// A result of useLoad() for the page on screen. The previous page stays while the next one loads, so the focus stays too.
+function useEntries({ bucket, prefix, search, deep, withDeleted }, report) {
+  const { order = BY_NAME, page = 0, tokens = [] } = usePlace();
+  const whole = deep || order.by !== BY_NAME.by || order.down;
+  const options = deep ? { prefix, withDeleted } : { prefix: prefix + search, delimiter: '/', withDeleted };
+  const load = async signal => (whole
+    ? { ...await scan(bucket, { ...options, signal }, report).finally(() => report(0)), whole }
+    : { ...await loadPage(bucket, { ...options, token: tokens[page - 1], count: PAGE, signal }), page });
+  const result = useLoad(load, [options], { every: uploading.use() && !whole ? 3 : undefined, when: whole || page });
+  if (!result.data) return result;
+  const isShown = ({ key, size, deleted }) => (key !== prefix || size > 0 || deleted) && (!deep || key.slice(prefix.length).toLowerCase().includes(search.toLowerCase()));
+  const { next, partial } = result.data;
+  const entries = result.data.entries.filter(isShown);
+  if (!result.data.whole) {
+    const turn = number => setPlace({ page: number, tokens: [...tokens.slice(0, result.data.page), next] });
+    return { ...result, data: { entries, order: BY_NAME, page: result.data.page, more: Boolean(next), turn } };
+  }
+  const all = sorted(sorted(entries, order), { by: 'folder', down: true });
+  const turn = number => setPlace({ page: number });
+  return { ...result, data: { entries: all.slice(page * PAGE, (page + 1) * PAGE), order, page, more: all.length > (page + 1) * PAGE, turn, partial } };
+}
+
+function Listing(props) {
+  const { bucket, prefix, search, deep, grid } = props;
   const [selected, setSelected] = useState([]);
-  const every = uploading.use() ? 3 : undefined;
-  const page = useLoad(signal => loadPage(bucket, prefix + search, withDeleted, tokens.at(-1), signal), [tokens], { every });
+  const [scanned, setScanned] = useState(0);
+  const result = useEntries(props, setScanned);
+  useLayoutEffect(() => setSelected([]), [search, deep, result.data?.page]);
   const nameOf = entry => entry.key.slice(prefix.length) || '(folder marker)';
   const linkOf = entry => (entry.folder
     ? bucketHref('browse', bucket, { prefix: entry.key })
     : bucketHref('object', bucket, { key: entry.key, tab: entry.deleted && 'versions' }));
-  function show({ entries, next }) {
-    if (!entries.length && !next && tokens.length === 1) {
+  function show({ entries, order, page, more, turn }) {
+    if (!entries.length && !more && page === 0) {
+      const wider = !deep && html`<${Button} onClick=${() => restart({ anywhere: true })}>Search within names and subfolders<//>`;
       return search
-        ? html`<${Empty} icon="search" title="No matches">No name in this folder begins with “${search}”.<//>`
+        ? html`<${Empty} icon="search" title="No matches" action=${wider}>No name ${deep ? 'that was searched contains' : 'in this folder begins with'} “${search}”.<//>`
         : html`<${Empty} icon="upload" title="Nothing here yet">Drop files or folders here to upload them.<//>`;
     }
     const selection = entries.filter(entry => selected.includes(entry.key));
-    const turn = number => {
-      setTokens([...tokens, next].slice(0, number + 1));
-      setSelected([]);
-    };
     return html`
       ${selection.length > 0 && html`
         <div class="selection">
           ${selection.length} selected
+          <${Button} icon="download" onClick=${() => open(DownloadZip, { bucket, prefix, selection })}>Download selected<//>
           <${Button} icon="trash" onClick=${() => open(Delete, { bucket, selection, then: () => setSelected([]) })}>Delete selected<//>
         </div>`}
-      <${grid ? Grid : Rows} ...${{ bucket, entries, linkOf, nameOf, selected, setSelected }} />
-      <${Pager} page=${tokens.length - 1} more=${Boolean(next)} onPage=${turn}>
-        ${plural(entries.length, 'item')}${(next || tokens.length > 1) && ` on page ${tokens.length}`}
+      <${grid ? Grid : Rows} ...${{ bucket, prefix, order, entries, linkOf, nameOf, selected, setSelected }} />
+      <${Pager} page=${page} more=${more} onPage=${turn}>
+        ${plural(entries.length, 'item')}${(more || page > 0) && ` on page ${page + 1}`}
       <//>`;
   }
   const hint = 'You may not list this. If you have access to a prefix, type it into the search field, for example team-a/.';
-  return html`<${Loaded} result=${page} hint=${hint}>${show}<//>`;
+  return html`
+    ${scanned > 0 && html`<p class="card-body muted" role="status">Reading the folder: ${count(scanned)} names…</p>`}
+    ${result.data?.partial && html`
+      <${Notice} tone="warn">Only the first ${count(SCAN_MAX)} names were ${deep ? 'searched' : 'sorted'}. Open a smaller folder, or use “orlop find”.<//>`}
+    <${Loaded} result=${result} hint=${hint}>${show}<//>`;
 }
 
 export function Browse({ bucket, params }) {
   const prefix = folderOf(params.prefix ?? '');
-  const [search, setSearch] = useState((params.prefix ?? '').slice(prefix.length));
-  const [withDeleted, setWithDeleted] = useState(false);
+  const { search = (params.prefix ?? '').slice(prefix.length), withDeleted = false, anywhere = false } = usePlace();
   const [grid, setGrid] = useState(localStorage.getItem('layout') === 'grid');
   const readOnly = useLoad(() => isReadOnly(bucket, prefix), []).data;
   const onFiles = files => upload(bucket, prefix, files);
   const dragging = useDrop(onFiles);
-  const typing = useRef();
   const crumbs = crumbsOf(bucket, prefix);
-  function onSearch({ target: { value } }) {
-    clearTimeout(typing.current);
-    typing.current = setTimeout(() => setSearch(value), 250);
-  }
   const layout = name => () => {
     localStorage.setItem('layout', name);
     setGrid(name === 'grid');
@@ -157,24 +176,25 @@ export function Browse({ bucket, params }) {
   const actions = html`
     ${readOnly && html`<${Badge}>No write access<//>`}
     <a class="button" href=${bucketHref('settings', bucket)}><${Icon} name="settings" />Settings</a>
+    <${Button} icon="download" onClick=${() => open(DownloadZip, { bucket, prefix, selection: [{ key: prefix, folder: true }] })}>Download folder<//>
+    <${Button} icon="plus" onClick=${() => open(NewFolder, { bucket, prefix })}>New folder<//>
     <${UploadButton} folders icon="folder" onFiles=${onFiles}>Upload folder<//>
     <${UploadButton} kind=${readOnly ? '' : 'primary'} icon="upload" onFiles=${onFiles}>Upload files<//>`;
   return html`
     <${Page} title=${crumbs.at(-1)[0]} crumbs=${crumbs.slice(0, -1)} actions=${actions}>
+      ${bucket.system && html`<${Notice} tone="warn">This is a system bucket. Orlop manages its objects itself; do not change them.<//>`}
       <${Card} flush>
         <div class="toolbar">
-          <label class="search">
-            <${Icon} name="search" />
-            <input type="search" aria-label="Search by prefix" placeholder="Search by prefix" defaultValue=${search} onInput=${onSearch} />
-          </label>
+          <${Search} label=${anywhere ? 'Search for any part of a name' : 'Search by prefix'} value=${search} onSearch=${text => restart({ search: text })} />
+          <${Button} icon="folder" aria-pressed=${anywhere} onClick=${() => restart({ anywhere: !anywhere })}>Search subfolders<//>
           ${bucket.provider === 'ais' && html`
-            <${Button} icon="history" aria-pressed=${withDeleted} onClick=${() => setWithDeleted(!withDeleted)}>Show deleted<//>`}
+            <${Button} icon="history" aria-pressed=${withDeleted} onClick=${() => restart({ withDeleted: !withDeleted })}>Show deleted<//>`}
           <div class="segments">
             <${Button} icon="list" label="Show as a list" aria-pressed=${!grid} onClick=${layout('list')} />
             <${Button} icon="grid" label="Show as a grid" aria-pressed=${grid} onClick=${layout('grid')} />
           </div>
         </div>
-        <${Listing} key="${withDeleted} ${search}" ...${{ bucket, prefix, search, withDeleted, grid }} />
+        <${Listing} deep=${anywhere && search !== ''} ...${{ bucket, prefix, search, withDeleted, grid }} />
       <//>
       ${dragging && html`<div class="drop"><${Icon} name="upload" /><p>Drop to upload to <${Name} text="${bucket.name}/${prefix}" /></p></div>`}
     <//>`;

@@ -3,10 +3,11 @@ import { html, useState } from '../vendor/preact.js';
 import { loadHealth } from '../lib/cluster.js';
 import { bytes, command, count, fromNanoseconds, plural, time } from '../lib/format.js';
 import { act, bucketOf, get, listBuckets, summarize } from '../lib/native.js';
+import { setPlace, usePlace } from '../lib/place.js';
 import { redundancyLabel } from '../lib/redundancy.js';
 import { bucketHref } from '../lib/route.js';
 import { useLoad } from '../lib/state.js';
-import { Badge, Button, Card, Notice, Page, Pager, Table } from '../parts/basics.js';
+import { Badge, Button, BY_NAME, Card, Notice, Page, Pager, Search, sorted, Table } from '../parts/basics.js';
 import { Action, open } from '../parts/dialog.js';
 import { Field, Form } from '../parts/form.js';
 import { HealthBadge, objectCount } from '../parts/health.js';
@@ -19,7 +20,8 @@ const PAGE = 100;
 const COUNTED_UNASKED = 1_000_000;
 
 export function BucketLink({ bucket }) {
-  const text = html`<${Icon} name="bucket" /><span class="name">${bucket.provider === 'ais' && bucket.global ? bucket.name : bucket.uri}</span>`;
+  const text = html`<${Icon} name="bucket" /><span class="name">${bucket.provider === 'ais' && bucket.global ? bucket.name : bucket.uri}</span>
+    ${bucket.system && html`<${Badge}>System<//>`}`;
   if (bucket.browsable) return html`<a class="entry" href=${bucketHref('browse', bucket)}>${text}</a>`;
   return html`<span class="entry" title="S3 cannot address this bucket. Use the orlop command.">${text}</span>`;
 }
@@ -63,13 +65,13 @@ function columnsOf(health, sizes) {
   const counts = bucket => health?.buckets?.find(row => row.bucket === bucket.uri);
   const sized = show => bucket => (sizes?.has(bucket.uri) ? show(sizes.get(bucket.uri)) : '–');
   return [
-    { title: 'Name', cell: bucket => html`<${BucketLink} bucket=${bucket} />` },
-    { title: 'Objects', class: 'number', cell: sized(size => count(size.objects)) },
-    { title: 'Size', class: 'number', cell: sized(size => bytes(size.bytes)) },
+    { title: 'Name', sort: 'key', cell: bucket => html`<${BucketLink} bucket=${bucket} />` },
+    { title: 'Objects', sort: 'objects', class: 'number', cell: sized(size => count(size.objects)) },
+    { title: 'Size', sort: 'bytes', class: 'number', cell: sized(size => bytes(size.bytes)) },
     { title: 'Redundancy', class: 'optional nowrap', cell: bucket => redundancyLabel(bucket.props) },
     ...(health?.buckets ? [{ title: 'Health', class: 'optional', cell: bucket => counts(bucket) && html`<${HealthBadge} counts=${counts(bucket)} />` }] : []),
     { title: 'Features', class: 'optional', cell: bucket => features(bucket.props) },
-    { title: 'Created', class: 'optional nowrap muted', cell: bucket => time(fromNanoseconds(bucket.props.created)) },
+    { title: 'Created', sort: 'created', class: 'optional nowrap muted', cell: bucket => time(fromNanoseconds(bucket.props.created)) },
     {
       title: 'Settings',
       class: 'bare actions',
@@ -83,28 +85,29 @@ export function Buckets() {
   const buckets = useLoad(listBuckets, []);
   const health = useLoad(signal => loadHealth({ signal }), []).data;
   const [asked, setAsked] = useState(false);
-  const [{ filter, page }, setView] = useState({ filter: '', page: 0 });
+  const { filter = '', page = 0, order = BY_NAME } = usePlace();
   const counts = asked || Boolean(health?.objects && objectCount(health.objects) <= COUNTED_UNASKED);
   const sizes = useLoad(async signal => (counts ? summarize(null, signal) : null), [counts]);
   const create = html`<${Button} kind="primary" icon="plus" onClick=${() => open(CreateBucket)}>Create bucket<//>`;
   function table(all) {
     if (!all.length) return html`<${Empty} icon="bucket" title="No buckets yet">Create a bucket, then drop files into it.<//>`;
-    const rows = all.filter(bucket => bucket.uri.includes(filter));
+    const found = all.filter(bucket => bucket.uri.includes(filter))
+      .map(bucket => ({ ...bucket, ...sizes.data?.get(bucket.uri), key: bucket.uri, created: Number(bucket.props.created) }));
+    const rows = sorted(sorted(found, order), { by: 'system' });
     return html`
       <div class="toolbar">
-        <label class="search">
-          <${Icon} name="search" />
-          <input type="search" aria-label="Filter buckets" placeholder="Filter buckets" onInput=${event => setView({ filter: event.target.value, page: 0 })} />
-        </label>
+        <${Search} label="Filter buckets" value=${filter} onSearch=${text => setPlace({ filter: text, page: 0 })} />
         ${!sizes.data && !sizes.error && html`<${Button} onClick=${() => setAsked(true)} disabled=${counts}>${counts ? 'Counting…' : 'Count objects'}<//>`}
       </div>
-      <${Table} label="Buckets" columns=${columnsOf(health, sizes.data)} rows=${rows.slice(page * PAGE, (page + 1) * PAGE)} rowKey=${bucket => bucket.uri} />
-      <${Pager} page=${page} more=${rows.length > (page + 1) * PAGE} onPage=${next => setView({ filter, page: next })}>
+      <${Table} label="Buckets" columns=${columnsOf(health, sizes.data)} rows=${rows.slice(page * PAGE, (page + 1) * PAGE)} rowKey=${bucket => bucket.uri}
+        order=${order} onOrder=${next => setPlace({ order: next, page: 0 })} />
+      <${Pager} page=${page} more=${rows.length > (page + 1) * PAGE} onPage=${next => setPlace({ page: next })}>
         ${filter && `${rows.length} of `}${plural(all.length, 'bucket')}
       <//>`;
   }
   return html`
     <${Page} title="Buckets" actions=${create}>
+      ${health?.serving === false && html`<${Notice} tone="bad">The cluster is unavailable. This is the last known list of buckets.<//>`}
       ${sizes.error && html`<${Notice} tone="warn">The objects could not be counted: ${sizes.error.message}<//>`}
       ${buckets.error?.forbidden ? html`<${OpenByName} />` : html`<${Card} flush><${Loaded} result=${buckets}>${table}<//><//>`}
     <//>`;

@@ -17,13 +17,13 @@ const useLosses = node => useLoad(signal => loadHealth({ scanTime: '10s', withou
 const StartMaintenance = ({ node }) => html`
   <${Action} title="Start maintenance" submit="Start maintenance" done="Maintenance started"
     run=${() => change('start-maintenance', node)} command=${() => command('orlop cluster maintenance start', node.target || node.proxy)}>
-    <p>Node <strong>${node.id}</strong> stops serving objects, and a rebalance moves them to the other targets. Stop the node only after that job has finished.</p>
+    <p>Node <strong>${nodeAddress(node)}</strong> (${node.id}) stops serving objects, and a rebalance moves them to the other targets. Stop the node only after that job has finished.</p>
   <//>`;
 
 const StopMaintenance = ({ node }) => html`
   <${Action} title="End maintenance" submit="End maintenance" done="Maintenance ended"
     run=${() => change('stop-maintenance', node)} command=${() => command('orlop cluster maintenance stop', node.target || node.proxy)}>
-    <p>Node <strong>${node.id}</strong> returns to service, and a rebalance moves its objects back.</p>
+    <p>Node <strong>${nodeAddress(node)}</strong> (${node.id}) returns to service, and a rebalance moves its objects back.</p>
   <//>`;
 
 const Decommission = ({ node }) => html`
@@ -38,7 +38,7 @@ const CancelDecommission = ({ node }) => html`
   <${Action} title="Cancel the decommission" submit="Return to service" done="Decommission cancelled"
     run=${() => act('POST', 'orlop', 'cancel-decommission', undefined, node.target || node.proxy)}
     command=${() => command('orlop cluster decommission --cancel', node.target || node.proxy)}>
-    <p>Node <strong>${node.id}</strong> stays in the cluster.</p>
+    <p>Node <strong>${nodeAddress(node)}</strong> (${node.id}) stays in the cluster.</p>
   <//>`;
 
 function Losses({ objects, buckets }) {
@@ -62,7 +62,7 @@ function DeclareLost({ node }) {
   return html`
     <${Action} title="Declare the node lost" submit="Declare lost" danger confirm=${node.id} done="Node removed"
       run=${run} command=${() => command('orlop cluster remove', node.id, '--lost')}>
-      <p>Do this only if the disks of <strong>${node.id}</strong> will never return. The cluster removes the node and repairs what it can from other copies.</p>
+      <p>Do this only if the disks of <strong>${nodeAddress(node)}</strong> (${node.id}) will never return. The cluster removes the node and repairs what it can from other copies.</p>
       ${node.target && html`<${Loaded} result=${losses}>${Losses}<//>`}
     <//>`;
 }
@@ -89,10 +89,10 @@ const ACTIONS = {
 
 function Node({ node }) {
   const title = html`
-    <span class="badges"><span class="mono">${node.id}</span><${StateBadge} state=${node.state} />${node.primary && html`<${Badge} tone="info">Primary<//>`}</span>`;
+    <span class="badges">${nodeAddress(node)}<${StateBadge} state=${node.state} />${node.primary && html`<${Badge} tone="info">Primary<//>`}</span>`;
   const actions = isAdmin() && ACTIONS[node.state]?.map(([label, dialog]) => html`<${Button} onClick=${() => open(dialog, { node })}>${label}<//>`);
   const facts = [
-    ['Address', nodeAddress(node)],
+    ['ID', html`<span class="mono">${node.id}</span>`],
     ['Role', [node.proxy && 'Proxy', node.target && 'Target', node.voter && 'Voter'].filter(Boolean).join(', ')],
     ['Failure domain', node.label && html`<${Name} text=${node.label} />`],
     ['Version', node.version],
@@ -119,7 +119,7 @@ function Node({ node }) {
 export function Nodes() {
   const cluster = useLoad(loadNodes, [], { every: 3 });
   const show = ({ nodes, statsError, leased }) => html`
-    ${!leased && html`<${Notice} tone="warn">This node cannot reach a majority of the voters, so these states may be out of date.<//>`}
+    ${!leased && html`<${Notice} tone="warn">The cluster is unavailable. This node cannot reach a majority of the voters, so these states may be out of date.<//>`}
     ${statsError && html`<${Notice} tone="warn">The disks are not shown: ${statsError.message}<//>`}
     ${nodes.map(node => html`<${Node} key=${node.id} node=${node} />`)}`;
   return html`<${Page} title="Nodes"><${Loaded} result=${cluster}>${show}<//><//>`;

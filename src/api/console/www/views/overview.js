@@ -10,7 +10,7 @@ import { Button, Card, Command, Meter, Notice, Page, Table } from '../parts/basi
 import { Chart } from '../parts/chart.js';
 import { Dialog, DoneButton, open } from '../parts/dialog.js';
 import { Health, HealthBar, objectCount } from '../parts/health.js';
-import { Empty, Loaded } from '../parts/states.js';
+import { Empty, Failure, Loaded } from '../parts/states.js';
 import { JobProgress, nodeAddress, StateBadge, Usage } from '../parts/status.js';
 import { BucketLink, OpenByName } from './buckets.js';
 
@@ -34,7 +34,7 @@ function Tiles({ cluster, health, buckets }) {
   const nodes = cluster?.nodes ?? [];
   const [used, size] = [sum(nodes, node => node.used), sum(nodes, node => node.size)];
   const disks = nodes.flatMap(node => node.disks);
-  const rate = cluster?.rates.at(-1);
+  const rate = cluster?.statsError ? undefined : cluster?.rates.at(-1);
   return html`
     <div class="tiles">
       <${Tile} label="Disk space used" value=${size ? bytes(used) : undefined} note=${size > 0 && `${bytes(size - used)} free of ${bytes(size)}`}>
@@ -43,8 +43,8 @@ function Tiles({ cluster, health, buckets }) {
       ${health?.objects
         ? html`<${Tile} label="Objects" value=${count(objectCount(health.objects))} note=${buckets && `in ${plural(buckets.length, 'bucket')}`} />`
         : html`<${Tile} label="Buckets" value=${buckets?.length} />`}
-      <${Tile} label="Nodes up" value=${cluster && `${nodes.filter(node => node.up).length} of ${nodes.length}`}
-        note=${cluster && `${plural(disks.filter(disk => disk.state === 'up').length, 'disk')} in service`} />
+      <${Tile} label="Nodes up" value=${health && `${health.nodes.filter(node => node.state === 'up').length} of ${health.nodes.length}`}
+        note=${cluster && !cluster.statsError && `${plural(disks.filter(disk => disk.state === 'up').length, 'disk')} in service`} />
       <${Tile} label="Requests per second" value=${rate && count(rate.get.requests + rate.put.requests)}
         note=${rate && `${count(rate.get.requests)} reads · ${count(rate.put.requests)} writes`} />
     </div>`;
@@ -67,7 +67,7 @@ function BucketRows({ buckets, health }) {
 }
 
 const NODE_COLUMNS = [
-  { title: 'Node', cell: node => html`<span class="mono">${node.id}</span><small>${nodeAddress(node)}</small>` },
+  { title: 'Node', cell: node => html`${nodeAddress(node)}<small class="mono">${node.id}</small>` },
   { title: 'State', cell: node => html`<${StateBadge} state=${node.state} />` },
   { title: 'Disk space', cell: node => html`<${Usage} used=${node.used} size=${node.size} label="Disk space of ${node.id}" />` },
 ];
@@ -86,13 +86,23 @@ const JOB_COLUMNS = [
   { title: 'Progress', cell: job => html`<${JobProgress} job=${job} />` },
 ];
 
+const statesOf = report => JSON.stringify([report?.serving, report?.nodes.map(node => node.state)]);
+
+// The nodes are read more often than the objects. A report on the objects is shown only while it agrees with them.
+function agreeing(full, brief) {
+  if (!brief || (!full.data && brief.healthy) || (!full.error && statesOf(full.data) === statesOf(brief))) return full;
+  return { data: brief };
+}
+
 export function Overview() {
   const cluster = useLoad(loadNodes, [], { every: 2 });
   const states = cluster.data?.nodes.map(node => [node.state, node.disks.map(disk => disk.state)]);
-  const health = useLoad(signal => loadHealth({ signal }), [], { every: 15, when: JSON.stringify(states) });
+  const full = useLoad(signal => loadHealth({ signal }), [], { every: 15, when: JSON.stringify(states) + statesOf(cluster.data?.report) });
+  const health = agreeing(full, cluster.data?.report);
   const buckets = useLoad(listBuckets, [], { every: 15 });
   const jobs = useLoad(signal => loadJobs(true, signal), [], { every: 3 });
   if (buckets.error?.forbidden) return html`<${Page} title="Overview"><${OpenByName} /><//>`;
+  if ([0, 502, 503, 504].includes(cluster.error?.status)) return html`<${Page} title="Overview"><${Card}><${Failure} error=${cluster.error} /><//><//>`;
   const rates = cluster.data?.rates ?? [];
   const all = (view, text) => html`<a href=${href(view)}>${text}</a>`;
   const check = html`<${Button} onClick=${() => open(FullCheck)}>Full check<//>`;

@@ -10,8 +10,9 @@ import { Action, open } from '../parts/dialog.js';
 import { Field, parsePolicy } from '../parts/form.js';
 import { Loaded } from '../parts/states.js';
 
+const FIELDS = { desc: ['desc'], clusters: ['all'], buckets: ['buckets', 'perms'], groups: ['groups'], policy: ['policy'] };
 const uriOf = ({ name, provider }) => bucketOf(name, provider).uri;
-const groupsOf = text => (text ?? '').split(',').map(group => group.trim()).filter(Boolean);
+const groupsOf = text => (text ?? '').split('\n').map(group => group.trim()).filter(Boolean);
 const rulesOf = ({ buckets = [], perms }) => buckets.map((uri, i) => ({ uri, perm: perms[i] })).filter(rule => rule.uri);
 
 async function load() {
@@ -27,19 +28,24 @@ function EditRole({ role, uuid, buckets }) {
   const general = role?.clusters?.find(rule => rule.id === uuid)?.perm ?? '0';
   const [rows, setRows] = useState([...present, {}]);
 
-  function save(values) {
+  // The request replaces the role, so it is read again for the parts that were not edited.
+  async function save(values, _, edited) {
+    const current = role && await get(`authn/roles/${encode(role.name)}`);
     const body = {
       name: role?.name ?? values.name,
       desc: values.desc,
-      clusters: [{ id: uuid, perm: String(BigInt(values.all) | VIEW_CLUSTER) }, ...role?.clusters?.filter(rule => rule.id !== uuid) ?? []],
+      clusters: [{ id: uuid, perm: String(BigInt(values.all) | VIEW_CLUSTER) }, ...current?.clusters?.filter(rule => rule.id !== uuid) ?? []],
       buckets: [
         ...rulesOf(values).map(({ uri, perm }) => ({ bck: { ...known.get(uri), namespace: { uuid, name: '' } }, perm })),
-        ...role?.buckets?.filter(rule => !isHere(rule)) ?? [],
+        ...current?.buckets?.filter(rule => !isHere(rule)) ?? [],
       ],
       groups: groupsOf(values.groups),
       policy: parsePolicy(values.policy) ?? null, // an edit without this member keeps the policy
       replace: role && true,
     };
+    for (const [member, fields] of Object.entries(FIELDS)) {
+      if (role && !fields.some(name => edited.has(name))) body[member] = current[member];
+    }
     return role ? call('PUT', `authn/roles/${encode(role.name)}`, { body }) : call('POST', 'authn/roles', { body });
   }
 
@@ -67,7 +73,7 @@ function EditRole({ role, uuid, buckets }) {
       <div><${Button} icon="plus" onClick=${() => setRows([...rows, {}])}>Add a bucket<//></div>
       <div class="fields">
         <${Field} label="All other buckets" name="all" options=${level ? levels : [[general, describeAccess(general).label], ...levels]} value=${level?.[0]} />
-        <${Field} label="OpenID Connect groups" name="groups" placeholder="Separated by commas" value=${role?.groups?.join(', ')} />
+        <${Field} label="OpenID Connect groups" name="groups" rows="2" hint="One group per line." value=${role?.groups?.join('\n')} />
       </div>
       <${Field} label="Policy (optional)" name="policy" rows=${role?.policy ? 8 : 2} value=${role?.policy && JSON.stringify(role.policy, null, 2)} />
     <//>`;
@@ -97,7 +103,7 @@ export function Roles() {
   const columns = [
     { title: 'Role', class: 'fifth', cell: role => html`<strong><${Name} text=${role.name} /></strong><small><${Name} text=${role.desc} /></small>` },
     { title: 'Permissions', cell: grantsOf },
-    { title: 'Groups', class: 'optional', cell: role => html`<${Name} text=${role.groups?.join(', ') ?? ''} />` },
+    { title: 'Groups', class: 'optional', cell: role => role.groups?.map(group => html`<div><${Name} text=${group} /></div>`) },
     {
       title: 'Actions',
       class: 'bare actions',

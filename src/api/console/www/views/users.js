@@ -12,9 +12,9 @@ import { Check, Field } from '../parts/form.js';
 import { Icon } from '../parts/icon.js';
 import { Empty, Loaded } from '../parts/states.js';
 
-function save(user, { name, password, roles = [] }) {
+function save(user, { name, password, roles = [] }, edited) {
   if (!user) return call('POST', 'authn/users', { body: { id: name, pass: password, roles } });
-  return call('PUT', `authn/users/${encode(user.id)}`, { body: { pass: password, roles, replace: true } });
+  return call('PUT', `authn/users/${encode(user.id)}`, { body: { pass: password, ...(edited.has('roles') && { roles, replace: true }) } });
 }
 
 function commandOf(user, { name, password, roles = [] }) {
@@ -24,9 +24,9 @@ function commandOf(user, { name, password, roles = [] }) {
 
 function EditUser({ user }) {
   const roles = useLoad(() => get('authn/roles'), [], { once: true });
-  async function run(values) {
+  async function run(values, _, edited) {
     if (!roles.data) throw new Error('The roles have not been loaded.');
-    await save(user, values);
+    if (edited.size) await save(user, values, edited);
   }
   const checks = all => all.map(role => html`
     <${Check} name="roles[]" value=${role.name} checked=${user?.roles.some(held => held.name === role.name)}>

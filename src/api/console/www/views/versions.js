@@ -1,8 +1,9 @@
 // The versions of an object.
-import { html, useState } from '../vendor/preact.js';
+import { html } from '../vendor/preact.js';
 import { commands } from '../lib/commands.js';
 import { bytes, exactTime, plural } from '../lib/format.js';
 import { download } from '../lib/links.js';
+import { setPlace, usePlace } from '../lib/place.js';
 import { call, listVersions, restoreVersion } from '../lib/s3.js';
 import { useLoad } from '../lib/state.js';
 import { Badge, Button, Card, Notice, Pager, Table } from '../parts/basics.js';
@@ -27,8 +28,9 @@ const DeleteVersion = ({ bucket, version: { key, id, modified, size, deleted, la
   <//>`;
 
 export function Versions({ bucket, name }) {
-  const [markers, setMarkers] = useState([undefined]);
-  const page = useLoad(signal => listVersions(bucket, { prefix: name, markers: markers.at(-1), count: PAGE, signal }), [markers]);
+  const { trail = [undefined] } = usePlace();
+  const load = async signal => ({ ...await listVersions(bucket, { prefix: name, markers: trail.at(-1), count: PAGE, signal }), markers: trail });
+  const page = useLoad(load, [], { when: trail.length });
   const actions = version => html`
     ${!version.latest && !version.deleted && html`<${Button} icon="history" onClick=${() => open(Restore, { bucket, version })}>Restore<//>`}
     ${!version.deleted && html`
@@ -43,13 +45,13 @@ export function Versions({ bucket, name }) {
     { title: 'Size', class: 'number', cell: version => !version.deleted && bytes(version.size) },
     { title: 'Actions', class: 'bare actions', cell: actions },
   ];
-  function show({ entries, next }) {
+  function show({ entries, next, markers }) {
     const rows = entries.filter(version => version.key === name);
     if (!rows.length && markers.length === 1) return html`<${Empty} icon="history" title="This object has no versions" />`;
     const unversioned = rows.length === 1 && rows[0].id === 'null';
     return html`
       <${Table} label="Versions" columns=${columns} rows=${rows} />
-      <${Pager} page=${markers.length - 1} more=${next?.['key-marker'] === name} onPage=${number => setMarkers([...markers, next].slice(0, number + 1))}>
+      <${Pager} page=${markers.length - 1} more=${next?.['key-marker'] === name} onPage=${number => setPlace({ trail: [...markers, next].slice(0, number + 1) })}>
         ${unversioned ? 'Older versions are kept only while versioning is enabled in the bucket’s settings.' : plural(rows.length, 'version')}
       <//>`;
   }
