@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/hosts.h"
 #include "cli/priv.h"
 #include "cli/profile.h"
 #include "os/clock.h"
@@ -59,6 +60,7 @@ static int run(struct cli *c, const struct cli_args *a)
         if (!code)
                 code = run_with_role(c, a);
         cli__hint_bucket(c);
+        cli_hint_hosts(c);
         orlop_close(c->h);
         return cli__flush(code);
 }

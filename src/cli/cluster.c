@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "cli/hosts.h"
 #include "cli/keys.h"
 #include "cli/priv.h"
 #include "os/clock.h"
@@ -92,8 +93,8 @@ static void print_down(const struct status *s)
                 const json_t *m = json_array_get(members, i);
                 for (size_t k = 0; k < ARRAY_LEN(roles) && !json_is_true(json_object_get(m, "up")); k++)
                         if (cli__field(m, roles[k])[0])
-                                printf("  %-16s %-8s down since %s (node %s)\n", cli__field(m, roles[k]), roles[k],
-                                       cli__when((int64_t)cli__number(m, "down"), when), cli__field(m, "id"));
+                                printf("  %-16s %-8s down since %s (node %s) [%s]\n", cli__field(m, roles[k]), roles[k],
+                                       cli__when((int64_t)cli__number(m, "down"), when), cli__field(m, "id"), cli_host_of(m));
         }
 }
 
@@ -101,7 +102,8 @@ static void print_problems(const struct status *s)
 {
         const json_t *problems = json_object_get(s->health, "problems");
         for (size_t i = 0; i < json_array_size(problems); i++)
-                printf("problem    %s\n", json_string_value(json_array_get(problems, i)));
+                printf("problem    %s%s\n", json_string_value(json_array_get(problems, i)),
+                       cli_hosts_in(s->cli, json_string_value(json_array_get(problems, i))));
         if (json_array_size(problems) > 0)
                 printf("           \"orlop health\" shows which objects are affected\n");
 }
@@ -299,7 +301,8 @@ static void print_mountpaths(const struct cli *c, const char *node, const json_t
                                 jw_object_end(&w);
                                 printf("%s\n", buf_cstr(&b) ? buf_cstr(&b) : "");
                         } else {
-                                printf("%-16s %-9s %s\n", node, states[i].state, path ? path : "");
+                                /* Scripts take the rest of the line for the path. */
+                                printf("%-16s %-9s %s%s\n", node, states[i].state, path ? path : "", c->tty_out ? cli_hosts_in(c, node) : "");
                         }
                 }
         }

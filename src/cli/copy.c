@@ -262,13 +262,26 @@ static bool is_taken(struct download *d, const char *name, const char *file)
         return json_object_get(d->squeezed, file) || json_object_set_new_nocheck(d->squeezed, file, json_true()) != 0;
 }
 
-/* Links in the destination can lead two paths to one file. */
+/* Links in the destination can lead two paths to one file. A plain download claims only the paths that go through a link,
+ * so that its memory does not grow with the number of objects. */
 static bool claim_file(struct download *d, const char *uri, const char *path)
 {
+        bool all = d->t.several || d->t.remove;
+        AUTO_FREE char *top = cli__join(d->dest, ""), *root = top && !all ? cli__real_place(top) : NULL;
         AUTO_FREE char *real = cli__real_place(path);
-        if (real)
+        const char *why = real ? NULL : errno == ENOTDIR ? "a file has the name of its directory" : strerror(errno);
+        if (real && root && str_starts(str_of(real), str_of(root))) {
+                char twin[2 * ORLOP_OBJECT_MAX];
+                struct orlop_info info;
+                if (strcmp(real + strlen(root), path + strlen(top)) == 0)
+                        return true;
+                snprintf(twin, sizeof(twin), "%.*s%s", (int)d->cut, d->from.object, real + strlen(root));
+                if (orlop_head(d->cli->h, &d->from.bucket, twin, &info, NULL) != ORLOP_NOT_FOUND)
+                        why = "a link leads to the file of another object";
+        }
+        if (!why)
                 return cli__claim(&d->work, d->t.claims, uri, real);
-        cli__error("%s skipped: %s: %s", uri, path, strerror(errno));
+        cli__error("get %s: %s: %s, skipped", uri, why, path);
         cli__work_refused(&d->work);
         return false;
 }
@@ -277,7 +290,7 @@ static bool download_queue(struct download *d, const struct cli_item *item)
 {
         char uri[ORLOP_OBJECT_MAX + 256];
         orlop_uri_text(&d->from.bucket, item->from, uri, sizeof(uri));
-        if ((d->t.several || d->t.remove) && cli__basename(item->to)[0] && !claim_file(d, uri, item->to))
+        if ((d->t.several || d->found) && cli__basename(item->to)[0] && !claim_file(d, uri, item->to))
                 return true;
         return d->cli->dry ? would(&d->work, &d->t, uri, item->to) : cli__work_add(&d->work, item);
 }
@@ -602,7 +615,8 @@ int cli__run_put(struct cli *c, const struct cli_args *a)
 
 int cli__run_get(struct cli *c, const struct cli_args *a)
 {
-        return download(c, &(struct transfer){ .args = a }, a->pos[0], a->npos > 1 ? a->pos[1] : ".");
+        AUTO_JSON json_t *claims = json_object();
+        return download(c, &(struct transfer){ .args = a, .claims = claims }, a->pos[0], a->npos > 1 ? a->pos[1] : ".");
 }
 
 int cli__run_cat(struct cli *c, const struct cli_args *a)

@@ -1,4 +1,5 @@
 /* cli/etl.c: transformations next to the data: programs that the nodes run on objects as they are read (docs/etl.md). */
+#include "cli/hosts.h"
 #include "cli/priv.h"
 
 /* One call of /v1/etl…; the answer is dropped. */
@@ -114,7 +115,8 @@ int cli__run_etl_show(struct cli *c, const struct cli_args *a)
         printf("name      %s\n", a->pos[0]);
         print_command(json_object_get(doc, "init_msg"));
         json_array_foreach(health, i, one)
-                printf("%-9s %s\n", cli__field(one, "target_id"), cli__field(one, "health_status"));
+                printf("%-9s %s%s\n", cli__field(one, "target_id"), cli__field(one, "health_status"),
+                       cli_hosts_in(c, cli__field(one, "target_id")));
         json_array_foreach(json_object_get(doc, "obj_errors"), i, one)
                 printf("error     %s: %s\n", cli__field(one, "obj_name"), cli__field(one, "msg"));
         return CLI_OK;

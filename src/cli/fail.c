@@ -1,6 +1,7 @@
 /* cli/fail.c: what went wrong, and what to do about it. */
 #include <string.h>
 
+#include "cli/hosts.h"
 #include "cli/priv.h"
 #include "cli/suggest.h"
 
@@ -124,6 +125,25 @@ void cli__hint_bucket(const struct cli *c)
         free(uri);
 }
 
+/* ---- nodes in a message ---- */
+
+static _Atomic(char *) about_nodes; /* the first message of the server that may name some */
+
+static void note_nodes(const struct orlop_error *e)
+{
+        char *none = NULL, *copy = e->status == 409 || e->status >= 500 ? strdup(e->message) : NULL;
+        if (!atomic_compare_exchange_strong(&about_nodes, &none, copy))
+                free(copy);
+}
+
+void cli_hint_hosts(const struct cli *c)
+{
+        AUTO_FREE char *message = atomic_exchange(&about_nodes, NULL);
+        const char *hosts = cli__interrupted() ? "" : cli_hosts_in(c, message);
+        if (hosts[0])
+                cli__error("addresses:%s", hosts);
+}
+
 /* ---- calls, and the command line ---- */
 
 /* The message without a leading "URI: " that `what` already ends with. */
@@ -146,6 +166,7 @@ int cli__fail(const struct orlop_error *e, const char *fmt, ...)
         if (missing_again(e))
                 return CLI_NOT_FOUND;
         cli__error("%s: %s", what, e->message[0] ? without_subject(what, e->message) : orlop_code_text(e->code));
+        note_nodes(e);
         const char *hint = advice(e);
         if (hint)
                 cli__error("hint: %s", hint);

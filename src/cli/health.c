@@ -1,6 +1,7 @@
 /* cli/health.c: orlop health, and the parts of the health report that other commands show. */
 #include <inttypes.h>
 
+#include "cli/hosts.h"
 #include "cli/priv.h"
 #include "cli/replication.h"
 #include "os/clock.h"
@@ -39,9 +40,8 @@ static enum orlop_code read_report(struct cli *c, const char *without, const cha
 static void print_lines(const struct cli *c, const char *label, const json_t *lines)
 {
         for (size_t i = 0; i < json_array_size(lines) && !c->json && !c->quiet; i++) {
-                printf("%s: ", label);
-                printf("%s", json_string_value(json_array_get(lines, i)));
-                putchar('\n');
+                const char *line = json_string_value(json_array_get(lines, i));
+                printf("%s: %s%s\n", label, line, cli_hosts_in(c, line));
         }
 }
 

@@ -4,6 +4,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "cli/hosts.h"
 #include "cli/priv.h"
 #include "os/clock.h"
 
@@ -249,7 +250,7 @@ static void print_other_errors(struct cli *c, const struct cli_args *a, const ch
         json_object_foreach(nodes, node, snaps) {
                 const char *err = cli__field(json_array_get(snaps, 0), "err");
                 if (err[0] && !strstr(shown, err))
-                        cli__error("job %s on target %s: %s", id, node, err);
+                        cli__error("job %s on target %s: %s%s", id, node, err, cli_hosts_in(c, node));
         }
 }
 

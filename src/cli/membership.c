@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "cli/hosts.h"
 #include "cli/priv.h"
 #include "meta/rebalance.h"
 #include "os/clock.h"
@@ -510,7 +511,7 @@ static void status_text(struct cli *c, const struct moved *m, const char *state,
         cli__say(c, "%s: %s objects moved, %s%s%s\n", state, cli__count(m->objects, count), cli__bytes(m->bytes, bytes), m->err[0] ? "; " : "",
                  m->err);
         if (n)
-                cli__say(c, "waits for %s\n", buf_cstr(&names));
+                cli__say(c, "waits for %s%s\n", buf_cstr(&names), cli_hosts_in(c, buf_cstr(&names)));
         json_decref(cli__health_blockers(c));
 }
 

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "cli/hosts.h"
 #include "cli/priv.h"
 #include "os/clock.h"
 
@@ -19,6 +20,7 @@ struct view {
 struct row {
         const char *id, *kind, *url, *member, *label;
         char state[64];
+        const json_t *down; /* its member, if that is down */
         bool primary;
 };
 
@@ -114,7 +116,8 @@ static void each_down(const struct view *v, void (*fn)(void *arg, const struct r
                 if (json_is_true(json_object_get(m, "up")))
                         continue;
                 for (size_t k = 0; k < ARRAY_LEN(kinds); k++) {
-                        struct row r = { .id = cli__field(m, kinds[k]), .kind = kinds[k], .url = "", .member = cli__field(m, "id"), .label = cli__field(m, "label") };
+                        struct row r = { .id = cli__field(m, kinds[k]), .kind = kinds[k], .url = "", .down = m,
+                                         .member = cli__field(m, "id"), .label = cli__field(m, "label") };
                         if (!r.id[0])
                                 continue;
                         snprintf(r.state, sizeof(r.state), "down since %s", cli__when((int64_t)cli__number(m, "down"), when));
@@ -133,7 +136,10 @@ static void each_node(const struct view *v, void (*fn)(void *arg, const struct r
 static void row_text(void *arg, const struct row *r)
 {
         (void)arg;
-        printf("  %-16s %-8s %-28s %-28s %s%s%s\n", r->id, r->primary ? "primary" : r->kind, r->state, r->url, r->member, r->label[0] ? " " : "", r->label);
+        printf("  %-16s %-8s %-28s %-28s %s%s%s", r->id, r->primary ? "primary" : r->kind, r->state, r->url, r->member, r->label[0] ? " " : "", r->label);
+        if (r->down)
+                printf(" [%s]", cli_host_of(r->down));
+        putchar('\n');
 }
 
 static void row_members(struct json_w *w, const struct row *r)
@@ -143,6 +149,8 @@ static void row_members(struct json_w *w, const struct row *r)
         jw_bool(w, "primary", r->primary);
         jw_cstr(w, "state", r->state);
         jw_cstr(w, "url", r->url);
+        if (r->down)
+                jw_cstr(w, "address", cli_host_of(r->down));
         jw_cstr(w, "member", r->member);
         jw_cstr(w, "label", r->label);
 }

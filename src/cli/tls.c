@@ -1,6 +1,7 @@
 /* cli/tls.c: the certificates that nodes show to clients, and the authority that nodes believe among themselves. */
 #include <string.h>
 
+#include "cli/hosts.h"
 #include "cli/priv.h"
 #include "os/clock.h"
 
@@ -22,7 +23,8 @@ static int show_one(struct cli *c, const char *node)
                 json_object_set_new(cert, "node", json_string(node));
                 cli__json_line(cert);
         } else {
-                printf("%-16s %s, by %s%s%s\n", node, cli__field(cert, "valid"), cli__field(cert, "issued-by"), warning[0] ? ": " : "", warning);
+                printf("%-16s %s, by %s%s%s%s\n", node, cli__field(cert, "valid"), cli__field(cert, "issued-by"), warning[0] ? ": " : "", warning,
+                       cli_hosts_in(c, node));
         }
         if (error[0])
                 cli__error("%s: %s", node, error);
@@ -102,7 +104,8 @@ int cli__run_rotate_ca(struct cli *c, const struct cli_args *a)
         while (!code && changing && !cli__interrupted()) {
                 bool news = waits.n > 0 && !str_eq(buf_str(&waits), buf_str(&told));
                 if (news && clock_mono_ns() - since > TELL_AFTER_NS) {
-                        fprintf(stderr, "waiting for %s; the rotation continues if you interrupt this command\n", buf_cstr(&waits));
+                        fprintf(stderr, "waiting for %s; the rotation continues if you interrupt this command%s\n", buf_cstr(&waits),
+                                cli_hosts_in(c, buf_cstr(&waits)));
                         buf_clear(&told);
                         buf_adds(&told, buf_str(&waits));
                 }

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "cli/hosts.h"
 #include "cli/priv.h"
 #include "os/clock.h"
 
@@ -85,12 +86,12 @@ static void add(struct rates *sum, const struct rates *r)
         sum->full = MAX(sum->full, r->full);
 }
 
-static void print_row(const char *name, const struct rates *r)
+static void print_row(const char *name, const char *host, const struct rates *r)
 {
         char get[32], put[32], read[32], written[32];
-        printf("%-16s %9s %10s %8.2f  %9s %10s %8.2f  %7.0f %8.1f %4" PRIu64 "%% %4" PRIu64 "%%\n", name, cli__count((uint64_t)(r->get + 0.5), get),
+        printf("%-16s %9s %10s %8.2f  %9s %10s %8.2f  %7.0f %8.1f %4" PRIu64 "%% %4" PRIu64 "%%%s\n", name, cli__count((uint64_t)(r->get + 0.5), get),
                cli__bytes((uint64_t)r->get_bytes, read), r->get_ms, cli__count((uint64_t)(r->put + 0.5), put), cli__bytes((uint64_t)r->put_bytes, written), r->put_ms,
-               r->other, r->errors, r->busy, r->full);
+               r->other, r->errors, r->busy, r->full, host);
 }
 
 static void write_row(struct json_w *w, const char *name, const struct rates *r)
@@ -132,12 +133,12 @@ static void show(const struct cli *c, const struct reading *now, const struct re
                 if (c->json)
                         write_row(&w, id, &r);
                 else
-                        print_row(id, &r);
+                        print_row(id, c->tty_out ? cli_hosts_in(c, id) : "", &r);
         }
         if (c->json)
                 cli__json_end(&w);
         else if (json_object_size(now->targets) > 1)
-                print_row("all", &all);
+                print_row("all", "", &all);
         json_object_foreach(now->targets, id, stats)
         {
                 const char *wrong = cli__field(json_object_get(stats, "capacity"), "cs_err");

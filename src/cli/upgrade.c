@@ -1,6 +1,7 @@
 /* cli/upgrade.c: cluster upgrade status, cluster upgrade finish. */
 #include <inttypes.h>
 
+#include "cli/hosts.h"
 #include "cli/priv.h"
 
 static void print_status(const struct cli *c, const json_t *status)
@@ -17,8 +18,9 @@ static void print_status(const struct cli *c, const json_t *status)
         for (size_t i = 0; i < json_array_size(members); i++) {
                 const json_t *m = json_array_get(members, i);
                 bool up = json_is_true(json_object_get(m, "up")), old = cli__number(m, "feature_level") < supported;
-                cli__say(c, "  %-20s supports level %" PRIu64 "%s%s\n", cli__field(m, "id"), cli__number(m, "feature_level"),
-                         old ? ", not upgraded" : "", up ? "" : ", down");
+                cli__say(c, "  %-20s supports level %" PRIu64 "%s%s%s\n", cli__field(m, "id"), cli__number(m, "feature_level"),
+                         old ? ", not upgraded" : "", up ? "" : ", down",
+                         cli_hosts_in(c, cli__field(m, "id")));
                 ready = ready && up && !old;
         }
         if (finished)

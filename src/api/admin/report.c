@@ -38,6 +38,7 @@ struct report {
         unsigned targets_lost; /* down, not responding or with a disk down, and with objects that may be nowhere else */
         unsigned targets_left_out; /* by `without` */
         bool repairing;
+        bool serving; /* this node has a lease */
         int64_t delay_ns; /* until the copies of a target that is down are replaced */
         double rate; /* objects per second */
 };
@@ -199,6 +200,9 @@ static void add_nodes(struct report *r)
                                                           "uploads", (json_int_t)number(share, "uploads"),
                                                           "rebalance_due", json_is_true(json_object_get(share, "rebalance_due")),
                                                           "slices", add_slice_blocker(r, m, needs)));
+                if (m->host[0] != '\0')
+                        json_object_set_new(json_array_get(r->nodes, i), "address",
+                                            json_sprintf(str_find(str_of(m->host), ':') >= 0 ? "[%s]:%u" : "%s:%u", m->host, m->port));
                 r->targets_left_out += flow_is_listed(r->options->without, m->target);
                 json_t *known = !json_is_object(share) && may_store(r->snap, m) ? report_recall(r->api->counts, m->target) : NULL;
                 json_array_append_new(r->recalled, known != NULL ? known : json_null());
@@ -208,7 +212,8 @@ static void add_nodes(struct report *r)
                         add_silent_node(r, m);
         }
         add_only_witness(r);
-        if (!cluster_has_lease(r->api->node->cluster, clock_mono_ns()))
+        r->serving = cluster_has_lease(r->api->node->cluster, clock_mono_ns());
+        if (!r->serving)
                 say(r->problems, "this node has no contact with a primary and serves no requests: start the proxies that are down");
         if (r->snap->earlier_count >= CLUSTER_EARLIER_MAX)
                 say(r->blockers, "the rebalance of %u membership changes is not complete: a node that has been started can stay down "
@@ -419,6 +424,8 @@ struct err *report_build(struct api *a, const struct snapshot *s, const struct r
         *ret = json_pack("{s:b, s:s?, s:O, s:O, s:O, s:O, s:O, s:O, s:o}", "healthy", json_array_size(problems) == 0, "without", o->without,
                          "problems", problems, "notes", notes, "nodes", nodes, "disks_down", disks, "objects", totals, "buckets", buckets,
                          "repair", repair_of(&r));
+        if (*ret != NULL)
+                json_object_set_new(*ret, "serving", json_boolean(r.serving));
         if (*ret != NULL && majority != NULL)
                 json_object_set(*ret, "majority", majority);
         if (*ret != NULL && replication != NULL)

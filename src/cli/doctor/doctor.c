@@ -5,6 +5,7 @@
 
 #include "cli/doctor/bundle.h"
 #include "cli/doctor/checks.h"
+#include "cli/hosts.h"
 #include "os/clock.h"
 #include "os/file.h"
 #include "os/machine.h"
@@ -109,8 +110,9 @@ static void print_findings(const struct run *r, const json_t *findings, const un
         for (size_t i = 0; i < json_array_size(findings); i++) {
                 const json_t *f = json_array_get(findings, i);
                 const char *node = cli__field(f, "node");
-                printf("%s [%s] %s%s%s%s\n", cli__field(f, "level"), cli__field(f, "check"), node[0] != '\0' ? "node " : "", node,
-                       node[0] != '\0' ? ": " : "", cli__field(f, "message"));
+                printf("%s [%s] %s%s%s%s%s\n", cli__field(f, "level"), cli__field(f, "check"), node[0] != '\0' ? "node " : "", node,
+                       node[0] != '\0' ? ": " : "", cli__field(f, "message"),
+                       json_object_get(r->documents, "machines") ? cli_hosts_in(r->cli, node[0] != '\0' ? node : cli__field(f, "message")) : "");
                 printf("    %s\n", cli__field(f, "advice"));
         }
         const json_t *nodes = json_object_get(json_object_get(r->documents, "machines"), "nodes");
