@@ -60,7 +60,10 @@ static int run(struct cli *c, const struct cli_args *a)
         if (!code)
                 code = run_with_role(c, a);
         cli__hint_bucket(c);
-        cli_hint_hosts(c);
+        AUTO_FREE char *message = cli_take_node_error();
+        const char *hosts = cli__interrupted() ? "" : cli_hosts_in(c, message);
+        if (hosts[0])
+                cli__error("addresses:%s", hosts);
         orlop_close(c->h);
         return cli__flush(code);
 }

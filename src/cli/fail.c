@@ -137,12 +137,9 @@ static void note_nodes(const struct orlop_error *e)
                 free(copy);
 }
 
-void cli_hint_hosts(const struct cli *c)
+char *cli_take_node_error(void)
 {
-        AUTO_FREE char *message = atomic_exchange(&about_nodes, NULL);
-        const char *hosts = cli__interrupted() ? "" : cli_hosts_in(c, message);
-        if (hosts[0])
-                cli__error("addresses:%s", hosts);
+        return atomic_exchange(&about_nodes, NULL);
 }
 
 /* ---- calls, and the command line ---- */

@@ -12,7 +12,7 @@ const char *cli_host_of(const json_t *member);
 /* " [ID is at host:port]" for the nodes, proxies and targets that a text names; " [host:port]" if the text is only an ID.
  * "" if there are none, or the user may not see the cluster. The first call reads the members. */
 const char *cli_hosts_in(const struct cli *c, const char *text);
-/* Prints the addresses of the nodes that an error of this run has named (fail.c). */
-void cli_hint_hosts(const struct cli *c);
+/* The first error of this run that may name nodes, or null (fail.c). The caller frees it. */
+char *cli_take_node_error(void);
 
 #endif
