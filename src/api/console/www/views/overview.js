@@ -90,6 +90,7 @@ const statesOf = report => JSON.stringify([report?.serving, report?.nodes.map(no
 
 // The nodes are read more often than the objects. A report on the objects is shown only while it agrees with them.
 function agreeing(full, brief) {
+  if (brief?.serving === false) return { data: brief };
   if (!brief || (!full.data && brief.healthy) || (!full.error && statesOf(full.data) === statesOf(brief))) return full;
   return { data: brief };
 }
@@ -112,10 +113,11 @@ export function Overview() {
       ${cluster.data?.statsError && html`<${Notice} tone="warn">Disk space and rates are not available: ${cluster.data.statsError.message}<//>`}
       <${Tiles} cluster=${cluster.data} health=${health.data} buckets=${buckets.data} />
       <div class="columns">
-        <${Card} title="Throughput">
-          <${Chart} label="Throughput" rates=${rates} field="bytes" format=${n => `${bytes(n)}/s`} base=${1024} least=${2048} />
-        <//>
-        <${Card} title="Average latency"><${Chart} label="Latency" rates=${rates} field="ms" format=${milliseconds} base=${10} least=${1} /><//>
+        ${!cluster.data?.statsError && html`
+          <${Card} title="Throughput">
+            <${Chart} label="Throughput" rates=${rates} field="bytes" format=${n => `${bytes(n)}/s`} base=${1024} least=${2048} />
+          <//>
+          <${Card} title="Average latency"><${Chart} label="Latency" rates=${rates} field="ms" format=${milliseconds} base=${10} least=${1} /><//>`}
         <${Card} title="Buckets" flush actions=${all('buckets', 'All buckets')}>
           <${Loaded} result=${buckets}>${data => html`<${BucketRows} buckets=${data} health=${health.data} />`}<//>
         <//>
