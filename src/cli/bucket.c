@@ -195,6 +195,16 @@ static bool count_one(void *arg, const struct orlop_entry *e)
         return false;
 }
 
+/* Listing versions is a permission of its own, which a bucket that never had versioning must not require. */
+static bool may_have_versions(struct cli *c, const struct orlop_bucket *b)
+{
+        AUTO_FREE char *text = NULL;
+        AUTO_JSON json_t *props = NULL;
+        if (!orlop_bucket_props(c->h, b, &text, NULL))
+                err_free(json_parse(str_of(text), SIZE_MAX, &props));
+        return !props || cli__field(props, "versions")[0];
+}
+
 /* A bucket with objects goes only when asked for twice: --force, or "y" at the terminal. */
 static int may_destroy(struct cli *c, const struct cli_args *a, const struct orlop_bucket *b)
 {
@@ -204,11 +214,8 @@ static int may_destroy(struct cli *c, const struct cli_args *a, const struct orl
         if ((cli_has(a, "force") && !c->dry) || strcmp(b->provider, "ais") != 0) /* the cluster does not destroy what lies in a cloud */
                 return CLI_OK;
         enum orlop_code code = orlop_list(c->h, b, "", NULL, ORLOP_LIST_RECURSIVE, count_one, &s, &e);
-        if (!code) {
+        if (!code && may_have_versions(c, b))
                 code = cli__each_version(c, b, "", count_version, &s, &e);
-                if (code == ORLOP_INVALID || code == ORLOP_UNSUPPORTED || code == ORLOP_NOT_FOUND) /* no version history there */
-                        code = ORLOP_OK;
-        }
         if (code && s.objects + s.versions == 0)
                 return cli__fail(&e, "remove %s", text_of(b, uri));
         if (s.objects + s.versions == 0 || cli_has(a, "force"))
