@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "cli/guard.h"
+#include "cli/output.h"
 #include "cli/pattern.h"
 #include "cli/priv.h"
 #include "os/clock.h"
@@ -391,6 +392,8 @@ static int download_one(struct download *d, const struct orlop_get_options *o, c
         AUTO_FREE char *path = into ? cli__join(dest, base) : strdup(dest);
         if (!path)
                 return cli__fail_err(err_static(ERR_NO_MEMORY));
+        if (into && cli_output_is_special(path) && !cli__is_dir(path)) /* the data would be stored nowhere */
+                return cli__fail_err(err_new(ERR_EXISTS, "%s is not a regular file; to write into it, name it as the destination", path));
         d->options = o;
         atomic_fetch_add(&d->work.progress.total, 1);
         struct cli_item item = { .from = d->from.object, .to = path };
