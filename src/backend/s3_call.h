@@ -8,7 +8,7 @@
 #include "net/http_client.h"
 #include "net/http_parse.h"
 
-#define BACKEND_S3_HEADERS_MAX 64u
+#define BACKEND_S3_HEADERS_MAX 256u
 
 struct backend_s3_call {
         const char *method;
@@ -19,6 +19,7 @@ struct backend_s3_call {
         struct str body;                     /* or */
         const struct backend_source *source; /* a range of this, which only this thread reads; the caller sees to a checksum */
         uint64_t offset, length;
+        bool accept_gzip; /* an object that is stored compressed is sent as it is stored */
         bool once;        /* it is not retried */
         const char *root; /* not null, and not `once`: the response is a document with this root */
         const struct xml_node **ret_xml;
@@ -27,5 +28,9 @@ struct backend_s3_call {
 /* Returns a response of status 2xx, which the caller closes. A bucket without a name means the service itself. */
 MUST_CHECK struct err *backend_s3_call(struct backends *be, const struct bucket *b, const struct backend_s3_call *rq, struct arena *a,
                                        struct http_reply **ret);
+
+/* The region for which requests about this bucket are signed, in the arena. */
+MUST_CHECK struct err *backend_s3_region(struct backends *be, const struct bucket *b,
+                                         struct arena *a, struct str *ret);
 
 #endif

@@ -382,6 +382,7 @@ static const struct cli_option backup_restore_options[] = {
         { 0, "overwrite", NULL, "replace objects that have changed since the backup", CLI_NOTHING },
         { 0, "state", NULL, "also restore the cluster's configuration, users and keys", CLI_NOTHING },
         OPT_DRY_RUN,
+        { 0, "settings", NULL, "give existing buckets the saved settings, even if they have objects", CLI_NOTHING },
         OPT_S3_ENDPOINT,
         OPT_JOBS,
         OPT_PROGRESS,
@@ -397,6 +398,7 @@ static const struct cli_option import_options[] = {
         { 0, "old-url", "URL,...", "the URLs by which earlier runs reached the same source", CLI_NOTHING },
         { 0, "no-encryption", NULL, "do not carry over the source's server-side encryption", CLI_NOTHING },
         OPT_DRY_RUN,
+        { 0, "allow-loss", NULL, "let --delete and --final delete locked versions, or most of a bucket or of the users", CLI_NOTHING },
         OPT_JOBS,
         OPT_PROGRESS,
         { 0 },
@@ -893,7 +895,7 @@ static const struct cli_command commands[] = {
           .details = "Restores the named buckets, or all buckets of the newest backup, into this or another cluster.\n"
                      "Missing buckets are created with their saved properties. An object that has changed since the backup\n"
                      "is kept unless you give --overwrite.\n"
-                     "Exit code 4: some objects were kept, or are damaged in the backup.",
+                     "Exit code 4: the result differs from the backup, as the output says.",
           .examples = "  orlop restore /backups/orlop ais://train=ais://train-old --at 2026-12-24T00:00:00Z\n"
                       "  orlop --endpoint http://other:8080 restore /backups/orlop --state",
           .options = backup_restore_options, .min_args = 1, .max_args = 10000, .complete = CLI_DIR, .run = cli__run_restore },
@@ -944,6 +946,12 @@ static const struct cli_command commands[] = {
                      "replication goes on until you remove it.",
           .examples = "  orlop replication demote ais://data --force",
           .options = demote_options, .min_args = 1, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_replication_demote },
+        { .name = "replication failback", .synopsis = "BUCKET s3://BUCKET", .summary = "return a promoted bucket to its former source",
+          .details = "Run it at the promoted site. It merges the writes and deletes of both sites, lists conflicts, makes the\n"
+                     "former source writable, and restores the original replication. Both buckets are read-only meanwhile.",
+          .examples = "  orlop replication failback ais://data s3://data --aws-profile site-a --dry-run",
+          .options = cli__replication_failback_options, .min_args = 2, .max_args = 2, .complete = CLI_BUCKET,
+          .run = cli__run_replication_failback },
         { .name = "login", .synopsis = "[USER]", .summary = "get a bearer token with a password or through OpenID Connect",
           .section = "Users and credentials",
           .details = "Prints the token. Its permissions follow the user's roles. Treat it as a password.\n"

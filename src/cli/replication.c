@@ -8,13 +8,38 @@
 #define PROGRESS_EVERY_NS (5 * NS_PER_SEC)
 
 const struct cli_option cli__replication_set_options[] = {
-        { 0, "aws-profile", "NAME", "the nodes' AWS profile with the destination's endpoint and keys (default: the nodes' own credentials)", CLI_NOTHING },
+        { 0, "aws-profile", "NAME",
+          "the nodes' AWS profile with the destination's endpoint and keys (default: the nodes' "
+          "own credentials)",
+          CLI_NOTHING },
         { 0, "prefix", "TEXT", "only names with this prefix; may be repeated", CLI_NOTHING },
-        { 0, "tag", "KEY=VALUE", "only versions with this tag; if repeated, with all of them", CLI_NOTHING },
+        { 0, "tag", "KEY=VALUE", "only versions with this tag; if repeated, with all of them",
+          CLI_NOTHING },
         { 0, "no-deletes", NULL, "do not replicate deletes or delete markers", CLI_NOTHING },
         { 0, "no-existing", NULL, "only versions that are written from now on", CLI_NOTHING },
         { 0, "bandwidth", "SIZE", "maximum bytes per second, for all nodes together", CLI_NOTHING },
-        { 0, "max-backlog", "N", "changes that a target queues before it falls back to comparing the bucket (default 500000)", CLI_NOTHING },
+        { 0, "max-backlog", "N",
+          "changes that a target queues before it falls back to comparing the bucket (default "
+          "500000)",
+          CLI_NOTHING },
+        { 0, "no-settings", NULL, "do not replicate the bucket's settings to an Orlop destination",
+          CLI_NOTHING },
+        { 0, "users", NULL,
+          "also replicate the cluster's users, roles and access keys, and the bucket's owner",
+          CLI_NOTHING },
+        { 0, "allow-loss", NULL,
+          "start even if that destroys locked versions, writes after a promotion, or most of the "
+          "destination",
+          CLI_NOTHING },
+        { 0 },
+};
+const struct cli_option cli__replication_failback_options[] = {
+        { 0, "aws-profile", "NAME",
+          "the nodes' AWS profile with the endpoint and keys of the former source", CLI_NOTHING },
+        { 0, "dry-run", NULL, "only print what would be done", CLI_NOTHING },
+        { 0, "allow-loss", NULL,
+          "accept a rebuilt bucket that has another name, or that would lose most of its versions",
+          CLI_NOTHING },
         { 0 },
 };
 
@@ -36,20 +61,34 @@ static int act(struct cli *c, const struct cli_args *a, const char *method, cons
 
 /* ---- changes ---- */
 
-static struct err *write_wish(const struct cli_args *a, struct json_w *w)
+static struct err *write_destination(const struct cli_args *a, struct json_w *w)
 {
-        struct str destination = str_of(a->pos[1]), bucket = str_skip(destination, sizeof("s3://") - 1);
-        const char *text;
-        uint64_t bandwidth, backlog;
+        struct str destination = str_of(a->pos[1]),
+                   bucket = str_skip(destination, sizeof("s3://") - 1);
         bucket.n -= str_ends(bucket, STR("/"));
         if (!str_starts(destination, STR("s3://")) || bucket.n == 0 || str_find(bucket, '/') >= 0)
-                return err_new(ERR_INVALID, "%s: expected s3://BUCKET as the destination, also in an Orlop cluster; --aws-profile says where it is", a->pos[1]);
-        TRY(cli_opt_size(a, "bandwidth", 0, &bandwidth));
-        TRY(cli_opt_number(a, "max-backlog", 1, INT64_MAX, 0, &backlog));
+                return err_new(ERR_INVALID,
+                               "%s: expected s3://BUCKET as the destination, also in an Orlop "
+                               "cluster; --aws-profile says where it is",
+                               a->pos[1]);
         jw_object(w, NULL);
         jw_str(w, "bucket", bucket);
         if (cli_has(a, "aws-profile"))
                 jw_cstr(w, "profile", cli_opt(a, "aws-profile"));
+        return NULL;
+}
+
+static struct err *write_wish(const struct cli_args *a, struct json_w *w)
+{
+        const char *text;
+        uint64_t bandwidth, backlog;
+        TRY(write_destination(a, w));
+        TRY(cli_opt_size(a, "bandwidth", 0, &bandwidth));
+        TRY(cli_opt_number(a, "max-backlog", 1, INT64_MAX, 0, &backlog));
+        if (cli_has(a, "no-settings"))
+                jw_bool(w, "settings", false);
+        if (cli_has(a, "users"))
+                jw_bool(w, "users", true);
         jw_array(w, "prefixes");
         for (unsigned i = 0; (text = cli_opt_nth(a, "prefix", i)) != NULL; i++)
                 jw_cstr(w, NULL, text);
@@ -81,15 +120,137 @@ static int change(struct cli *c, const struct cli_args *a, const char *method, c
         return code;
 }
 
+static void print_difference(const struct cli *c, const json_t *d)
+{
+        if (c->json)
+                cli__json_line(d);
+        else
+                cli__say(c, "%-10s %s%s%s\n", cli__field(d, "kind"), cli__field(d, "name"),
+                         cli__field(d, "error")[0] != '\0' ? ": " : "", cli__field(d, "error"));
+}
+
+/* Sends the request for one step, and replaces its `state` with the response. */
+static int take_step(struct cli *c, const struct cli_args *a, const char *action, json_t *request,
+                     int64_t *shown)
+{
+        AUTO_FREE char *value = json_dumps(request, JSON_COMPACT);
+        json_t *state = NULL, *d;
+        char count[32];
+        size_t i;
+        int code = cli__interrupted() ? CLI_INTERRUPTED : act(c, a, "POST", action, value, &state);
+        if (code)
+                return code;
+        json_array_foreach (json_object_get(state, "differences"), i, d)
+                print_difference(c, d);
+        json_object_del(state, "differences");
+        const json_t *pass = json_object_get(state, "pass");
+        if (!c->quiet && clock_mono_ns() - *shown > PROGRESS_EVERY_NS) {
+                fprintf(stderr, "%s: %s names compared\n",
+                        pass != NULL ? cli__field(state, "step") : action,
+                        cli__count(cli__number(pass != NULL ? pass : state, "compared"), count));
+                *shown = clock_mono_ns();
+        }
+        json_object_set_new(request, "state", state);
+        return CLI_OK;
+}
+
+/* Whether every node knows the actions "survey" and "confirm". */
+static int is_upgraded(struct cli *c, bool *ret)
+{
+        AUTO_JSON json_t *status = NULL;
+        int code = cli__get_json(c, "/v1/orlop/upgrade", NULL, NULL, NULL, &status);
+        *ret = cli__number(status, "feature_level") >= 7;
+        return code;
+}
+
 int cli__run_replication_set(struct cli *c, const struct cli_args *a)
 {
-        AUTO_BUF struct buf value = BUF_INIT;
+        AUTO_BUF struct buf text = BUF_INIT;
+        AUTO_JSON json_t *request = NULL;
+        int64_t shown = clock_mono_ns();
         struct json_w w;
-        jw_init(&w, &value, false);
+        bool upgraded;
+        jw_init(&w, &text, false);
         struct err *e = write_wish(a, &w);
+        if (e == NULL)
+                e = json_parse(buf_str(&text), SIZE_MAX, &request);
         if (e != NULL)
                 return cli__usage(a, e);
-        return change(c, a, "PUT", "set-replication", buf_cstr(&value), "set", "replication is set; orlop replication show has its progress");
+        /* The server would make the survey itself, but in one long request. */
+        int code = is_upgraded(c, &upgraded);
+        for (bool more = upgraded && !cli_has(a, "allow-loss"); !code && more;) {
+                code = take_step(c, a, "survey", request, &shown);
+                more = json_object_get(json_object_get(request, "state"), "next") != NULL;
+        }
+        if (code)
+                return code;
+        const json_t *survey = json_object_get(request, "state");
+        if (cli__number(survey, "destroyed") > 0)
+                cli__error("%llu of %llu versions at the destination will be deleted or replaced",
+                           (unsigned long long)cli__number(survey, "destroyed"),
+                           (unsigned long long)cli__number(survey, "total"));
+        if (cli_has(a, "allow-loss") || cli__number(survey, "compared") > 0)
+                json_object_set(request, "allow_loss", json_true());
+        AUTO_FREE char *value = json_dumps(request, JSON_COMPACT);
+        return change(c, a, "PUT", "set-replication", value, "set",
+                      "replication is set; orlop replication show has its progress");
+}
+
+static void print_failback(struct cli *c, const struct cli_args *a, const json_t *state)
+{
+        static const char *const names[] = { "copied", "updated", "deleted", "kept", "conflicts" };
+        bool dry = cli_has(a, "dry-run");
+        AUTO_JSON json_t *summary =
+                json_pack("{s:s, s:b}", "command", "replication failback", "dry_run", dry);
+        char text[ARRAY_LEN(names)][32];
+        const char *n[ARRAY_LEN(names)];
+        for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+                uint64_t count = cli__number(json_object_get(state, "counts"), names[i]);
+                json_object_set_new(summary, names[i], json_integer((json_int_t)count));
+                n[i] = cli__count(count, text[i]);
+        }
+        if (c->json)
+                cli__json_line(summary);
+        cli__say(c,
+                 "%sversions at the other site: %s copied, %s updated, %s deleted, %s of its own "
+                 "kept; names in conflict: %s\n",
+                 dry ? "dry run; " : "", n[0], n[1], n[2], n[3], n[4]);
+        if (!dry)
+                cli__say(c, "The other site takes writes, and this bucket is read-only: point the "
+                            "clients there.\n");
+        if (!json_is_true(json_object_get(state, "replicates")))
+                cli__error("the former replication is not known: run orlop replication set at the "
+                           "other site afterwards");
+}
+
+int cli__run_replication_failback(struct cli *c, const struct cli_args *a)
+{
+        AUTO_BUF struct buf text = BUF_INIT;
+        AUTO_JSON json_t *request = NULL;
+        int64_t shown = clock_mono_ns();
+        struct json_w w;
+        jw_init(&w, &text, false);
+        struct err *e = write_destination(a, &w);
+        if (e != NULL)
+                return cli__usage(a, e);
+        jw_object(&w, "state");
+        jw_bool(&w, "dry_run", cli_has(a, "dry-run"));
+        jw_bool(&w, "allow_loss", cli_has(a, "allow-loss"));
+        jw_object_end(&w);
+        jw_object_end(&w);
+        e = json_parse(buf_str(&text), SIZE_MAX, &request);
+        int code = e != NULL ? cli__fail_err(e) : CLI_OK;
+        const char *step = "";
+        while (!code && strcmp(step, "done") != 0) {
+                code = take_step(c, a, "failback", request, &shown);
+                step = cli__field(json_object_get(request, "state"), "step");
+        }
+        if (!code)
+                print_failback(c, a, json_object_get(request, "state"));
+        else if (step[0] != '\0' && strcmp(step, "plan") != 0)
+                cli__error("the failback is incomplete, and both buckets may be read-only: run it "
+                           "again, or take writes here with orlop replication promote");
+        return code;
 }
 
 int cli__run_replication_rm(struct cli *c, const struct cli_args *a)
@@ -171,6 +332,8 @@ static void print_details(const json_t *row)
                 printf(", existing objects: %s, deletes: %s, deletes of versions: %s%s\n", yes_no(rule, "existing"), yes_no(rule, "deletes"),
                        yes_no(rule, "version_deletes"), json_is_true(json_object_get(rule, "enabled")) ? "" : " (disabled)");
         }
+        printf("follows:   bucket settings: %s, users: %s\n", yes_no(row, "settings"),
+               yes_no(row, "users"));
         if (cli__number(row, "bandwidth") > 0)
                 printf("bandwidth: %s/s\n", cli__bytes(cli__number(row, "bandwidth"), text));
         if (json_is_true(json_object_get(row, "comparing")))
@@ -194,6 +357,9 @@ int cli__run_replication_show(struct cli *c, const struct cli_args *a)
                         cli__json_line(row);
                 else if (text && a->npos > 0)
                         print_details(row);
+                if (cli__field(row, "warning")[0] != '\0')
+                        cli__say(c, "warning:   %s: %s\n", cli__field(row, "bucket"),
+                                 cli__field(row, "warning"));
                 if (cli__field(row, "error")[0] == '\0')
                         continue;
                 cli__say(c, "error:     %s: %s\n", cli__field(row, "bucket"), cli__field(row, "error"));
@@ -211,6 +377,24 @@ static void print_waiting(const char *prefix, const json_t *row)
         fprintf(stderr, "%s%s\n", cli__field(row, "error")[0] != '\0' ? "; " : "", cli__field(row, "error"));
 }
 
+/* Has the settings sent now. If the destination does not respond, the row gets the state "failing". */
+static int confirm(struct cli *c, const struct cli_args *a, json_t *row)
+{
+        AUTO_JSON json_t *response = NULL;
+        bool upgraded;
+        json_t *d;
+        size_t i;
+        int code = is_upgraded(c, &upgraded);
+        if (!code && upgraded)
+                code = act(c, a, "POST", "confirm", NULL, &response);
+        json_array_foreach (json_object_get(response, "differences"), i, d)
+                cli__error("%s is not replicated: %s", cli__field(d, "name"),
+                           cli__field(d, "error"));
+        if (json_object_set(row, "error", json_object_get(response, "error")) == 0)
+                json_object_set_new(row, "state", json_string("failing"));
+        return code;
+}
+
 int cli__run_replication_wait(struct cli *c, const struct cli_args *a)
 {
         int64_t began = clock_mono_ns(), shown = began, limit;
@@ -220,7 +404,9 @@ int cli__run_replication_wait(struct cli *c, const struct cli_args *a)
         for (; !cli__interrupted(); clock_sleep_ns(POLL_NS)) {
                 AUTO_JSON json_t *rows = NULL;
                 int code = act(c, a, "GET", NULL, NULL, &rows);
-                const json_t *row = json_array_get(rows, 0);
+                json_t *row = json_array_get(rows, 0);
+                if (!code && strcmp(cli__field(row, "state"), "current") == 0)
+                        code = confirm(c, a, row);
                 if (code)
                         return code;
                 if (!is_source(row))
@@ -243,15 +429,6 @@ int cli__run_replication_wait(struct cli *c, const struct cli_args *a)
 
 /* ---- verify ---- */
 
-static void print_difference(const struct cli *c, const json_t *d)
-{
-        if (c->json)
-                cli__json_line(d);
-        else
-                cli__say(c, "%-10s %s%s%s\n", cli__field(d, "kind"), cli__field(d, "name"), cli__field(d, "error")[0] != '\0' ? ": " : "",
-                         cli__field(d, "error"));
-}
-
 int cli__run_replication_verify(struct cli *c, const struct cli_args *a)
 {
         AUTO_JSON json_t *page = NULL, *summary = NULL;
@@ -269,6 +446,16 @@ int cli__run_replication_verify(struct cli *c, const struct cli_args *a)
                 const json_t *differences = json_object_get(page, "differences");
                 for (size_t i = 0; i < json_array_size(differences); i++)
                         print_difference(c, json_array_get(differences, i));
+                const json_t *settings = json_object_get(page, "settings");
+                for (size_t i = 0; i < json_array_size(settings); i++) {
+                        const json_t *d = json_array_get(settings, i);
+                        bool note = strcmp(cli__field(d, "kind"), "note") == 0;
+                        if (!note)
+                                print_difference(c, d);
+                        else if (!c->quiet)
+                                cli__error("%s: %s", cli__field(d, "name"), cli__field(d, "error"));
+                        different += !note;
+                }
                 compared += cli__number(page, "compared");
                 different += json_array_size(differences);
                 if (!c->quiet && clock_mono_ns() - shown > PROGRESS_EVERY_NS) {
@@ -279,7 +466,10 @@ int cli__run_replication_verify(struct cli *c, const struct cli_args *a)
         summary = json_pack("{s:I, s:I}", "compared", (json_int_t)compared, "different", (json_int_t)different);
         if (c->json)
                 cli__json_line(summary);
-        cli__say(c, "%s names compared, %s differ%s\n", cli__count(compared, counts[0]), cli__count(different, counts[1]),
-                 different > 0 ? "; if that remains after orlop replication wait, run orlop replication resync" : "");
+        cli__say(c, "%s names compared, %s differ%s\n", cli__count(compared, counts[0]),
+                 cli__count(different, counts[1]),
+                 different > 0 ? "; if that remains after orlop replication wait, orlop "
+                                 "replication resync repairs objects, and deletes the extra ones"
+                               : "");
         return different > 0 ? CLI_FAILED : CLI_OK;
 }

@@ -13,6 +13,15 @@ void api__backup_record(struct json_w *w, struct str name, const struct obj_meta
 /* The packed pairs of what api__backup_record() wrote; in the arena. MALFORMED. */
 MUST_CHECK struct err *api__backup_pairs(struct arena *a, const json_t *custom, struct str *ret);
 
+/* Whether this cluster can decrypt a version with this metadata, unless the key is a customer's. INVALID. */
+MUST_CHECK struct err *api__backup_check_key(struct node *n, struct str custom);
+/* Whether another service decides the settings, version IDs and dates of this bucket. */
+static inline bool api__backup_is_foreign(const struct bck *b)
+{
+        return bck_is_remote(b);
+}
+/* The action "backup-settings". */
+api_handler_fn api__backup_settings;
 /* /v1/orlop/state: both ways. */
 api_handler_fn api__backup_state_get, api__backup_state_put;
 

@@ -164,7 +164,7 @@ static struct err *create(struct api_req *r)
         TRY(api_value(r, fields, ARRAY_LEN(fields), "backup-create", &doc));
         if (doc.props == NULL)
                 return err_new(ERR_INVALID, "backup-create: props are missing");
-        if (bck_is_remote(&r->bck))
+        if (api__backup_is_foreign(&r->bck))
                 return err_new(ERR_INVALID,
                                "backup-create: cannot create a cloud bucket");
         TRY(bucket_from_json(doc.props, &r->bck, &b));
@@ -201,5 +201,7 @@ const struct api_route api_routes_backup[] = {
           create },
         { HTTP_POST, "buckets", "backup-suspend", NEED_ENVELOPE | NEED_PRIMARY | NEED_BUCKET, 0,
           suspend },
+        { HTTP_POST, "buckets", "backup-settings", NEED_ENVELOPE | NEED_PRIMARY | NEED_BUCKET_NAME,
+          0, api__backup_settings },
         { HTTP_GET, NULL, NULL, NEED_NONE, 0, NULL },
 };

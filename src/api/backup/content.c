@@ -10,6 +10,7 @@
 #include "api/request/reply.h"
 #include "api/route.h"
 #include "flow/object/versions.h"
+#include "flow/site/version.h"
 
 #define LINE_MAX_BYTES ((size_t)256 << 10) /* records have at most 72 KiB, escapes apart */
 
@@ -93,7 +94,9 @@ static struct err *read_stored(struct api_req *r)
 struct writing {
         struct api_req *r;
         struct buf line;
-        struct flow_put *put; /* null: the line is not complete */
+        bool begun;           /* the line is complete */
+        struct flow_put *put; /* null: no data is stored */
+        struct obj_meta as;
 };
 
 static struct err *begin(struct writing *v)
@@ -128,14 +131,26 @@ static struct err *begin(struct writing *v)
         }
         if (absent)
                 o.cond.kind = COND_ABSENT;
-        return flow_put_begin(r->node, r->bucket, r->object, &o, &v->put);
+        TRY(api__backup_check_key(r->node, o.custom));
+        v->begun = true;
+        if (!json_is_true(json_object_get(doc, "exact")))
+                return flow_put_begin(r->node, r->bucket, r->object, &o, &v->put);
+        v->as = (struct obj_meta){ .has_id = json_is_true(json_object_get(doc, "id")),
+                                   .marker = json_is_true(json_object_get(doc, "marker")),
+                                   .mtime_ns = json_integer_value(json_object_get(doc, "time")) };
+        const json_t *born = json_object_get(doc, "born");
+        if (r->snap->feature_level < FEATURE_LEVEL_7 || api__backup_is_foreign(&r->bucket->bck) ||
+            (born != NULL && !str_hex64(json_str(born), &v->as.born)))
+                return err_new(ERR_INVALID, "an exact restore requires a valid version ID, a "
+                                            "finished upgrade and a bucket of this cluster");
+        return flow_version_restore(r->node, r->bucket, r->object, &v->as, &o, &v->put);
 }
 
 static struct err *take(void *arg, const void *p, size_t n)
 {
         struct writing *v = arg;
         struct str rest = { p, n };
-        if (v->put == NULL) {
+        if (!v->begun) {
                 ptrdiff_t end = str_find(rest, '\n');
                 buf_add(&v->line, p, end >= 0 ? (size_t)end : n);
                 TRY(buf_err(&v->line));
@@ -144,7 +159,7 @@ static struct err *take(void *arg, const void *p, size_t n)
                 TRY(begin(v));
                 rest = str_skip(rest, (size_t)end + 1);
         }
-        return rest.n > 0 ? flow_put_write(v->put, rest.p, rest.n) : NULL;
+        return rest.n > 0 && v->put != NULL ? flow_put_write(v->put, rest.p, rest.n) : NULL;
 }
 
 static struct err *put_end(struct api_req *r, void *arg, struct err *e)
@@ -153,12 +168,16 @@ static struct err *put_end(struct api_req *r, void *arg, struct err *e)
         struct obj_meta m;
         bool noop;
         buf_fini(&v->line);
-        if (e == NULL && v->put == NULL)
+        if (e == NULL && !v->begun)
                 e = err_new(ERR_MALFORMED,
                             "expecting the object's metadata record, as a line of JSON, before its data");
         if (e != NULL) {
                 flow_put_abort(v->put);
                 return e;
+        }
+        if (v->put == NULL) {
+                api_reply_empty(r, 200);
+                return NULL;
         }
         TRY(flow_put_commit(v->put, r->arena, &m, &noop));
         api_reply_empty(r, 200);

@@ -6,64 +6,20 @@
 #include "api/backup/backup.h"
 #include "api/request/ask.h"
 #include "api/request/reply.h"
-#include "cluster/document.h"
-#include "flow/own/limits.h"
-
-/* s3/keys.h, s3/kms.c, users/docs.h */
-static const char *const carried[] = { "user/", "s3key/", "s3kms/", "authn/user:", "authn/role:", "authn/s3key:", "authn/removed:",
-                                       LIMITS_DOC LIMITS_USER };
-
-#define HERE "this cluster" /* what a role says there in place of the UUID */
-
-/* A role's rules name clusters. */
-static void rename_cluster(json_t *j, const char *from, const char *to)
-{
-        const char *key;
-        json_t *v;
-        size_t i;
-        json_array_foreach(j, i, v)
-                rename_cluster(v, from, to);
-        json_object_foreach(j, key, v) {
-                bool names = strcmp(key, "id") == 0 || strcmp(key, "uuid") == 0;
-                if (names && str_eq(json_str(v), str_of(from)))
-                        json_string_set(v, to);
-                else
-                        rename_cluster(v, from, to);
-        }
-}
-
-struct export
-{
-        struct json_w *w;
-        const char *cluster;
-        bool secrets;
-        unsigned left; /* keys whose secret stands in clear, and that were left out */
-};
-
-static struct err *write_doc(void *arg, struct str key, struct str body)
-{
-        struct export *x = arg;
-        AUTO_JSON json_t *doc = NULL;
-        TRY(json_parse(body, SIZE_MAX, &doc));
-        if (!x->secrets && json_object_get(doc, "secret") != NULL) {
-                x->left++;
-                return NULL;
-        }
-        AUTO_FREE char *name = str_dup(key);
-        if (name == NULL)
-                return err_static(ERR_NO_MEMORY);
-        rename_cluster(doc, x->cluster, HERE);
-        jw_json(x->w, name, doc);
-        return NULL;
-}
+#include "flow/site/accounts.h"
 
 struct err *api__backup_state_get(struct api_req *r)
 {
         AUTO_BUF struct buf b = BUF_INIT, config = BUF_INIT;
         AUTO_JSON json_t *doc = NULL;
         struct json_w w;
-        struct export x = { .w = &w, .cluster = r->snap->uuid };
-        TRY(api_param_bool(r, "secrets", &x.secrets));
+        AUTO_JSON json_t *documents = json_object(), *left = json_array();
+        const char *key;
+        json_t *one;
+        char text[256];
+        bool secrets;
+        TRY(api_param_bool(r, "secrets", &secrets));
+        TRY(flow_accounts_get(r->node, ACCOUNTS_STORED, documents));
         jw_init(&w, &config, false);
         jw_object(&w, NULL);
         config_json_private(&w, r->snap->config);
@@ -76,10 +32,17 @@ struct err *api__backup_state_get(struct api_req *r)
         jw_cstr(&w, "cluster", r->snap->uuid);
         jw_json(&w, "config", doc);
         jw_object(&w, "documents");
-        for (size_t i = 0; i < ARRAY_LEN(carried); i++)
-                TRY(cluster_doc_each(r->node->cluster, str_of(carried[i]), write_doc, &x));
+        json_object_foreach (documents, key, one)
+                if (secrets || json_object_get(one, "secret") == NULL)
+                        jw_json(&w, key, one);
+                else
+                        json_array_append_new(
+                                left,
+                                json_sprintf("%s of " STR_FMT, flow_account_text(key, text),
+                                             STR_ARG(json_str(json_object_get(one, "user")))));
         jw_object_end(&w);
-        jw_uint(&w, "left_out", x.left);
+        jw_uint(&w, "left_out", json_array_size(left));
+        jw_json(&w, "left_out_keys", left);
         jw_object_end(&w);
         return api_reply_json(r, &b);
 }
@@ -89,44 +52,46 @@ static struct err *load(void *arg, struct config *c)
         return config_load_private(c, arg);
 }
 
-/* What is here already stays: *ret_made false. */
-static struct err *put_doc(struct api_req *r, struct str key, json_t *doc, bool *ret_made)
+/* Hashes and encrypted secrets differ even for the same password or secret. */
+static bool same_permissions(json_t *a, json_t *b)
 {
-        AUTO_BUF struct buf b = BUF_INIT;
-        struct str have, body;
-        struct json_w w;
-        bool known = false;
-        for (size_t i = 0; i < ARRAY_LEN(carried); i++)
-                known = known || str_starts(key, str_of(carried[i]));
-        if (!known || !json_is_object(doc))
-                return err_new(ERR_INVALID,
-                               "restore-state: \"" STR_FMT
-                               "\" cannot be restored into another cluster",
-                               STR_ARG(key));
-        TRY(cluster_doc_first(r->node->cluster, key, r->arena, &have, &body));
-        *ret_made = !str_eq(have, key);
-        if (!*ret_made)
-                return NULL;
-        rename_cluster(doc, HERE, r->snap->uuid);
-        jw_init(&w, &b, false);
-        jw_json(&w, NULL, doc);
-        TRY(buf_err(&b));
-        struct err *e = cluster_doc_swap(r->node->cluster, key, STR_NONE, buf_str(&b));
-        if (err_code(e) != ERR_CONFLICT)
-                return e;
-        err_free(e);
-        *ret_made = false;
-        return NULL;
+        static const char *const ignored[] = { "password", "since", "created", "sealed", "secret" };
+        AUTO_JSON json_t *x = json_copy(a), *y = json_copy(b);
+        for (size_t i = 0; i < ARRAY_LEN(ignored); i++) {
+                json_object_del(x, ignored[i]);
+                json_object_del(y, ignored[i]);
+        }
+        return json_equal(x, y);
+}
+
+static void write_differences(struct json_w *w, json_t *have, const json_t *saved)
+{
+        const char *key;
+        json_t *doc;
+        char text[256];
+        jw_array(w, "different");
+        json_object_foreach (have, key, doc)
+                if (json_object_get(saved, key) != NULL &&
+                    !same_permissions(doc, json_object_get(saved, key)))
+                        jw_cstr(w, NULL, flow_account_text(key, text));
+        jw_array_end(w);
+        jw_array(w, "extra");
+        json_object_foreach (have, key, doc)
+                if (json_object_get(saved, key) == NULL && !str_starts(str_of(key), STR("user/")))
+                        jw_cstr(w, NULL, flow_account_text(key, text));
+        jw_array_end(w);
 }
 
 struct err *api__backup_state_put(struct api_req *r)
 {
         struct wanted {
                 json_t *config, *documents;
-        } in = { NULL, NULL };
+                bool dry_run;
+        } in = { NULL, NULL, false };
         static const struct json_field fields[] = {
                 JSON_FIELD(struct wanted, "config", JSON_F_OBJECT, config),
                 JSON_FIELD(struct wanted, "documents", JSON_F_OBJECT, documents),
+                JSON_FIELD(struct wanted, "dry_run", JSON_F_BOOL, dry_run),
         };
         AUTO_BUF struct buf b = BUF_INIT;
         const char *key;
@@ -135,11 +100,17 @@ struct err *api__backup_state_put(struct api_req *r)
         struct json_w w;
         TRY(api_value(r, fields, ARRAY_LEN(fields), "restore-state", &in));
         json_object_del(in.config, "auth");
-        if (in.config != NULL)
+        AUTO_JSON json_t *have = json_object();
+        TRY(flow_accounts_get(r->node, ACCOUNTS_STORED, have));
+        json_object_foreach (in.documents, key, doc)
+                if (json_object_get(have, key) == NULL)
+                        TRY(flow_account_check(r->node, ACCOUNTS_STORED, key, doc));
+        if (in.config != NULL && !in.dry_run)
                 TRY(cluster_config_edit(r->node->cluster, load, in.config, false));
         json_object_foreach (in.documents, key, doc) {
-                bool is_new;
-                TRY(put_doc(r, str_of(key), doc, &is_new));
+                bool is_new = json_object_get(have, key) == NULL;
+                if (is_new && !in.dry_run)
+                        TRY(flow_account_put(r->node, key, doc));
                 made += is_new;
                 kept += !is_new;
         }
@@ -148,6 +119,7 @@ struct err *api__backup_state_put(struct api_req *r)
         jw_object(&w, NULL);
         jw_uint(&w, "made", made);
         jw_uint(&w, "kept", kept);
+        write_differences(&w, have, in.documents);
         jw_object_end(&w);
         return api_reply_json(r, &b);
 }

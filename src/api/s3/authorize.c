@@ -11,9 +11,11 @@
 #include "api/s3/request.h"
 #include "api/s3/rules.h"
 #include "auth/authorize.h"
+#include "cluster/buckets.h"
 #include "flow/object/retention.h"
 #include "flow/object/tags.h"
 #include "flow/object/version_id.h"
+#include "flow/site/message.h"
 #include "os/clock.h"
 #include "s3/grants.h"
 #include "s3/policy.h"
@@ -210,6 +212,7 @@ struct place {
         struct str key, version;
         bool source; /* of a copy */
         bool prefix; /* all objects whose names start with key */
+        bool without_policy;   /* of the bucket */
         struct copied *copied; /* as in struct asking */
 };
 
@@ -233,7 +236,13 @@ static struct err *decide(struct s3_req *q, const struct place *at, struct auth_
         struct str expected = s3_header(q, at->source ? "x-amz-source-expected-bucket-owner" : "x-amz-expected-bucket-owner");
         if (expected.p != NULL && !str_eq(expected, rules.owner.n > 0 ? rules.owner : q->user))
                 return s3_refuse(q, S3_ACCESS_DENIED, NULL);
-        const struct bucket_guards guards = { rules.owner, rules.policy, { rules.acl, rules.grants }, rules.blocks, rules.ownership };
+        if (at->without_policy)
+                rules.policy = STR_NONE;
+        const struct bucket_guards guards = { rules.owner,
+                                              rules.policy,
+                                              { rules.acl, rules.grants },
+                                              rules.blocks,
+                                              rules.ownership };
         struct policies_question question = { .who = principal(q), .action = action, .bid = bid,
                                               .bck = front != NULL ? &front->name : &at->bucket->bck,
                                               .guards = &guards, .closed = s3_rights_closed(at->bucket), .key = at->key,
@@ -424,16 +433,41 @@ static struct err *judge_source(struct s3_req *q, const struct place *to)
         return judge_carried(q, &from, to, S3_OP_PUT_OBJECT_TAGGING, S3_PAIR_TAGS);
 }
 
+/* A replica has its source's policy, which must not refuse what the source has allowed. This holds only for a key that
+ * could remove the policy. */
+static bool is_exempt_from_policy(struct s3_req *q)
+{
+        struct auth_decision d;
+        if (!snapshot_may_have_policy(q->r->snap, q->r->bucket->bid))
+                return false;
+        AUTO_ERR struct err *e = decide(q, &(struct place){ .bucket = q->r->bucket },
+                                        s3_action_of(S3_OP_PUT_POLICY, false), &d);
+        if (e != NULL || !auth_is_yes(d.reason))
+                return false;
+        return s3_header(q, SITE_MESSAGE).n > 0 || s3_header(q, SITE_READ_ONLY).n > 0 ||
+               (s3_header(q, SITE_SOURCE).n > 0 &&
+                flow_site_shares_policy(q->r->node, q->r->bucket));
+}
+
 /* A transfer can write and delete any version, so whatever forbids that for some object forbids the transfer. */
 static struct err *judge_transfer(struct s3_req *q)
 {
-        const struct place all = { .bucket = q->r->bucket, .key = STR(""), .prefix = true };
+        const struct place all = { .bucket = q->r->bucket,
+                                   .key = STR(""),
+                                   .prefix = true,
+                                   .without_policy = is_exempt_from_policy(q) };
         const struct auth_action actions[] = { s3_action_of(S3_OP_PUT_OBJECT, false), s3_action_of(S3_OP_DELETE_OBJECT, false),
                                                s3_action_of(S3_OP_DELETE_OBJECT, true),
                                                { .rights = ACCESS_ADMIN, .name = "s3:BypassGovernanceRetention" } };
         for (size_t i = 0; i < ARRAY_LEN(actions); i++) {
                 struct auth_decision d;
-                TRY(decide(q, &all, actions[i], &d));
+                struct policies_read *cached =
+                        q->r->policies; /* these include the bucket's policy */
+                if (all.without_policy)
+                        q->r->policies = NULL;
+                struct err *e = decide(q, &all, actions[i], &d);
+                q->r->policies = cached;
+                TRY(e);
                 if (d.reason == AUTH_BANNED || d.reason == AUTH_DENIED || d.reason == AUTH_CLOSED)
                         return conclude(q, d.reason);
         }

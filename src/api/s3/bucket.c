@@ -141,8 +141,12 @@ struct err *s3__delete_bucket(struct s3_req *q)
 struct err *s3__head_bucket(struct s3_req *q)
 {
         http_resp_header(q->r->rs, "x-amz-bucket-region", STR(S3_REGION));
-        if (s3_header(q, SITE_SOURCE).n > 0) /* tells a source of replication that this is Orlop */
-                http_resp_headerf(q->r->rs, SITE_TIME, "%ld", (long)cluster_time_ns(q->r->node->cluster));
+        if (s3_header(q, SITE_SOURCE).n >
+            0) { /* tells a source of replication that this is Orlop */
+                http_resp_headerf(q->r->rs, SITE_TIME, "%ld",
+                                  (long)cluster_time_ns(q->r->node->cluster));
+                http_resp_headerf(q->r->rs, SITE_LEVEL, "%u", q->r->snap->feature_level);
+        }
         s3_reply_empty(q, 200);
         return NULL;
 }

@@ -6,7 +6,7 @@
  *   GET    /v1/replication[/BUCKET]          the state
  *   PUT    /v1/replication/BUCKET            {"action": "set-replication", "value": {…}}
  *   DELETE /v1/replication/BUCKET
- *   POST   /v1/replication/BUCKET            {"action": "verify" | "resync" | "promote" | "demote"}
+ *   POST   /v1/replication/BUCKET            {"action": "verify" | "resync" | "confirm" | "promote" | "demote" | "survey" | "failback"}
  *
  * The native routes are for administrators. */
 #include "s3/replication.h"
@@ -15,10 +15,14 @@
 #include "api/request/author.h"
 #include "api/request/reply.h"
 #include "api/route.h"
+#include "api/s3/authorize.h"
 #include "api/s3/body.h"
 #include "api/s3/ops.h"
 #include "cluster/replication.h"
+#include "flow/site/failback.h"
+#include "flow/site/message.h"
 #include "flow/site/sites.h"
+#include "flow/site/start.h"
 #include "flow/site/sync.h"
 #include "flow/site/transfer.h"
 
@@ -36,6 +40,11 @@ static struct err *check_bucket(const struct api_req *r)
 }
 
 /* ---- S3 ---- */
+
+static bool is_admin(const struct s3_req *q)
+{
+        return q->r->grant != NULL && q->r->grant->admin;
+}
 
 struct err *s3__get_replication(struct s3_req *q)
 {
@@ -55,10 +64,14 @@ struct err *s3__put_replication(struct s3_req *q)
         struct api_req *r = q->r;
         struct site_config c;
         TRY(flow_site_config(r->node, r->bucket->bid, r->arena, &c));
+        if (c.users) /* another destination would get all secrets */
+                return s3_refuse(
+                        q, S3_ACCESS_DENIED,
+                        "This replication includes users: change it with orlop replication set");
         TRY(s3_read_all(q, S3_READ_MAX, &c.xml));
         TRY(s3_judge(q, s3_replication_read(r->arena, c.xml, &c.rules, &q->fault)));
         TRY(check_bucket(r));
-        TRY(flow_site_set(r->node, r->bucket, &c));
+        TRY(flow_site_set(r->node, r->bucket, &c, SITE_CHECK));
         s3_reply_empty(q, 200);
         return NULL;
 }
@@ -76,15 +89,53 @@ static struct err *read_body(void *q, void *p, size_t n, size_t *ret_n)
         return s3_read(q, p, n, ret_n);
 }
 
+static bool sender_may(void *arg, enum s3_op op)
+{
+        struct s3_req *q = arg;
+        const char *why_not = q->r->why_not;
+        q->t.op = op;
+        AUTO_ERR struct err *e = s3_authorize(q);
+        q->t.op = S3_OP_TRANSFER_VERSIONS;
+        q->fault.code = S3_OK;
+        q->r->why_not = why_not;
+        return e == NULL;
+}
+
+static struct err *reply_json(struct api_req *r, const json_t *value)
+{
+        AUTO_BUF struct buf b = BUF_INIT;
+        struct json_w w;
+        jw_init(&w, &b, false);
+        jw_json(&w, NULL, value);
+        return api_reply_json(r, &b);
+}
+
+static struct err *receive_message(struct s3_req *q)
+{
+        AUTO_JSON json_t *message = NULL, *response = NULL;
+        const struct site_sender by = { is_admin(q), sender_may, q };
+        struct str text;
+        TRY(s3_read_all(q, SITE_MESSAGE_MAX, &text));
+        TRY(json_parse(text, SITE_MESSAGE_MAX, &message));
+        TRY(flow_site_receive(q->r->node, q->r->bucket, &by, s3_header(q, SITE_SOURCE),
+                              s3_header(q, SITE_MESSAGE), message, &response));
+        return reply_json(q->r, response);
+}
+
 struct err *s3__transfer_versions(struct s3_req *q)
 {
         AUTO_BUF struct buf results = BUF_INIT;
         struct api_req *r = q->r;
         struct str source = s3_header(q, SITE_SOURCE);
         TRY(check_bucket(r));
-        if (source.n > 0)
+        if (s3_header(q, SITE_MESSAGE).n > 0)
+                return receive_message(q);
+        enum transfer_sender by = s3_header(q, SITE_READ_ONLY).n > 0 ? SENDER_READER
+                                  : source.n > 0                     ? SENDER_SOURCE
+                                                                     : SENDER_CLIENT;
+        if (by == SENDER_SOURCE)
                 TRY(flow_replica_admit(r->node, r->bucket, source, s3_header(q, SITE_CLAIM).n > 0));
-        TRY(flow_transfer(r->node, r->bucket, source.n > 0, read_body, q, &results));
+        TRY(flow_transfer(r->node, r->bucket, by, read_body, q, &results));
         TRY(api_reply_buf(r, "application/octet-stream", &results));
         http_resp_headerf(r->rs, SITE_TIME, "%ld", (long)cluster_time_ns(r->node->cluster));
         http_resp_header(r->rs, SITE_VERSIONING, bucket_versions(&r->bucket->props) != VERSIONS_OFF ? STR("true") : STR("false"));
@@ -105,7 +156,7 @@ static struct err *put_versions(struct api_req *r)
         AUTO_BUF struct buf results = BUF_INIT;
         TRY(check_bucket(r));
         TRY(api__bucket_allows(r, r->bucket, ACCESS_PUT | ACCESS_DELETE_OBJ));
-        TRY(flow_transfer(r->node, r->bucket, false, read_request, r->rq, &results));
+        TRY(flow_transfer(r->node, r->bucket, SENDER_CLIENT, read_request, r->rq, &results));
         return api_reply_buf(r, "application/octet-stream", &results);
 }
 
@@ -137,8 +188,8 @@ static struct err *show(struct api_req *r)
 
 struct wish {
         struct str profile, bucket;
-        json_t *prefixes, *tags;
-        bool deletes, existing;
+        json_t *prefixes, *tags, *state;
+        bool deletes, existing, settings, users, allow_loss;
         uint64_t bandwidth;
         int64_t max_backlog;
 };
@@ -174,15 +225,27 @@ static struct err *done(struct api_req *r, const char *what)
         return NULL;
 }
 
-static struct err *set(struct api_req *r)
+static struct err *read_wish(struct api_req *r, struct wish *ret_wish, struct site_config *ret)
 {
         static const struct json_field fields[] = {
-                JSON_FIELD(struct wish, "profile", JSON_F_STR, profile),      JSON_FIELD(struct wish, "bucket", JSON_F_STR, bucket),
-                JSON_FIELD(struct wish, "prefixes", JSON_F_ARRAY, prefixes),  JSON_FIELD(struct wish, "tags", JSON_F_OBJECT, tags),
-                JSON_FIELD(struct wish, "deletes", JSON_F_BOOL, deletes),     JSON_FIELD(struct wish, "existing", JSON_F_BOOL, existing),
-                JSON_FIELD(struct wish, "bandwidth", JSON_F_SIZE, bandwidth), JSON_FIELD(struct wish, "max_backlog", JSON_F_INT, max_backlog),
+                JSON_FIELD(struct wish, "profile", JSON_F_STR, profile),
+                JSON_FIELD(struct wish, "bucket", JSON_F_STR, bucket),
+                JSON_FIELD(struct wish, "prefixes", JSON_F_ARRAY, prefixes),
+                JSON_FIELD(struct wish, "tags", JSON_F_OBJECT, tags),
+                JSON_FIELD(struct wish, "deletes", JSON_F_BOOL, deletes),
+                JSON_FIELD(struct wish, "existing", JSON_F_BOOL, existing),
+                JSON_FIELD(struct wish, "bandwidth", JSON_F_SIZE, bandwidth),
+                JSON_FIELD(struct wish, "max_backlog", JSON_F_INT, max_backlog),
+                JSON_FIELD(struct wish, "settings", JSON_F_BOOL, settings),
+                JSON_FIELD(struct wish, "users", JSON_F_BOOL, users),
+                JSON_FIELD(struct wish, "allow_loss", JSON_F_BOOL, allow_loss),
+                JSON_FIELD(struct wish, "state", JSON_F_OBJECT, state),
         };
-        struct wish wish = { .profile = STR("default"), .deletes = true, .existing = true, .max_backlog = SITE_BACKLOG_DEFAULT };
+        struct wish wish = { .profile = STR("default"),
+                             .deletes = true,
+                             .existing = true,
+                             .settings = true,
+                             .max_backlog = SITE_BACKLOG_DEFAULT };
         AUTO_BUF struct buf xml = BUF_INIT;
         struct s3_replication rules;
         struct s3_fault fault;
@@ -192,13 +255,63 @@ static struct err *set(struct api_req *r)
                 return err_new(ERR_INVALID, "the backlog limit must be at least 1, and the bandwidth 0 (unlimited) or at least 128KiB");
         if (str_find(wish.profile, '/') >= 0)
                 return err_new(ERR_INVALID, "the name of the profile cannot contain a slash");
+        if (wish.users && !wish.settings)
+                return err_new(ERR_INVALID, "users cannot be replicated without the settings");
         TRY(rules_of(r->arena, &wish, &rules));
         s3_replication_write(&rules, &xml);
         TRY(buf_err(&xml));
-        struct site_config c = { .xml = buf_str(&xml), .bandwidth = wish.bandwidth, .max_backlog = (uint64_t)wish.max_backlog };
+        struct site_config c = { .xml = str_arena(r->arena, buf_str(&xml)),
+                                 .settings = wish.settings,
+                                 .users = wish.users,
+                                 .bandwidth = wish.bandwidth,
+                                 .max_backlog = (uint64_t)wish.max_backlog };
         if (s3_replication_read(r->arena, c.xml, &c.rules, &fault) != S3_OK)
                 return err_new(ERR_INVALID, "%s", fault.text);
-        TRY(flow_site_set(r->node, r->bucket, &c));
+        *ret_wish = wish;
+        *ret = c;
+        return NULL;
+}
+
+/* One step of a long operation. The client sends the response back as `state`. */
+static struct err *take_step(struct api_req *r,
+                             struct err *(*step)(struct node *, const struct bucket *,
+                                                 const struct site_config *, json_t *))
+{
+        struct wish wish = { .state = NULL };
+        struct site_config c;
+        TRY(read_wish(r, &wish, &c));
+        AUTO_JSON json_t *state = wish.state != NULL ? json_deep_copy(wish.state) : json_object();
+        TRY(step(r->node, r->bucket, &c, state));
+        if (str_eq(site_text(state, "step"), STR("done")) && !site_flag(state, "dry_run"))
+                api__log_done(r, &r->bck, "returned to its former source");
+        return reply_json(r, state);
+}
+
+static struct err *survey(struct api_req *r)
+{
+        return take_step(r, flow_site_survey);
+}
+
+static struct err *failback(struct api_req *r)
+{
+        return take_step(r, flow_site_failback);
+}
+
+static struct err *confirm(struct api_req *r)
+{
+        AUTO_BUF struct buf b = BUF_INIT;
+        struct json_w w;
+        api__json(r, &w, &b);
+        TRY(flow_site_confirm(r->node, r->bucket, &w));
+        return api_reply_json(r, &b);
+}
+
+static struct err *set(struct api_req *r)
+{
+        struct wish wish = { .state = NULL };
+        struct site_config c;
+        TRY(read_wish(r, &wish, &c));
+        TRY(flow_site_set(r->node, r->bucket, &c, wish.allow_loss ? SITE_ALLOW_LOSS : SITE_CHECK));
         return done(r, "changed (replication set)");
 }
 
@@ -243,12 +356,21 @@ static struct err *demote(struct api_req *r)
 
 const struct api_route api_routes_replication[] = {
         { HTTP_GET, "replication", NULL, NEED_NONE, 0, show },
-        { HTTP_PUT, "replication", "set-replication", NEED_ENVELOPE | NEED_BUCKET | NEED_PRIMARY, 0, set },
+        { HTTP_PUT, "replication", "set-replication", NEED_ENVELOPE | NEED_BUCKET | NEED_PRIMARY, 0,
+          set },
         { HTTP_DELETE, "replication", NULL, NEED_BUCKET | NEED_PRIMARY, 0, unset },
         { HTTP_POST, "replication", "verify", NEED_ENVELOPE | NEED_BUCKET, 0, verify },
-        { HTTP_POST, "replication", "resync", NEED_ENVELOPE | NEED_BUCKET | NEED_PRIMARY, 0, resync },
-        { HTTP_POST, "replication", "promote", NEED_ENVELOPE | NEED_BUCKET | NEED_PRIMARY, 0, promote },
-        { HTTP_POST, "replication", "demote", NEED_ENVELOPE | NEED_BUCKET | NEED_PRIMARY, 0, demote },
+        { HTTP_POST, "replication", "resync", NEED_ENVELOPE | NEED_BUCKET | NEED_PRIMARY, 0,
+          resync },
+        { HTTP_POST, "replication", "promote", NEED_ENVELOPE | NEED_BUCKET | NEED_PRIMARY, 0,
+          promote },
+        { HTTP_POST, "replication", "demote", NEED_ENVELOPE | NEED_BUCKET | NEED_PRIMARY, 0,
+          demote },
+        { HTTP_POST, "replication", "confirm", NEED_ENVELOPE | NEED_BUCKET, 0, confirm },
+        { HTTP_POST, "replication", "survey", NEED_ENVELOPE | NEED_BUCKET | NEED_PRIMARY, 0,
+          survey },
+        { HTTP_POST, "replication", "failback", NEED_ENVELOPE | NEED_BUCKET | NEED_PRIMARY, 0,
+          failback },
         { HTTP_PUT, "versions", NULL, NEED_BUCKET, 0, put_versions },
         { HTTP_GET, NULL, NULL, NEED_NONE, 0, NULL },
 };

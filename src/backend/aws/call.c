@@ -11,7 +11,7 @@
 #include "os/clock.h"
 #include "os/random.h"
 
-#define SIGNED_MAX 64u
+#define SIGNED_MAX BACKEND_S3_HEADERS_MAX
 #define HOPS_MAX 4u
 
 /* ---- regions ---- */
@@ -306,16 +306,39 @@ struct err *aws_ask(const struct cloud_call *c, struct arena *a, const char *roo
 struct err *backend_s3_call(struct backends *be, const struct bucket *b, const struct backend_s3_call *rq, struct arena *a,
                             struct http_reply **ret)
 {
-        const struct cloud_call c = { .be = be, .bucket = b, .method = rq->method, .key = rq->key, .query = rq->query,
-                                      .headers = rq->headers, .nheaders = rq->nheaders, .body = rq->body, .source = rq->source,
-                                      .offset = rq->offset, .length = rq->length, .root = rq->root, .ret_xml = rq->ret_xml,
-                                      .ret_status = rq->ret_status, .account = b->bck.name[0] == '\0' };
+        const struct cloud_call c = { .be = be,
+                                      .bucket = b,
+                                      .method = rq->method,
+                                      .key = rq->key,
+                                      .query = rq->query,
+                                      .headers = rq->headers,
+                                      .nheaders = rq->nheaders,
+                                      .body = rq->body,
+                                      .source = rq->source,
+                                      .offset = rq->offset,
+                                      .length = rq->length,
+                                      .root = rq->root,
+                                      .ret_xml = rq->ret_xml,
+                                      .ret_status = rq->ret_status,
+                                      .accept_gzip = rq->accept_gzip,
+                                      .account = b->bck.name[0] == '\0' };
         struct str digest = rq->source != NULL ? STR("UNSIGNED-PAYLOAD") : STR_NONE;
         struct cloud_again unused;
         bool changed;
         if (!aws_knows(be->aws)) /* the files may have been created since the start */
                 TRY(aws_renew(be->aws, &be->o, NULL, &changed));
         return rq->once ? send_once(&c, &digest, a, &unused, ret) : cloud_send(&c, send_once, &digest, a, ret);
+}
+
+struct err *backend_s3_region(struct backends *be, const struct bucket *b, struct arena *a,
+                              struct str *ret)
+{
+        struct place p = { .identity = NULL };
+        struct err *e = choose_place(&(struct cloud_call){ .be = be, .bucket = b }, a, &p);
+        if (e == NULL)
+                *ret = str_arena(a, p.region);
+        aws_identity_end(be->aws, p.identity);
+        return e;
 }
 
 /* ---- requests of others ---- */

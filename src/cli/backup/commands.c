@@ -236,6 +236,7 @@ static void print_restored(const struct cli *c, const struct restore_wanted *w,
                 jw_uint(&j, "bytes", r->bytes);
                 jw_uint(&j, "there", r->there);
                 jw_uint(&j, "kept", r->kept);
+                jw_uint(&j, "differences", r->differences);
                 jw_uint(&j, "damaged", r->damaged);
                 jw_double(&j, "seconds", (double)r->took_ns / 1e9);
                 cli__json_end(&j);
@@ -248,8 +249,11 @@ static void print_restored(const struct cli *c, const struct restore_wanted *w,
         if (r->kept)
                 cli__say(c, "%s changed since the backup and not restored: --overwrite restores them\n",
                          cli__count(r->kept, n));
+        if (r->differences)
+                cli__say(c, "the result differs from the backup: see the messages above\n");
         if (w->state)
-                cli__say(c, "restored the configuration and %llu users and keys; %llu already present\n",
+                cli__say(c, "%s the configuration and %llu users and keys; %llu already present\n",
+                         w->dry_run ? "would restore" : "restored",
                          (unsigned long long)r->state_made, (unsigned long long)r->state_kept);
 }
 
@@ -261,6 +265,7 @@ int cli__run_restore(struct cli *c, const struct cli_args *a)
                                     .prefix = cli_opt(a, "prefix"),
                                     .overwrite = cli_has(a, "overwrite"),
                                     .dry_run = cli_has(a, "dry-run"),
+                                    .settings = cli_has(a, "settings"),
                                     .state = cli_has(a, "state") };
         struct restore_result r;
         struct vault *v;
@@ -274,7 +279,7 @@ int cli__run_restore(struct cli *c, const struct cli_args *a)
                 return fail_place(e);
         int code = restore_run(c, a, v, &w, &r);
         vault_close(v);
-        if (code && code != CLI_PARTIAL)
+        if (code && code != CLI_PARTIAL && r.restored == 0)
                 return code;
         print_restored(c, &w, &r);
         return code;

@@ -97,6 +97,7 @@ struct err *manifest_write(const struct manifest *m, struct buf *text)
         jw_int(&w, "ended", m->ended_ns);
         jw_int(&w, "alive", m->alive_ns);
         jw_bool(&w, "forgets", m->forgets);
+        jw_bool(&w, "partial", m->partial);
         jw_uint(&w, "failed", m->failed);
         if (m->state)
                 jw_json(&w, "state", m->state);
@@ -159,7 +160,7 @@ static struct err *parse_bucket(struct manifest *m, const json_t *doc)
 struct manifest_row {
         struct str id;
         int64_t begun, ended, alive;
-        bool forgets;
+        bool forgets, partial;
         uint64_t failed;
         json_t *state, *buckets;
 };
@@ -172,6 +173,7 @@ struct err *manifest_parse(struct str text, struct manifest *ret)
                 JSON_FIELD(struct manifest_row, "ended", JSON_F_I64S, ended),
                 JSON_FIELD(struct manifest_row, "alive", JSON_F_I64S, alive),
                 JSON_FIELD(struct manifest_row, "forgets", JSON_F_BOOL, forgets),
+                JSON_FIELD(struct manifest_row, "partial", JSON_F_BOOL, partial),
                 JSON_FIELD(struct manifest_row, "failed", JSON_F_U64S, failed),
                 JSON_FIELD(struct manifest_row, "state", JSON_F_OBJECT, state),
                 JSON_FIELD(struct manifest_row, "buckets", JSON_F_ARRAY, buckets),
@@ -186,6 +188,7 @@ struct err *manifest_parse(struct str text, struct manifest *ret)
         ret->ended_ns = row.ended;
         ret->alive_ns = row.alive;
         ret->forgets = row.forgets;
+        ret->partial = row.partial;
         ret->failed = row.failed;
         ret->state = json_incref(row.state);
         for (size_t i = 0; i < json_array_size(row.buckets); i++)

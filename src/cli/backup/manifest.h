@@ -29,7 +29,8 @@ struct manifest {
         char id[BACKUP_ID_MAX];
         int64_t begun_ns, ended_ns;      /* this machine's clock */
         int64_t alive_ns;                /* of a run: when it was written last */
-        bool forgets;                    /* a run that removes */
+        bool partial; /* made without --all; earlier releases did not record that */
+        bool forgets; /* a run that removes */
         uint64_t failed;                 /* objects that could not be read */
         json_t *state;                   /* of the cluster; owned; may be null */
         struct manifest_bucket *buckets; /* heap */

@@ -47,52 +47,6 @@ static struct err *choose_backup(struct vault *v, const struct restore_wanted *w
 
 /* ---- buckets ---- */
 
-/* What S3 says of the bucket's versions: "", "enabled" or "suspended". */
-static struct str versions_of(const json_t *about)
-{
-        return json_str(json_object_get(json_object_get(about, "props"), "versions"));
-}
-
-/* As it was, but that it makes versions as long as they are restored. */
-static enum orlop_code make_bucket(struct restoring *r, struct orlop_error *error)
-{
-        AUTO_JSON json_t *about = json_deep_copy(r->from->about);
-        if (str_eq(versions_of(about), STR("suspended")))
-                json_object_set_new(json_object_get(about, "props"), "versions",
-                                    json_string("enabled"));
-        return call_bucket(r->cli->h, "POST", &r->to, "backup-create", about, NULL, error);
-}
-
-/* Has the bucket there. */
-static int open_bucket(struct restoring *r, const char *name)
-{
-        struct orlop_error error;
-        AUTO_JSON json_t *now = NULL;
-        enum orlop_code code =
-                call_bucket(r->cli->h, "GET", &r->to, "backup-show", NULL, &now, &error);
-        r->is_new = code == ORLOP_NOT_FOUND;
-        if (code && !r->is_new)
-                return cli__fail(&error, "%s", name);
-        r->to_versions = r->is_new ? versions_of(r->from->about).n > 0
-                                   : str_eq(versions_of(now), STR("enabled"));
-        if (!r->is_new || r->dry_run || !make_bucket(r, &error))
-                return CLI_OK;
-        int result = cli__fail(&error, "create %s with its saved properties", name);
-        cli__error("create it with other properties (orlop bucket create %s), and restore again",
-                   name);
-        return result;
-}
-
-static int close_bucket(struct restoring *r, const char *name)
-{
-        struct orlop_error error;
-        if (!r->is_new || r->dry_run || !str_eq(versions_of(r->from->about), STR("suspended")))
-                return CLI_OK;
-        return call_bucket(r->cli->h, "POST", &r->to, "backup-suspend", NULL, NULL, &error)
-                       ? cli__fail(&error, "%s", name)
-                       : CLI_OK;
-}
-
 static int restore_lists(struct restoring *r)
 {
         const struct manifest_bucket *from = r->from;
@@ -127,10 +81,11 @@ static int restore_bucket(struct restoring *r, const struct manifest_bucket *fro
         r->moment = (uint64_t)(at_ns && at_ns < from->moment_ns ? at_ns : from->moment_ns);
         atomic_fetch_add(&r->work.progress.total, from->objects);
         atomic_fetch_add(&r->work.progress.bytes_total, from->bytes);
-        code = open_bucket(r, to);
+        atomic_store(&r->fatal, CLI_OK);
+        code = restore__open(r, to);
         if (!code)
                 code = restore_lists(r);
-        return code ? code : close_bucket(r, to);
+        return code ? code : restore__close(r, to);
 }
 
 /* "BUCKET=NEWNAME" taken apart, as URIs; heap. */
@@ -152,52 +107,145 @@ static int take_apart(const char *text, struct pair *ret)
         return ret->to ? CLI_OK : cli__fail_err(err_static(ERR_NO_MEMORY));
 }
 
+/* Continues after a bucket that fails, and returns the first failure. */
 static int restore_all(struct restoring *r, const struct manifest *m, const struct pair *pairs,
                        const struct restore_wanted *w)
 {
-        int code = CLI_OK;
-        for (unsigned i = 0; !code && w->n == 0 && i < m->n; i++)
-                code = restore_bucket(r, &m->buckets[i], m->buckets[i].uri.p, w->at_ns);
-        for (unsigned i = 0; !code && i < w->n; i++) {
-                const struct manifest_bucket *b = manifest_find(m, pairs[i].from);
-                if (!b) {
+        unsigned count = w->n > 0 ? w->n : m->n;
+        int first = CLI_OK, code = CLI_OK;
+        for (unsigned i = 0; i < count && code != CLI_INTERRUPTED && code != CLI_CONNECTION; i++) {
+                const struct manifest_bucket *b =
+                        w->n > 0 ? manifest_find(m, pairs[i].from) : &m->buckets[i];
+                const char *to = w->n > 0 ? pairs[i].to : m->buckets[i].uri.p;
+                code = b ? restore_bucket(r, b, to, w->at_ns) : CLI_NOT_FOUND;
+                if (!b)
                         cli__error("backup %s does not have %s", m->id, pairs[i].from);
-                        return CLI_NOT_FOUND;
-                }
-                code = restore_bucket(r, b, pairs[i].to, w->at_ns);
+                else if (code)
+                        cli__error("%s was not restored, or only in part", to);
+                first = first && code != CLI_INTERRUPTED ? first : code;
+                r->differences += code != CLI_OK;
         }
-        return code;
+        if (m->failed > 0) {
+                cli__error("backup %s lacks %llu objects that could not be read when it was made",
+                           m->id, (unsigned long long)m->failed);
+                r->differences++;
+        }
+        return first;
+}
+
+/* Names the buckets that only older backups have. After a backup with --all, they had been deleted. */
+static int report_left_out(struct restoring *r, const struct manifest *chosen)
+{
+        AUTO_JSON json_t *seen = json_object();
+        struct ids ids = { .n = 0 };
+        bool partial = chosen->partial, hurt;
+        struct err *e = store_ids(r->vault, "backups", &ids);
+        for (size_t i = ids.n; !e && i-- > 0;) {
+                AUTO_MANIFEST struct manifest m;
+                manifest_init(&m);
+                AUTO_ERR struct err *damaged =
+                        store_load(r->vault, "backups", ids.id[i], &m, &hurt);
+                if (damaged || m.begun_ns > chosen->begun_ns)
+                        continue;
+                for (unsigned k = 0; k < m.n; k++) {
+                        const char *name = m.buckets[k].uri.p;
+                        struct orlop_error error;
+                        struct cli_uri uri;
+                        if (manifest_find(chosen, name) || json_object_get(seen, name) ||
+                            cli__uri_bucket(name, &uri))
+                                continue;
+                        json_object_set(seen, name, json_true());
+                        bool exists = !call_bucket(r->cli->h, "GET", &uri.bucket, "backup-show",
+                                                   NULL, NULL, &error);
+                        cli__error("%s is left out, because only the older backup %s has it: name "
+                                   "the bucket to restore it",
+                                   name, m.id);
+                        r->differences += partial && (!exists || r->state);
+                }
+                partial = partial && m.partial;
+        }
+        free(ids.id);
+        return e ? cli__fail_err(e) : CLI_OK;
 }
 
 /* ---- the cluster's state ---- */
 
-static int restore_state(struct restoring *r, const struct manifest *m, struct restore_result *ret)
+static size_t report_each(const json_t *names, const char *text)
+{
+        for (size_t i = 0; i < json_array_size(names); i++)
+                cli__error(STR_FMT " %s", STR_ARG(json_str(json_array_get(names, i))), text);
+        return json_array_size(names);
+}
+
+/* It runs before the objects without the users' quotas, which could refuse them, and then again. */
+static int restore_state(struct restoring *r, const struct manifest *m, bool last,
+                         struct restore_result *ret)
 {
         struct orlop_error error;
-        AUTO_JSON json_t *answer = NULL;
-        json_t *config = json_object_get(m->state, "config"),
-               *documents = json_object_get(m->state, "documents");
+        AUTO_JSON json_t *answer = NULL, *documents = json_object();
+        const char *key;
+        json_t *doc;
         if (!m->state) {
                 cli__error("backup %s does not include the configuration, users and keys", m->id);
                 return CLI_NOT_FOUND;
         }
-        if (r->dry_run)
+        if (r->dry_run && !r->upgraded)
                 return CLI_OK;
-        AUTO_JSON json_t *value = json_pack("{sOsO}", "config", config, "documents", documents);
+        json_object_foreach (json_object_get(m->state, "documents"), key, doc)
+                if (last || !str_starts(str_of(key), STR("quota/")))
+                        json_object_set(documents, key, doc);
+        AUTO_JSON json_t *value = json_pack(
+                "{s:O*, s:O, s:O*}", "config", last ? NULL : json_object_get(m->state, "config"),
+                "documents", documents, "dry_run", r->dry_run ? json_true() : NULL);
         if (call_state(r->cli->h, NULL, value, &answer, &error))
                 return cli__fail(&error, "the configuration, users and keys");
-        ret->state_made = cli__number(answer, "made");
-        ret->state_kept = cli__number(answer, "kept");
+        ret->state_made = (r->dry_run ? 0 : ret->state_made) + cli__number(answer, "made");
+        ret->state_kept = json_object_size(documents) - ret->state_made;
+        if (!last)
+                return CLI_OK;
+        r->differences += report_each(json_object_get(answer, "different"),
+                                      "differs from the backup, and was left as it is");
+        report_each(json_object_get(answer, "extra"),
+                    "is not in the backup, and stays in force here");
+        report_each(json_object_get(m->state, "left_out_keys"), "is not restored");
+        if (cli__number(m->state, "left_out") > 0) {
+                cli__error(
+                        "access keys left out because the backup was made without --secrets: %llu",
+                        (unsigned long long)cli__number(m->state, "left_out"));
+                r->differences++;
+        }
         return CLI_OK;
 }
 
 /* ---- all of it ---- */
+
+static int restore_backup(struct cli *c, struct restoring *r, const struct manifest *m,
+                          const struct pair *pairs, const struct restore_wanted *w,
+                          struct restore_result *ret)
+{
+        AUTO_JSON json_t *status = NULL;
+        int code = cli__get_json(c, "/v1/orlop/upgrade", NULL, NULL, NULL, &status);
+        r->upgraded = cli__number(status, "feature_level") >= 7;
+        if (!code && w->state)
+                code = restore_state(r, m, false, ret);
+        if (code)
+                return code;
+        int failed = restore_all(r, m, pairs, w);
+        if (failed == CLI_INTERRUPTED || failed == CLI_CONNECTION)
+                return failed;
+        if (w->state)
+                code = restore_state(r, m, true, ret);
+        if (!code && w->n == 0 && !w->id)
+                code = report_left_out(r, m);
+        return failed ? failed : code;
+}
 
 static void report(const struct restoring *r, const struct manifest *m,
                    const struct restore_wanted *w, int64_t began, struct restore_result *ret)
 {
         str_copy(ret->id, sizeof(ret->id), str_of(m->id));
         ret->begun_ns = m->begun_ns;
+        ret->differences = r->differences;
         ret->took_ns = clock_mono_ns() - began;
         ret->buckets = w->n > 0 ? w->n : m->n;
         ret->restored = atomic_load(&r->restored);
@@ -214,6 +262,8 @@ int restore_run(struct cli *c, const struct cli_args *a, struct vault *v,
                                .vault = v,
                                .overwrite = w->overwrite,
                                .dry_run = w->dry_run,
+                               .settings = w->settings,
+                               .state = w->state,
                                .prefix = str_of(w->prefix) };
         AUTO_MANIFEST struct manifest m;
         struct pair *pairs = calloc(w->n + 1, sizeof(*pairs));
@@ -235,9 +285,7 @@ int restore_run(struct cli *c, const struct cli_args *a, struct vault *v,
                 code = err_code(e) == ERR_NOT_FOUND ? (cli__fail_err(e), CLI_NOT_FOUND)
                                                     : cli__fail_err(e);
         if (!code) {
-                code = w->state ? restore_state(&r, &m, ret) : CLI_OK;
-                if (!code)
-                        code = restore_all(&r, &m, pairs, w);
+                code = restore_backup(c, &r, &m, pairs, w, ret);
                 int ended = cli__work_finish(&r.work);
                 code = !code && ended == CLI_INTERRUPTED ? ended : code;
                 report(&r, &m, w, began, ret);
@@ -248,5 +296,5 @@ int restore_run(struct cli *c, const struct cli_args *a, struct vault *v,
                 free(pairs[i].to);
         }
         free(pairs);
-        return code ? code : ret->kept + ret->damaged > 0 ? CLI_PARTIAL : CLI_OK;
+        return code ? code : ret->kept + ret->damaged + ret->differences > 0 ? CLI_PARTIAL : CLI_OK;
 }

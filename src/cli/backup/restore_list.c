@@ -96,7 +96,7 @@ static enum orlop_code send_once(struct sending *s, bool absent, struct orlop_er
         AUTO_BUF struct buf path = BUF_INIT, query = BUF_INIT;
         struct restoring *r = s->restoring;
         struct orlop_source body = { (int64_t)(s->line.n + s->e->size), read_body, rewind_body, s };
-        if (s->e->marker)
+        if (s->e->marker && !r->exact)
                 return send_marker(r, s->e, error);
         s->at = 0;
         buf_printf(&path, "/v1/objects/%s/", r->to.name);
@@ -163,6 +163,20 @@ static struct str fact(const struct list_entry *e, const char *name)
         return json_str(json_object_get(e->record, name));
 }
 
+/* Encrypting a version or rotating its key changes only these. */
+static const char *const about_storage[] = { "s3:sse", "s3:sse-checksum", "s3:etag", "s3:parts" };
+
+static bool same_labels(json_t *a, json_t *b)
+{
+        AUTO_JSON json_t *x = a ? json_copy(a) : json_object(),
+                         *y = b ? json_copy(b) : json_object();
+        for (size_t i = 0; i < ARRAY_LEN(about_storage); i++) {
+                json_object_del(x, about_storage[i]);
+                json_object_del(y, about_storage[i]);
+        }
+        return json_equal(x, y);
+}
+
 /* Whether what the cluster has is what we have: by its checksum, or, where there are not two of
  * a kind, by S3's entity tag among the pairs. */
 static bool same(const struct list_entry *a, const struct list_entry *b)
@@ -170,6 +184,8 @@ static bool same(const struct list_entry *a, const struct list_entry *b)
         json_t *x = json_object_get(a->record, "custom"), *y = json_object_get(b->record, "custom");
         if (a->marker || b->marker)
                 return a->marker == b->marker;
+        if (a->born == b->born)
+                return same_labels(x, y);
         if (a->size != b->size || (x != y && !json_equal(x, y)))
                 return false;
         struct str type = fact(a, "checksum_type");
@@ -227,6 +243,13 @@ static void keep(struct restoring *r, const struct list_entry *e)
 static int restore_version(struct restoring *r, struct unpacker *u, const struct list *l,
                            struct list_entry *e, bool absent)
 {
+        if (r->dry_run) {
+                atomic_fetch_add(&r->restored, 1);
+                atomic_fetch_add(&r->bytes, e->size);
+                return CLI_OK;
+        }
+        if (r->exact && json_object_set(e->record, "exact", json_true()) != 0)
+                return fatal(r, cli__fail_err(err_static(ERR_NO_MEMORY)));
         AUTO_FREE char *text = json_dumps(e->record, JSON_COMPACT);
         AUTO_BUF struct buf line = BUF_INIT;
         struct orlop_error error = { .code = ORLOP_OK };
@@ -254,6 +277,10 @@ static int restore_version(struct restoring *r, struct unpacker *u, const struct
                 keep(r, e);
                 return CLI_PARTIAL;
         }
+        if (code == ORLOP_CONFLICT && r->exact) {
+                tell_damaged(r, e, err_new(ERR_CONFLICT, "%s", error.message));
+                return CLI_PARTIAL;
+        }
         if (code)
                 return fatal(r, cli__fail(&error, "restore %s", uri_of(r, e, uri)));
         atomic_fetch_add(&r->restored, 1);
@@ -261,6 +288,63 @@ static int restore_version(struct restoring *r, struct unpacker *u, const struct
         atomic_fetch_add(&r->work.progress.bytes, e->size);
         cli__work_done(&r->work, true, start);
         return CLI_OK;
+}
+
+static bool has_id(const struct list_entry *e)
+{
+        return json_is_true(json_object_get(e->record, "id"));
+}
+
+static int newest_first(const void *a, const void *b)
+{
+        return list_entry_cmp(a, b);
+}
+
+/* The cluster's version with the same ID. */
+static const struct list_entry *twin_of(const struct list_entry *e, struct group have)
+{
+        for (size_t i = 0; !has_id(e) && i < have.n; i++)
+                if (!has_id(&have.list->e[have.first + i]))
+                        return &have.list->e[have.first + i];
+        return have.n > 0 ? bsearch(e, have.list->e + have.first, have.n, sizeof(*e), newest_first)
+                          : NULL;
+}
+
+/* Writes the missing versions with their IDs, and then checks which version is current. */
+static int restore_history(struct restoring *r, struct unpacker *u, struct group want,
+                           struct group have)
+{
+        struct list_entry *newest = &want.list->e[want.first];
+        const struct list_entry *current = have.n > 0 ? &have.list->e[have.first] : NULL;
+        bool hidden = current && current->born > newest->born && !same(newest, current);
+        bool changed = hidden, written = false;
+        int code = CLI_OK;
+        for (size_t i = want.n; i-- > 0 && (!code || code == CLI_PARTIAL);) {
+                const struct list_entry *twin = twin_of(newest + i, have);
+                if (twin && same(newest + i, twin))
+                        continue;
+                changed = changed || twin;
+                /* A newer version "null" is not deleted to make room for an older one. */
+                if (twin && twin->born != newest[i].born && r->overwrite && i > 0)
+                        tell_damaged(r, newest + i,
+                                     err_new(ERR_EXISTS,
+                                             "its older version \"null\" has been replaced"));
+                if (twin && (!r->overwrite || twin->born != newest[i].born)) {
+                        hidden = hidden || (i == 0 && current && !same(newest, current));
+                        continue;
+                }
+                code = restore_version(r, u, want.list, newest + i, !twin);
+                written = true;
+        }
+        if (hidden && r->overwrite && (!code || code == CLI_PARTIAL)) {
+                json_object_del(newest->record, "born"); /* it becomes a new version */
+                code = restore_version(r, u, want.list, newest, false);
+        } else if (changed && !r->overwrite) {
+                keep(r, newest);
+        } else if (!written) {
+                atomic_fetch_add(&r->there, 1);
+        }
+        return code == CLI_PARTIAL ? CLI_OK : code;
 }
 
 static int restore_name(struct restoring *r, struct unpacker *u, struct group all,
@@ -273,6 +357,9 @@ static int restore_name(struct restoring *r, struct unpacker *u, struct group al
         long n = common(want, have);
         if (want.n == 0)
                 return CLI_OK;
+        /* An equal history with other IDs was restored by an earlier release, and is not doubled. */
+        if (r->exact && r->to_versions && n != (long)want.n)
+                return restore_history(r, u, want, have);
         if (n < 0 &&
             r->to_versions) { /* it has a history: what was current then becomes so again */
                 want.n = 1;
@@ -288,11 +375,6 @@ static int restore_name(struct restoring *r, struct unpacker *u, struct group al
         }
         for (size_t i = want.n - (size_t)MAX(n, 0L); i > 0; i--) {
                 struct list_entry *e = &want.list->e[want.first + i - 1];
-                if (r->dry_run) {
-                        atomic_fetch_add(&r->restored, 1);
-                        atomic_fetch_add(&r->bytes, e->size);
-                        continue;
-                }
                 int code = restore_version(r, u, want.list, e, n == 0 && i == want.n);
                 if (code && code != CLI_PARTIAL)
                         return code;
@@ -404,5 +486,5 @@ int restore__list(struct cli_work *w, struct cli_item *item)
         if (!code)
                 code = restore_names(r, &list, &have, (unsigned)item->offset);
         atomic_fetch_sub(&r->busy, 1);
-        return code;
+        return code == CLI_INTERRUPTED ? code : CLI_OK; /* r->fatal ends only this bucket */
 }

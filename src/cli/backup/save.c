@@ -413,6 +413,7 @@ static void stop(struct run *r)
 static int work(struct run *r, const struct save_wanted *w, const struct uris *uris,
                 struct save_result *ret)
 {
+        r->manifest.partial = !w->all;
         int code = save_state(r, w, ret);
         for (unsigned i = 0; !code && i < uris->n; i++)
                 code = save_bucket(r, uris->list[i], w->all);

@@ -219,10 +219,71 @@ struct err *import_bucket_prepare(struct import_bucket *b)
 
 /* ---- after them ---- */
 
+/* MinIO has one list of origins for all buckets, which allows every origin by default. */
+static bool allows_any_origin(struct import_bucket *b)
+{
+        AUTO_ARENA struct arena a;
+        AUTO_REPLY struct http_reply *r = NULL;
+        const struct http_header headers[] = { { STR("origin"), STR("https://origin.invalid") },
+                                               { STR("access-control-request-method"),
+                                                 STR("PUT") } };
+        struct import_read rq = {
+                .bucket = b->from, .preflight = true, .headers = headers, .nheaders = 2
+        };
+        arena_init(&a, 4096, 0);
+        AUTO_ERR struct err *e = import_read(b->import->source, &rq, &a, &r);
+        return e == NULL && http_reply_header(r, STR("Access-Control-Allow-Origin")).n > 0;
+}
+
+/* Sets what MinIO does without a setting, unless the bucket has its own value. */
+static struct err *keep_behaviour(struct import_bucket *b, const char *name, const char *json,
+                                  const char *otherwise)
+{
+        AUTO_JSON json_t *value = NULL, *now = NULL;
+        char path[ORLOP_BUCKET_MAX + 16], query[64];
+        bool shared;
+        snprintf(path, sizeof(path), "/v1/settings/%s", b->to.name);
+        snprintf(query, sizeof(query), "provider=ais&name=%s", name);
+        if (json != NULL)
+                TRY(json_parse(str_of(json), SIZE_MAX, &value));
+        if (b->exists)
+                TRY(import_call(
+                        b->import,
+                        (struct orlop_call){ .method = "GET", .path = path, .query = query }, NULL,
+                        &now));
+        if (json_equal(json_object_get(now, name), value))
+                return NULL;
+        TRY(import_range_is_shared(b, &shared));
+        if (value != NULL && json_object_get(now, name) == NULL && !shared)
+                return write_setting(b, name, value, false);
+        report(b, IMPORT_NOTE, name, otherwise);
+        return NULL;
+}
+
+static const char ignore_acls[] = "{\"BlockPublicAcls\":false,\"IgnorePublicAcls\":true,"
+                                  "\"BlockPublicPolicy\":false,\"RestrictPublicBuckets\":false}";
+static const char any_origin[] =
+        "{\"CORSRules\":[{\"AllowedOrigins\":[\"*\"],\"AllowedHeaders\":[\"*\"],"
+        "\"AllowedMethods\":[\"GET\",\"HEAD\",\"PUT\",\"POST\",\"DELETE\"],"
+        "\"ExposeHeaders\":[\"ETag\",\"Content-Range\",\"Content-Disposition\",\"x-amz-version-"
+        "id\"]}]}";
+
 static struct err *copy_setting(struct import_bucket *b, const char *name, const char *subresource, bool active)
 {
         AUTO_JSON json_t *value = NULL;
         TRY(read_setting(b, name, subresource, &value));
+        if (b->import->minio && value == NULL && strcmp(name, "public-access-block") == 0)
+                return keep_behaviour(b, name, ignore_acls,
+                                      "MinIO ignores ACL headers; here they publish uploads unless "
+                                      "IgnorePublicAcls is set");
+        if (b->import->minio && value == NULL && strcmp(name, "cors") == 0)
+                return keep_behaviour(b, name, allows_any_origin(b) ? any_origin : NULL,
+                                      "MinIO's allowed origins were not copied; check the bucket's "
+                                      "CORS rules or net.http.cors_origins");
+        if (b->import->minio && value != NULL && strcmp(name, "notifications") == 0)
+                report(b, IMPORT_NOTE, name,
+                       "events have Amazon S3's form: they lack MinIO's EventName, Key, "
+                       "contentType and userMetadata, and eventName has no prefix \"s3:\"");
         if (!active || b->import->final)
                 return write_setting(b, name, value, true);
         if (value != NULL)
@@ -298,6 +359,11 @@ void import_bucket_finish(struct import_bucket *b)
                 report_error(b, settings[i].name, copy_setting(b, settings[i].name, settings[i].subresource, settings[i].active));
         for (size_t i = 0; i < ARRAY_LEN(others) && !import_stopped(b->import); i++)
                 report_error(b, others[i].subresource, check_absent(b, others[i].subresource, others[i].element, others[i].least, others[i].reason));
+        AUTO_ERR struct err *uploads =
+                import_stopped(b->import) ? NULL : check_absent(b, "uploads", "Upload", 1, "found");
+        if (err_code(uploads) == ERR_UNSUPPORTED)
+                report(b, IMPORT_NOTE, "unfinished uploads",
+                       "they are not imported, and must start again after the cut-over");
         if (b->import->minio && !import_stopped(b->import))
                 report_error(b, "quota", copy_quota(b));
 }

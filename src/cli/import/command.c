@@ -111,6 +111,23 @@ static void import_bucket(struct import *m, const struct choice *c)
         err_free(e);
 }
 
+/* The import cannot see whether an application depends on these. */
+static void report_minio_differences(struct import *m)
+{
+        static const char *const notes[][2] = {
+                { "uploads with tags", "a PUT with x-amz-tagging also requires s3:PutObjectTagging "
+                                       "in Orlop; add it to the roles of such clients" },
+                { "leading slashes", "MinIO stores \"/a\" as \"a\", but they are two names in "
+                                     "Orlop; clients must drop the slash" },
+                { "hidden objects", "MinIO does not list \"a/b\" while an object \"a\" exists, so "
+                                    "such objects are not imported" },
+                { "new buckets", "unlike in MinIO, a public ACL takes effect in them, and browsers "
+                                 "require CORS rules or net.http.cors_origins" },
+        };
+        for (size_t i = 0; i < ARRAY_LEN(notes); i++)
+                import_report(m, IMPORT_NOTE, str_of(notes[i][0]), STR_NONE, "%s", notes[i][1]);
+}
+
 static struct err *run(struct import *m, struct buf *chosen)
 {
         const char *file = cli_opt(m->args, "iam-file");
@@ -120,6 +137,8 @@ static struct err *run(struct import *m, struct buf *chosen)
                 TRY(import_iam(m, file));
         for (size_t at = 0; at < chosen->n && !import_stopped(m); at += sizeof(struct choice))
                 import_bucket(m, (const struct choice *)(const void *)(chosen->p + at));
+        if (m->minio)
+                report_minio_differences(m);
         return NULL;
 }
 
@@ -153,9 +172,15 @@ int cli__run_import(struct cli *c, const struct cli_args *a)
 {
         AUTO_BUF struct buf chosen = BUF_INIT;
         AUTO_ARENA struct arena arena;
-        struct import m = { .cli = c, .args = a, .prefix = str_of(cli_opt(a, "prefix")), .dry_run = cli_has(a, "dry-run"),
-                            .final = cli_has(a, "final"), .delete = cli_has(a, "delete") || cli_has(a, "final"),
-                            .verify = cli_has(a, "verify"), .plaintext = cli_has(a, "no-encryption") };
+        struct import m = { .cli = c,
+                            .args = a,
+                            .prefix = str_of(cli_opt(a, "prefix")),
+                            .dry_run = cli_has(a, "dry-run"),
+                            .final = cli_has(a, "final"),
+                            .delete = cli_has(a, "delete") || cli_has(a, "final"),
+                            .verify = cli_has(a, "verify"),
+                            .allow_loss = cli_has(a, "allow-loss"),
+                            .plaintext = cli_has(a, "no-encryption") };
         int64_t start = clock_mono_ns();
         arena_init(&arena, 1024, 0);
         struct err *e = read_arguments(&m, &chosen);

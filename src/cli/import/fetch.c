@@ -311,10 +311,18 @@ static struct err *get(struct import_fetch *f)
         snprintf(range, sizeof(range), "bytes=%llu-", (unsigned long long)f->at);
         const struct http_header header = f->at > 0 ? (struct http_header){ STR("range"), str_of(range) } :
                                                       (struct http_header){ STR("x-amz-checksum-mode"), STR("ENABLED") };
-        struct import_read rq = { .headers = &header, .nheaders = 1 };
+        struct import_read rq = { .headers = &header,
+                                  .nheaders = 1,
+                                  .accept_gzip = f->accept_gzip };
         http_reply_close(f->reply);
         f->reply = NULL;
         TRY(request(f->bucket, v, &rq, "", &f->arena, &f->reply));
+        if (!f->accept_gzip && (uint64_t)http_reply_length(f->reply) != v->size - f->at) {
+                rq.accept_gzip = f->accept_gzip = true;
+                http_reply_close(f->reply);
+                f->reply = NULL;
+                TRY(request(f->bucket, v, &rq, "", &f->arena, &f->reply));
+        }
         /* Only the version without an ID can be replaced. */
         struct str etag = import_etag(http_reply_header(f->reply, STR("ETag")));
         int64_t length = http_reply_length(f->reply);

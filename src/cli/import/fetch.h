@@ -17,6 +17,7 @@ struct import_fetch {
         unsigned breaks; /* of the connection */
         bool hashes;     /* the ETag has the form of an MD5, or of one of `nparts` parts */
         bool doubtful;   /* it may be something else all the same */
+        bool accept_gzip; /* the source has decompressed the object for a request without that */
         uint64_t *part_ends;
         unsigned nparts, part;
         struct digest md5, of_parts;

@@ -243,6 +243,26 @@ static void remove_one(struct applying *p, const char *kind, const char *collect
                 import_report(p->import, IMPORT_NOTE, str_of(subject), STR_NONE, "MinIO does not have it; --delete removes it here");
 }
 
+/* A server that has lost its data exports no users. */
+static struct err *check_removals(const struct applying *p)
+{
+        unsigned ours = 0, gone = 0;
+        const char *name;
+        json_t *user;
+        json_object_foreach (p->users, name, user)
+                if (is_our_user(p, user)) {
+                        ours++;
+                        gone += json_object_get(json_object_get(p->want, "users"), name) == NULL &&
+                                json_object_get(json_object_get(p->want, "disabled"), name) == NULL;
+                }
+        if (!p->import->delete || p->import->allow_loss || gone < 3 || gone <= ours / 2)
+                return NULL;
+        return err_new(ERR_INVALID,
+                       "the source lacks %u of %u imported users, so nothing was changed. Check "
+                       "that it has not lost its data; --allow-loss removes them",
+                       gone, ours);
+}
+
 static void remove_others(struct applying *p)
 {
         const json_t *disabled = json_object_get(p->want, "disabled");
@@ -290,6 +310,7 @@ struct err *import_iam(struct import *m, const char *path)
         m->minio = true;
         p.want = want;
         TRY_WRAP(read_cluster(&p), "read the cluster's users");
+        TRY(check_removals(&p));
         choose_mark(&p);
         TRY_WRAP(put_role(&p, p.mark, NULL), "role %s", p.mark);
         report_list(m, IMPORT_NOT_CARRIED, json_object_get(want, "not_carried"));

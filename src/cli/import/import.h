@@ -48,7 +48,7 @@ struct import {
         struct str service;   /* the source's "HOST:PORT" */
         struct buf addresses; /* the same, and those of --old-url, each with its length */
         unsigned jobs;
-        bool dry_run, delete, final, verify, plaintext;
+        bool dry_run, delete, final, verify, plaintext, allow_loss;
         bool minio;       /* main thread: the source has shown that it is MinIO */
         atomic_int fatal; /* the exit code of a failure that stops the run */
         atomic_uint failures_in_a_row;
@@ -71,6 +71,8 @@ struct import_bucket {
         atomic_bool no_tagging; /* the source does not implement it */
         atomic_bool no_acls;    /* the source's objects have none, or they cannot be read */
         atomic_uint_fast64_t counts[IMPORT_COUNT_KINDS];
+        struct buf deletes; /* deletes.c; guarded by the import's lock */
+        uint64_t ndeletes, locked_deletes;
         struct cli_work work;
 };
 
@@ -102,6 +104,13 @@ bool import_stopped(struct import *m);
 void import_report_bucket(struct import_bucket *b);
 /* Prints the lists and the totals, and returns the exit code. Main thread. */
 int import_report_end(struct import *m, int64_t elapsed_ns);
+
+/* ---- deletes.c ---- */
+
+/* Notes a version of the cluster that the source no longer has. Any thread. */
+void import_delete_later(struct import_bucket *b, const struct import_version *have);
+/* Deletes those versions, after the workers have ended. INVALID: that requires --allow-loss. */
+MUST_CHECK struct err *import_deletes_run(struct import_bucket *b);
 
 /* ---- the steps; main thread ---- */
 

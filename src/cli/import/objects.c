@@ -229,5 +229,8 @@ struct err *import_objects(struct import_bucket *b)
         buf_fini(&l.next);
         buf_fini(&l.next_id);
         (void)cli__work_finish(&b->work); /* the workers report by themselves */
+        if (e == NULL && !import_stopped(m))
+                e = import_deletes_run(b);
+        buf_fini(&b->deletes);
         return e;
 }

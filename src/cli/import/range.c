@@ -260,6 +260,8 @@ static void remove_extra(struct import_sender *s, const struct import_version *h
                 return;
         if (!twice && !b->import->delete)
                 atomic_fetch_add(&b->counts[IMPORT_TO_DELETE], 1);
+        else if (!twice)
+                import_delete_later(b, have);
         else if (b->import->dry_run)
                 atomic_fetch_add(&b->counts[IMPORT_DELETED], 1);
         else

@@ -8,8 +8,17 @@ struct err *import_read(struct backends *source, struct import_read *rq, struct 
         rq->status = 0;
         if (rq->bucket != NULL && !str_copy(b.bck.name, sizeof(b.bck.name), str_of(rq->bucket)))
                 return err_new(ERR_INVALID_NAME, "the bucket name %s is too long", rq->bucket);
-        const struct backend_s3_call call = { .method = rq->head ? "HEAD" : "GET", .key = rq->key, .query = rq->query, .headers = rq->headers,
-                                              .nheaders = rq->nheaders, .root = rq->root, .ret_xml = &rq->xml, .ret_status = &rq->status };
+        const struct backend_s3_call call = { .method = rq->preflight ? "OPTIONS"
+                                                        : rq->head    ? "HEAD"
+                                                                      : "GET",
+                                              .accept_gzip = rq->accept_gzip,
+                                              .key = rq->key,
+                                              .query = rq->query,
+                                              .headers = rq->headers,
+                                              .nheaders = rq->nheaders,
+                                              .root = rq->root,
+                                              .ret_xml = &rq->xml,
+                                              .ret_status = &rq->status };
         TRY(backend_s3_call(source, &b, &call, a, &reply));
         if (ret != NULL)
                 *ret = reply;

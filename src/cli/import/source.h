@@ -6,7 +6,7 @@
 
 struct import_read {
         const char *bucket; /* null: the service itself */
-        bool head;
+        bool head, preflight, accept_gzip;
         struct str key;   /* p null: the bucket itself */
         struct str query; /* encoded */
         const struct http_header *headers;

@@ -3,11 +3,14 @@
 
 #include <stdio.h>
 
+#include "cluster/document.h"
 #include "cluster/replication.h"
 #include "flow/changes/gap.h"
 #include "flow/own/begin.h"
+#include "flow/site/standby.h"
 #include "flow/site/version.h"
 
+#define HISTORY_DOC "replication-history/"
 #define SPREAD_NS (5 * NS_PER_SEC)
 #define SETTLE_NS NS_PER_SEC /* from a new rule to its comparison, for writes that began without the rule */
 
@@ -19,22 +22,112 @@ static struct err *put_everywhere(struct node *n, const char *prefix, uint64_t b
         return NULL;
 }
 
+bool flow__site_has_messages(struct node *n)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        return s->feature_level >= FEATURE_LEVEL_7;
+}
+
+struct err *flow__site_doc_put(struct node *n, const char *prefix, uint64_t bid, const json_t *doc)
+{
+        AUTO_JSON json_t *old = NULL;
+        TRY(flow__bucket_doc_get(n, prefix, bid, &old));
+        if (old == doc || json_equal(old, doc) || !flow__site_has_messages(n))
+                return NULL;
+        AUTO_FREE char *text = doc != NULL ? json_dumps(doc, JSON_COMPACT) : NULL;
+        if (doc != NULL && text == NULL)
+                return err_static(ERR_NO_MEMORY);
+        return put_everywhere(n, prefix, bid, doc != NULL ? str_of(text) : STR_NONE);
+}
+
+struct err *flow__site_history(struct node *n, uint64_t bid, json_t **ret)
+{
+        TRY(flow__bucket_doc_get(n, HISTORY_DOC, bid, ret));
+        if (*ret == NULL)
+                *ret = json_object();
+        return *ret != NULL ? NULL : err_static(ERR_NO_MEMORY);
+}
+
+static struct err *swap_history(struct node *n, uint64_t bid, json_t *members)
+{
+        AUTO_ARENA struct arena a;
+        AUTO_JSON json_t *doc = NULL;
+        struct str old;
+        const char *name;
+        json_t *value;
+        char key[64];
+        arena_init(&a, 1024, 0);
+        snprintf(key, sizeof(key), HISTORY_DOC "%016lx", (unsigned long)bid);
+        TRY(cluster_doc_get(n->cluster, str_of(key), &a, &old));
+        struct str before = old.p != NULL ? old : STR("{}");
+        TRY(json_parse(before, SIZE_MAX, &doc));
+        json_object_foreach (members, name, value)
+                if (json_is_null(value))
+                        json_object_del(doc, name);
+                else
+                        json_object_set(doc, name, value);
+        AUTO_FREE char *text = json_dumps(doc, JSON_COMPACT);
+        if (text == NULL || members == NULL)
+                return err_static(ERR_NO_MEMORY);
+        return str_eq(before, str_of(text))
+                       ? NULL
+                       : cluster_doc_swap(n->cluster, str_of(key), old, str_of(text));
+}
+
+struct err *flow__site_remember(struct node *n, uint64_t bid, json_t *members)
+{
+        unsigned tries = 0;
+        struct err *e;
+        do
+                e = flow__site_has_messages(n) ? swap_history(n, bid, members) : NULL;
+        while (cluster_doc_retry(n->cluster, &tries, &e));
+        json_decref(members);
+        if (e == NULL && cluster_is_leader(n->cluster))
+                cluster_spread(n->cluster, clock_mono_ns() + SPREAD_NS);
+        return e;
+}
+
+void flow__site_report(json_t *differences, const char *kind, struct str name, const char *why)
+{
+        AUTO_BUF struct buf text = BUF_INIT, reason = BUF_INIT;
+        buf_add_text(&text, name);
+        buf_add_text(&reason, str_of(why));
+        json_array_append_new(differences, json_pack("{s:s, s:s, s:s}", "kind", kind, "name",
+                                                     buf_cstr(&text), "error", buf_cstr(&reason)));
+}
+
 /* ---- a source ---- */
 
 struct err *flow_site_config(struct node *n, uint64_t bid, struct arena *a, struct site_config *ret)
 {
         AUTO_JSON json_t *doc = NULL;
-        struct s3_fault fault;
-        *ret = (struct site_config){ .max_backlog = SITE_BACKLOG_DEFAULT };
         TRY(flow__bucket_doc_get(n, REPLICATION_DOC, bid, &doc));
+        return flow__site_config_parse(doc, a, ret);
+}
+
+bool flow__site_is_mirror(const struct site_config *c)
+{
+        const struct s3_replication_rule *r = c->rules.rules;
+        return c->rules.n == 1 && r->enabled && r->prefix.n == 0 && r->tags.n == 0 && r->markers &&
+               r->deletes && r->existing;
+}
+
+struct err *flow__site_config_parse(const json_t *doc, struct arena *a, struct site_config *ret)
+{
+        struct s3_fault fault;
+        *ret = (struct site_config){ .max_backlog = SITE_BACKLOG_DEFAULT, .settings = true };
         if (doc == NULL)
                 return NULL;
-        *ret = (struct site_config){ .xml = str_arena(a, json_str(json_object_get(doc, "rules"))),
-                                     .bandwidth = (uint64_t)json_integer_value(json_object_get(doc, "bandwidth")),
-                                     .max_backlog = (uint64_t)json_integer_value(json_object_get(doc, "max_backlog")),
-                                     .to_orlop = json_is_true(json_object_get(doc, "orlop")),
-                                     .since_ns = json_integer_value(json_object_get(doc, "since")),
-                                     .changed_ns = json_integer_value(json_object_get(doc, "changed")) };
+        *ret = (struct site_config){
+                .xml = str_arena(a, json_str(json_object_get(doc, "rules"))),
+                .bandwidth = (uint64_t)json_integer_value(json_object_get(doc, "bandwidth")),
+                .max_backlog = (uint64_t)json_integer_value(json_object_get(doc, "max_backlog")),
+                .to_orlop = json_is_true(json_object_get(doc, "orlop")),
+                .settings = site_flag(doc, "settings"),
+                .users = site_flag(doc, "users"),
+                .since_ns = json_integer_value(json_object_get(doc, "since")),
+                .changed_ns = json_integer_value(json_object_get(doc, "changed"))
+        };
         if (ret->xml.p == NULL)
                 return err_static(ERR_NO_MEMORY);
         if (s3_replication_read(a, ret->xml, &ret->rules, &fault) != S3_OK)
@@ -53,17 +146,20 @@ struct err *flow__site_config_store(struct node *n, uint64_t bid, const struct s
         jw_uint(&w, "bandwidth", c->bandwidth);
         jw_uint(&w, "max_backlog", c->max_backlog);
         jw_bool(&w, "orlop", c->to_orlop);
+        jw_bool(&w, "settings", c->settings);
+        jw_bool(&w, "users", c->users);
         jw_int(&w, "since", c->since_ns);
         jw_int(&w, "changed", cluster_time_ns(n->cluster));
         jw_object_end(&w);
         TRY(buf_err(&b));
         TRY(flow_change_log_create(n));
+        TRY(flow__site_remember(n, bid, json_pack("{s:n}", "sent")));
         TRY(flow__gap_mark(n, bid, SETTLE_NS, 0)); /* in case this node fails before the second mark */
         TRY(put_everywhere(n, REPLICATION_DOC, bid, buf_str(&b)));
         return flow__gap_mark(n, bid, SETTLE_NS * 2, 0);
 }
 
-struct err *flow_site_remove(struct node *n, uint64_t bid)
+struct err *flow__site_config_remove(struct node *n, uint64_t bid)
 {
         return put_everywhere(n, REPLICATION_DOC, bid, STR_NONE);
 }
@@ -108,8 +204,27 @@ static struct err *check_empty(struct node *n, const struct bucket *b)
         TRY(flow__transfer_names(n, b, STR_NONE, STR_NONE, 1, &names));
         if (names.n == 0)
                 return NULL;
-        return err_new(ERR_ACCESS, "%s has objects, which replication may overwrite or delete: to allow that, run orlop replication "
-                                   "demote at the destination", bck_text(&b->bck, text));
+        return err_new(
+                ERR_ACCESS,
+                "%s has objects, which replication may overwrite or delete: choose another bucket, "
+                "or run orlop replication demote at the destination to have them compared",
+                bck_text(&b->bck, text));
+}
+
+/* inherited: the bucket may have versions that the new source has not written. */
+static struct err *note_claim(struct node *n, const struct bucket *b, struct str source,
+                              bool inherited)
+{
+        AUTO_JSON json_t *history = NULL;
+        TRY(flow__site_history(n, b->bid, &history));
+        if (str_eq(source, site_text(history, "successor"))) /* a failback has merged both sides */
+                return flow__site_doc_put(n, HISTORY_DOC, b->bid, NULL);
+        if (!str_eq(source, site_text(history, "source")))
+                TRY(flow__standby_forget(n, b));
+        json_int_t now = inherited ? cluster_time_ns(n->cluster) : 0;
+        return flow__site_remember(n, b->bid,
+                                   json_pack("{s:I, s:n, s:n, s:n, s:n}", "claimed", now,
+                                             "received", "config", "returning", "successor"));
 }
 
 struct err *flow_replica_admit(struct node *n, const struct bucket *b, struct str source, bool claim)
@@ -124,16 +239,45 @@ struct err *flow_replica_admit(struct node *n, const struct bucket *b, struct st
         if (str_eq(source, flow_site_source(s, b->bid, own)))
                 return err_new(ERR_ACCESS, "%s cannot be its own replica", bck_text(&b->bck, text));
         if (json_object_get(state, "promoted") != NULL)
-                return err_new(ERR_ACCESS, "%s has been promoted, and takes no more changes: run orlop replication rm at the source, or "
-                                           "orlop replication demote at the destination", bck_text(&b->bck, text));
+                return err_new(ERR_ACCESS,
+                               "%s has been promoted, and takes no more changes: to bring its "
+                               "writes back, run orlop replication failback at the destination",
+                               bck_text(&b->bck, text));
         if (known.n > 0)
-                return err_new(ERR_ACCESS, "%s is the replica of another bucket: to change that, run orlop replication demote at the "
-                                           "destination", bck_text(&b->bck, text));
+                return err_new(ERR_ACCESS,
+                               "%s is the replica of another bucket: if that bucket was lost, run "
+                               "orlop replication promote and then orlop replication failback at "
+                               "the destination",
+                               bck_text(&b->bck, text));
         if (!claim)
                 return err_new(ERR_ACCESS, "%s has no source: run orlop replication set again", bck_text(&b->bck, text));
         if (state == NULL)
                 TRY(check_empty(n, b));
+        TRY(note_claim(n, b, source, state != NULL));
         return become_replica(n, b, source);
+}
+
+/* A bucket that is demoted and promoted again retains the time at which it left its source. */
+static struct err *note_end_of_source(struct node *n, const struct bucket *b, const json_t *state)
+{
+        AUTO_JSON json_t *history = NULL;
+        TRY(flow__site_history(n, b->bid, &history));
+        bool has_source = site_text(state, "source").n > 0;
+        if (site_flag(state, "promoted") ||
+            (!has_source && site_number(history, "promoted") > site_number(history, "claimed")))
+                return NULL;
+        TRY(flow__standby_promote(n, b, site_flag(json_object_get(history, "config"), "users")));
+        return flow__site_remember(n, b->bid,
+                                   json_pack("{s:I, s:O*}", "promoted",
+                                             (json_int_t)cluster_time_ns(n->cluster), "source",
+                                             has_source ? json_object_get(state, "source") : NULL));
+}
+
+struct err *flow__replica_end(struct node *n, const struct bucket *b)
+{
+        TRY(put_everywhere(n, REPLICA_DOC, b->bid, STR_NONE));
+        TRY(flow__standby_forget(n, b));
+        return flow__site_doc_put(n, HISTORY_DOC, b->bid, NULL);
 }
 
 struct err *flow_replica_promote(struct node *n, const struct bucket *b)
@@ -143,6 +287,8 @@ struct err *flow_replica_promote(struct node *n, const struct bucket *b)
         TRY(flow_replica_state(n, b->bid, &state));
         if (state == NULL)
                 return err_new(ERR_INVALID, "%s is not a replica: run this at the destination of a replication", bck_text(&b->bck, text));
+        TRY(note_end_of_source(n, b, state));
+        TRY(flow__site_remember(n, b->bid, json_pack("{s:n, s:n}", "returning", "successor")));
         return put_everywhere(n, REPLICA_DOC, b->bid, STR(REPLICA_PROMOTED));
 }
 

@@ -8,11 +8,15 @@
 #include "s3/replication.h"
 
 #define SITE_BUCKETS_MAX 256u                  /* replicated buckets of a cluster; each has a thread on every target */
+#define SITE_MESSAGE_MAX ((size_t)8 << 20)
 #define SITE_BACKLOG_DEFAULT UINT64_C(500000) /* below the size of the log at which webhooks drop events */
 
 /* Headers between a source and its replica. */
 #define SITE_SOURCE "x-orlop-source"         /* request: "CLUSTER/BUCKET-ID" */
 #define SITE_CLAIM "x-orlop-claim"           /* request: the bucket is to become the replica of that source */
+#define SITE_MESSAGE "x-orlop-message" /* request: the body is a message of this kind (message.h) */
+#define SITE_READ_ONLY "x-orlop-read-only"   /* request: it only lists, so any bucket accepts it */
+#define SITE_LEVEL "x-orlop-level"           /* response: the cluster's feature level */
 #define SITE_TIME "x-orlop-time"             /* response: the cluster's clock, in nanoseconds */
 #define SITE_VERSIONING "x-orlop-versioning" /* response: "true" if the bucket keeps versions */
 #define SITE_LOCK "x-orlop-object-lock"      /* response: "true" if it has Object Lock */
@@ -26,13 +30,19 @@ struct site_config {
         bool to_orlop;        /* else to another S3 service */
         int64_t since_ns;     /* versions that are older count as existing objects */
         int64_t changed_ns;
+        bool settings, users; /* these follow too */
 };
+/* Reads the stored form. */
+MUST_CHECK struct err *flow__site_config_parse(const json_t *doc, struct arena *a,
+                                               struct site_config *ret);
+/* Whether the rules replicate every version and every delete. */
+bool flow__site_is_mirror(const struct site_config *c);
 /* Reads it. A bucket that is not replicated gets the defaults. */
 MUST_CHECK struct err *flow_site_config(struct node *n, uint64_t bid, struct arena *a, struct site_config *ret);
 /* Stores xml, bandwidth and max_backlog, once the destination has accepted the bucket, and starts a comparison. */
 MUST_CHECK struct err *flow__site_config_store(struct node *n, uint64_t bid, const struct site_config *c);
-/* Stops the replication of a bucket. The destination stays as it is. */
-MUST_CHECK struct err *flow_site_remove(struct node *n, uint64_t bid);
+/* Removes it. */
+MUST_CHECK struct err *flow__site_config_remove(struct node *n, uint64_t bid);
 /* Whether the rules select this version of a name. */
 bool flow__site_selects(const struct site_config *c, struct str name, uint64_t born, bool marker, struct str pairs);
 
@@ -46,5 +56,33 @@ MUST_CHECK struct err *flow_replica_promote(struct node *n, const struct bucket 
 MUST_CHECK struct err *flow_replica_demote(struct node *n, const struct bucket *b);
 /* {"source": ID} of a replica, in which an empty ID means none yet; {"promoted": true}; or null. The caller json_decref()s. */
 MUST_CHECK struct err *flow_replica_state(struct node *n, uint64_t bid, json_t **ret);
+
+/* What a bucket knows about the other site (docs/format/transfer.md); empty below feature level 7.
+ * The caller json_decref()s. */
+MUST_CHECK struct err *flow__site_history(struct node *n, uint64_t bid, json_t **ret);
+/* Sets members of that, or removes those that are JSON null. Takes `members`. */
+MUST_CHECK struct err *flow__site_remember(struct node *n, uint64_t bid, json_t *members);
+/* Makes a bucket writable, without any record of having been a replica. */
+MUST_CHECK struct err *flow__replica_end(struct node *n, const struct bucket *b);
+/* Stores a bucket's document unless it is unchanged. Null removes it. */
+MUST_CHECK struct err *flow__site_doc_put(struct node *n, const char *prefix, uint64_t bid,
+                                          const json_t *doc);
+/* Whether the cluster's feature level allows messages and their documents. */
+bool flow__site_has_messages(struct node *n);
+/* Appends {kind, name, error} to a list of differences. */
+void flow__site_report(json_t *differences, const char *kind, struct str name, const char *why);
+
+static inline int64_t site_number(const json_t *j, const char *key)
+{
+        return json_integer_value(json_object_get(j, key));
+}
+static inline bool site_flag(const json_t *j, const char *key)
+{
+        return json_is_true(json_object_get(j, key));
+}
+static inline struct str site_text(const json_t *j, const char *key)
+{
+        return json_str(json_object_get(j, key));
+}
 
 #endif

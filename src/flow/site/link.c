@@ -47,14 +47,90 @@ struct err *flow__link_call(const struct site_link *l, const struct backend_s3_c
         return NULL;
 }
 
-struct err *flow__link_put_setting(const struct site_link *l, struct str query, struct str xml)
+struct err *flow__link_put_setting(const struct site_link *l, struct str key, struct str query,
+                                   struct str xml)
 {
         AUTO_ARENA struct arena a;
         unsigned char sum[DIGEST_MAX];
         arena_init(&a, 64, 0);
         digest_of(DIGEST_MD5, xml.p, xml.n, sum);
         const struct http_header md5 = { STR("content-md5"), str_base64(&a, sum, digest_size(DIGEST_MD5)) };
-        return flow__link_call(l, &(struct backend_s3_call){ .method = "PUT", .query = query, .headers = &md5, .nheaders = 1, .body = xml });
+        return flow__link_call(l, &(struct backend_s3_call){ .method = "PUT",
+                                                             .key = key,
+                                                             .query = query,
+                                                             .headers = &md5,
+                                                             .nheaders = 1,
+                                                             .body = xml });
+}
+
+struct err *flow__link_probe(const struct site_link *l, bool once, unsigned *ret_level)
+{
+        AUTO_ARENA struct arena a;
+        const struct http_header source = { STR(SITE_SOURCE), str_of(l->source) };
+        const struct backend_s3_call rq = {
+                .method = "HEAD", .headers = &source, .nheaders = 1, .once = once
+        };
+        struct http_reply *reply;
+        uint64_t level;
+        arena_init(&a, 4096, 0);
+        TRY(backend_s3_call(l->node->backends, &l->remote, &rq, &a, &reply));
+        if (!str_u64(http_reply_header(reply, STR(SITE_LEVEL)), &level))
+                level = http_reply_header(reply, STR(SITE_TIME)).n > 0 ? FEATURE_LEVEL_REDUNDANCY
+                                                                       : 0;
+        *ret_level = (unsigned)level;
+        http_reply_close(reply);
+        return NULL;
+}
+
+/* Amazon S3 requires the region outside us-east-1, and some other services refuse it. */
+struct err *flow__link_create(const struct site_link *l)
+{
+        AUTO_ARENA struct arena a;
+        AUTO_BUF struct buf xml = BUF_INIT;
+        const struct http_header lock = { STR("x-amz-bucket-object-lock-enabled"), STR("true") };
+        int status = 0;
+        struct backend_s3_call rq = { .method = "PUT",
+                                      .body = STR(""),
+                                      .headers = &lock,
+                                      .nheaders = l->bucket->props.object_lock[0] != '\0',
+                                      .ret_status = &status };
+        struct str region;
+        arena_init(&a, 1024, 0);
+        TRY(backend_s3_region(l->node->backends, &l->remote, &a, &region));
+        struct err *e = flow__link_call(l, &rq);
+        if (status == 400 && !str_eq(region, STR("us-east-1"))) {
+                err_free(e);
+                xml_open(&xml, "CreateBucketConfiguration");
+                xml_text(&xml, "LocationConstraint", region);
+                xml_close(&xml, "CreateBucketConfiguration");
+                TRY(buf_err(&xml));
+                rq.body = buf_str(&xml);
+                e = flow__link_call(l, &rq);
+        }
+        return err_wrap(e, "the bucket does not exist there, and cannot be created");
+}
+
+struct err *flow__link_message(const struct site_link *l, const char *kind, const json_t *message,
+                               json_t **ret)
+{
+        AUTO_ARENA struct arena a;
+        AUTO_BUF struct buf response = BUF_INIT;
+        AUTO_FREE char *text = json_dumps(message, JSON_COMPACT);
+        const struct http_header headers[] = { { STR(SITE_SOURCE), str_of(l->source) },
+                                               { STR(SITE_MESSAGE), str_of(kind) } };
+        const struct backend_s3_call rq = { .method = "POST",
+                                            .query = STR(S3_TRANSFER_QUERY "="),
+                                            .headers = headers,
+                                            .nheaders = 2,
+                                            .body = str_of(text) };
+        struct http_reply *reply;
+        arena_init(&a, 4096, 0);
+        if (text == NULL)
+                return err_static(ERR_NO_MEMORY);
+        TRY(backend_s3_call(l->node->backends, &l->remote, &rq, &a, &reply));
+        struct err *e = http_reply_read_all(reply, SITE_MESSAGE_MAX, &response);
+        http_reply_close(reply);
+        return e != NULL || ret == NULL ? e : json_parse(buf_str(&response), SIZE_MAX, ret);
 }
 
 struct err *flow__versions_parse(struct str bytes, struct arena *a, struct site_versions *ret)

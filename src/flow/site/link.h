@@ -5,6 +5,7 @@
 
 #include "backend/s3_call.h"
 #include "flow/site/config.h"
+#include "flow/site/plan.h"
 #include "s3/transfer.h"
 
 /* Outlives the links of one bucket. All zero at first. */
@@ -25,6 +26,10 @@ struct site_link {
         struct bucket remote; /* for backend/ */
         char source[64];      /* SITE_SOURCE */
         bool dry;             /* differences are only reported */
+        /* Not null: how the versions of a name are merged or counted, instead of replicated. */
+        const struct site_merge *merge;
+        struct site_losses *losses;
+        bool absent; /* the destination bucket does not exist yet; requires `dry` */
 };
 /* Everything is borrowed. INVALID: the profile's name is too long. */
 MUST_CHECK struct err *flow__link_init(struct site_link *l, struct node *n, const struct snapshot *s, const struct bucket *b,
@@ -34,13 +39,17 @@ MUST_CHECK struct err *flow__link_pace(const struct site_link *l, uint64_t bytes
 /* A request without a response body of interest. */
 MUST_CHECK struct err *flow__link_call(const struct site_link *l, const struct backend_s3_call *rq);
 /* The same with an XML document and its Content-MD5. */
-MUST_CHECK struct err *flow__link_put_setting(const struct site_link *l, struct str query, struct str xml);
+MUST_CHECK struct err *flow__link_put_setting(const struct site_link *l, struct str key,
+                                              struct str query, struct str xml);
 
-/* The versions of one name, newest first. */
-struct site_versions {
-        struct s3_transfer *list;
-        size_t n;
-};
+/* Sends a HEAD for the bucket. *ret_level: the destination's feature level; 0: it is not Orlop. */
+MUST_CHECK struct err *flow__link_probe(const struct site_link *l, bool once, unsigned *ret_level);
+/* Creates the destination bucket. */
+MUST_CHECK struct err *flow__link_create(const struct site_link *l);
+/* Sends a message (message.h). ret may be null; the caller json_decref()s. */
+MUST_CHECK struct err *flow__link_message(const struct site_link *l, const char *kind,
+                                          const json_t *message, json_t **ret);
+
 /* Reads what TRANSFER_LIST returns; the strings point into `bytes`. MALFORMED. */
 MUST_CHECK struct err *flow__versions_parse(struct str bytes, struct arena *a, struct site_versions *ret);
 /* Opens a version of the source as it is sent: decrypted, unless the key is the customer's. NOT_FOUND: it is gone. */
@@ -54,6 +63,7 @@ struct site_name {
         struct site_versions here; /* the same */
         enum site_difference { SITE_SAME, SITE_MISSING, SITE_DIFFERENT, SITE_EXTRA } found; /* the first difference */
         struct err *err;           /* why it is still different */
+        struct site_outcome merged;
 };
 static inline void flow__name_differs(struct site_name *name, enum site_difference how)
 {

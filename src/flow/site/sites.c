@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "cluster/replication.h"
 #include "flow/changes/gap.h"
+#include "flow/site/settings.h"
 #include "flow/site/stream.h"
 #include "flow/work.h"
 #include "os/lane_lock.h"
@@ -18,6 +19,7 @@
 #define COLLECT_EVERY_NS NS_PER_SEC
 #define ASK_NS (3 * NS_PER_SEC)
 #define COUNT_SHARE 20 /* counting a long queue takes a twentieth of the time at most */
+#define SILENCE_MAX_NS (30 * NS_PER_SEC)
 #define CHEAP_NS (5 * NS_PER_MS)
 #define SWEEP_EVERY_NS (60 * NS_PER_SEC)
 
@@ -30,6 +32,8 @@ struct progress {
         uint64_t failed[SITE_FAILED_MAX];
         unsigned nfailed;
         char error[SITE_ERROR_MAX];
+        char warning[SITE_ERROR_MAX];
+        uint64_t silent_ns; /* for how long the destination has not responded to a heartbeat */
 };
 struct site {
         uint64_t bid;
@@ -106,11 +110,17 @@ static struct err *count_locked(struct node *n, struct site *site)
         c.nfailed = s->nfailed;
         memcpy(c.progress.error, s->error, sizeof(s->error));
         memcpy(refusal, s->refusal, sizeof(refusal));
+        memcpy(c.progress.warning, s->warning, sizeof(s->warning));
         mutex_unlock(&s->lock);
         TRY(flow_change_log_times(n, flow__replication_queue(site->bid, queue), &site->cursor, count_entry, &c, &horizon));
         if (c.progress.error[0] == '\0' && c.progress.nfailed > 0)
                 memcpy(c.progress.error, refusal, sizeof(refusal));
         c.progress.done_before = MIN(c.progress.done_before, horizon);
+        int64_t asked = atomic_load(&s->asked_ns);
+        c.progress.silent_ns = asked != 0 && began > asked ? (uint64_t)(began - asked) : 0;
+        if (c.progress.error[0] == '\0' && c.progress.silent_ns > SILENCE_MAX_NS)
+                str_copy(c.progress.error, sizeof(c.progress.error),
+                         STR("the destination does not respond"));
         site->own = c.progress;
         atomic_store(&s->backlog, c.progress.backlog);
         int64_t took = clock_mono_ns() - began;
@@ -130,6 +140,8 @@ static void write_progress(struct json_w *w, const struct site *site)
         jw_uint(w, "compared", atomic_load(&site->stream->compared));
         jw_uint(w, "busy", atomic_load(&site->stream->busy));
         jw_cstr(w, "error", p->error);
+        jw_cstr(w, "warning", p->warning);
+        jw_uint(w, "silent", p->silent_ns);
         jw_array(w, "failed");
         for (unsigned i = 0; i < p->nfailed; i++)
                 jw_int(w, NULL, (int64_t)p->failed[i]);
@@ -164,6 +176,10 @@ static struct err *do_share(struct rpc_req *rq)
 
 const struct rpc_route flow__site_routes[] = {
         { .method = "GET", .path = "/data/replication", .cls = POOL_PEER, .handle = do_share },
+        { .method = "POST",
+          .path = "/data/settings",
+          .cls = POOL_BACKEND,
+          .handle = flow__settings_serve },
         { .method = NULL },
 };
 
@@ -183,6 +199,9 @@ static void add_share(struct progress *sum, const json_t *share)
         uint64_t oldest = number(share, "oldest");
         sum->backlog += number(share, "backlog");
         sum->compared += number(share, "compared");
+        sum->silent_ns = MAX(sum->silent_ns, number(share, "silent"));
+        if (site_text(share, "warning").n > 0)
+                (void)str_copy(sum->warning, sizeof(sum->warning), site_text(share, "warning"));
         sum->busy += number(share, "busy") != 0;
         sum->oldest = oldest != 0 && (sum->oldest == 0 || oldest < sum->oldest) ? oldest : sum->oldest;
         sum->done_before = MIN(sum->done_before, number(share, "done_before"));
@@ -290,6 +309,37 @@ const char *flow_site_status(struct node *n, const struct snapshot *s, uint64_t 
         return site->gap_since_ns == 0 && m->stamp.hlc < site->all.done_before ? "COMPLETED" : "PENDING";
 }
 
+struct err *flow__sites_progress(struct node *n, uint64_t bid, bool fresh, json_t **ret)
+{
+        AUTO_JSON json_t *config = NULL;
+        struct flow_sites *all = n->work != NULL ? n->work->sites : NULL;
+        struct flow_gap gap;
+        int64_t before =
+                cluster_time_ns(n->cluster); /* a change is logged before it gets its date */
+        if (all == NULL)
+                return err_static(ERR_STARTING);
+        TRY(flow__bucket_doc_get(n, REPLICATION_DOC, bid, &config));
+        TRY(flow__gap_get(n, bid, &gap));
+        if (fresh)
+                TRY(collect(all));
+        READ_SCOPE(&all->lock);
+        const struct site *site = find(all, bid);
+        if (site == NULL || !site->known ||
+            site->config.changed_ns != site_number(config, "changed"))
+                return err_new(ERR_UNAVAILABLE, "a target has not reported its backlog yet");
+        if (!fresh)
+                before = (int64_t)MIN((uint64_t)before, site->all.done_before);
+        if (site->all.oldest != 0)
+                before = MIN(before, (int64_t)site->all.oldest);
+        if (site->gap_since_ns != 0)
+                before = MIN(before, site->gap_since_ns - 1);
+        if (gap.clean_ns <= site->config.changed_ns)
+                before = 0;
+        *ret = json_pack("{s:I, s:I, s:O}", "before", (json_int_t)before, "pending",
+                         (json_int_t)site->all.backlog, "config", config);
+        return *ret != NULL ? NULL : err_static(ERR_NO_MEMORY);
+}
+
 static void write_rules(struct json_w *w, const struct s3_replication *r)
 {
         jw_array(w, "rules");
@@ -336,10 +386,13 @@ static struct err *write_source(struct flow_sites *all, uint64_t bid, struct jso
         jw_uint(w, "bandwidth", c.bandwidth);
         jw_uint(w, "max_backlog", c.max_backlog);
         jw_uint(w, "backlog", p->backlog);
-        jw_int(w, "lag_seconds", MAX(now - since, 0) / NS_PER_SEC);
+        jw_int(w, "lag_seconds", MAX(now - since, (int64_t)p->silent_ns) / NS_PER_SEC);
         jw_bool(w, "comparing", seen.gap_since_ns != 0);
         jw_uint(w, "compared", p->compared);
         jw_uint(w, "failed", p->nfailed);
+        jw_bool(w, "settings", c.settings && c.to_orlop);
+        jw_bool(w, "users", c.users);
+        jw_cstr(w, "warning", p->warning);
         jw_cstr(w, "error", p->error);
         return NULL;
 }

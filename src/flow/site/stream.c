@@ -10,6 +10,7 @@
 
 #include "base/log.h"
 #include "flow/changes/gap.h"
+#include "flow/site/message.h"
 #include "flow/site/sync.h"
 #include "flow/work.h"
 
@@ -17,6 +18,8 @@
 #define LOOK_EVERY_NS NS_PER_SEC /* for entries of other targets, and those that are to be tried again */
 #define RETRY_FIRST_NS (500 * NS_PER_MS)
 #define RETRY_LAST_NS (10 * NS_PER_SEC)
+#define HEARTBEAT_NS (5 * NS_PER_SEC)
+#define HEARTBEAT_S3_NS (15 * NS_PER_SEC) /* other services charge for requests */
 #define SAVE_EVERY_NS (10 * NS_PER_SEC)
 #define FORGET_NS (300 * NS_PER_SEC) /* a failed name that is not tried again has become another target's */
 
@@ -28,7 +31,9 @@ struct running {
         struct str queue;
         struct change_pages pages;
         struct flow_gap comparison; /* started_ns 0: this target is making none */
-        int64_t saved_ns;
+        int64_t saved_ns, heartbeat_due_ns;
+        json_t *settings; /* as of the snapshot `seq` */
+        uint64_t seq;
         char early_after[OBJECT_NAME_MAX + 1]; /* see copy_early() */
         bool early_done;
         bool tried;   /* this step has contacted the destination */
@@ -214,6 +219,46 @@ static struct err *compare_page(struct running *r)
 
 /* ---- the thread ---- */
 
+static struct err *heartbeat(struct running *r, const struct snapshot *snap)
+{
+        AUTO_JSON json_t *differences = NULL;
+        struct site_stream *s = r->stream;
+        int64_t none = 0;
+        if (clock_mono_ns() < r->heartbeat_due_ns)
+                return NULL;
+        if (makes_comparisons(r, snap)) {
+                atomic_compare_exchange_strong(&s->asked_ns, &none, clock_mono_ns());
+                TRY(flow__site_heartbeat(&r->link, false, &differences));
+        }
+        atomic_store(&s->asked_ns, 0);
+        r->heartbeat_due_ns =
+                clock_mono_ns() + (r->config.to_orlop ? HEARTBEAT_NS : HEARTBEAT_S3_NS);
+        const json_t *first = json_array_get(differences, 0);
+        LOCK_SCOPE(&s->lock);
+        s->warning[0] = '\0';
+        if (first != NULL)
+                snprintf(s->warning, sizeof(s->warning), STR_FMT " is not replicated: " STR_FMT,
+                         STR_ARG(site_text(first, "name")), STR_ARG(site_text(first, "error")));
+        return NULL;
+}
+
+/* A changed setting goes ahead of the objects that were written under it. */
+static struct err *send_settings(struct running *r, const struct snapshot *snap)
+{
+        json_t *now = NULL;
+        if (!r->config.to_orlop || !r->config.settings || r->seq == snap->seq)
+                return NULL;
+        TRY(flow__standby_items(r->stream->node, r->link.bucket, false, &now));
+        bool changed = r->settings != NULL && !json_equal(r->settings, now);
+        json_decref(r->settings);
+        r->settings = now;
+        r->seq = snap->seq;
+        if (!changed)
+                return NULL;
+        r->heartbeat_due_ns = 0;
+        return heartbeat(r, snap);
+}
+
 /* *ret_more: the next step has work at once. */
 static struct err *step(struct running *r, bool *ret_more)
 {
@@ -228,6 +273,7 @@ static struct err *step(struct running *r, bool *ret_more)
         /* A comparison logs the names that fail, so it would never end if it dropped them again. */
         if (atomic_load(&s->backlog) > r->config.max_backlog && (r->failing || r->comparison.after[0] == '\0'))
                 TRY(drop_backlog(r));
+        TRY(send_settings(r, snap));
         TRY(flow_change_log_page(s->node, r->queue, &r->pages, send_names, r));
         TRY(begin_comparison(r, snap, &compares));
         if (compares && !is_quiet(r))
@@ -236,7 +282,7 @@ static struct err *step(struct running *r, bool *ret_more)
                 TRY(copy_early(r, snap, &early));
         atomic_store(&s->compared, r->comparison.started_ns != 0 ? r->comparison.names : 0);
         *ret_more = early || r->pages.after[0] != '\0' || (r->comparison.started_ns != 0 && !is_quiet(r));
-        return NULL;
+        return heartbeat(r, snap);
 }
 
 /* Waits a tick at least, which lets changes gather, and then until the time or, if `news` is not null, a change. */
@@ -261,6 +307,8 @@ static void follow(struct running *r)
                 AUTO_ERR struct err *e = step(r, &more);
                 atomic_store(&s->busy, e == NULL && more);
                 r->failing = e != NULL;
+                if (e != NULL) /* the profile may have been corrected */
+                        err_free(backends_reload(s->node->backends));
                 if (e != NULL || !r->tried)
                         set_error(s, e);
                 if (e != NULL && pause == 0 && e->code != ERR_CANCELLED)
@@ -279,12 +327,15 @@ static void run(void *arg)
         struct running r = { .stream = arg };
         char queue[CHANGE_QUEUE_MAX + 1];
         arena_init(&a, 4096, 0);
+        err_free(
+                backends_reload(r.stream->node->backends)); /* a request reports a broken profile */
         r.queue = flow__replication_queue(r.stream->bid, queue);
         struct err *e = flow_site_config(r.stream->node, r.stream->bid, &a, &r.config);
         atomic_store(&r.stream->flow.rate, r.config.bandwidth);
         if (e == NULL && r.config.xml.p != NULL && r.config.changed_ns == r.stream->changed_ns)
                 follow(&r);
         err_free(e); /* sites.c starts another thread */
+        json_decref(r.settings);
         atomic_store(&r.stream->ended, true);
 }
 

@@ -16,6 +16,8 @@ struct site_stream {
         struct site_flow flow;
         struct thread *thread;
         atomic_bool ended, busy;
+        _Atomic int64_t
+                asked_ns; /* clock_mono of the oldest heartbeat without a response; 0: none */
         _Atomic uint64_t backlog; /* as last counted; set by sites.c */
         _Atomic uint64_t compared; /* names of the comparison that it is making; 0: none */
 
@@ -27,6 +29,7 @@ struct site_stream {
         } failed[SITE_FAILED_MAX];   /* names that the destination refuses; there may be more */
         unsigned nfailed;
         char refusal[SITE_ERROR_MAX]; /* of the last of them */
+        char warning[SITE_ERROR_MAX]; /* a setting that the destination does not take */
 };
 /* Starts the thread. */
 MUST_CHECK struct err *flow__stream_start(struct node *n, uint64_t bid, int64_t changed_ns, struct site_stream **ret);

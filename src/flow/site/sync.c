@@ -6,6 +6,7 @@
 
 #include "cluster/replication.h"
 #include "flow/changes/gap.h"
+#include "flow/site/message.h"
 #include "flow/site/transfer.h"
 #include "flow/site/version.h"
 #include "os/crew.h"
@@ -73,8 +74,11 @@ struct err *flow__site_page_after(const struct site_link *l, struct str after, s
 {
         struct str prefix = s3_replication_prefix(&l->config->rules), names[2 * SITE_PAGE], last = STR_NONE;
         bool more_there = false;
-        TRY(flow__transfer_names(l->node, l->bucket, prefix, after, SITE_PAGE, &p->from_source));
-        if (replicates_deletes(&l->config->rules))
+        if (l->losses == NULL ||
+            l->losses->promoted != 0) /* else only the destination's names can lose anything */
+                TRY(flow__transfer_names(l->node, l->bucket, prefix, after, SITE_PAGE,
+                                         &p->from_source));
+        if (!l->absent && (l->losses != NULL || replicates_deletes(&l->config->rules)))
                 TRY(kind_of(l)->names(l, prefix, after, SITE_PAGE, &p->from_destination, &more_there));
         unsigned here = unpack(&p->from_source, names), count = here + unpack(&p->from_destination, names + here), kept = 0;
         /* The page ends where the list of either side does, unless that list is complete. */
@@ -131,7 +135,8 @@ static struct err *sync_batch(const struct site_link *l, struct site_name *names
         if (e == NULL)
                 e = kind_of(l)->sync(l, names, n);
         for (unsigned i = 0; i < n; i++) {
-                if (e == NULL && !l->dry && names[i].found != SITE_SAME && names[i].err == NULL)
+                if (e == NULL && !l->dry && l->merge == NULL && names[i].found != SITE_SAME &&
+                    names[i].err == NULL)
                         names[i].err = check_source(l, &names[i]);
                 buf_fini(&names[i].listed);
         }
@@ -169,57 +174,31 @@ struct err *flow__site_sync(const struct site_link *l, struct site_page *p)
 
 /* ---- commands ---- */
 
-static struct err *probe(const struct site_link *l, bool *ret_orlop)
+void flow__site_count(json_t *counts, const char *name, uint64_t more)
 {
-        AUTO_ARENA struct arena a;
-        const struct http_header source = { STR(SITE_SOURCE), str_of(l->source) };
-        struct http_reply *reply;
-        arena_init(&a, 4096, 0);
-        TRY(backend_s3_call(l->node->backends, &l->remote, &(struct backend_s3_call){ .method = "HEAD", .headers = &source, .nheaders = 1 },
-                            &a, &reply));
-        *ret_orlop = http_reply_header(reply, STR(SITE_TIME)).n > 0;
-        http_reply_close(reply);
-        return NULL;
+        json_object_set_new(counts, name,
+                            json_integer((json_int_t)((uint64_t)site_number(counts, name) + more)));
 }
 
-static struct err *prepare_destination(const struct site_link *l, bool *ret_orlop)
+struct err *flow__site_walk(const struct site_link *l, json_t *position, struct site_page *p)
 {
-        const struct http_header lock = { STR("x-amz-bucket-object-lock-enabled"), STR("true") };
-        struct err *e = probe(l, ret_orlop);
-        if (err_code(e) == ERR_REMOTE_BUCKET_NOT_FOUND) {
-                err_free(e);
-                TRY_WRAP(flow__link_call(l, &(struct backend_s3_call){ .method = "PUT", .body = STR(""), .headers = &lock,
-                                                                       .nheaders = l->bucket->props.object_lock[0] != '\0' }),
-                         "the bucket does not exist there, and cannot be created");
-                e = probe(l, ret_orlop);
-        }
-        TRY(e);
-        return *ret_orlop ? flow__site_claim(l) : NULL;
-}
-
-struct err *flow_site_set(struct node *n, const struct bucket *b, const struct site_config *c)
-{
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         AUTO_ARENA struct arena a;
-        struct site_config old, next = *c;
-        struct site_flow flow = { .rate = 0 };
-        struct site_link link;
-        arena_init(&a, 4096, 0);
-        TRY(flow_site_config(n, b->bid, &a, &old));
-        if (old.xml.p == NULL && snapshot_replicated_bucket(s, SITE_BUCKETS_MAX - 1) != 0)
-                return err_new(ERR_INVALID, "a cluster can replicate at most %u buckets", SITE_BUCKETS_MAX);
-        bool same = old.xml.p != NULL && str_eq(old.rules.bucket, c->rules.bucket) && str_eq(old.rules.profile, c->rules.profile);
-        next.since_ns = same ? old.since_ns : cluster_time_ns(n->cluster);
-        TRY(flow__link_init(&link, n, s, b, &next, &flow));
-        struct err *e = prepare_destination(&link, &next.to_orlop);
-        if (err_code(e) == ERR_MISSING_BACKEND) {
-                err_free(e);
-                e = err_new(ERR_INVALID, "the primary has no AWS credentials: add the profile to ~/.aws/credentials of orlopd on every node");
-        }
-        if (e != NULL)
-                return err_recode(e, ERR_INVALID, "cannot replicate to s3://%s with the profile \"" STR_FMT "\"", link.remote.bck.name,
-                                  STR_ARG(c->rules.profile));
-        return flow__site_config_store(n, b->bid, &next);
+        AUTO_BUF struct buf next = BUF_INIT;
+        struct str after;
+        arena_init(&a, 1024, 0);
+        if (position == NULL)
+                return err_static(ERR_NO_MEMORY);
+        TRY(str_from_text(&a, site_text(position, "next"), &after));
+        TRY(flow__site_page_after(l, after.n > 0 ? after : STR(""), p));
+        TRY(flow__site_sync(l, p));
+        flow__site_count(position, "compared", p->n);
+        json_object_del(position, "next");
+        if (!p->more)
+                return NULL;
+        buf_add_text(&next, p->names[p->n - 1].name);
+        return json_object_set_new(position, "next", json_string(buf_cstr(&next))) == 0
+                       ? NULL
+                       : err_static(ERR_NO_MEMORY);
 }
 
 static struct err *not_replicated(const struct bucket *b)
@@ -232,6 +211,30 @@ struct err *flow_site_resync(struct node *n, const struct bucket *b)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         return snapshot_replicated_prefix(s, b->bid) != NULL ? flow__gap_mark(n, b->bid, 0, 0) : not_replicated(b);
+}
+
+struct err *flow_site_confirm(struct node *n, const struct bucket *b, struct json_w *w)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        AUTO_ARENA struct arena a;
+        AUTO_JSON json_t *differences = NULL;
+        struct site_config config;
+        struct site_flow flow = { .rate = 0 };
+        struct site_link link;
+        char text[512];
+        arena_init(&a, 4096, 0);
+        TRY(flow_site_config(n, b->bid, &a, &config));
+        if (config.xml.p == NULL)
+                return not_replicated(b);
+        TRY(flow__link_init(&link, n, s, b, &config, &flow));
+        AUTO_ERR struct err *e = flow__site_heartbeat(&link, true, &differences);
+        jw_object(w, NULL);
+        if (e != NULL)
+                jw_cstr(w, "error", err_text(e, text, sizeof(text)));
+        if (differences != NULL)
+                jw_json(w, "differences", differences);
+        jw_object_end(w);
+        return NULL;
 }
 
 struct err *flow_site_verify(struct node *n, const struct bucket *b, struct str after, struct json_w *w)
@@ -249,10 +252,15 @@ struct err *flow_site_verify(struct node *n, const struct bucket *b, struct str 
                 return not_replicated(b);
         TRY(flow__link_init(&link, n, s, b, &config, &flow));
         link.dry = true;
+        AUTO_JSON json_t *settings = NULL;
+        if (after.n == 0)
+                TRY(flow__site_heartbeat(&link, false, &settings));
         TRY(flow__site_page_after(&link, after, &page));
         TRY(flow__site_sync(&link, &page));
         jw_object(w, NULL);
         jw_uint(w, "compared", page.n);
+        if (settings != NULL)
+                jw_json(w, "settings", settings);
         jw_array(w, "differences");
         for (const struct site_name *name = page.names; name < page.names + page.n; name++) {
                 char text[512];

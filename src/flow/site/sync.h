@@ -28,9 +28,14 @@ MUST_CHECK struct err *flow__site_sync(const struct site_link *l, struct site_pa
 /* Puts a name into the bucket's queue of the change log. */
 MUST_CHECK struct err *flow__site_log(const struct site_link *l, struct str name);
 
-/* Starts or changes the replication of a bucket, at the primary. Of `c`, xml, rules, bandwidth and max_backlog count. It
- * creates the destination if necessary. INVALID: the destination refuses or does not respond. */
-MUST_CHECK struct err *flow_site_set(struct node *n, const struct bucket *b, const struct site_config *c);
+/* Fills and synchronizes the page after `next` in a JSON object, and sets or removes `next`. Adds to `compared`. */
+MUST_CHECK struct err *flow__site_walk(const struct site_link *l, json_t *position,
+                                       struct site_page *p);
+/* Adds to a number in a JSON object. */
+void flow__site_count(json_t *counts, const char *name, uint64_t more);
+
+/* Sends a heartbeat now, and writes {differences}, or {error} if that fails. INVALID: the bucket is not replicated. */
+MUST_CHECK struct err *flow_site_confirm(struct node *n, const struct bucket *b, struct json_w *w);
 /* Has the whole bucket compared and repaired. INVALID: it is not replicated. */
 MUST_CHECK struct err *flow_site_resync(struct node *n, const struct bucket *b);
 /* Compares the next page without changing anything, and writes {compared, differences: [{name, kind}], next}. */

@@ -82,7 +82,10 @@ static struct err *exchange(struct sending *s, struct buf *ret)
 {
         AUTO_ARENA struct arena a;
         struct http_reply *reply;
-        const struct http_header headers[] = { { STR(SITE_SOURCE), str_of(s->link->source) }, { STR(SITE_CLAIM), STR("true") } };
+        bool unclaimed = s->link->losses != NULL || (s->link->merge != NULL && s->link->dry);
+        const struct http_header headers[] = { { unclaimed ? STR(SITE_READ_ONLY) : STR(SITE_SOURCE),
+                                                 str_of(s->link->source) },
+                                               { STR(SITE_CLAIM), STR("true") } };
         const struct backend_source body = { body_size(s), read_body, s };
         const struct backend_s3_call rq = { .method = "POST", .query = STR(S3_TRANSFER_QUERY "="), .headers = headers,
                                             .nheaders = 1 + s->claim, .source = &body, .length = body.size, .once = true };
@@ -207,17 +210,37 @@ static struct err *differs(struct sending *s, struct site_name *name, enum site_
 
 /* ---- one name ---- */
 
-static int newest_first(const void *born, const void *version)
+struct merging {
+        struct sending *sending;
+        struct site_name *name;
+};
+
+static struct err *merge_step(void *arg, enum merge_step step, const struct s3_transfer *v)
 {
-        uint64_t a = *(const uint64_t *)born, b = ((const struct s3_transfer *)version)->born;
-        return (a < b) - (a > b);
+        static const enum site_difference as[] = { [MERGE_COPY] = SITE_MISSING,
+                                                   [MERGE_UPDATE] = SITE_DIFFERENT,
+                                                   [MERGE_DELETE] = SITE_EXTRA };
+        AUTO_BUF struct buf text = BUF_INIT;
+        struct merging *m = arg;
+        if (step != MERGE_SAVE)
+                return differs(m->sending, m->name, as[step], *v);
+        buf_add_text(&text, m->name->name);
+        AUTO_JSON json_t *message =
+                json_pack("{s:s, s:I}", "object", buf_cstr(&text), "version", (json_int_t)v->born);
+        if (!m->sending->link->dry && m->name->err == NULL)
+                m->name->err = flow__link_message(m->sending->link, "save", message, NULL);
+        return NULL;
 }
 
-static const struct s3_transfer *find(const struct site_versions *in, const struct s3_transfer *v)
+static struct err *merge_name(struct sending *s, struct site_name *name,
+                              const struct site_versions *there)
 {
-        const struct s3_transfer *found = in->n > 0 ? bsearch(&v->born, in->list, in->n, sizeof(*v), newest_first) : NULL;
-        bool same = found != NULL && found->has_id == v->has_id && found->marker == v->marker && found->size == v->size;
-        return same ? found : NULL;
+        struct err *e = flow__merge_name(s->link->merge, name->name, &name->here, there, merge_step,
+                                         &(struct merging){ s, name }, &name->merged);
+        if (err_code(e) != ERR_CONFLICT)
+                return e;
+        name->err = err_first(name->err, e);
+        return NULL;
 }
 
 /* Writes go first, oldest first, so that the name is never absent in between. */
@@ -228,7 +251,8 @@ static struct err *sync_name(struct sending *s, struct site_name *name, const st
         bool drops = rule != NULL && (bucket_versions(&s->link->bucket->props) != VERSIONS_OFF ? rule->deletes : rule->markers);
         bool null_written = false;
         for (size_t i = name->here.n; rule != NULL && i-- > 0;) {
-                const struct s3_transfer *v = &name->here.list[i], *copy = find(there, v);
+                const struct s3_transfer *v = &name->here.list[i],
+                                         *copy = flow__version_find(there, v);
                 if (copy != NULL && !v->marker && !flow__same_pairs(v->pairs, copy->pairs))
                         TRY(differs(s, name, SITE_DIFFERENT, *v));
                 if (copy != NULL || !flow__site_selects(c, name->name, v->born, v->marker, v->pairs))
@@ -237,7 +261,8 @@ static struct err *sync_name(struct sending *s, struct site_name *name, const st
                 TRY(differs(s, name, SITE_MISSING, *v));
         }
         for (size_t i = there->n; drops && i-- > 0;)
-                if (find(&name->here, &there->list[i]) == NULL && (there->list[i].has_id || !null_written))
+                if (flow__version_find(&name->here, &there->list[i]) == NULL &&
+                    (there->list[i].has_id || !null_written))
                         TRY(differs(s, name, SITE_EXTRA, there->list[i]));
         return NULL;
 }
@@ -248,12 +273,15 @@ static struct err *match_settings(const struct sending *s)
         const struct bucket_props *p = &s->link->bucket->props;
         bool needs_lock = p->object_lock[0] != '\0' && !s->lock;
         if (needs_lock || (bucket_versions(p) != VERSIONS_OFF && !s->versioning))
-                TRY_WRAP(flow__link_put_setting(s->link, STR("versioning="),
-                                                STR("<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")),
+                TRY_WRAP(flow__link_put_setting(s->link, STR_NONE, STR("versioning="),
+                                                STR("<VersioningConfiguration><Status>Enabled</"
+                                                    "Status></VersioningConfiguration>")),
                          "enable versioning at the destination");
         if (needs_lock)
-                TRY_WRAP(flow__link_put_setting(s->link, STR("object-lock="),
-                                                STR("<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled></ObjectLockConfiguration>")),
+                TRY_WRAP(flow__link_put_setting(
+                                 s->link, STR_NONE, STR("object-lock="),
+                                 STR("<ObjectLockConfiguration><ObjectLockEnabled>Enabled</"
+                                     "ObjectLockEnabled></ObjectLockConfiguration>")),
                          "enable Object Lock at the destination");
         return NULL;
 }
@@ -271,6 +299,10 @@ static struct err *sync_names(const struct site_link *l, struct site_name *names
         AUTO_BUF struct buf lists = BUF_INIT;
         AUTO_ARENA struct arena a;
         arena_init(&a, 4096, ARENA_MAX);
+        for (unsigned i = 0; l->absent && i < n; i++)
+                TRY(merge_name(&s, &names[i], &(struct site_versions){ .n = 0 }));
+        if (l->absent)
+                return NULL;
         for (unsigned i = 0; i < n; i++)
                 s3_transfer_add(&s.entries, &(struct s3_transfer){ .op = TRANSFER_LIST, .name = names[i].name }, STR_NONE, 0);
         TRY(exchange(&s, &lists));
@@ -287,7 +319,12 @@ static struct err *sync_names(const struct site_link *l, struct site_name *names
                         continue;
                 arena_reset(&a);
                 TRY(flow__versions_parse(result.text, &a, &there));
-                TRY(sync_name(&s, name, &there));
+                if (l->losses == NULL)
+                        TRY((l->merge != NULL ? merge_name : sync_name)(&s, name, &there));
+                else if (flow__count_losses(l->losses, l->config,
+                                            bucket_versions(&l->bucket->props) != VERSIONS_OFF,
+                                            name->name, &name->here, &there))
+                        name->found = SITE_EXTRA;
         }
         return flush(&s);
 }

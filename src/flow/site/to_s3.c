@@ -9,13 +9,18 @@
 #include "base/digest.h"
 #include "base/log.h"
 #include "flow/crypt/data_key.h"
+#include "flow/object/etag.h"
 #include "flow/object/retention.h"
 #include "flow/site/link.h"
+#include "flow/site/transfer.h"
 #include "os/bulk.h"
 #include "os/clock.h"
 #include "s3/when.h"
 
 #define ORIGIN "x-amz-meta-orlop-origin"
+#define ORIGIN_TAG "orlop-origin" /* replaces it if the metadata would be too large */
+#define METADATA_MAX 2048u
+#define HOLD "x-amz-object-lock-legal-hold"
 #define PART_MIN ((uint64_t)64 << 20)
 #define PARTS_MAX 10000u
 
@@ -26,6 +31,17 @@ struct copying {
         struct flow_object object;
         struct http_header headers[BACKEND_S3_HEADERS_MAX];
         unsigned nheaders;
+        char source[18]; /* the end of this source's origins */
+};
+
+/* A version at the destination. */
+struct found {
+        struct str
+                origin; /* empty: replication has not written it; p null: there is no such version */
+        struct str etag;
+        uint64_t born; /* of the version that it was made from; 0: unknown */
+        int64_t size;
+        bool ours, held;
 };
 
 /* ---- metadata ---- */
@@ -95,12 +111,32 @@ static struct err *describe(struct copying *c, struct str pairs)
                 else if (str_eq(key, STR(CUSTOM_SEALED)))
                         TRY(add_header(c, STR("x-amz-server-side-encryption"), STR("AES256")));
                 else if (str_eq(key, STR(LOCK_HOLD)))
-                        TRY(add_header(c, STR("x-amz-object-lock-legal-hold"), value));
+                        TRY(add_header(c, STR(HOLD), value));
                 else if (str_eq(key, STR(LOCK_RETENTION)))
                         TRY(add_retention(c, value));
-                else if (!store_custom_is_content(key) && !store_custom_is_origin(pairs, key))
+                else if (!str_ends(key, STR(ORIGIN_TAG)) && !store_custom_is_content(key) &&
+                         !store_custom_is_origin(pairs, key))
                         TRY(add_metadata(c, key, value));
         return NULL;
+}
+
+static struct err *add_origin(struct copying *c, struct str origin)
+{
+        size_t size = sizeof(ORIGIN) - 1 + origin.n;
+        struct http_header *tags = NULL;
+        for (struct http_header *h = c->headers; h < c->headers + c->nheaders; h++)
+                if (str_starts(h->name, STR("x-amz-meta-")))
+                        size += h->name.n + h->value.n;
+                else if (str_eq(h->name, STR("x-amz-tagging")))
+                        tags = h;
+        if (size <= METADATA_MAX)
+                return add_header(c, STR(ORIGIN), origin);
+        if (tags == NULL)
+                return add_header(c, STR("x-amz-tagging"),
+                                  str_printf(&c->arena, ORIGIN_TAG "=" STR_FMT, STR_ARG(origin)));
+        tags->value = str_printf(&c->arena, STR_FMT "&" ORIGIN_TAG "=" STR_FMT,
+                                 STR_ARG(tags->value), STR_ARG(origin));
+        return tags->value.p != NULL ? NULL : err_static(ERR_NO_MEMORY);
 }
 
 /* ---- data ---- */
@@ -192,8 +228,8 @@ static struct err *put_multipart(struct copying *c)
 static struct err *put_version(struct copying *c, const struct s3_transfer *v, struct str origin)
 {
         struct str unused;
-        TRY(add_header(c, STR(ORIGIN), origin));
         TRY(describe(c, v->pairs));
+        TRY(add_origin(c, origin));
         TRY(flow__link_open(c->link, c->name, v, &c->arena, &c->object));
         struct err *e = v->size > PART_MIN ? put_multipart(c) : put_range(c, STR_NONE, 0, v->size, &unused);
         flow_object_close(&c->object);
@@ -202,14 +238,60 @@ static struct err *put_version(struct copying *c, const struct s3_transfer *v, s
 
 /* ---- one name ---- */
 
-/* *ret_origin is empty for an object that replication has not written, and has p null if there is no object. */
-static struct err *look(struct copying *c, struct str *ret_origin, int64_t *ret_size)
+/* *ret is null if the service lacks the operation, or the key may not use it. */
+static struct err *get_optional(struct copying *c, struct str key, struct str query,
+                                const char *root, const struct xml_node **ret)
 {
         struct http_reply *reply;
         int status = 0;
-        const struct backend_s3_call head = { .method = "HEAD", .key = c->name, .ret_status = &status };
+        const struct backend_s3_call rq = { .method = "GET",
+                                            .key = key,
+                                            .query = query,
+                                            .root = root,
+                                            .ret_xml = ret,
+                                            .ret_status = &status };
+        if (query.p == NULL)
+                return err_static(ERR_NO_MEMORY);
+        struct err *e =
+                backend_s3_call(c->link->node->backends, &c->link->remote, &rq, &c->arena, &reply);
+        if (e == NULL)
+                http_reply_close(reply);
+        if (e == NULL || (err_code_retry(e->code) && status != 501))
+                return e;
+        err_free(e);
+        *ret = NULL;
+        return NULL;
+}
+
+static struct str query_of(struct copying *c, const char *subresource, struct str version)
+{
+        return str_printf(&c->arena, "%s=%s" STR_FMT, subresource, version.n > 0 ? "&" : "",
+                          STR_ARG(version));
+}
+
+static struct err *read_origin_tag(struct copying *c, struct str name, struct str version,
+                                   struct str *ret)
+{
+        const struct xml_node *root = NULL;
+        TRY(get_optional(c, name, query_of(c, "tagging", version), "Tagging", &root));
+        const struct xml_node *set = root != NULL ? xml_child(root, "TagSet") : NULL;
+        for (const struct xml_node *x = set != NULL ? xml_child(set, "Tag") : NULL; x != NULL;
+             x = xml_same(x))
+                if (str_eq(xml_child_text(x, "Key"), STR(ORIGIN_TAG)))
+                        *ret = xml_child_text(x, "Value");
+        return NULL;
+}
+
+/* version: "versionId=…", or empty for the current one. */
+static struct err *look(struct copying *c, struct str name, struct str version, struct found *ret)
+{
+        struct http_reply *reply;
+        int status = 0;
+        const struct backend_s3_call head = {
+                .method = "HEAD", .key = name, .query = version, .ret_status = &status
+        };
         struct err *e = backend_s3_call(c->link->node->backends, &c->link->remote, &head, &c->arena, &reply);
-        *ret_origin = STR_NONE;
+        *ret = (struct found){ .size = -1 };
         /* A HEAD does not say why it got 400. If the bucket's own HEAD works, the cause is not an expired token but the name,
          * and no copy can have that name. */
         if (e != NULL && status == 400) {
@@ -223,48 +305,213 @@ static struct err *look(struct copying *c, struct str *ret_origin, int64_t *ret_
                 return NULL;
         }
         TRY(e);
-        *ret_origin = str_printf(&c->arena, STR_FMT, STR_ARG(http_reply_header(reply, STR(ORIGIN))));
-        *ret_size = http_reply_length(reply);
+        ret->origin =
+                str_printf(&c->arena, STR_FMT, STR_ARG(http_reply_header(reply, STR(ORIGIN))));
+        ret->etag = str_arena(&c->arena, http_reply_header(reply, STR("ETag")));
+        ret->size = http_reply_length(reply);
+        ret->held = str_eq_nocase(http_reply_header(reply, STR(HOLD)), STR("ON"));
         http_reply_close(reply);
-        return ret_origin->p != NULL ? NULL : err_static(ERR_NO_MEMORY);
+        if (ret->origin.p == NULL)
+                return err_static(ERR_NO_MEMORY);
+        if (ret->origin.n == 0)
+                TRY(read_origin_tag(c, name, version, &ret->origin));
+        struct str rest = ret->origin;
+        ret->ours = str_hex64(str_cut(&rest, '-'), &ret->born) &&
+                    str_ends(ret->origin, str_of(c->source));
+        return NULL;
 }
 
-static struct err *sync_name(struct copying *c, struct site_name *name, struct str found, int64_t size)
+static const struct s3_transfer *original_of(const struct site_versions *in, const struct found *f)
+{
+        for (size_t i = 0; i < in->n; i++)
+                if (in->list[i].born == f->born)
+                        return &in->list[i];
+        return NULL;
+}
+
+static struct str without_slashes(struct str name)
+{
+        while (str_starts(name, STR("/")))
+                name = str_skip(name, 1);
+        return name;
+}
+
+/* MinIO stores "/a" as "a". Finds another name of the source that leads to the same copy; *ret_name is empty if there is
+ * none. *ret_owns: the copy was made from that name. */
+static struct err *find_alias(struct copying *c, const struct found *f, struct str *ret_name,
+                              bool *ret_owns)
+{
+        struct str bare = without_slashes(c->name);
+        for (int slashes = 0; f->ours && bare.n > 0 && slashes <= 2; slashes++) {
+                AUTO_BUF struct buf listed = BUF_INIT;
+                struct str alias =
+                        str_printf(&c->arena, "%.*s" STR_FMT, slashes, "//", STR_ARG(bare));
+                AUTO_ERR struct err *invalid = object_stored_name_check(alias);
+                struct site_versions versions;
+                struct found other;
+                if (invalid != NULL || str_eq(alias, c->name))
+                        continue;
+                TRY(flow__versions_of(c->link->node, c->link->bucket, alias, &listed));
+                TRY(flow__versions_parse(buf_str(&listed), &c->arena, &versions));
+                if (versions.n == 0 || versions.list[0].marker)
+                        continue;
+                TRY(look(c, alias, STR_NONE, &other));
+                if (str_eq(other.origin, f->origin)) {
+                        *ret_name = alias;
+                        *ret_owns = original_of(&versions, f) != NULL;
+                        break;
+                }
+        }
+        return NULL;
+}
+
+static struct err *sync_hold(struct copying *c, struct site_name *name, struct str version)
+{
+        struct found f;
+        TRY(look(c, c->name, version, &f));
+        const struct s3_transfer *v = original_of(&name->here, &f);
+        const struct s3_replication_rule *rule =
+                s3_replication_rule(&c->link->config->rules, c->name, NULL);
+        bool held = v != NULL && str_eq(store_custom_get(v->pairs, STR(LOCK_HOLD)), STR("ON")),
+             owns = false;
+        struct str alias = STR_NONE;
+        if (!f.ours || held == f.held || rule == NULL || (v == NULL && !rule->deletes))
+                return NULL;
+        if (v == NULL) {
+                TRY(look(c, c->name, STR_NONE, &f));
+                TRY(find_alias(c, &f, &alias, &owns));
+                if (alias.n > 0 ||
+                    (name->here.n == 0 && !f.ours)) /* it may be the copy of another name */
+                        return NULL;
+        }
+        flow__name_differs(name, SITE_DIFFERENT);
+        return c->link->dry ? NULL
+                            : flow__link_put_setting(
+                                      c->link, c->name, query_of(c, "legal-hold", version),
+                                      held ? STR("<LegalHold><Status>ON</Status></LegalHold>")
+                                           : STR("<LegalHold><Status>OFF</Status></LegalHold>"));
+}
+
+/* A hold belongs to a version, so it is changed in every copy of that version. */
+static struct err *sync_holds(struct copying *c, struct site_name *name)
+{
+        struct str key = str_percent_encode(&c->arena, c->name, false), marker = STR("");
+        for (;;) {
+                const struct xml_node *root = NULL;
+                struct str listed = STR_NONE;
+                TRY(get_optional(c, STR_NONE,
+                                 str_printf(&c->arena,
+                                            "versions=&max-keys=100&prefix=" STR_FMT STR_FMT,
+                                            STR_ARG(key), STR_ARG(marker)),
+                                 "ListVersionsResult", &root));
+                if (root == NULL || (marker.n == 0 && xml_child(root, "Version") == NULL))
+                        return sync_hold(c, name, STR_NONE);
+                for (const struct xml_node *x = root->first; x != NULL; x = x->next) {
+                        if (xml_child(x, "Key") == NULL)
+                                continue;
+                        struct str id = str_percent_encode(&c->arena,
+                                                           xml_child_text(x, "VersionId"), false);
+                        listed = without_slashes(xml_child_text(x, "Key"));
+                        if (str_eq(x->name, STR("Version")) &&
+                            str_eq(listed, without_slashes(c->name)))
+                                TRY(sync_hold(
+                                        c, name,
+                                        str_printf(&c->arena, "versionId=" STR_FMT, STR_ARG(id))));
+                        marker = str_printf(&c->arena,
+                                            "&key-marker=" STR_FMT "&version-id-marker=" STR_FMT,
+                                            STR_ARG(key), STR_ARG(id));
+                }
+                if (!str_eq(xml_child_text(root, "IsTruncated"), STR("true")) ||
+                    !str_eq(listed, without_slashes(c->name)))
+                        return NULL;
+        }
+}
+
+/* Counts an object of another writer that would be replaced with other data. */
+static void count_loss(const struct site_link *l, struct site_name *name, const struct found *f)
+{
+        const struct s3_transfer *v = name->here.list;
+        atomic_fetch_add(&l->losses->counts[LOSS_TOTAL], f->origin.p != NULL);
+        if (f->origin.p == NULL || f->ours || name->here.n == 0 || v->marker ||
+            !flow__site_selects(l->config, name->name, v->born, false, v->pairs))
+                return;
+        struct str etag = store_custom_get(v->pairs, STR(CUSTOM_ETAG));
+        if (original_of(&name->here, f) != NULL)
+                return;
+        bool comparable = str_find(etag, '-') < 0 && str_find(f->etag, '-') < 0;
+        if ((uint64_t)f->size == v->size && (!comparable || str_find_str(f->etag, etag) >= 0))
+                return;
+        atomic_fetch_add(&l->losses->counts[LOSS_DESTROYED], 1);
+        name->found = SITE_DIFFERENT;
+}
+
+/* The origin that a version has with this value of its hold. */
+static struct err *origin_of(struct copying *c, const struct s3_transfer *v, struct str hold,
+                             struct str *ret)
+{
+        AUTO_BUF struct buf pairs = BUF_INIT;
+        TRY(flow_pair_set(v->pairs, LOCK_HOLD, hold, &pairs));
+        *ret = str_printf(&c->arena, "%016lx-%016lx%s", (unsigned long)v->born,
+                          (unsigned long)hash_xxh64(pairs.p, pairs.n, 0), c->source);
+        return ret->p != NULL ? NULL : err_static(ERR_NO_MEMORY);
+}
+
+static struct err *sync_name(struct copying *c, struct site_name *name, const struct found *f)
 {
         const struct site_link *l = c->link;
         const struct s3_replication_rule *rule = s3_replication_rule(&l->config->rules, name->name, NULL);
         const struct s3_transfer *v = name->here.list, *end = v + name->here.n;
-        char origin[56], source[18];
-        snprintf(source, sizeof(source), "-%016lx", (unsigned long)hash_xxh64(l->source, strlen(l->source), 0));
+        const struct str holds[] = { STR(""), STR("ON"), STR("OFF") };
+        struct str origin, alias = STR_NONE;
+        bool alias_owns = false;
         while (rule != NULL && !rule->markers && v < end && v->marker)
                 v++;
         if (v == end || v->marker) {
                 bool by_version = v == end && bucket_versions(&l->bucket->props) != VERSIONS_OFF;
-                if (rule == NULL || !str_ends(found, str_of(source)) || !(by_version ? rule->deletes : rule->markers))
+                if (rule == NULL || !f->ours || !(by_version ? rule->deletes : rule->markers))
+                        return NULL;
+                TRY(find_alias(c, f, &alias, &alias_owns));
+                if (alias.n > 0)
                         return NULL;
                 flow__name_differs(name, SITE_EXTRA);
                 return l->dry ? NULL : backend_delete(l->node->backends, &l->remote, name->name);
         }
-        snprintf(origin, sizeof(origin), "%016lx-%016lx%s", (unsigned long)v->born, (unsigned long)hash_xxh64(v->pairs.p, v->pairs.n, 0), source);
-        if (!flow__site_selects(l->config, name->name, v->born, false, v->pairs) ||
-            (str_eq(found, str_of(origin)) && (size < 0 || (uint64_t)size == v->size)))
+        if (!flow__site_selects(l->config, name->name, v->born, false, v->pairs))
                 return NULL;
-        flow__name_differs(name, found.p != NULL ? SITE_DIFFERENT : SITE_MISSING);
-        return l->dry ? NULL : put_version(c, v, str_of(origin));
+        for (size_t i = 0; i < ARRAY_LEN(holds); i++) { /* a changed hold needs no upload */
+                TRY(origin_of(c, v, holds[i], &origin));
+                if (str_eq(f->origin, origin) && (f->size < 0 || (uint64_t)f->size == v->size))
+                        return NULL;
+        }
+        TRY(find_alias(c, f, &alias, &alias_owns));
+        if (alias_owns)
+                return err_new(ERR_EXISTS,
+                               "the destination stores this name and \"" STR_FMT
+                               "\" as one object: rename one of them",
+                               STR_ARG(alias));
+        flow__name_differs(name, f->origin.p != NULL ? SITE_DIFFERENT : SITE_MISSING);
+        TRY(origin_of(c, v, store_custom_get(v->pairs, STR(LOCK_HOLD)), &origin));
+        return l->dry ? NULL : put_version(c, v, origin);
 }
 
 static struct err *sync_one(const struct site_link *l, struct site_name *name, unsigned n)
 {
         struct copying c = { .link = l, .name = name->name };
-        struct str found;
-        int64_t size = -1;
+        struct found found;
         ASSERT(n == 1);
         if (name->err != NULL)
                 return NULL;
         arena_init(&c.arena, 4096, 0);
-        struct err *e = look(&c, &found, &size);
-        if (e == NULL)
-                name->err = sync_name(&c, name, found, size);
+        snprintf(c.source, sizeof(c.source), "-%016lx",
+                 (unsigned long)hash_xxh64(l->source, strlen(l->source), 0));
+        struct err *e = look(&c, c.name, STR_NONE, &found);
+        if (e == NULL && l->losses != NULL) {
+                count_loss(l, name, &found);
+        } else if (e == NULL) {
+                if (l->bucket->props.object_lock[0] != '\0')
+                        name->err = sync_holds(&c, name);
+                name->err = err_first(name->err, sync_name(&c, name, &found));
+        }
         if (e != NULL && !err_code_retry(e->code) && e->code != ERR_CANCELLED) { /* the service may refuse just this name */
                 name->err = e;
                 e = NULL;

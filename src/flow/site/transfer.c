@@ -145,6 +145,7 @@ struct receiving {
         struct node *node;
         const struct bucket *bucket;
         struct change_cause cause;
+        bool read_only;
         struct arena arena; /* of the collected entries */
         struct collected list[S3_TRANSFER_ENTRIES_MAX];
         unsigned count;
@@ -227,6 +228,8 @@ static struct err *receive(struct receiving *v, struct transfer_input *in)
                         break;
                 if (total == S3_TRANSFER_ENTRIES_MAX)
                         return err_new(ERR_TOO_LARGE, "a request has at most %u entries", S3_TRANSFER_ENTRIES_MAX);
+                if (v->read_only && t.op != TRANSFER_LIST && t.op != TRANSFER_NAMES)
+                        return err_new(ERR_ACCESS, "a read-only request can only list");
                 bool large = s3_transfer_data_size(&t) > SMALL_MAX;
                 if (!large)
                         TRY(collect(v, &t, in));
@@ -241,7 +244,8 @@ static struct err *receive(struct receiving *v, struct transfer_input *in)
         return buf_err(v->results);
 }
 
-struct err *flow_transfer(struct node *n, const struct bucket *b, bool by_source, source_fn *read, void *arg, struct buf *ret)
+struct err *flow_transfer(struct node *n, const struct bucket *b, enum transfer_sender by,
+                          source_fn *read, void *arg, struct buf *ret)
 {
         struct transfer_input in = { .read = read, .arg = arg };
         AUTO_FREE struct receiving *v = calloc(1, sizeof(*v));
@@ -249,7 +253,8 @@ struct err *flow_transfer(struct node *n, const struct bucket *b, bool by_source
                 return err_static(ERR_NO_MEMORY);
         v->node = n;
         v->bucket = b;
-        v->cause = flow_cause_via(by_source ? VIA_REPLICATION : VIA_PLAIN);
+        v->read_only = by == SENDER_READER;
+        v->cause = flow_cause_via(by == SENDER_SOURCE ? VIA_REPLICATION : VIA_PLAIN);
         v->results = ret;
         arena_init(&v->arena, 64 * 1024, 8 * COLLECTED_MAX);
         struct err *e = receive(v, &in);

@@ -6,9 +6,15 @@
 #include "flow/flow.h"
 #include "net/rpc.h"
 
-/* Reads entries to the end of `read`, has their owners carry them out, and appends a result for each. by_source: the sender
- * is the source of this replica. An error is one of the request as a whole; earlier entries may have been carried out. */
-MUST_CHECK struct err *flow_transfer(struct node *n, const struct bucket *b, bool by_source, source_fn *read, void *arg,
+enum transfer_sender {
+        SENDER_CLIENT,
+        SENDER_SOURCE, /* of this replica */
+        SENDER_READER, /* can only list */
+};
+/* Reads entries to the end of `read`, has their owners carry them out, and appends a result for each. An error is one of
+ * the request as a whole; earlier entries may have been carried out. */
+MUST_CHECK struct err *flow_transfer(struct node *n, const struct bucket *b,
+                                     enum transfer_sender by, source_fn *read, void *arg,
                                      struct buf *ret);
 /* Appends what TRANSFER_LIST returns for a name. */
 MUST_CHECK struct err *flow__versions_of(struct node *n, const struct bucket *b, struct str name, struct buf *ret);

@@ -4,6 +4,8 @@
  * The store checks that this is still so at the commit. Nothing here weakens a retention in compliance mode. */
 #include "flow/site/version.h"
 
+#include <stdio.h>
+
 #include "flow/changes/record.h"
 #include "flow/crypt/data_key.h"
 #include "flow/crypt/plaintext.h"
@@ -128,6 +130,21 @@ static int64_t compliance_until(struct str pairs)
         return str_i64(until, &ns) ? ns : INT64_MAX;
 }
 
+bool flow_weakens_lock(struct str pairs, struct str next)
+{
+        struct str until = store_custom_get(pairs, STR(LOCK_RETENTION)),
+                   then = store_custom_get(next, STR(LOCK_RETENTION));
+        int64_t until_ns, then_ns;
+        (void)str_cut(&until, ' ');
+        (void)str_cut(&then, ' ');
+        if (str_eq(store_custom_get(pairs, STR(LOCK_HOLD)), STR("ON")) &&
+            !str_eq(store_custom_get(next, STR(LOCK_HOLD)), STR("ON")))
+                return true;
+        return str_i64(until, &until_ns) && until_ns > clock_wall_ns() &&
+               (!str_i64(then, &then_ns) || then_ns < until_ns ||
+                compliance_until(next) < compliance_until(pairs));
+}
+
 /* next: the pairs that the version will have; none if it is deleted. */
 static struct err *check_compliance(const struct obj_meta *m, struct str next)
 {
@@ -227,7 +244,6 @@ static struct err *write_marker(struct applying *v, struct str key, const struct
         struct flow_commit c = { .attrs = &attrs };
         struct flow_change change;
         flow__date_attrs(key, as, &attrs);
-        TRY(take_data(v->node, v->in, NULL));
         TRY(flow__change_begin(v->node, v->bucket, v->t->name, CHANGE_MARKER, 0, &change));
         struct err *e = store_put_begin(v->node->store, &(struct obj_key){ v->bucket->bid, key }, 0, &c.put);
         if (e == NULL)
@@ -266,6 +282,24 @@ static struct err *write_object(struct applying *v, struct str key, const struct
         return NULL;
 }
 
+/* Finds the key for the entry's version. replaced: another version "null", or none. */
+static struct err *make_place(struct applying *v, const struct obj_meta *replaced,
+                              struct obj_meta *current, char buf[static OBJECT_KEY_MAX],
+                              struct str *ret_key)
+{
+        const struct s3_transfer *t = v->t;
+        if (replaced->born != 0)
+                TRY(check_compliance(replaced, STR_NONE));
+        if (replaced->born != 0 && keeps_versions(v->bucket) && current->born > t->born) {
+                TRY(drop(v, replaced));
+                TRY(find_current(v, current));
+        }
+        *ret_key = keeps_versions(v->bucket) && current->born > t->born
+                           ? object_version_key(t->name, t->born, buf)
+                           : t->name;
+        return NULL;
+}
+
 static struct err *write_version(struct applying *v)
 {
         const struct s3_transfer *t = v->t;
@@ -283,14 +317,11 @@ static struct err *write_version(struct applying *v)
                 return_checksum(v, &same);
                 return set_pairs(v->node, v->bucket, key, &same, t->pairs);
         }
-        if (same.born != 0) /* another version "null", which this one replaces */
-                TRY(check_compliance(&same, STR_NONE));
-        if (same.born != 0 && keeps_versions(v->bucket) && current.born > t->born) {
-                TRY(drop(v, &same));
-                TRY(find_current(v, &current));
-        }
-        key = keeps_versions(v->bucket) && current.born > t->born ? object_version_key(t->name, t->born, older) : t->name;
-        return t->marker ? write_marker(v, key, &as) : write_object(v, key, &as);
+        TRY(make_place(v, &same, &current, older, &key));
+        if (!t->marker)
+                return write_object(v, key, &as);
+        TRY(take_data(v->node, v->in, NULL));
+        return write_marker(v, key, &as);
 }
 
 static struct err *check_change(struct applying *v)
@@ -312,15 +343,77 @@ static struct err *check_change(struct applying *v)
         return NULL;
 }
 
+/* ---- restores ---- */
+
+static struct err *restore(struct applying *v, struct s3_transfer *t, struct obj_meta *as,
+                           struct flow_put_options o, struct flow_put **ret)
+{
+        struct obj_meta current, same = { .born = 0 };
+        struct str key = t->name;
+        char older[OBJECT_KEY_MAX];
+        TRY(find_current(v, &current));
+        if (as->born == 0) {
+                as->mtime_ns = cluster_time_ns(v->node->cluster);
+                t->born = as->born = MAX((uint64_t)as->mtime_ns, current.born + 1);
+        }
+        TRY(check_change(v));
+        if (current.born != 0)
+                TRY(find_named(v, &key, &same));
+        if (same.born != 0 &&
+            (o.cond.kind == COND_ABSENT ||
+             flow_weakens_lock(same.custom, same.born == t->born ? t->pairs : STR_NONE)))
+                return err_new(ERR_PRECONDITION,
+                               "the version has been written or locked since the backup");
+        if (same.born == t->born)
+                return set_pairs(v->node, v->bucket, key, &same, t->pairs);
+        TRY(make_place(v, &same, &current, older, &key));
+        if (t->marker)
+                return write_marker(v, key, as);
+        if (keeps_versions(v->bucket)) /* the store checks the place of a dated version */
+                memset(&o.cond, 0, sizeof(o.cond));
+        TRY(flow_put_begin(v->node, v->bucket, key, &o, ret));
+        flow__put_date(*ret, as);
+        return NULL;
+}
+
+struct err *flow_version_restore(struct node *n, const struct bucket *b, struct str name,
+                                 struct obj_meta *as, const struct flow_put_options *o,
+                                 struct flow_put **ret)
+{
+        as->has_id = (as->has_id || as->born == 0) && keeps_versions(b);
+        struct s3_transfer t = { .op = TRANSFER_WRITE,
+                                 .has_id = as->has_id,
+                                 .marker = as->marker,
+                                 .born = as->born,
+                                 .name = name,
+                                 .pairs = o->custom };
+        struct applying v = { .node = n, .bucket = b, .t = &t };
+        *ret = NULL;
+        TRY(flow__check_owner(n, b, name));
+        arena_init(&v.arena, 2048, 0);
+        struct err *e = restore(&v, &t, as, *o, ret);
+        arena_fini(&v.arena);
+        return e;
+}
+
 /* ---- lists ---- */
 
 static void add_version(struct buf *out, const struct obj_meta *m)
 {
         AUTO_BUF struct buf pairs = BUF_INIT;
+        char written[17];
+        snprintf(written, sizeof(written), "%016lx", (unsigned long)m->stamp.hlc);
         flow__portable_pairs(m, &pairs);
-        s3_transfer_head(out, &(struct s3_transfer){ .has_id = m->has_id, .marker = m->marker, .born = m->born, .mtime_ns = m->mtime_ns,
-                                                     .number = m->version, .pairs = buf_str(&pairs),
-                                                     .size = has_customer_key(m->custom) ? m->size : flow_plain_size(m) });
+        s3_transfer_head(out, &(struct s3_transfer){ .has_id = m->has_id,
+                                                     .marker = m->marker,
+                                                     .born = m->born,
+                                                     .mtime_ns = m->mtime_ns,
+                                                     .number = m->version,
+                                                     .name = str_of(written),
+                                                     .pairs = buf_str(&pairs),
+                                                     .size = has_customer_key(m->custom)
+                                                                     ? m->size
+                                                                     : flow_plain_size(m) });
         out->bad = out->bad || pairs.bad || out->n > LIST_MAX;
 }
 

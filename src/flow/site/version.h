@@ -1,4 +1,4 @@
-/* flow/site/version.h (inside flow): the entries of s3/transfer.h, carried out by the owner of their name.
+/* flow/site/version.h: the entries of s3/transfer.h, carried out by the owner of their name.
  * Threads: workers. */
 #ifndef ORLOP_FLOW_SITE_VERSION_H
 #define ORLOP_FLOW_SITE_VERSION_H
@@ -27,5 +27,14 @@ MUST_CHECK struct err *flow__transfer_names(struct node *n, const struct bucket 
 void flow__portable_pairs(const struct obj_meta *m, struct buf *ret);
 /* Whether two results of that are equal, apart from server-side encryption, which is each cluster's own. */
 bool flow__same_pairs(struct str a, struct str b);
+
+/* Whether a version would lose a legal hold, or retention that is in force, if it got the metadata `next`. */
+bool flow_weakens_lock(struct str pairs, struct str next);
+/* Begins to write a version of a backup with its ID and date, at its owner. `as` outlives the write, and a `born` of 0 in
+ * it is set so that the version becomes current. *ret is null for a delete marker, and for a version that exists and has
+ * only got its metadata. PRECONDITION: it would weaken a lock, or replace a version against o->cond. */
+MUST_CHECK struct err *flow_version_restore(struct node *n, const struct bucket *b, struct str name,
+                                            struct obj_meta *as, const struct flow_put_options *o,
+                                            struct flow_put **ret);
 
 #endif

@@ -1,0 +1,103 @@
+/* api/backup/settings.c: checks that this cluster can take a saved bucket, and compares or applies
+ * its settings. */
+#include "flow/site/settings.h"
+
+#include "api/backup/backup.h"
+#include "api/request/reply.h"
+#include "flow/crypt/data_key.h"
+
+struct err *api__backup_check_key(struct node *n, struct str custom)
+{
+        AUTO_KEY struct data_key key = { .parts = false };
+        struct encryption by = flow_object_encryption(custom);
+        AUTO_ERR struct err *e =
+                by.kind != ENCRYPTION_CUSTOMER ? flow_key_open(n, custom, NULL, &key) : NULL;
+        if (e == NULL)
+                return NULL;
+        if (by.name[0] != '\0')
+                return err_new(ERR_INVALID,
+                               "this cluster lacks the original encryption key \"%s\": restore it "
+                               "with --state and the original master keys",
+                               by.name);
+        return err_new(ERR_INVALID,
+                       "objects are encrypted with a master key that this cluster lacks: add that "
+                       "key to the file of --s3-seal-keys on every node");
+}
+
+struct request {
+        json_t *about; /* as "backup-show" returned it */
+        json_t *keys;  /* wrapped data keys to try */
+        json_t *apply; /* names of settings */
+};
+
+static struct err *check_keys(struct api_req *r, const json_t *keys)
+{
+        for (size_t i = 0; i < json_array_size(keys); i++) {
+                AUTO_BUF struct buf custom = BUF_INIT;
+                TRY(flow_pair_set(STR_NONE, CUSTOM_SEALED, json_str(json_array_get(keys, i)),
+                                  &custom));
+                TRY(api__backup_check_key(r->node, buf_str(&custom)));
+        }
+        return NULL;
+}
+
+static bool is_listed(const json_t *names, const char *name)
+{
+        for (size_t i = 0; i < json_array_size(names); i++)
+                if (str_eq(json_str(json_array_get(names, i)), str_of(name)))
+                        return true;
+        return false;
+}
+
+/* The response has `missing` and `different`, which are names of settings, `original` (this is
+ * the bucket that was saved) and `exact` (it can take version IDs and dates). */
+struct err *api__backup_settings(struct api_req *r)
+{
+        static const struct json_field fields[] = {
+                JSON_FIELD(struct request, "about", JSON_F_OBJECT, about),
+                JSON_FIELD(struct request, "keys", JSON_F_ARRAY, keys),
+                JSON_FIELD(struct request, "apply", JSON_F_ARRAY, apply),
+        };
+        AUTO_JSON json_t *want = NULL, *have = NULL, *changes = json_object();
+        AUTO_JSON json_t *missing = json_array(), *different = json_array();
+        AUTO_BUF struct buf out = BUF_INIT;
+        const struct bucket *b = snapshot_bucket(r->snap, &r->bck);
+        struct request in = { NULL, NULL, NULL };
+        struct bucket saved;
+        struct json_w w;
+        const char *name;
+        json_t *value;
+        TRY(api_value(r, fields, ARRAY_LEN(fields), "backup-settings", &in));
+        if (json_object_get(in.about, "props") == NULL)
+                return err_new(ERR_INVALID, "backup-settings: props are missing");
+        TRY(bucket_from_json(json_object_get(in.about, "props"), &r->bck, &saved));
+        TRY(check_keys(r, in.keys));
+        TRY(flow_settings_of(&saved.props, json_object_get(in.about, "s3"),
+                             json_object_get(in.about, "quota"), &want));
+        if (b != NULL)
+                TRY(flow_settings_get(r->node, b, &have));
+        bool exact = b == NULL || (b->coding.id == 0 && !api__backup_is_foreign(&b->bck) &&
+                                   b->props.backend_bck.name[0] == '\0');
+        json_object_foreach (want, name, value) {
+                const json_t *now = json_object_get(have, name);
+                if (json_equal(now, value))
+                        continue;
+                struct err *e = flow_setting_check(r->node, name, value);
+                if (e != NULL)
+                        return err_recode(e, ERR_INVALID, "the saved setting %s", name);
+                if (b != NULL && exact && is_listed(in.apply, name))
+                        json_object_set(changes, name, value);
+                else
+                        json_array_append_new(now == NULL ? missing : different, json_string(name));
+        }
+        if (b != NULL)
+                TRY(flow_settings_change(r->node, b, changes));
+        api__json(r, &w, &out);
+        jw_object(&w, NULL);
+        jw_json(&w, "missing", missing);
+        jw_json(&w, "different", different);
+        jw_bool(&w, "original", b != NULL && b->created_ns == saved.created_ns);
+        jw_bool(&w, "exact", exact);
+        jw_object_end(&w);
+        return api_reply_json(r, &out);
+}

@@ -1,0 +1,181 @@
+/* flow/site/accounts.c: see accounts.h. The documents are described in docs/format/control.md. */
+#include "flow/site/accounts.h"
+
+#include <stdio.h>
+
+#include "flow/crypt/data_key.h"
+#include "flow/crypt/master_keys.h"
+#include "flow/own/limits.h"
+
+#define HERE "this cluster" /* replaces the UUID in a role */
+#define USER "authn/user:"
+#define ROLE "authn/role:"
+
+/* A document comes after those that it depends on. */
+static const struct kind {
+        const char *prefix, *noun;
+        enum { OTHER, ACCESS_KEY, NAMED_KEY, ABOUT_USER } is;
+} kinds[] = {
+        { NAMED_KEY_DOC, "encryption key", NAMED_KEY },
+        { ROLE, "role", OTHER },
+        { USER, "user", OTHER },
+        { "authn/disabled:", "disabled user", ABOUT_USER },
+        { "authn/removed:", "removed user", ABOUT_USER },
+        { "authn/issuer:", "issuer", OTHER },
+        { "user/", "key owner", ABOUT_USER },
+        { "s3key/", "access key", ACCESS_KEY },
+        { "authn/s3key:", "access key", ACCESS_KEY },
+        { LIMITS_DOC LIMITS_USER, "quota of user", ABOUT_USER },
+};
+
+static const struct kind *kind_of(const char *key)
+{
+        for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
+                if (str_starts(str_of(key), str_of(kinds[i].prefix)))
+                        return &kinds[i];
+        return NULL;
+}
+
+const char *flow_account_text(const char *key, char buf[static 256])
+{
+        const struct kind *k = kind_of(key);
+        if (k != NULL)
+                snprintf(buf, 256, "%s %.200s", k->noun, key + strlen(k->prefix));
+        else
+                snprintf(buf, 256, "%.200s", key);
+        return buf;
+}
+
+static bool has(const json_t *keys, const char *prefix, struct str name)
+{
+        char key[512];
+        snprintf(key, sizeof(key), "%s" STR_FMT, prefix, STR_ARG(name));
+        return json_object_get(keys, key) != NULL;
+}
+
+bool flow_account_depends(const char *key, const json_t *doc, const json_t *keys)
+{
+        const json_t *roles = json_object_get(doc, "roles");
+        const struct kind *k = kind_of(key);
+        for (size_t i = 0; i < json_array_size(roles); i++)
+                if (has(keys, ROLE, json_str(json_array_get(roles, i))))
+                        return true;
+        return k != NULL && has(keys, USER,
+                                k->is == ABOUT_USER ? str_of(key + strlen(k->prefix))
+                                                    : json_str(json_object_get(doc, "user")));
+}
+
+/* The parser bounds the depth. NOLINTNEXTLINE(misc-no-recursion) */
+static void rename_cluster(json_t *j, const char *from, const char *to)
+{
+        const char *key;
+        json_t *v;
+        size_t i;
+        json_array_foreach (j, i, v)
+                rename_cluster(v, from, to);
+        json_object_foreach (j, key, v) {
+                if ((strcmp(key, "id") == 0 || strcmp(key, "uuid") == 0) &&
+                    str_eq(json_str(v), str_of(from)))
+                        json_string_set(v, to);
+                else
+                        rename_cluster(v, from, to);
+        }
+}
+
+static struct err *replace_member(json_t *doc, const char *old, const char *name, struct str value)
+{
+        json_object_del(doc, old);
+        return json_object_set_new(doc, name, json_stringn(value.p, value.n)) == 0
+                       ? NULL
+                       : err_static(ERR_NO_MEMORY);
+}
+
+/* The plaintext is "ACCESS-KEY SECRET". */
+static struct err *decrypt_secret(struct node *n, const char *access_key, json_t *doc)
+{
+        AUTO_SECRET struct buf plain = BUF_INIT;
+        TRY_WRAP(flow_master_unwrap(n->master_keys, json_str(json_object_get(doc, "sealed")),
+                                    &plain),
+                 "access key %s", access_key);
+        return replace_member(doc, "sealed", "secret",
+                              str_skip(buf_str(&plain), strlen(access_key) + 1));
+}
+
+static struct err *encrypt_secret(struct node *n, const char *access_key, json_t *doc)
+{
+        AUTO_SECRET struct buf plain = BUF_INIT;
+        AUTO_BUF struct buf wrapped = BUF_INIT;
+        buf_printf(&plain, "%s " STR_FMT, access_key,
+                   STR_ARG(json_str(json_object_get(doc, "secret"))));
+        TRY(buf_err(&plain));
+        TRY(flow_master_wrap(n->master_keys, buf_str(&plain), &wrapped));
+        return replace_member(doc, "secret", "sealed", buf_str(&wrapped));
+}
+
+static struct err *collect(void *into, struct str key, struct str body)
+{
+        json_t *doc;
+        TRY(json_parse(body, SIZE_MAX, &doc));
+        return json_object_setn_new_nocheck(into, key.p, key.n, doc) == 0
+                       ? NULL
+                       : err_static(ERR_NO_MEMORY);
+}
+
+struct err *flow_accounts_get(struct node *n, enum accounts_form form, json_t *into)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        for (const struct kind *k = kinds; k < kinds + ARRAY_LEN(kinds); k++) {
+                AUTO_JSON json_t *docs = json_object();
+                const char *key;
+                json_t *doc;
+                if (form == ACCOUNTS_STORED || k->is != NAMED_KEY)
+                        TRY(cluster_doc_each(n->cluster, str_of(k->prefix), collect, docs));
+                json_object_foreach (docs, key, doc) {
+                        rename_cluster(doc, s->uuid, HERE);
+                        if (form == ACCOUNTS_PLAIN && k->is == ACCESS_KEY &&
+                            json_object_get(doc, "sealed") != NULL)
+                                TRY(decrypt_secret(n, key + strlen(k->prefix), doc));
+                }
+                if (json_object_update(into, docs) != 0)
+                        return err_static(ERR_NO_MEMORY);
+        }
+        return NULL;
+}
+
+struct err *flow_account_check(struct node *n, enum accounts_form form, const char *key,
+                               const json_t *doc)
+{
+        AUTO_SECRET struct buf plain = BUF_INIT;
+        const struct kind *k = kind_of(key);
+        struct str wrapped = json_str(json_object_get(doc, "sealed"));
+        char text[256];
+        if (k == NULL || (form == ACCOUNTS_PLAIN && k->is == NAMED_KEY) ||
+            !(json_is_object(doc) || (form == ACCOUNTS_PLAIN && json_is_null(doc))))
+                return err_new(ERR_INVALID, "\"%s\" cannot be restored into another cluster", key);
+        AUTO_ERR struct err *e =
+                wrapped.n > 0 ? flow_master_unwrap(n->master_keys, wrapped, &plain) : NULL;
+        return e == NULL ? NULL
+                         : err_new(ERR_INVALID,
+                                   "%s is encrypted with a master key that this cluster lacks: add "
+                                   "that key to the file of --s3-seal-keys on every node",
+                                   flow_account_text(key, text));
+}
+
+struct err *flow_account_put(struct node *n, const char *key, const json_t *doc)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        AUTO_JSON json_t *own = json_deep_copy(doc);
+        const struct kind *k = kind_of(key);
+        ASSERT(k != NULL);
+        if (json_is_null(doc)) /* a cluster without key owners would accept unsigned requests */
+                return strcmp(k->prefix, "user/") == 0
+                               ? NULL
+                               : cluster_doc_put(n->cluster, str_of(key), STR_NONE);
+        rename_cluster(own, HERE, s->uuid);
+        if (k->is == ACCESS_KEY && flow_master_keys_exist(n->master_keys) &&
+            json_object_get(own, "secret") != NULL)
+                TRY(encrypt_secret(n, key + strlen(k->prefix), own));
+        AUTO_FREE char *text = json_dumps(own, JSON_COMPACT);
+        return text != NULL ? cluster_doc_put(n->cluster, str_of(key), str_of(text))
+                            : err_static(ERR_NO_MEMORY);
+}

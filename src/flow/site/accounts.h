@@ -1,0 +1,25 @@
+/* flow/site/accounts.h: users, roles and keys as documents that another cluster can take, for
+ * replication and backups. Threads: workers. */
+#ifndef ORLOP_FLOW_SITE_ACCOUNTS_H
+#define ORLOP_FLOW_SITE_ACCOUNTS_H
+
+#include "base/json.h"
+#include "flow/flow.h"
+
+enum accounts_form {
+        ACCOUNTS_STORED, /* secrets stay encrypted; includes the named encryption keys */
+        ACCOUNTS_PLAIN,  /* secrets are decrypted, for a cluster with other master keys */
+};
+/* Adds {document key: document} to an object. */
+MUST_CHECK struct err *flow_accounts_get(struct node *n, enum accounts_form form, json_t *into);
+/* Whether this is such a document, and this cluster can decrypt it. JSON null is a removal. */
+MUST_CHECK struct err *flow_account_check(struct node *n, enum accounts_form form, const char *key,
+                                          const json_t *doc);
+/* Stores or removes a document. */
+MUST_CHECK struct err *flow_account_put(struct node *n, const char *key, const json_t *doc);
+/* "user alice", "access key AKIA…"; any other key as it is. Returns buf. */
+const char *flow_account_text(const char *key, char buf[static 256]);
+/* Whether the document refers to a user or role whose document key is a member of `keys`. */
+bool flow_account_depends(const char *key, const json_t *doc, const json_t *keys);
+
+#endif

@@ -1,0 +1,303 @@
+/* flow/site/failback.c: see failback.h.
+ *
+ *   check    refuses a wrong bucket, and a site that could not replicate back
+ *   plan     compares all names without changing anything
+ *   begin    makes both buckets read-only
+ *   merge    sends this site's changes, until a pass finds nothing more to send
+ *   drain    replaces plan and merge if the other site is already this bucket's replica
+ *   finish   sends the settings, and has the other site replicate and take writes again */
+#include "flow/site/failback.h"
+
+#include "cluster/replication.h"
+#include "flow/site/message.h"
+#include "flow/site/sites.h"
+#include "flow/site/start.h"
+#include "flow/site/sync.h"
+#include "os/clock.h"
+
+#define PASSES_MAX 4
+#define DRAIN_NS (120 * NS_PER_SEC)
+
+struct failback {
+        struct node *node;
+        const struct bucket *bucket;
+        struct arena arena;
+        struct site_config to, own; /* own: this bucket's replication, if it has one */
+        struct site_flow flow;
+        struct site_link link;
+        struct site_merge merge;
+        json_t *history, *replica, *peer;
+        json_t *state, *config; /* borrowed; config: of the former replication, or null */
+        bool sends;             /* `own` leads to the other site */
+};
+
+static void failback_fini(struct failback *f)
+{
+        arena_fini(&f->arena);
+        json_decref(f->history);
+        json_decref(f->replica);
+        json_decref(f->peer);
+}
+
+static struct err *go_to(struct failback *f, const char *step)
+{
+        bool ok = json_object_set_new(f->state, "step", json_string(step)) == 0 &&
+                  json_object_set_new(f->state, "pass", json_object()) == 0;
+        return ok ? NULL : err_static(ERR_NO_MEMORY);
+}
+
+static bool is_peer(const struct failback *f, struct str id)
+{
+        return id.n > 0 && str_eq(id, site_text(f->peer, "id"));
+}
+
+static bool names_us(const struct failback *f, const char *member)
+{
+        return str_eq(site_text(f->peer, member), str_of(f->link.source));
+}
+
+static struct err *load(struct failback *f)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(f->node->cluster);
+        unsigned level = FEATURE_LEVEL_7;
+        TRY(flow__site_history(f->node, f->bucket->bid, &f->history));
+        TRY(flow_replica_state(f->node, f->bucket->bid, &f->replica));
+        TRY(flow_site_config(f->node, f->bucket->bid, &f->arena, &f->own));
+        TRY(flow__link_init(&f->link, f->node, s, f->bucket, &f->to, &f->flow));
+        err_free(backends_reload(f->node->backends)); /* the request reports a broken profile */
+        struct err *e = flow__link_probe(&f->link, false, &level);
+        f->link.absent = err_code(e) == ERR_REMOTE_BUCKET_NOT_FOUND;
+        if (e != NULL && !f->link.absent)
+                return e;
+        err_free(e);
+        if (MIN(level, s->feature_level) < FEATURE_LEVEL_7)
+                return err_new(
+                        ERR_INVALID,
+                        "both sites must be Orlop clusters that have finished their upgrade");
+        if (!f->link.absent)
+                TRY(flow__site_peer(&f->link, level, &f->peer));
+
+        const json_t *sent = json_object_get(f->peer, "sent");
+        bool original = is_peer(f, site_text(f->history, "source"));
+        json_t *known = json_object_get(f->history, "config");
+        f->config = sent != NULL ? json_object_get(sent, "config") : known;
+        int64_t received = json_equal(known, f->config) ? site_number(f->history, "received") : 0;
+        f->sends = f->own.xml.p != NULL && names_us(f, "replica_of") &&
+                   str_eq(f->own.rules.bucket, f->to.rules.bucket);
+        f->merge = (struct site_merge){
+                .rebuilt = !original,
+                .trust_deletes = !site_flag(f->state, "copy_back"),
+                .versioned = bucket_versions(&f->bucket->props) != VERSIONS_OFF,
+                .promoted = (uint64_t)site_number(f->history, "promoted"),
+                .delivered = (uint64_t)MAX(received, original ? site_number(sent, "before") : 0)
+        };
+        f->link.merge = &f->merge;
+        return flow__site_config_parse(f->config, &f->arena, &f->merge.rules);
+}
+
+/* The caller json_decref()s *ret_message, also after an error. */
+static struct err *send_items(struct failback *f, bool dry, json_t **ret_message)
+{
+        AUTO_JSON json_t *response = NULL;
+        bool users = site_flag(json_object_get(f->history, "config"), "users");
+        *ret_message = json_pack("{s:s, s:O*, s:b, s:b}", "name", f->bucket->bck.name, "config",
+                                 f->config, "users", users, "dry", dry);
+        TRY(flow__standby_changes(f->node, f->bucket, f->merge.rebuilt, *ret_message));
+        if (!f->merge.rules.settings)
+                json_object_clear(json_object_get(*ret_message, "items"));
+        TRY(flow__link_message(&f->link, "merge", *ret_message, &response));
+        if (dry == site_flag(f->state, "dry_run"))
+                json_object_set(f->state, "differences", json_object_get(response, "differences"));
+        return NULL;
+}
+
+static struct err *check_roles(const struct failback *f)
+{
+        struct str name = site_text(f->history, "name");
+        if (f->replica == NULL ||
+            (names_us(f, "source") && !f->sends &&
+             site_number(f->peer, "promoted") > site_number(f->history, "promoted")))
+                return err_new(ERR_INVALID, "this is not the promoted bucket: run the command at "
+                                            "the site that took over");
+        if (site_text(f->replica, "source").n > 0 ||
+            (!site_flag(f->replica, "promoted") && f->merge.promoted == 0))
+                return err_new(ERR_INVALID, "this bucket has not been promoted: if its source was "
+                                            "lost, run orlop replication promote first");
+        if (names_us(f, "id") ||
+            (site_text(f->peer, "replica_of").n > 0 && !names_us(f, "replica_of")))
+                return err_new(ERR_INVALID,
+                               "that is this bucket itself, or the replica of another bucket");
+        if (f->merge.rebuilt && !f->sends && name.n > 0 && !str_eq(name, f->to.rules.bucket) &&
+            !site_flag(f->state, "allow_loss"))
+                return err_new(ERR_INVALID, "the former source was s3://" STR_FMT, STR_ARG(name));
+        if (f->sends && !flow__site_is_mirror(&f->own))
+                return err_new(ERR_INVALID, "this bucket replicates only a part of its changes "
+                                            "there: run orlop replication rm first");
+        return NULL;
+}
+
+static struct err *check(struct failback *f)
+{
+        AUTO_JSON json_t *message = NULL;
+        bool dry = site_flag(f->state, "dry_run");
+        json_object_set_new(f->state, "replicates", json_boolean(f->config != NULL));
+        if (is_peer(f, site_text(f->replica, "source"))) { /* an earlier run came this far */
+                message = json_pack("{s:O*}", "config", f->config);
+                if (!dry && names_us(f, "returning"))
+                        TRY(flow__link_message(&f->link, "finish", message, NULL));
+                return go_to(f, "done");
+        }
+        TRY(check_roles(f));
+        if (f->link.absent && !dry)
+                TRY(flow__link_create(&f->link));
+        if (!f->link.absent || !dry)
+                TRY(send_items(f, true, &message));
+        return go_to(f, !f->sends ? "plan" : dry ? "done" : "begin");
+}
+
+/* Compares or merges one page. report: the names that deserve a look are listed. */
+static struct err *walk(struct failback *f, json_t *pass, bool report)
+{
+        AUTO_PAGE struct site_page page = { .n = 0 };
+        json_t *differences = json_object_get(f->state, "differences");
+        char text[512];
+        TRY(flow__site_walk(&f->link, pass, &page));
+        for (const struct site_name *name = page.names; name < page.names + page.n; name++) {
+                const struct site_outcome *o = &name->merged;
+                flow__site_count(pass, "total", o->total);
+                flow__site_count(pass, "copied", o->copied);
+                flow__site_count(pass, "updated", o->updated);
+                flow__site_count(pass, "deleted", o->deleted);
+                flow__site_count(pass, "kept", o->kept);
+                flow__site_count(pass, "deleted_there", o->absent);
+                flow__site_count(pass, "conflicts", o->conflict != NULL);
+                flow__site_count(pass, "changed", name->found != SITE_SAME || name->err != NULL);
+                if (name->err != NULL && (f->link.dry || !err_code_retry(name->err->code)))
+                        return err_new(ERR_INVALID, STR_FMT ": %s", STR_ARG(name->name),
+                                       err_text(name->err, text, sizeof(text)));
+                if (report && o->conflict != NULL)
+                        flow__site_report(differences, "conflict", name->name, o->conflict);
+                else if (report && o->kept > 0)
+                        flow__site_report(differences, "kept", name->name,
+                                          "only the other site has this write");
+        }
+        return NULL;
+}
+
+static struct err *plan(struct failback *f)
+{
+        json_t *pass = json_object_get(f->state, "pass");
+        bool dry = site_flag(f->state, "dry_run");
+        f->link.dry = true;
+        TRY(walk(f, pass, dry));
+        if (json_object_get(pass, "next") != NULL)
+                return NULL;
+        long deleted = (long)site_number(pass, "deleted"), total = (long)site_number(pass, "total");
+        if (f->merge.rebuilt && deleted > total / 2 && !site_flag(f->state, "allow_loss"))
+                return err_new(ERR_INVALID,
+                               "that bucket is not the original source, and %ld of its %ld "
+                               "versions would be deleted. Nothing was changed. If it was restored "
+                               "from an old backup, --allow-loss deletes them",
+                               deleted, total);
+        /* A site that lacks more than it has queued has lost data, or runs on an old copy of its disks. */
+        if (site_number(pass, "deleted_there") >
+            site_number(json_object_get(f->peer, "sent"), "pending")) {
+                json_object_set(f->state, "copy_back", json_true());
+                flow__site_count(pass, "copied", (uint64_t)site_number(pass, "deleted_there"));
+                flow__site_count(pass, "conflicts", (uint64_t)site_number(pass, "deleted_there"));
+        }
+        json_object_set(f->state, "counts", pass);
+        return go_to(f, dry ? "done" : "begin");
+}
+
+static struct err *begin(struct failback *f)
+{
+        AUTO_JSON json_t *empty = json_object();
+        TRY(check_roles(f));
+        TRY(flow_replica_demote(f->node, f->bucket));
+        TRY(flow__link_message(&f->link, "begin", empty, NULL));
+        json_object_set_new(f->state, "frozen", json_integer(cluster_time_ns(f->node->cluster)));
+        return go_to(f, f->sends ? "drain" : "merge");
+}
+
+static struct err *merge(struct failback *f)
+{
+        json_t *pass = json_object_get(f->state, "pass");
+        int64_t passes = site_number(f->state, "passes");
+        TRY(walk(f, pass, passes == 0));
+        if (json_object_get(pass, "next") != NULL)
+                return NULL;
+        if (passes == 0)
+                json_object_set(f->state, "counts", pass);
+        flow__site_count(f->state, "passes", 1);
+        if (site_number(pass, "changed") == 0)
+                return go_to(f, "finish");
+        return passes < PASSES_MAX
+                       ? go_to(f, "merge")
+                       : err_new(ERR_INVALID,
+                                 "some names still differ: check orlop health at both sites");
+}
+
+static struct err *drain(struct failback *f)
+{
+        AUTO_JSON json_t *progress = NULL;
+        int64_t frozen = site_number(f->state, "frozen");
+        err_free(flow__sites_progress(f->node, f->bucket->bid, true, &progress));
+        if (site_number(progress, "before") > frozen && site_number(progress, "pending") == 0)
+                return go_to(f, "finish");
+        if (cluster_time_ns(f->node->cluster) - DRAIN_NS > frozen)
+                return err_new(ERR_INVALID,
+                               "the replication is behind: run orlop replication wait first");
+        clock_sleep_ns(200 * NS_PER_MS);
+        return NULL;
+}
+
+static struct err *finish(struct failback *f)
+{
+        AUTO_JSON json_t *message = NULL;
+        TRY(send_items(f, false, &message));
+        if (f->sends)
+                TRY(flow_site_remove(f->node, f->bucket->bid));
+        TRY(flow__standby_returned(f->node, f->bucket, message));
+        TRY(flow__site_remember(f->node, f->bucket->bid,
+                                json_pack("{s:O}", "successor", json_object_get(f->peer, "id"))));
+        TRY(flow__link_message(&f->link, "finish", message, NULL));
+        TRY(flow__standby_suspend(f->node, f->bucket));
+        return go_to(f, "done");
+}
+
+static struct err *step(struct failback *f)
+{
+        struct str name = site_text(f->state, "step");
+        TRY(load(f));
+        if (name.n == 0)
+                return check(f);
+        if (str_eq(name, STR("plan")))
+                return plan(f);
+        if (str_eq(name, STR("begin")))
+                return begin(f);
+        if (f->replica == NULL || site_flag(f->replica, "promoted") || !names_us(f, "returning"))
+                return err_new(ERR_INVALID, "a site was promoted meanwhile");
+        if (str_eq(name, STR("merge")))
+                return merge(f);
+        if (str_eq(name, STR("drain")))
+                return drain(f);
+        return str_eq(name, STR("finish")) ? finish(f) : err_new(ERR_INVALID, "unknown step");
+}
+
+struct err *flow_site_failback(struct node *n, const struct bucket *b, const struct site_config *to,
+                               json_t *state)
+{
+        __attribute__((cleanup(failback_fini))) struct failback f = {
+                .node = n, .bucket = b, .to = *to, .state = state
+        };
+        arena_init(&f.arena, 4096, 0);
+        f.to.to_orlop = true;
+        if (!flow__site_is_mirror(to) ||
+            json_object_set_new(state, "differences", json_array()) != 0)
+                return err_new(ERR_INVALID, "a failback requires a state, and takes no filters");
+        struct err *e = step(&f);
+        return e == NULL ? NULL
+                         : err_recode(e, ERR_INVALID, "cannot fail back to s3://" STR_FMT,
+                                      STR_ARG(to->rules.bucket));
+}

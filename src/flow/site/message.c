@@ -1,0 +1,292 @@
+/* flow/site/message.c: see message.h. Every message can be repeated. */
+#include "flow/site/message.h"
+
+#include "cluster/replication.h"
+#include "flow/changes/gap.h"
+#include "flow/site/sites.h"
+#include "flow/site/start.h"
+#include "flow/site/transfer.h"
+
+#define RECORD_EVERY_NS (60 * NS_PER_SEC) /* each record is a change of the cluster metadata */
+
+/* ---- sending ---- */
+
+struct err *flow__site_peer(const struct site_link *l, unsigned level, json_t **ret)
+{
+        AUTO_JSON json_t *empty = json_object();
+        *ret = NULL;
+        return level >= FEATURE_LEVEL_7 ? flow__link_message(l, "state", empty, ret) : NULL;
+}
+
+static bool replicates_all_deletes(const struct s3_replication *r)
+{
+        for (unsigned i = 0; i < r->n; i++)
+                if (!r->rules[i].enabled || !r->rules[i].markers || !r->rules[i].deletes)
+                        return false;
+        return true;
+}
+
+struct err *flow__site_heartbeat(const struct site_link *l, bool fresh, json_t **ret)
+{
+        AUTO_JSON json_t *items = NULL, *progress = NULL, *config = NULL, *response = NULL;
+        const struct site_config *c = l->config;
+        unsigned level;
+        *ret = NULL;
+        TRY(flow__link_probe(l, c->to_orlop && !fresh && !l->dry, &level));
+        if (!c->to_orlop)
+                return NULL;
+        if (level < FEATURE_LEVEL_7) {
+                *ret = json_array();
+                if (c->settings)
+                        flow__site_report(*ret, "note", STR("the bucket configuration"),
+                                          "the destination has not finished its upgrade");
+                return NULL;
+        }
+        if (c->settings)
+                TRY(flow__standby_items(l->node, l->bucket, c->users, &items));
+        if (!replicates_all_deletes(&c->rules))
+                json_object_del(items, "lifecycle");
+        TRY(flow__bucket_doc_get(l->node, REPLICATION_DOC, l->bucket->bid, &config));
+        err_free(flow__sites_progress(l->node, l->bucket->bid, fresh,
+                                      &progress)); /* then 0 is sent */
+        AUTO_JSON json_t *message = json_pack("{s:s, s:O*, s:O*, s:I, s:b, s:b, s:b}", "name",
+                                              l->bucket->bck.name, "items", items, "config", config,
+                                              "before", (json_int_t)site_number(progress, "before"),
+                                              "fresh", fresh, "users", c->users, "dry", l->dry);
+        TRY(flow__link_message(l, "heartbeat", message, &response));
+        *ret = json_incref(json_object_get(response, "differences"));
+        return NULL;
+}
+
+/* ---- receiving ---- */
+
+struct receiving {
+        struct node *node;
+        const struct snapshot *snapshot;
+        const struct bucket *bucket;
+        const struct site_sender *by;
+        struct str source;
+        const json_t *message;
+        json_t *history, *response, *differences;
+        struct arena *arena;
+};
+
+bool flow_site_shares_policy(struct node *n, const struct bucket *b)
+{
+        AUTO_JSON json_t *history = NULL;
+        AUTO_ERR struct err *e = flow__site_history(n, b->bid, &history);
+        return e == NULL &&
+               (site_text(history, "returning").n > 0 || site_number(history, "promoted") != 0 ||
+                json_object_get(history, "sent") != NULL || flow__standby_shares_policy(n, b));
+}
+
+static bool is_source(const struct receiving *r)
+{
+        return snapshot_replicated_prefix(r->snapshot, r->bucket->bid) != NULL;
+}
+
+static struct err *on_state(struct receiving *r)
+{
+        AUTO_JSON json_t *replica = NULL, *sent = NULL;
+        char id[64];
+        TRY(flow_replica_state(r->node, r->bucket->bid, &replica));
+        if (is_source(r))
+                TRY(flow__sites_progress(r->node, r->bucket->bid, true, &sent));
+        AUTO_JSON json_t *more = json_pack("{s:s, s:O*, s:O*, s:b, s:b}", "id",
+                                           flow_site_source(r->snapshot, r->bucket->bid, id).p,
+                                           "replica_of", json_object_get(replica, "source"), "sent",
+                                           sent, "sending", is_source(r), "admin", r->by->admin);
+        return json_object_update(r->response, r->history) == 0 &&
+                               json_object_update(r->response, more) == 0
+                       ? NULL
+                       : err_static(ERR_NO_MEMORY);
+}
+
+static struct err *on_heartbeat(struct receiving *r)
+{
+        json_t *config = json_object_get(r->message, "config");
+        const json_t *known = json_object_get(r->history, "config");
+        json_int_t before = MAX(site_number(r->message, "before"), 0),
+                   recorded = site_number(r->history, "received");
+        struct site_config parsed;
+        TRY(flow_replica_admit(r->node, r->bucket, r->source, false));
+        TRY(flow__site_config_parse(config, r->arena, &parsed));
+        if (parsed.users && !r->by->admin)
+                return err_new(ERR_ACCESS, "only an administrator's key can replicate users");
+        if (json_object_get(r->message, "items") != NULL)
+                TRY(flow__standby_follow(r->node, r->bucket, r->by, r->message, r->differences));
+        bool due = before - recorded > (site_flag(r->message, "fresh") ? 0 : RECORD_EVERY_NS);
+        if (site_flag(r->message, "dry") || config == NULL || (!due && json_equal(config, known)))
+                return NULL;
+        return flow__site_remember(r->node, r->bucket->bid,
+                                   json_pack("{s:I, s:O, s:O*, s:s%}", "received", before, "config",
+                                             config, "name", json_object_get(r->message, "name"),
+                                             "source", r->source.p, r->source.n));
+}
+
+/* Checks that this site can replicate to the sender again, and applies the sender's items. */
+static struct err *on_merge(struct receiving *r)
+{
+        AUTO_JSON json_t *peer = NULL;
+        struct site_flow flow = { .rate = 0 };
+        struct site_config config;
+        struct site_link link;
+        if (!site_flag(r->message, "dry"))
+                TRY(flow_replica_admit(r->node, r->bucket, r->source, false));
+        TRY(flow__site_config_parse(json_object_get(r->message, "config"), r->arena, &config));
+        if (config.xml.p != NULL) {
+                if (config.users && !r->by->admin)
+                        return err_new(ERR_ACCESS,
+                                       "only an administrator's key can replicate users");
+                TRY(flow__link_init(&link, r->node, r->snapshot, r->bucket, &config, &flow));
+                err_free(backends_reload(r->node->backends));
+                struct err *e = flow__site_peer(&link, FEATURE_LEVEL_7, &peer);
+                if (e == NULL && !str_eq(site_text(peer, "id"), r->source))
+                        e = err_new(ERR_INVALID, "it leads to another bucket");
+                if (e != NULL)
+                        return err_recode(
+                                e, ERR_ACCESS,
+                                "the other site cannot replicate back with its profile \"" STR_FMT
+                                "\"",
+                                STR_ARG(config.rules.profile));
+        }
+        return flow__standby_merge(r->node, r->bucket, r->by, r->message, r->differences);
+}
+
+/* Makes the bucket read-only, and then a replica of the sender. */
+static struct err *on_begin(struct receiving *r)
+{
+        AUTO_JSON json_t *replica = NULL;
+        TRY(flow_replica_state(r->node, r->bucket->bid, &replica));
+        if (site_text(replica, "source").n == 0)
+                TRY(flow_replica_demote(r->node, r->bucket));
+        TRY(flow_replica_admit(r->node, r->bucket, r->source, true));
+        TRY(flow__site_remember(r->node, r->bucket->bid,
+                                json_pack("{s:s%}", "returning", r->source.p, r->source.n)));
+        clock_sleep_ns(NS_PER_SEC); /* for writes that were admitted before, at either site */
+        return is_source(r) ? flow_site_remove(r->node, r->bucket->bid) : NULL;
+}
+
+/* Replication starts before the bucket becomes writable, so that a failure leaves nothing new to merge. */
+static struct err *on_finish(struct receiving *r)
+{
+        struct site_config config;
+        if (!snapshot_is_replica(r->snapshot, r->bucket->bid))
+                return NULL;
+        if (!str_eq(site_text(r->history, "returning"), r->source))
+                return err_new(ERR_ACCESS, "no failback is in progress");
+        TRY(flow__site_config_parse(json_object_get(r->message, "config"), r->arena, &config));
+        if (config.users && !r->by->admin)
+                return err_new(ERR_ACCESS, "only an administrator's key can replicate users");
+        TRY(flow__standby_promote(r->node, r->bucket, false));
+        if (config.xml.p != NULL)
+                TRY(flow_site_set(r->node, r->bucket, &config, SITE_RESUME));
+        return flow__replica_end(r->node, r->bucket);
+}
+
+struct saving {
+        struct buf frame; /* the head of the entry, and later its tail */
+        size_t frame_at;
+        struct flow_object object;
+        uint64_t at;
+        uint32_t crc;
+        bool ended;
+};
+
+static struct err *read_saved(void *arg, void *p, size_t n, size_t *ret_n)
+{
+        struct saving *s = arg;
+        if (s->frame_at == s->frame.n && s->at < s->object.meta.size) {
+                *ret_n = (size_t)MIN((uint64_t)n, s->object.meta.size - s->at);
+                TRY(flow_object_read(&s->object, s->at, p, *ret_n));
+                s->crc = hash_crc32c(s->crc, p, *ret_n);
+                s->at += *ret_n;
+                return NULL;
+        }
+        if (s->frame_at == s->frame.n && !s->ended) {
+                s3_transfer_tail(&s->frame, s->crc, 0);
+                s->ended = true;
+        }
+        TRY(buf_err(&s->frame));
+        *ret_n = MIN(n, s->frame.n - s->frame_at);
+        memcpy(p, s->frame.p + s->frame_at, *ret_n);
+        s->frame_at += *ret_n;
+        return NULL;
+}
+
+static struct err *save_version(struct receiving *r, struct str name, struct s3_transfer v)
+{
+        AUTO_BUF struct buf results = BUF_INIT;
+        struct saving s = { .at = 0 };
+        struct s3_transfer_result result;
+        TRY(flow__link_open(&(struct site_link){ .node = r->node, .bucket = r->bucket }, name, &v,
+                            r->arena, &s.object));
+        v.name = str_printf(r->arena, STR_FMT ".conflict-%016lx", STR_ARG(name),
+                            (unsigned long)v.born);
+        s3_transfer_head(&s.frame, &v);
+        struct err *e = flow_transfer(r->node, r->bucket, SENDER_SOURCE, read_saved, &s, &results);
+        flow_object_close(&s.object);
+        buf_fini(&s.frame);
+        TRY(e);
+        struct buf_reader reader = buf_reader_of(buf_str(&results));
+        if (!s3_transfer_result_next(&reader, &result))
+                return err_static(ERR_NO_MEMORY);
+        return result.code == ERR_NONE
+                       ? NULL
+                       : err_new(result.code, "save the conflicting object: " STR_FMT,
+                                 STR_ARG(result.text));
+}
+
+/* Copies a version that is about to be overwritten to another name. */
+static struct err *on_save(struct receiving *r)
+{
+        AUTO_BUF struct buf listed = BUF_INIT;
+        struct site_versions versions;
+        struct str name;
+        TRY(flow_replica_admit(r->node, r->bucket, r->source, false));
+        TRY(str_from_text(r->arena, site_text(r->message, "object"), &name));
+        TRY(flow__versions_of(r->node, r->bucket, name, &listed));
+        TRY(flow__versions_parse(buf_str(&listed), r->arena, &versions));
+        for (size_t i = 0; i < versions.n; i++)
+                if (versions.list[i].born == (uint64_t)site_number(r->message, "version"))
+                        return save_version(r, name, versions.list[i]);
+        return err_new(ERR_PRECONDITION, "the version does not exist");
+}
+
+struct err *flow_site_receive(struct node *n, const struct bucket *b, const struct site_sender *by,
+                              struct str source, struct str kind, const json_t *message,
+                              json_t **ret)
+{
+        static const struct {
+                const char *kind;
+                struct err *(*handle)(struct receiving *r);
+                bool failback;
+        } handlers[] = {
+                { "state", on_state, false }, { "heartbeat", on_heartbeat, false },
+                { "merge", on_merge, true },  { "begin", on_begin, true },
+                { "save", on_save, true },    { "finish", on_finish, true },
+        };
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        AUTO_ARENA struct arena a;
+        AUTO_JSON json_t *history = NULL, *response = json_pack("{s:[]}", "differences");
+        size_t i = 0;
+        arena_init(&a, 4096, 0);
+        while (i < ARRAY_LEN(handlers) && !str_eq(kind, str_of(handlers[i].kind)))
+                i++;
+        if (i == ARRAY_LEN(handlers) || !flow__site_has_messages(n))
+                return err_new(ERR_UNSUPPORTED,
+                               "this cluster does not know the message: finish its upgrade");
+        if (source.n == 0 || source.n >= 64 || !json_is_object(message))
+                return err_new(ERR_INVALID, "a message requires a source and a JSON object");
+        if (handlers[i].failback && !by->may(by->arg, S3_OP_PUT_REPLICATION))
+                return err_new(ERR_ACCESS,
+                               "a failback requires a key that may configure replication");
+        TRY(flow__site_history(n, b->bid, &history));
+        struct receiving r = { n,       s,        b,
+                               by,      source,   message,
+                               history, response, json_object_get(response, "differences"),
+                               &a };
+        TRY(response != NULL ? handlers[i].handle(&r) : err_static(ERR_NO_MEMORY));
+        *ret = json_incref(response);
+        return NULL;
+}

@@ -1,0 +1,21 @@
+/* flow/site/message.h: JSON messages between two Orlop sites (docs/format/transfer.md): the
+ * heartbeat of a source, and the steps of a failback. Threads: any that may block. */
+#ifndef ORLOP_FLOW_SITE_MESSAGE_H
+#define ORLOP_FLOW_SITE_MESSAGE_H
+
+#include "flow/site/link.h"
+#include "flow/site/standby.h"
+
+/* Checks that the destination still has the bucket, and sends it the settings and the progress.
+ * fresh: all targets are asked for their progress. *ret: the items that differ, or null. */
+MUST_CHECK struct err *flow__site_heartbeat(const struct site_link *l, bool fresh, json_t **ret);
+/* The destination's history and role; null if it takes no messages. The caller json_decref()s. */
+MUST_CHECK struct err *flow__site_peer(const struct site_link *l, unsigned level, json_t **ret);
+/* Handles a message of the bucket `source` at another site. The caller json_decref()s. */
+MUST_CHECK struct err *flow_site_receive(struct node *n, const struct bucket *b,
+                                         const struct site_sender *by, struct str source,
+                                         struct str kind, const json_t *message, json_t **ret);
+/* Whether the changes that this replica receives have already passed its policy at the other site. */
+bool flow_site_shares_policy(struct node *n, const struct bucket *b);
+
+#endif

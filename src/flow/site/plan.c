@@ -1,0 +1,215 @@
+/* flow/site/plan.c: see plan.h. Whenever the evidence is incomplete, a version is retained. */
+#include "flow/site/plan.h"
+
+#include "flow/site/version.h"
+
+static int newest_first(const void *born, const void *version)
+{
+        uint64_t a = *(const uint64_t *)born, b = ((const struct s3_transfer *)version)->born;
+        return (a < b) - (a > b);
+}
+
+const struct s3_transfer *flow__version_find(const struct site_versions *in,
+                                             const struct s3_transfer *v)
+{
+        const struct s3_transfer *found =
+                in->n > 0 ? bsearch(&v->born, in->list, in->n, sizeof(*v), newest_first) : NULL;
+        bool same = found != NULL && found->has_id == v->has_id && found->marker == v->marker &&
+                    found->size == v->size;
+        return same ? found : NULL;
+}
+
+/* The version that shares the ID "null" with v. */
+static const struct s3_transfer *rival_of(const struct site_versions *in,
+                                          const struct s3_transfer *v)
+{
+        for (size_t i = 0; !v->has_id && i < in->n; i++)
+                if (!in->list[i].has_id)
+                        return &in->list[i];
+        return NULL;
+}
+
+/* When the version or its metadata was last written at its site. */
+static uint64_t written(const struct s3_transfer *v)
+{
+        uint64_t time;
+        return str_hex64(v->name, &time) ? time : v->born;
+}
+
+static bool selects(const struct site_config *c, struct str name, const struct s3_transfer *v)
+{
+        return flow__site_selects(c, name, v->born, v->marker, v->pairs);
+}
+
+static bool replicates_deletes(const struct site_config *c, struct str name, bool versioned)
+{
+        const struct s3_replication_rule *rule = s3_replication_rule(&c->rules, name, NULL);
+        return rule != NULL && (versioned ? rule->deletes : rule->markers);
+}
+
+/* ---- losses ---- */
+
+/* Returns a bit for each kind of loss. */
+static unsigned losses_of(const struct site_losses *l, const struct s3_transfer *v,
+                          const struct s3_transfer *copy, bool removed)
+{
+        bool after_promotion = !l->going_back && l->promoted != 0 && written(v) >= l->promoted;
+        if (l->claimed != 0 && written(v) >= l->claimed)
+                return 0;
+        if (copy == NULL && !removed)
+                return l->going_back && v->born < (l->delivered != 0 ? l->delivered : l->promoted)
+                               ? 1u << LOSS_REVIVED
+                               : 0;
+        if (l->going_back && written(v) < l->delivered) /* the promoted site has changed it */
+                return 0;
+        bool unlocked = flow_weakens_lock(v->pairs, copy != NULL ? copy->pairs : STR_NONE);
+        if (copy != NULL && !unlocked &&
+            (!after_promotion || flow__same_pairs(v->pairs, copy->pairs)))
+                return 0;
+        return 1u << LOSS_DESTROYED | (unlocked ? 1u << LOSS_LOCKED : 0) |
+               (after_promotion ? 1u << LOSS_PROMOTED : 0);
+}
+
+bool flow__count_losses(struct site_losses *l, const struct site_config *c, bool versioned,
+                        struct str name, const struct site_versions *here,
+                        const struct site_versions *there)
+{
+        bool any = false, deletes = replicates_deletes(c, name, versioned);
+        if (s3_replication_rule(&c->rules, name, NULL) == NULL)
+                return false;
+        atomic_fetch_add(&l->counts[LOSS_TOTAL], there->n);
+        for (size_t i = 0; i < there->n; i++) {
+                const struct s3_transfer *v = &there->list[i], *rival = rival_of(here, v);
+                unsigned bits = losses_of(l, v, flow__version_find(here, v),
+                                          deletes || (rival != NULL && selects(c, name, rival)));
+                for (unsigned k = 0; k < LOSS_KINDS; k++)
+                        atomic_fetch_add(&l->counts[k], bits >> k & 1);
+                any = any || bits != 0;
+        }
+        for (size_t i = 0; l->promoted != 0 && l->claimed == 0 && i < here->n; i++) {
+                const struct s3_transfer *v = &here->list[i];
+                if (flow__version_find(there, v) != NULL)
+                        continue;
+                bool revived = l->going_back
+                                       ? i == 0 && v->marker && there->n > 0 &&
+                                                 !there->list[0].marker && !selects(c, name, v)
+                                       : v->born < l->delivered && rival_of(there, v) == NULL &&
+                                                 selects(c, name, v);
+                atomic_fetch_add(&l->counts[LOSS_REVIVED], revived);
+                any = any || revived;
+        }
+        return any;
+}
+
+/* ---- failback ---- */
+
+struct merging {
+        const struct site_merge *m;
+        struct str name;
+        merge_step_fn *fn;
+        void *arg;
+        struct site_outcome *out;
+};
+
+static bool changed_here(const struct merging *g, const struct s3_transfer *v)
+{
+        return written(v) >= g->m->promoted;
+}
+
+/* Whether the other site's version may never have reached this one as it is. */
+static bool is_unsent(const struct merging *g, const struct s3_transfer *v)
+{
+        return (g->m->rebuilt ? v->born : written(v)) >= g->m->delivered ||
+               !selects(&g->m->rules, g->name, v);
+}
+
+static struct err *merge_metadata(struct merging *g, const struct s3_transfer *v,
+                                  const struct s3_transfer *other)
+{
+        if (v->marker || flow__same_pairs(v->pairs, other->pairs))
+                return NULL;
+        if (is_unsent(g, other) && !g->m->rebuilt && !changed_here(g, v)) {
+                g->out->kept++;
+                return NULL;
+        }
+        if (is_unsent(g, other) && flow_weakens_lock(other->pairs, v->pairs)) {
+                if (flow_weakens_lock(v->pairs, other->pairs))
+                        return err_new(ERR_CONFLICT,
+                                       "each site has a lock on version %016lx that the other "
+                                       "lacks: add the other site's lock here",
+                                       (unsigned long)v->born);
+                g->out->conflict = "both sites have changed its tags or locks; those with the "
+                                   "stronger lock are used";
+                return NULL;
+        }
+        if (is_unsent(g, other))
+                g->out->conflict =
+                        "both sites have changed its tags or locks; the promoted site's are used";
+        g->out->updated++;
+        return g->fn(g->arg, MERGE_UPDATE, v);
+}
+
+static struct err *merge_missing(struct merging *g, const struct s3_transfer *v,
+                                 const struct s3_transfer *rival)
+{
+        bool unchanged = !changed_here(g, v);
+        if (rival != NULL && unchanged && rival->born > v->born) {
+                g->out->kept++;
+                return NULL;
+        }
+        if (rival != NULL && !rival->marker && is_unsent(g, rival) && !unchanged) {
+                g->out->conflict = "both sites have written it; the other site's data is saved as "
+                                   "NAME.conflict-ID";
+                TRY(g->fn(g->arg, MERGE_SAVE, rival));
+        }
+        if (rival == NULL && !g->m->rebuilt && v->born < g->m->promoted) {
+                if (unchanged && g->m->rules.rules.n > 0 &&
+                    !replicates_deletes(&g->m->rules, g->name, g->m->versioned))
+                        return NULL;
+                bool deleted = unchanged && !flow_weakens_lock(v->pairs, STR_NONE);
+                g->out->absent += deleted;
+                if (deleted && g->m->trust_deletes)
+                        return NULL;
+                g->out->conflict =
+                        "the other site has deleted or lost a version, which is copied back";
+        }
+        g->out->copied++;
+        return g->fn(g->arg, MERGE_COPY, v);
+}
+
+static struct err *merge_extra(struct merging *g, const struct s3_transfer *v)
+{
+        bool locked = g->m->rebuilt && flow_weakens_lock(v->pairs, STR_NONE);
+        if (!is_unsent(g, v) && !locked) {
+                g->out->deleted++;
+                return g->fn(g->arg, MERGE_DELETE, v);
+        }
+        if (g->m->rules.rules.n > 0 && !selects(&g->m->rules, g->name, v))
+                return NULL;
+        g->out->kept++;
+        if (v->born < g->m->delivered)
+                g->out->conflict = "this site lacks a version that the other site has changed or "
+                                   "locked; it is retained";
+        else if (g->out->copied > 0 && g->out->conflict == NULL)
+                g->out->conflict = "both sites have added versions; all are retained, and the "
+                                   "newest is current";
+        return NULL;
+}
+
+struct err *flow__merge_name(const struct site_merge *m, struct str name,
+                             const struct site_versions *here, const struct site_versions *there,
+                             merge_step_fn *fn, void *arg, struct site_outcome *ret)
+{
+        struct merging g = { m, name, fn, arg, ret };
+        *ret = (struct site_outcome){ .total = (unsigned)there->n };
+        for (size_t i = here->n; i-- > 0;) {
+                const struct s3_transfer *v = &here->list[i], *other = flow__version_find(there, v);
+                TRY(other != NULL ? merge_metadata(&g, v, other)
+                                  : merge_missing(&g, v, rival_of(there, v)));
+        }
+        for (size_t i = there->n; i-- > 0;)
+                if (flow__version_find(here, &there->list[i]) == NULL &&
+                    rival_of(here, &there->list[i]) == NULL)
+                        TRY(merge_extra(&g, &there->list[i]));
+        return NULL;
+}

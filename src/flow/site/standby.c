@@ -1,0 +1,331 @@
+/* flow/site/standby.c: see standby.h. docs/format/transfer.md describes the document. */
+#include "flow/site/standby.h"
+
+#include "base/digest.h"
+#include "flow/changes/gap.h"
+#include "flow/site/accounts.h"
+#include "flow/site/config.h"
+#include "flow/site/settings.h"
+#include "s3/policy.h"
+
+#define LEDGER_DOC "replica-items/"
+#define ITEMS_MAX 5000u /* two digests of each fit into one document */
+#define ABSENT 0        /* as a digest */
+
+static bool is_account(const char *key)
+{
+        return strchr(key, '/') != NULL;
+}
+
+static bool needs_users(const char *key)
+{
+        return is_account(key) || strcmp(key, "owner") == 0;
+}
+
+/* These would announce every change twice, or refuse what the source has accepted. */
+static bool waits_for_promotion(const char *key)
+{
+        return strcmp(key, "notifications") == 0 || strcmp(key, "quota") == 0;
+}
+
+static int add_to_digest(const char *p, size_t n, void *d)
+{
+        digest_update(d, p, n);
+        return 0;
+}
+
+static json_int_t digest(const json_t *value)
+{
+        unsigned char sum[DIGEST_MAX];
+        struct digest d;
+        json_int_t n = 1;
+        if (value == NULL || json_is_null(value))
+                return ABSENT;
+        digest_init(&d, DIGEST_SHA256);
+        json_dump_callback(value, add_to_digest, &d,
+                           JSON_COMPACT | JSON_SORT_KEYS | JSON_ENCODE_ANY);
+        (void)digest_final(&d, sum);
+        for (unsigned i = 0; i < 7; i++)
+                n = n * 256 + sum[i];
+        return n;
+}
+
+static struct err *read_ledger(struct node *n, const struct bucket *b, json_t **ret)
+{
+        TRY(flow__bucket_doc_get(n, LEDGER_DOC, b->bid, ret));
+        if (*ret == NULL)
+                *ret = json_pack("{s:{}, s:{}}", "received", "waiting");
+        return *ret != NULL ? NULL : err_static(ERR_NO_MEMORY);
+}
+
+struct err *flow__standby_forget(struct node *n, const struct bucket *b)
+{
+        return flow__site_doc_put(n, LEDGER_DOC, b->bid, NULL);
+}
+
+struct err *flow__standby_items(struct node *n, const struct bucket *b, bool users, json_t **ret)
+{
+        AUTO_JSON json_t *items = NULL;
+        TRY(flow_settings_get(n, b, &items));
+        if (users)
+                TRY(flow_accounts_get(n, ACCOUNTS_PLAIN, items));
+        if (!users)
+                json_object_del(items, "owner");
+        else if (json_object_get(items, "owner") == NULL)
+                json_object_set_new(items, "owner", json_object());
+        *ret = json_incref(items);
+        return NULL;
+}
+
+bool flow__standby_shares_policy(struct node *n, const struct bucket *b)
+{
+        AUTO_JSON json_t *ledger = NULL, *have = NULL;
+        AUTO_ERR struct err *e =
+                err_first(read_ledger(n, b, &ledger), flow_settings_get(n, b, &have));
+        return e == NULL && site_number(json_object_get(ledger, "received"), "policy") ==
+                                    digest(json_object_get(have, "policy"));
+}
+
+static void report(json_t *differences, const char *kind, const char *key, const char *why)
+{
+        char name[256];
+        flow__site_report(differences, kind, str_of(flow_account_text(key, name)), why);
+}
+
+static struct err *check_item(struct node *n, const struct site_sender *by, const char *key,
+                              const json_t *value, const json_t *have)
+{
+        /* A first quota only restricts the bucket, unless it charges a user. */
+        bool harmless =
+                strcmp(key, "quota") == 0 && have == NULL && json_object_get(value, "user") == NULL;
+        enum s3_op op = flow_setting_op(key);
+        if (op == S3_OP_NONE && !by->admin && !harmless)
+                return err_new(
+                        ERR_ACCESS,
+                        "the profile's key must belong to an administrator of the destination");
+        if (op != S3_OP_NONE && !by->may(by->arg, op))
+                return err_new(ERR_ACCESS, "the profile's key lacks %s at the destination",
+                               s3_op_action(op, false));
+        return is_account(key) ? flow_account_check(n, ACCOUNTS_PLAIN, key, value)
+                               : flow_setting_check(n, key, value);
+}
+
+static struct err *apply(struct node *n, const struct bucket *b, json_t *changes)
+{
+        AUTO_JSON json_t *settings = json_object();
+        const char *key;
+        json_t *value;
+        json_object_foreach (changes, key, value)
+                if (is_account(key))
+                        TRY(flow_account_put(n, key, value));
+                else if (json_object_set(settings, key, value) != 0)
+                        return err_static(ERR_NO_MEMORY);
+        return flow_settings_change(n, b, settings);
+}
+
+/* The items of a message with this bucket's name in them, and this site's items. */
+static struct err *read_both(struct node *n, const struct bucket *b, const struct site_sender *by,
+                             const json_t *message, json_t **ret_want, json_t **ret_have)
+{
+        *ret_want = json_deep_copy(json_object_get(message, "items"));
+        if (!json_is_object(*ret_want) || json_object_size(*ret_want) > ITEMS_MAX)
+                return err_new(ERR_INVALID, "expected at most %u settings, users, roles and keys",
+                               ITEMS_MAX);
+        if (site_flag(message, "users") && !by->admin)
+                return err_new(ERR_ACCESS, "to replicate users, the profile's key must belong to "
+                                           "an administrator of the destination");
+        TRY(flow_settings_rename(*ret_want, site_text(message, "name"), str_of(b->bck.name)));
+        return flow__standby_items(n, b, site_flag(message, "users"), ret_have);
+}
+
+/* ---- following ---- */
+
+struct following {
+        const json_t *have;
+        json_t *received, *refused;
+};
+
+/* The replica's own public access block also applies to what the source sends. */
+static bool is_blocked(const struct following *f, const char *key, const json_t *value)
+{
+        AUTO_ARENA struct arena a;
+        const json_t *own = json_object_get(f->have, "public-access-block");
+        const struct s3_policy *p;
+        struct s3_fault fault;
+        arena_init(&a, 0, 0);
+        if (json_is_null(value) || site_number(f->received, "public-access-block") == digest(own))
+                return false;
+        if (strcmp(key, "acl") == 0)
+                return (site_number(own, "blocks") & S3_BLOCK_ACLS) != 0;
+        return strcmp(key, "policy") == 0 && (site_number(own, "blocks") & S3_BLOCK_POLICY) != 0 &&
+               s3_policy_parse(&a, site_text(value, "policy"), &p, &fault) == S3_OK &&
+               s3_policy_is_public(p);
+}
+
+static struct err *check_not_own(const struct following *f, const char *key, const json_t *value)
+{
+        bool set_by_replication = strcmp(key, "versioning") == 0 || strcmp(key, "owner") == 0;
+        if (json_object_get(f->have, key) != NULL && site_number(f->received, key) == ABSENT &&
+            !set_by_replication)
+                return err_new(ERR_EXISTS,
+                               "the destination has its own; remove it there to get the source's");
+        if (flow_account_depends(key, value, f->refused))
+                return err_new(ERR_EXISTS, "its user or role is not replicated");
+        return is_blocked(f, key, value)
+                       ? err_new(ERR_ACCESS, "the destination blocks public access")
+                       : NULL;
+}
+
+/* Removals stay recorded while there is space, for a source that is rebuilt from an old backup. */
+static void record(json_t *received, const char *key, const json_t *value)
+{
+        if (json_is_null(value) && json_object_size(received) > ITEMS_MAX / 2)
+                json_object_del(received, key);
+        else
+                json_object_set_new(received, key, json_integer(digest(value)));
+}
+
+struct err *flow__standby_follow(struct node *n, const struct bucket *b,
+                                 const struct site_sender *by, const json_t *message,
+                                 json_t *differences)
+{
+        AUTO_JSON json_t *ledger = NULL, *want = NULL, *have = NULL;
+        AUTO_JSON json_t *changes = json_object(), *refused = json_object();
+        bool dry = site_flag(message, "dry");
+        const char *key;
+        json_t *value;
+        char text[512];
+        TRY(read_ledger(n, b, &ledger));
+        TRY(read_both(n, b, by, message, &want, &have));
+        const struct following f = { have, json_object_get(ledger, "received"), refused };
+        json_object_foreach (f.received, key, value)
+                if (json_integer_value(value) != ABSENT && json_object_get(want, key) == NULL &&
+                    (site_flag(message, "users") || !needs_users(key)))
+                        json_object_set(want, key, json_null());
+        json_object_foreach (want, key, value) {
+                const json_t *now = json_object_get(have, key);
+                bool same = digest(now) == digest(value);
+                AUTO_ERR struct err *e = same ? NULL : check_not_own(&f, key, value);
+                if (!same && e == NULL)
+                        e = check_item(n, by, key, value, now);
+                if (e != NULL) {
+                        json_object_set(refused, key, json_true());
+                        report(differences, "setting", key, err_text(e, text, sizeof(text)));
+                        continue;
+                }
+                if (waits_for_promotion(key))
+                        json_object_set(json_object_get(ledger, "waiting"), key, value);
+                if (!same && (now != NULL || !waits_for_promotion(key)))
+                        json_object_set(changes, key, value);
+        }
+        json_object_foreach (dry ? changes : NULL, key, value)
+                report(differences, "setting", key,
+                       "the destination does not have the source's value yet");
+        json_object_foreach (dry ? have : NULL, key, value)
+                if (!is_account(key) && json_object_get(want, key) == NULL)
+                        report(differences, "note", key, "only the destination has this setting");
+        if (dry)
+                return NULL;
+        TRY(apply(n, b, changes));
+        json_object_foreach (want, key, value)
+                if (json_object_get(refused, key) == NULL)
+                        record(f.received, key, value);
+        return flow__site_doc_put(n, LEDGER_DOC, b->bid, ledger);
+}
+
+/* ---- promotion and failback ---- */
+
+struct err *flow__standby_promote(struct node *n, const struct bucket *b, bool users)
+{
+        AUTO_JSON json_t *ledger = NULL, *have = NULL, *changes = json_object(),
+                         *digests = json_object();
+        const char *key;
+        json_t *value;
+        TRY(read_ledger(n, b, &ledger));
+        TRY(flow__standby_items(n, b, users, &have));
+        json_object_foreach (json_object_get(ledger, "waiting"), key, value)
+                if (json_object_get(have, key) == NULL && !json_is_null(value))
+                        json_object_set(changes, key, value);
+        TRY(apply(n, b, changes));
+        json_object_update(have, changes);
+        json_object_foreach (have, key, value)
+                json_object_set_new(digests, key, json_integer(digest(value)));
+        json_object_set(ledger, "promoted", digests);
+        return flow__site_doc_put(n, LEDGER_DOC, b->bid, ledger);
+}
+
+struct err *flow__standby_changes(struct node *n, const struct bucket *b, bool rebuilt,
+                                  json_t *message)
+{
+        AUTO_JSON json_t *ledger = NULL, *have = NULL, *items = json_object();
+        bool users = site_flag(message, "users");
+        const char *key;
+        json_t *value;
+        TRY(read_ledger(n, b, &ledger));
+        TRY(flow__standby_items(n, b, users, &have));
+        json_t *base = json_object_get(ledger, "promoted"),
+               *received = json_object_get(ledger, "received");
+        json_t *const lists[] = { have, base, received };
+        for (size_t i = 0; i < ARRAY_LEN(lists); i++)
+                json_object_foreach (lists[i], key, value) {
+                        json_t *now = json_object_get(have, key);
+                        bool changed = base != NULL && digest(now) != site_number(base, key);
+                        if ((users || !needs_users(key)) &&
+                            (changed || (rebuilt && json_object_get(received, key) != NULL)))
+                                json_object_set(items, key, now != NULL ? now : json_null());
+                }
+        if (!rebuilt)
+                json_object_set(message, "base", base);
+        return json_object_set(message, "items", items) == 0 ? NULL : err_static(ERR_NO_MEMORY);
+}
+
+struct err *flow__standby_merge(struct node *n, const struct bucket *b,
+                                const struct site_sender *by, const json_t *message,
+                                json_t *differences)
+{
+        AUTO_JSON json_t *want = NULL, *have = NULL, *changes = json_object();
+        const json_t *base = json_object_get(message, "base");
+        const char *key;
+        json_t *value;
+        char name[256];
+        TRY(read_both(n, b, by, message, &want, &have));
+        json_object_foreach (want, key, value) {
+                const json_t *now = json_object_get(have, key);
+                if (digest(now) == digest(value))
+                        continue;
+                struct err *e = check_item(n, by, key, value, now);
+                if (e != NULL)
+                        return err_recode(e, ERR_ACCESS, "%s", flow_account_text(key, name));
+                if (base != NULL && digest(now) != site_number(base, key))
+                        report(differences, "conflict", key,
+                               "both sites have changed it; the promoted site's value is used");
+                else
+                        report(differences, "setting", key,
+                               json_is_null(value) ? "removed" : "copied");
+                json_object_set(changes, key, value);
+        }
+        return site_flag(message, "dry") ? NULL : apply(n, b, changes);
+}
+
+struct err *flow__standby_returned(struct node *n, const struct bucket *b, const json_t *message)
+{
+        AUTO_JSON json_t *ledger = NULL;
+        const char *key;
+        json_t *value;
+        TRY(read_ledger(n, b, &ledger));
+        json_object_foreach (json_object_get(message, "items"), key, value)
+                record(json_object_get(ledger, "received"), key, value);
+        return flow__site_doc_put(n, LEDGER_DOC, b->bid, ledger);
+}
+
+struct err *flow__standby_suspend(struct node *n, const struct bucket *b)
+{
+        AUTO_JSON json_t *ledger = NULL, *changes = json_object();
+        const char *key;
+        json_t *value;
+        TRY(read_ledger(n, b, &ledger));
+        json_object_foreach (json_object_get(ledger, "received"), key, value)
+                if (waits_for_promotion(key) && json_integer_value(value) != ABSENT)
+                        json_object_set(changes, key, json_null());
+        return apply(n, b, changes);
+}

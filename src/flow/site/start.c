@@ -1,0 +1,232 @@
+/* flow/site/start.c: see start.h. An Orlop destination is read-only while it is surveyed. */
+#include "flow/site/start.h"
+
+#include "cluster/replication.h"
+#include "flow/site/message.h"
+#include "flow/site/sites.h"
+#include "flow/site/sync.h"
+
+#define FEW 10 /* unreplicated versions, which going back may delete even from a tiny bucket */
+
+static const char *const count_names[LOSS_KINDS] = { "total", "destroyed", "locked", "promoted",
+                                                     "revived" };
+
+struct starting {
+        struct arena arena;
+        struct site_config old, next;
+        struct site_flow flow;
+        struct site_link link;
+        bool same_destination;
+        json_t *peer;
+};
+
+static void starting_fini(struct starting *s)
+{
+        arena_fini(&s->arena);
+        json_decref(s->peer);
+}
+
+static struct err *probe(struct starting *s)
+{
+        unsigned level = 0;
+        struct err *e = flow__link_probe(&s->link, false, &level);
+        s->link.absent = err_code(e) == ERR_REMOTE_BUCKET_NOT_FOUND;
+        if (s->link.absent) {
+                err_free(e);
+                return NULL;
+        }
+        TRY(e);
+        s->next.to_orlop = level > 0;
+        TRY(flow__site_peer(&s->link, level, &s->peer));
+        if (s->next.users &&
+            (!site_flag(s->peer, "admin") || !flow__site_has_messages(s->link.node)))
+                return err_new(ERR_INVALID,
+                               "--users requires two Orlop clusters that have finished their "
+                               "upgrade, and the key of an administrator of the destination");
+        return NULL;
+}
+
+static struct err *begin(struct starting *s, struct node *n, const struct bucket *b,
+                         const struct site_config *c)
+{
+        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(n->cluster);
+        arena_init(&s->arena, 4096, 0);
+        TRY(flow_site_config(n, b->bid, &s->arena, &s->old));
+        if (s->old.xml.p == NULL && snapshot_replicated_bucket(snap, SITE_BUCKETS_MAX - 1) != 0)
+                return err_new(ERR_INVALID, "a cluster can replicate at most %u buckets",
+                               SITE_BUCKETS_MAX);
+        s->same_destination = s->old.xml.p != NULL &&
+                              str_eq(s->old.rules.bucket, c->rules.bucket) &&
+                              str_eq(s->old.rules.profile, c->rules.profile);
+        s->next = *c;
+        s->next.since_ns = s->same_destination ? s->old.since_ns : cluster_time_ns(n->cluster);
+        TRY(flow__link_init(&s->link, n, snap, b, &s->next, &s->flow));
+        err_free(backends_reload(n->backends)); /* the request reports a broken profile */
+        return probe(s);
+}
+
+/* Takes e. */
+static struct err *explain(const struct site_config *c, struct err *e)
+{
+        if (err_code(e) == ERR_MISSING_BACKEND) {
+                err_free(e);
+                e = err_new(ERR_INVALID, "the primary has no AWS credentials: add the profile to "
+                                         "~/.aws/credentials of orlopd on every node");
+        }
+        return e == NULL ? NULL
+                         : err_recode(e, ERR_INVALID,
+                                      "cannot replicate to s3://" STR_FMT
+                                      " with the profile \"" STR_FMT "\"",
+                                      STR_ARG(c->rules.bucket), STR_ARG(c->rules.profile));
+}
+
+/* ---- the survey ---- */
+
+static bool is_claimed(const struct starting *s)
+{
+        return str_eq(site_text(s->peer, "replica_of"), str_of(s->link.source));
+}
+
+static bool needs_survey(const struct starting *s)
+{
+        bool unchanged = s->same_destination && str_eq(s->old.xml, s->next.xml);
+        if (s->link.absent)
+                return false;
+        if (s->peer == NULL)
+                return s->next.to_orlop || !unchanged;
+        if (is_claimed(s))
+                return !unchanged && site_number(s->peer, "claimed") != 0;
+        /* Only a demoted bucket accepts a claim while it has objects. */
+        return json_object_get(s->peer, "replica_of") != NULL &&
+               site_text(s->peer, "replica_of").n == 0;
+}
+
+static struct err *read_histories(const struct starting *s, struct site_losses *ret)
+{
+        AUTO_JSON json_t *own = NULL;
+        TRY(flow__site_history(s->link.node, s->link.bucket->bid, &own));
+        bool original =
+                s->peer != NULL && str_eq(site_text(own, "source"), site_text(s->peer, "id"));
+        ret->going_back = site_number(own, "promoted") > site_number(s->peer, "promoted") &&
+                          (original || str_eq(site_text(own, "name"), s->next.rules.bucket));
+        const json_t *promoted = ret->going_back ? own : s->peer;
+        int64_t sent = ret->going_back && original
+                               ? site_number(json_object_get(s->peer, "sent"), "before")
+                               : 0;
+        if (!ret->going_back && str_eq(site_text(s->peer, "source"), str_of(s->link.source))) {
+                AUTO_JSON json_t *progress = NULL;
+                if (s->same_destination)
+                        err_free(flow__sites_progress(s->link.node, s->link.bucket->bid, true,
+                                                      &progress));
+                sent = site_number(progress != NULL ? progress : json_object_get(own, "sent"),
+                                   "before");
+        }
+        ret->promoted = (uint64_t)site_number(promoted, "promoted");
+        ret->delivered = (uint64_t)MAX(site_number(promoted, "received"), sent);
+        ret->claimed = is_claimed(s) ? (uint64_t)site_number(s->peer, "claimed") : 0;
+        return NULL;
+}
+
+static struct err *judge(const struct starting *s, const json_t *survey, bool going_back)
+{
+        long n[LOSS_KINDS];
+        for (unsigned i = 0; i < LOSS_KINDS; i++)
+                n[i] = (long)site_number(survey, count_names[i]);
+        bool most =
+                n[LOSS_DESTROYED] > n[LOSS_TOTAL] / 2 && (!going_back || n[LOSS_DESTROYED] >= FEW);
+        if (!most && n[LOSS_LOCKED] == 0 && n[LOSS_PROMOTED] == 0 && n[LOSS_REVIVED] == 0)
+                return NULL;
+        return err_new(ERR_INVALID,
+                       "it would destroy %ld of %ld versions there (%ld locked, %ld written after "
+                       "a promotion) and undo %ld deletes, such as \"%.60s\". Nothing was changed. "
+                       "To keep the data, %s. --allow-loss destroys it",
+                       n[LOSS_DESTROYED], n[LOSS_TOTAL], n[LOSS_LOCKED], n[LOSS_PROMOTED],
+                       n[LOSS_REVIVED],
+                       site_text(survey, "example").n > 0 ? site_text(survey, "example").p : "",
+                       !s->next.to_orlop ? "choose another bucket, or fetch it with orlop import"
+                       : going_back      ? "run orlop replication failback here"
+                                    : "run orlop replication promote there, and failback if it was "
+                                      "this bucket's replica");
+}
+
+static struct err *survey_page(struct starting *s, json_t *survey)
+{
+        AUTO_PAGE struct site_page page = { .n = 0 };
+        struct site_losses losses = { .going_back = false };
+        struct site_link link = s->link;
+        if (!needs_survey(s)) {
+                json_object_del(survey, "next");
+                return NULL;
+        }
+        TRY(read_histories(s, &losses));
+        link.dry = true;
+        link.losses = &losses;
+        TRY(flow__site_walk(&link, survey, &page));
+        for (struct site_name *name = page.names; name < page.names + page.n; name++) {
+                AUTO_BUF struct buf text = BUF_INIT;
+                char why[256];
+                buf_add_text(&text, name->name);
+                if (name->err != NULL && s->next.to_orlop)
+                        return err_new(ERR_UNAVAILABLE, "compare " STR_FMT ": %s",
+                                       STR_ARG(name->name), err_text(name->err, why, sizeof(why)));
+                if (name->found != SITE_SAME)
+                        json_object_set_new(survey, "example", json_string(buf_cstr(&text)));
+        }
+        for (unsigned i = 0; i < LOSS_KINDS; i++)
+                flow__site_count(survey, count_names[i], atomic_load(&losses.counts[i]));
+        return page.more ? NULL : judge(s, survey, losses.going_back);
+}
+
+struct err *flow_site_survey(struct node *n, const struct bucket *b, const struct site_config *c,
+                             json_t *survey)
+{
+        __attribute__((cleanup(starting_fini))) struct starting s = { .peer = NULL };
+        TRY(explain(c, begin(&s, n, b, c)));
+        return explain(c, survey_page(&s, survey));
+}
+
+/* ---- the start ---- */
+
+static struct err *prepare_destination(struct starting *s, enum site_start how)
+{
+        AUTO_JSON json_t *survey = json_object(), *differences = NULL;
+        for (bool more = how == SITE_CHECK; more; more = json_object_get(survey, "next") != NULL)
+                TRY(survey_page(s, survey));
+        if (s->link.absent) {
+                TRY(flow__link_create(&s->link));
+                TRY(probe(s));
+        }
+        if (s->link.absent)
+                return err_new(ERR_UNAVAILABLE, "the new bucket is not visible yet: try again");
+        if (!s->next.to_orlop)
+                return NULL;
+        TRY(flow__site_claim(&s->link));
+        /* Policy and encryption go ahead of the first object. If this fails, the bucket's thread
+ * repeats it and reports the error. */
+        if (s->old.xml.p == NULL)
+                err_free(flow__site_heartbeat(&s->link, true, &differences));
+        return NULL;
+}
+
+struct err *flow_site_set(struct node *n, const struct bucket *b, const struct site_config *c,
+                          enum site_start how)
+{
+        __attribute__((cleanup(starting_fini))) struct starting s = { .peer = NULL };
+        TRY(explain(c, begin(&s, n, b, c)));
+        if (how == SITE_RESUME && !is_claimed(&s) &&
+            !str_eq(site_text(s.peer, "successor"), str_of(s.link.source)))
+                return err_new(ERR_ACCESS, "the destination is not failing back to this bucket");
+        if (how == SITE_RESUME)
+                s.next.since_ns = c->since_ns;
+        TRY(explain(c, prepare_destination(&s, how)));
+        return flow__site_config_store(n, b->bid, &s.next);
+}
+
+struct err *flow_site_remove(struct node *n, uint64_t bid)
+{
+        /* The backlog is about to be dropped. A failback needs to know where it began. */
+        json_t *sent = NULL;
+        err_free(flow__sites_progress(n, bid, true, &sent));
+        TRY(flow__site_remember(n, bid, json_pack("{s:o?}", "sent", sent)));
+        return flow__site_config_remove(n, bid);
+}
