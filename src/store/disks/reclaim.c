@@ -15,7 +15,9 @@ static uint64_t threshold(enum space_state state, uint64_t all)
 {
         if (state == SPACE_OUT)
                 return MAX(all / 50, MIB / 4);
-        return state == SPACE_HIGH ? MAX(all / 10, MIB) : MAX(all / 2, 64 * MIB);
+        if (state == SPACE_OK)
+                return MAX(all / 2, 64 * MIB);
+        return MAX(all / (state == SPACE_HIGH ? 10 : 4), MIB);
 }
 
 bool reclaim_is_due(struct mountpath *mp)
