@@ -57,7 +57,7 @@ static struct err *note_stored_key(void *arg, struct str key, struct str body)
         (void)key;
         TRY(json_parse(body, SIZE_MAX, &doc));
         const char *user = json_string_value(json_object_get(doc, "user"));
-        if (user != NULL && !users_key_expired(doc))
+        if (user != NULL && !users_key_unusable(doc))
                 json_object_set_new(arg, user, json_true());
         return NULL;
 }
@@ -76,7 +76,7 @@ static struct err *add_unbound_keys(struct api *a, struct arena *arena, json_t *
                         struct s3_key_found key;
                         if (api__s3_keys_find(a->s3_keys, a->node->cluster, arena, json_str(json_array_get(keys, i)), &key) && !key.bound)
                                 json_object_set_new(names, user, json_true());
-                        json_decref(key.policy);
+                        json_decref(key.doc);
                 }
         }
         return cluster_doc_each(a->node->cluster, STR(S3_KEY_DOC), note_stored_key, names);

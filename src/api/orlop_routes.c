@@ -9,6 +9,7 @@
 #include "api/buckets/removed.h"
 #include "api/machines.h"
 #include "api/request/access.h"
+#include "api/request/ask.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "api/request/tokens.h"
@@ -107,10 +108,9 @@ static struct err *get_cluster(struct api_req *r)
 
 static struct err *get(struct api_req *r)
 {
-        if (r->nitems == 2 && str_eq(r->items[1], STR("s3-keys"))) {
-                TRY(api_permit(r, NULL, ACCESS_ADMIN));
+        if (r->nitems == 2 && str_eq(r->items[1], STR("s3-keys")))
                 return api__s3_key_list(r);
-        }
+        TRY(api_permit(r, NULL, ACCESS_SHOW_CLUSTER));
         if (r->nitems == 2 && str_eq(r->items[1], STR("s3-kms-keys"))) {
                 TRY(api_permit(r, NULL, ACCESS_ADMIN));
                 return api__s3_kms_list(r);
@@ -160,12 +160,10 @@ static bool is_member(const void *member, const struct cluster_member *m)
         return m == member;
 }
 
-/* A member: with lost=true what only it holds is given up. Or a key. */
-static struct err *delete(struct api_req *r)
+/* A member: with lost=true what only it holds is given up. */
+static struct err *delete_member(struct api_req *r)
 {
         bool lost;
-        if (r->nitems == 3 && str_eq(r->items[1], STR("s3-keys")))
-                return api__s3_key_remove(r, r->items[2]);
         if (r->nitems != 3 || !str_eq(r->items[1], STR("members")))
                 return api__bad_uri(r);
         TRY(api_param_bool(r, "lost", &lost));
@@ -175,6 +173,17 @@ static struct err *delete(struct api_req *r)
         TRY(cluster_member_remove(r->node->cluster, r->items[2], lost));
         api_reply_empty(r, 200);
         return NULL;
+}
+
+static struct err *delete_any(struct api_req *r)
+{
+        bool done = false;
+        if (r->nitems == 3 && str_eq(r->items[1], STR("s3-keys")))
+                return api__s3_key_request(r);
+        TRY(api_permit(r, NULL, ACCESS_ADMIN));
+        TRY(api__relay_primary(r, &done));
+        struct err *e = done ? NULL : delete_member(r);
+        return err_code(e) == ERR_NOT_PRIMARY ? api__relay_again(r, e) : e;
 }
 
 /* Value: whether to begin a change of the authority of nodes' certificates, if none is under way. */
@@ -206,18 +215,23 @@ static struct err *restore_state(struct api_req *r)
 }
 
 const struct api_route api_routes_own[] = {
-        { HTTP_GET, "orlop", NULL, NEED_NONE, ONLY_TOKEN(ACCESS_SHOW_CLUSTER), get },
-        { HTTP_DELETE, "orlop", NULL, NEED_PRIMARY, 0, delete },
-        { HTTP_POST, "orlop", "add-s3-key", NEED_ENVELOPE | NEED_PRIMARY, 0, api__s3_key_add },
-        { HTTP_POST, "orlop", "add-s3-kms-key", NEED_ENVELOPE | NEED_PRIMARY, 0, api__s3_kms_add },
+        { HTTP_GET, "orlop", NULL, NEED_TOKEN, 0, get, DOES_NO_DATA },
+        { HTTP_DELETE, "orlop", NULL, NEED_TOKEN, 0, delete_any, DOES_NO_DATA },
+        { HTTP_POST, "orlop", "add-s3-key", NEED_ENVELOPE | NEED_TOKEN, 0, api__s3_key_request, DOES_NO_DATA },
+        { HTTP_POST, "orlop", "rotate-s3-key", NEED_ENVELOPE | NEED_TOKEN, 0, api__s3_key_request, DOES_NO_DATA },
+        { HTTP_POST, "orlop", "disable-s3-key", NEED_ENVELOPE | NEED_TOKEN, 0, api__s3_key_request, DOES_NO_DATA },
+        { HTTP_POST, "orlop", "enable-s3-key", NEED_ENVELOPE | NEED_TOKEN, 0, api__s3_key_request, DOES_NO_DATA },
+        { HTTP_POST, "orlop", "add-s3-kms-key", NEED_ENVELOPE | NEED_PRIMARY, 0, api__s3_kms_add, DOES_NO_DATA },
         { HTTP_POST, "orlop", "restore-bucket", NEED_ENVELOPE | NEED_PRIMARY,
-          ONLY_TOKEN(ACCESS_DESTROY), api__removed_restore },
+          ONLY_TOKEN(ACCESS_DESTROY), api__removed_restore, DOES_CONFIGURE },
         { HTTP_POST, "orlop", "purge-bucket", NEED_ENVELOPE | NEED_PRIMARY,
-          ONLY_TOKEN(ACCESS_DESTROY), api__removed_purge },
-        { HTTP_POST, "orlop", "change-authority", NEED_ENVELOPE | NEED_PRIMARY, 0, change_authority },
-        { HTTP_POST, "orlop", "restore-state", NEED_ENVELOPE | NEED_PRIMARY, 0, restore_state },
-        { HTTP_POST, "orlop", "cancel-decommission", NEED_ENVELOPE | NEED_PRIMARY, 0, api__decommission_cancel },
-        { HTTP_POST, "orlop", "finish-upgrade", NEED_ENVELOPE | NEED_PRIMARY, 0, api__upgrade_finish },
-        { HTTP_POST, "orlop", "set-quota", NEED_ENVELOPE | NEED_PRIMARY, 0, api__quota_set },
-        { HTTP_GET, NULL, NULL, NEED_NONE, 0, NULL },
+          ONLY_TOKEN(ACCESS_DESTROY), api__removed_purge, DOES_DELETE | DOES_DELETE_VERSIONS },
+        { HTTP_POST, "orlop", "change-authority", NEED_ENVELOPE | NEED_PRIMARY, 0, change_authority, DOES_NO_DATA },
+        { HTTP_POST, "orlop", "restore-state", NEED_ENVELOPE | NEED_PRIMARY, 0, restore_state, DOES_NO_DATA },
+        { HTTP_POST, "orlop", "cancel-decommission", NEED_ENVELOPE | NEED_PRIMARY, 0, api__decommission_cancel,
+          DOES_NO_DATA },
+        { HTTP_POST, "orlop", "finish-upgrade", NEED_ENVELOPE | NEED_PRIMARY, 0, api__upgrade_finish,
+          DOES_NO_DATA },
+        { HTTP_POST, "orlop", "set-quota", NEED_ENVELOPE | NEED_PRIMARY, 0, api__quota_set, DOES_NO_DATA },
+        { .fn = NULL },
 };

@@ -181,7 +181,7 @@ static struct err *role_step(struct api *api, struct arena *a, const struct prov
 static struct err *check_user(struct api *api, struct arena *a, const struct provision_item *user)
 {
         AUTO_JSON json_t *existing = NULL;
-        struct s3_key_found key = { .policy = NULL };
+        struct s3_key_found key = { .doc = NULL };
         TRY(users_get(api->node->cluster, USERS_USER, user->name, &existing));
         if (existing != NULL)
                 return err_static(ERR_EXISTS);
@@ -193,7 +193,7 @@ static struct err *check_user(struct api *api, struct arena *a, const struct pro
                         return err_new(ERR_NOT_FOUND, "role " STR_FMT " does not exist", STR_ARG(name));
         }
         bool taken = user->access_key.n > 0 && api__s3_keys_find(api->s3_keys, api->node->cluster, a, user->access_key, &key);
-        json_decref(key.policy);
+        json_decref(key.doc);
         return taken ? err_new(ERR_INVALID, "the access key " STR_FMT " is in use", STR_ARG(user->access_key)) : NULL;
 }
 

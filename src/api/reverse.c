@@ -89,11 +89,11 @@ static struct err *reverse(struct api_req *r)
 }
 
 const struct api_route api_routes_reverse[] = {
-        { HTTP_GET, "reverse", NULL, NEED_NONE, ONLY_TOKEN(ACCESS_SHOW_CLUSTER), reverse },
-        { HTTP_HEAD, "reverse", NULL, NEED_NONE, ONLY_TOKEN(ACCESS_SHOW_CLUSTER), reverse },
-        { HTTP_PUT, "reverse", NULL, NEED_ENVELOPE | NEED_ANY_ACTION, 0, reverse },
-        { HTTP_POST, "reverse", NULL, NEED_ENVELOPE | NEED_ANY_ACTION, 0, reverse },
-        { HTTP_PATCH, "reverse", NULL, NEED_ENVELOPE | NEED_ANY_ACTION, 0, reverse },
-        { HTTP_DELETE, "reverse", NULL, NEED_ENVELOPE | NEED_ANY_ACTION, 0, reverse },
-        { HTTP_GET, NULL, NULL, NEED_NONE, 0, NULL },
+        { HTTP_GET, "reverse", NULL, NEED_NONE, ONLY_TOKEN(ACCESS_SHOW_CLUSTER), reverse, DOES_NO_DATA },
+        { HTTP_HEAD, "reverse", NULL, NEED_NONE, ONLY_TOKEN(ACCESS_SHOW_CLUSTER), reverse, DOES_NO_DATA },
+        { HTTP_PUT, "reverse", NULL, NEED_ENVELOPE | NEED_ANY_ACTION, 0, reverse, DOES_NO_DATA },
+        { HTTP_POST, "reverse", NULL, NEED_ENVELOPE | NEED_ANY_ACTION, 0, reverse, DOES_NO_DATA },
+        { HTTP_PATCH, "reverse", NULL, NEED_ENVELOPE | NEED_ANY_ACTION, 0, reverse, DOES_NO_DATA },
+        { HTTP_DELETE, "reverse", NULL, NEED_ENVELOPE | NEED_ANY_ACTION, 0, reverse, DOES_NO_DATA },
+        { .fn = NULL },
 };

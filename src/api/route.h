@@ -24,6 +24,20 @@ enum api_needs {
         NEED_ITSELF = 1024,   /* the bucket itself, and not the one behind it (backend_bck) */
         NEED_SELECTED = 2048, /* `access` is required only for the objects that the message selects (buckets/job_access.h) */
 };
+/* What a route can do to buckets and objects. A row without this column does not compile.
+ * tests/s3/test_effects.py reads it, and requires that a Deny of each effect stops the route. */
+enum api_effects {
+        DOES_NO_DATA = 1, /* it concerns the cluster, jobs or users */
+        DOES_READ = 2,
+        DOES_WRITE = 4,
+        DOES_DELETE = 8,
+        DOES_LIST = 16,
+        DOES_READ_VERSIONS = 32,
+        DOES_DELETE_VERSIONS = 64,
+        DOES_CONFIGURE = 128, /* a bucket, or the settings of an object */
+        DOES_ADMINISTER =
+                256, /* backups and the like, which require an administrator and ignore policies */
+};
 /* in the column `access`: a token must permit it, whatever the bucket allows */
 #define ONLY_TOKEN(bits) ((uint64_t)(bits) << 32)
 struct api_route {
@@ -34,7 +48,9 @@ struct api_route {
         /* bits of bucket_access that the bucket must allow, and a token permit */
         uint64_t access;
         api_handler_fn *fn;
+        unsigned effects;
 };
+#pragma GCC diagnostic error "-Wmissing-field-initializers"
 /* Tables, one per file of handlers; each ends with a row whose fn is null. */
 extern const struct api_route api_routes_objects[], api_routes_buckets[], api_routes_cluster[],
         api_routes_daemon[], api_routes_reverse[], api_routes_download[], api_routes_sort[],

@@ -49,6 +49,24 @@ static bool acl_allows(const struct auth_principal *who, const struct auth_actio
                (s3_acl_allows(what->acl, action->op, who->name.p != NULL) || s3_grants_allow(what->grants, who->name, action->op));
 }
 
+static const json_t *claims_of(const struct auth_grant *g)
+{
+        return g != NULL && g->external != NULL ? json_object_get(g->external, AUTH_CLAIM_JWT)
+                                                : NULL;
+}
+
+/* A bucket policy cannot keep the bucket's owner or an administrator from replacing it. */
+static bool repairs_policy(const struct auth_principal *who, enum s3_op op,
+                           const struct auth_resource *what, enum auth_reason own)
+{
+        const struct auth_grant *g = whole_of(who->grant);
+        if (!auth_is_yes(own) ||
+            (op != S3_OP_GET_POLICY && op != S3_OP_PUT_POLICY && op != S3_OP_DELETE_POLICY))
+                return false;
+        return g == NULL || str_eq(what->owner, who->name) ||
+               auth_allows(g, what->cluster, NULL, ACCESS_ADMIN);
+}
+
 struct auth_decision authorize(const struct auth_principal *who, const struct auth_action *action,
                                const struct auth_resource *what, const struct auth_context *context)
 {
@@ -59,11 +77,19 @@ struct auth_decision authorize(const struct auth_principal *who, const struct au
 
         const struct auth_grant *g = whole_of(who->grant);
         const struct s3_policy *narrowing = who->grant != NULL ? who->grant->limit : NULL;
-        const struct s3_ask ask = { .user = who->name, .action = str_of(action->name),
-                                    .bucket = what->bucket != NULL ? str_of(what->bucket->name) : STR("*"),
-                                    .key = what->key, .some_object = what->prefix,
-                                    .now_ns = context->now_ns, .value = context->value, .arg = context->arg,
-                                    .roles = g != NULL ? g->roles : NULL, .nroles = g != NULL ? g->nroles : 0,
+        const struct s3_ask ask = { .user = who->name,
+                                    .action = str_of(action->name),
+                                    .bucket = what->bucket != NULL ? str_of(what->bucket->name)
+                                                                   : STR("*"),
+                                    .key = what->key,
+                                    .some_object = what->prefix,
+                                    .now_ns = context->now_ns,
+                                    .value = context->value,
+                                    .arg = context->arg,
+                                    .roles = g != NULL ? g->roles : NULL,
+                                    .nroles = g != NULL ? g->nroles : 0,
+                                    .claims = claims_of(who->grant),
+                                    .unknown = context->unknown,
                                     .assumed = g != NULL ? g->assumed : STR_NONE };
         struct opinion limit = { .source = NULL }, identity = limit, bucket = limit;
         bool allows = !action->deny_only && !what->shadowed;
@@ -75,10 +101,7 @@ struct auth_decision authorize(const struct auth_principal *who, const struct au
                 return because(AUTH_DENIED, limit.verdict == S3_VERDICT_DENY ? &limit : &identity);
 
         struct auth_decision own = own_right(who, action, what, &identity);
-        /* No bucket policy locks out those who may replace it. */
-        bool repairs = auth_is_yes(own.reason) &&
-                       (action->op == S3_OP_GET_POLICY || action->op == S3_OP_PUT_POLICY || action->op == S3_OP_DELETE_POLICY);
-        if (bucket.verdict == S3_VERDICT_DENY && !repairs)
+        if (bucket.verdict == S3_VERDICT_DENY && !repairs_policy(who, action->op, what, own.reason))
                 return because(AUTH_BANNED, &bucket);
         if ((action->rights & ~who->vouched) == 0)
                 return because(AUTH_VOUCHED, NULL);
@@ -127,16 +150,30 @@ struct auth_decision auth_restriction_lost(const struct auth_grant *grant, const
         return because(AUTH_GRANTED, NULL);
 }
 
+bool auth_concerns(const struct auth_grant *grant, const char *cluster, const struct bck *bucket)
+{
+        const struct auth_grant *g = whole_of(grant);
+        const struct s3_ask ask = { .user = str_of(g->user),
+                                    .bucket = str_of(bucket->name),
+                                    .claims = claims_of(grant) };
+        bool some = false;
+        for (uint64_t right = 1; right <= ACCESS_SET_ACL && !some; right <<= 1)
+                some = auth_allows(g, cluster, bucket, right);
+        for (unsigned i = 0; i < g->npolicies && !some; i++)
+                some = s3_policy_concerns(g->policies[i].policy, &ask);
+        return some && (grant->limit == NULL || s3_policy_concerns(grant->limit, &ask));
+}
+
 bool auth_has_policies(const struct auth_grant *g)
 {
         return g != NULL && (g->limit != NULL || g->npolicies > 0);
 }
 
-bool auth_policies_ask(const struct auth_grant *g, enum s3_condition c)
+bool auth_policies_read(const struct auth_grant *g, uint64_t keys)
 {
         const struct auth_grant *whole = whole_of(g);
         for (unsigned i = 0; whole != NULL && i < whole->npolicies; i++)
-                if (s3_policy_asks(whole->policies[i].policy, c))
+                if (s3_policy_reads(whole->policies[i].policy, keys))
                         return true;
-        return g != NULL && s3_policy_asks(g->limit, c);
+        return g != NULL && s3_policy_reads(g->limit, keys);
 }

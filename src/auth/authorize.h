@@ -45,6 +45,7 @@ struct auth_context {
         /* Values of condition keys, as in struct s3_ask; null: none. */
         bool (*value)(void *arg, enum s3_condition c, struct str tag, unsigned i, struct str *ret);
         void *arg;
+        uint64_t unknown; /* as in struct s3_ask */
 };
 
 enum auth_reason {
@@ -73,14 +74,21 @@ static inline bool auth_is_yes(enum auth_reason r)
 {
         return r < AUTH_NO_RIGHT;
 }
+/* Whether a Deny statement decided. */
+static inline bool auth_is_denied(enum auth_reason r)
+{
+        return r == AUTH_BANNED || r == AUTH_DENIED;
+}
 /* "a role permits it" */
 const char *auth_reason_text(enum auth_reason r);
 /* The restriction of this grant that would stop applying if the bucket `from` were called `to`. AUTH_DENIED: a Deny
  * statement. AUTH_NO_RIGHT: a rule for the bucket that gives less than the rule for the cluster. A yes: there is none. */
 struct auth_decision auth_restriction_lost(const struct auth_grant *g, const char *cluster, const struct bck *from, const struct bck *to);
+/* Whether the grant gives some right on the bucket or on any of its objects, ignoring conditions. */
+bool auth_concerns(const struct auth_grant *g, const char *cluster, const struct bck *bucket);
 /* Whether a policy comes with this grant. Null is fine. */
 bool auth_has_policies(const struct auth_grant *g);
-/* Whether such a policy has a condition on this key. Null is fine. */
-bool auth_policies_ask(const struct auth_grant *g, enum s3_condition c);
+/* Whether such a policy reads any of these condition keys (S3_C_BIT). Null is fine. */
+bool auth_policies_read(const struct auth_grant *g, uint64_t keys);
 
 #endif

@@ -174,6 +174,8 @@ void auth_grant_unref(struct auth_grant *g)
 {
         while (g != NULL && atomic_fetch_sub_explicit(&g->refs, 1, memory_order_acq_rel) == 1) {
                 struct auth_grant *whole = g->whole;
+                auth_grant_unref(g->ceiling);
+                json_decref(g->external);
                 arena_fini(&g->arena);
                 free(g);
                 g = whole;
@@ -214,6 +216,8 @@ static bool of_bucket(const struct auth_grant *g, const char *cluster, const str
 
 bool auth_allows(const struct auth_grant *g, const char *cluster, const struct bck *bucket, uint64_t bits)
 {
+        if (g->ceiling != NULL && !auth_allows(g->ceiling, cluster, bucket, bits))
+                return false;
         if (g->admin || bits == 0)
                 return g->admin;
         uint64_t whole = bits & ACCESS_CLUSTER, rest = bits & ~ACCESS_CLUSTER, all = of_cluster(g, cluster), one = all;

@@ -19,6 +19,9 @@
 #define AUTH_CLAIM_LIMIT "orlop_limit"       /* POLICY of a key or session, which only narrows the rest */
 #define AUTH_CLAIM_KEY "orlop_key"           /* true: the proof was an access key */
 
+/* Only in descriptions (api/users/credentials.h): the claims of an issuer's token. */
+#define AUTH_CLAIM_JWT "orlop_jwt"
+
 struct auth_rule {
         char cluster[NS_UUID_MAX + 1]; /* its UUID; of a cluster's rule "": any */
         struct bck bck;                /* of a bucket's rule */
@@ -32,6 +35,9 @@ struct auth_policy {
 struct auth_grant {
         atomic_uint refs;
         bool admin, by_key;
+        bool is_user;     /* the bearer is the cluster's user of this name, and not a namesake */
+        json_t *external; /* the description of an issuer's user; null for all others */
+        struct auth_grant *ceiling;    /* with an assumed role: the bearer's full grant, or null */
         int64_t expires_s;             /* of the wall clock, without leeway */
         char user[AUTH_USER_MAX + 1];  /* no control characters */
         /* A narrowed grant has only these two and no rights of its own, so that code which does not call authorize()

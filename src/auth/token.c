@@ -10,10 +10,11 @@ static const char *const texts[] = {
         [AUTH_EXPIRED] = "the token has expired",
         [AUTH_EARLY] = "the token is not valid yet",
         [AUTH_AUDIENCE] = "the token is for another audience",
-        [AUTH_ISSUER] = "the token's issuer is not allowed (auth.oidc.allowed_iss)",
+        [AUTH_ISSUER] = "the token's issuer is not allowed (see `orlop issuer ls`)",
         [AUTH_KID] = "the token names a key that its issuer does not have",
         [AUTH_CLAIMS] = "the token's claims are incomplete or malformed",
         [AUTH_ENDED] = "the token's user was removed or has a new password: log in again",
+        [AUTH_DISABLED] = "the token's user is disabled",
 };
 
 const char *auth_fault_text(enum auth_fault f)

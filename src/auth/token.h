@@ -13,16 +13,17 @@
 
 enum auth_fault {
         AUTH_OK,
-        AUTH_FORM,      /* no token, or one that asks for what is refused */
-        AUTH_METHOD,    /* signed in another way than the key's */
+        AUTH_FORM,   /* no token, or one that asks for what is refused */
+        AUTH_METHOD, /* signed in another way than the key's */
         AUTH_SIGNATURE,
         AUTH_EXPIRED,
         AUTH_EARLY,
         AUTH_AUDIENCE,
-        AUTH_ISSUER,    /* of nobody who may make tokens */
-        AUTH_KID,       /* by no key of its issuer */
-        AUTH_CLAIMS,    /* sub or exp is missing, or a claim is not what it must be */
-        AUTH_ENDED,     /* its user was removed, or has another password */
+        AUTH_ISSUER, /* of nobody who may make tokens */
+        AUTH_KID,    /* by no key of its issuer */
+        AUTH_CLAIMS, /* sub or exp is missing, or a claim is not what it must be */
+        AUTH_ENDED,  /* its user was removed, or has another password */
+        AUTH_DISABLED,
 };
 /* "the token has expired" */
 const char *auth_fault_text(enum auth_fault f);

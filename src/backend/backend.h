@@ -56,7 +56,7 @@ struct backend_options {
         struct str sso, sso_cache;                 /* AWS_ENDPOINT_URL_SSO; the directory of `aws sso login` */
         struct str sso_oidc;                       /* AWS_ENDPOINT_URL_SSO_OIDC */
         struct backend_helper *helper;             /* backend/helper.h; borrowed; may be null */
-        struct str sts;                            /* AWS_ENDPOINT_URL_STS */
+        struct str sts, any_service;               /* AWS_ENDPOINT_URL_STS, AWS_ENDPOINT_URL */
         struct str credentials, config;  /* files as AWS's tools have them; empty or absent: none */
         struct str metadata;             /* AWS_EC2_METADATA_SERVICE_ENDPOINT */
         struct backend_azure azure;

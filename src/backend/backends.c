@@ -79,7 +79,7 @@ static struct err *start(struct backends *be, const struct backend_options *o)
                                       &be->o.credentials, &be->o.config,     &be->o.outside,
                                       &be->o.role,       &be->o.token_file,  &be->o.session_name,
                                       &be->o.container_url, &be->o.container_token, &be->o.container_token_file,
-                                      &be->o.sso, &be->o.sso_oidc, &be->o.sso_cache, &be->o.sts, &be->o.metadata, &be->o.http_proxy, &be->o.https_proxy,
+                                      &be->o.sso, &be->o.sso_oidc, &be->o.sso_cache, &be->o.sts, &be->o.any_service, &be->o.metadata, &be->o.http_proxy, &be->o.https_proxy,
                                       &be->o.no_proxy, &be->o.ca, &be->o.tokens };
         TRY(backend__keep(&be->arena, texts, ARRAY_LEN(texts)));
         TRY(aws_new(&be->o, &be->aws));

@@ -123,6 +123,7 @@ void backend_environment(struct arena *a, struct backend_options *ret)
                 .sso_oidc = variable("AWS_ENDPOINT_URL_SSO_OIDC"),
                 .sso_cache = str_printf(a, STR_FMT "/.aws/sso/cache", STR_ARG(variable("HOME"))),
                 .sts = variable("AWS_ENDPOINT_URL_STS"),
+                .any_service = variable("AWS_ENDPOINT_URL"),
                 .metadata = variable("AWS_EC2_METADATA_SERVICE_ENDPOINT"),
                 .ca = backend__first(variable("ORLOP_CLOUD_CA"), variable("AWS_CA_BUNDLE")),
                 .machine = variable("ORLOP_CLOUD_IDENTITY"),

@@ -3,6 +3,7 @@
  * Making an error must never fail: when memory is short the result degrades to a shared static error of the code asked for
  * (or to the error we were about to wrap), so that callers never see null where they expect a failure. */
 #include "base/err.h"
+#include "base/redact.h"
 
 #include <errno.h>
 #include <execinfo.h>
@@ -151,6 +152,7 @@ const char *err_text(const struct err *e, char *buf, size_t size)
                         break;
                 n += (size_t)w;
         }
+        redact_urls(buf, strlen(buf));
         return buf;
 }
 

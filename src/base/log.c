@@ -14,6 +14,7 @@
 
 #include "base/buf.h"
 #include "base/json.h"
+#include "base/redact.h"
 
 #define LOG_LINE_MAX 4096u
 #define LOG_FOLDERS_MAX 32u
@@ -157,8 +158,9 @@ void log_set_sink(log_sink_fn *fn, void *arg)
         pthread_rwlock_unlock(&log_state.sink_lock);
 }
 
-static void log_emit(enum log_level level, const char *line, size_t n)
+static void log_emit(enum log_level level, char *line, size_t n)
 {
+        redact_urls(line, n);
         pthread_rwlock_rdlock(&log_state.sink_lock);
         if (log_state.sink)
                 log_state.sink(log_state.arg, level, line, n);

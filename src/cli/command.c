@@ -1,5 +1,6 @@
 /* cli/command.c: the table of commands. Parsing, help, completion and the manual page come from here and from nowhere else. */
 #include "cli/doctor/doctor.h"
+#include "cli/identity.h"
 #include "cli/keys.h"
 #include "cli/priv.h"
 #include "cli/profile.h"
@@ -288,7 +289,7 @@ static const struct cli_option user_set_options[] = {
         { 0, "bucket", "NAME[,NAME…]=ACCESS", "permissions on these buckets: ro, rw, su, or a list such as GET,PUT; may be repeated", CLI_NOTHING }, \
         { 0, "all", "ACCESS", "permissions on all other buckets and on the cluster, such as CREATE-BUCKET", CLI_NOTHING }, \
         { 0, "cluster", "UUID", "cluster that the role applies to (default: the endpoint's)", CLI_NOTHING }, \
-        { 0, "group", "NAME", "give the role to members of this OpenID Connect group; may be repeated", CLI_NOTHING }, \
+        { 0, "group", "NAME", "give the role to members of this group, as ISSUER:GROUP; may be repeated", CLI_NOTHING }, \
         { 0, "desc", "TEXT", "description of the role", CLI_NOTHING }, \
         OPT_POLICY
 static const struct cli_option role_options[] = { OPT_ROLE, { 0 } };
@@ -345,7 +346,22 @@ static const struct cli_option control_options[] = {
         { 0, "yes", NULL, "confirm that the other voters are permanently lost", CLI_NOTHING },
         { 0 },
 };
+static const struct cli_option issuer_options[] = {
+        { 0, "audience", "ID", "accept tokens for this audience, usually Orlop's client ID; may be repeated", CLI_NOTHING },
+        { 0, "name-claim", "CLAIM", "claim with the user's name (default: sub)", CLI_NOTHING },
+        { 0, "groups-claim", "CLAIM", "claim with the groups, such as realm_access.roles; may be repeated", CLI_NOTHING },
+        { 0, "admin-group", "NAME", "members of this group are administrators", CLI_NOTHING },
+        { 0, "client", "ID", "the console's client ID (default: the first audience); \"\" hides the button", CLI_NOTHING },
+        { 0, "issuer-ca", "FILE", "trust only these CA certificates for the issuer; the cluster stores them", CLI_FILE },
+        { 0, "key-lifetime", "DURATION", "longest lifetime of its users' new access keys (default 720h); 0 allows none", CLI_NOTHING },
+        { 0 },
+};
+static const struct cli_option rotate_key_options[] = {
+        { 0, "grace", "DURATION", "let the old key work for this long (default: delete it at once)", CLI_NOTHING },
+        { 0 },
+};
 static const struct cli_option s3_key_options[] = {
+        { 0, "yes", NULL, "do not ask before creating a key for a name that is no user", CLI_NOTHING },
         { 0, "access-key", "KEY", "use this access key instead of a random one", CLI_NOTHING },
         { 0, "secret-file", "FILE", "read the secret key from FILE (- for stdin) instead of generating it", CLI_FILE },
         { 0, "display-name", "TEXT", "display name in S3 responses", CLI_NOTHING },
@@ -1007,6 +1023,13 @@ static const struct cli_command commands[] = {
         { .name = "user ls", .synopsis = "", .summary = "list users and their roles",
           .examples = "  orlop user ls",
           .run = cli__run_user_ls },
+        { .name = "user disable", .synopsis = "NAME...", .summary = "refuse all credentials of users without deleting them",
+          .details = "NAME is a user of the cluster, or ISSUER:NAME. Their running jobs are stopped.",
+          .examples = "  orlop user disable alice",
+          .min_args = 1, .max_args = 1000, .run = cli__run_user_switch },
+        { .name = "user enable", .synopsis = "NAME...", .summary = "accept the credentials of disabled users again",
+          .examples = "  orlop user enable alice",
+          .min_args = 1, .max_args = 1000, .run = cli__run_user_switch },
         { .name = "user rm", .synopsis = "NAME...", .summary = "delete users and their S3 keys",
           .details = "Their tokens and temporary keys stop working at once.",
           .examples = "  orlop user rm alice",
@@ -1028,6 +1051,26 @@ static const struct cli_command commands[] = {
         { .name = "role rm", .synopsis = "NAME...", .summary = "delete roles and remove them from their users",
           .examples = "  orlop role rm readers",
           .min_args = 1, .max_args = 1000, .run = cli__run_role_rm },
+        { .name = "issuer add", .synopsis = "NAME URL", .summary = "accept the tokens of an OpenID Connect issuer",
+          .details = "URL is the claim iss of its tokens. --audience is required. The issuer's users and groups are called\n"
+                     "NAME:USER and NAME:GROUP. The command fails if the primary cannot fetch the issuer's keys.",
+          .examples = "  orlop issuer add corp https://id.example/realms/corp --audience orlop --admin-group storage",
+          .options = issuer_options, .min_args = 2, .max_args = 2, .run = cli__run_issuer_add },
+        { .name = "issuer set", .synopsis = "NAME", .summary = "change the settings of an issuer",
+          .details = "Settings that you do not give are unchanged. An empty value removes a claim, group or CA.",
+          .examples = "  orlop issuer set corp --groups-claim resource_access.orlop.roles",
+          .options = issuer_options, .min_args = 1, .max_args = 1, .run = cli__run_issuer_set },
+        { .name = "issuer ls", .synopsis = "", .summary = "list the OpenID Connect issuers",
+          .examples = "  orlop issuer ls",
+          .run = cli__run_issuer_ls },
+        { .name = "issuer rm", .synopsis = "NAME", .summary = "remove an issuer and the access keys of its users",
+          .details = "Its tokens and temporary keys stop working at once, and its groups are removed from all roles.",
+          .examples = "  orlop issuer rm corp",
+          .min_args = 1, .max_args = 1, .run = cli__run_issuer_rm },
+        { .name = "token explain", .synopsis = "FILE", .summary = "show why a token is refused, or its user, groups and roles",
+          .details = "FILE contains the token; - reads stdin. No other credentials are required. Exit code 1: it is refused.",
+          .examples = "  orlop token explain alice.token",
+          .min_args = 1, .max_args = 1, .complete = CLI_FILE, .run = cli__run_token_explain },
         { .name = "token make", .synopsis = "", .summary = "create and sign a bearer token",
           .details = "The token is valid for anyone who has it, until it expires. Treat it as a password. Every token also\n"
                      "allows viewing the cluster and listing bucket names.",
@@ -1040,7 +1083,7 @@ static const struct cli_command commands[] = {
         { .name = "token revoke", .synopsis = "FILE...", .summary = "revoke bearer tokens on all nodes",
           .examples = "  orlop token revoke ci.token",
           .min_args = 1, .max_args = 100, .complete = CLI_FILE, .run = cli__run_token_revoke },
-        { .name = "s3 key add", .synopsis = "USER", .summary = "create an S3 access key for a user",
+        { .name = "s3 key add", .synopsis = "[USER]", .summary = "create an S3 access key for a user, or for yourself",
           .details = "The secret key is shown only once. The key works on all nodes when the command returns. Once a\n"
                      "cluster has a key, S3 requests require authentication.\n"
                      "A policy narrows what the user may do. If there is no such user, the key may do what its policy\n"
@@ -1048,7 +1091,17 @@ static const struct cli_command commands[] = {
           .examples = "  orlop s3 key add training\n"
                       "  orlop s3 key add team-a --prefix data/team-a/=rw --expires 720h\n"
                       "  orlop s3 key add ci --access-key CI --secret-file ./secret",
-          .options = s3_key_options, .min_args = 1, .max_args = 1, .run = cli__run_s3_key_add },
+          .options = s3_key_options, .max_args = 1, .run = cli__run_s3_key_add },
+        { .name = "s3 key rotate", .synopsis = "ACCESS-KEY", .summary = "replace an S3 access key with a new one",
+          .details = "The new key has the same user, policy and lifetime. Its secret is shown only once.",
+          .examples = "  orlop s3 key rotate ACCESS-KEY --grace 24h",
+          .options = rotate_key_options, .min_args = 1, .max_args = 1, .run = cli__run_s3_key_rotate },
+        { .name = "s3 key disable", .synopsis = "ACCESS-KEY...", .summary = "refuse S3 access keys without deleting them",
+          .examples = "  orlop s3 key disable ACCESS-KEY",
+          .min_args = 1, .max_args = 1000, .run = cli__run_s3_key_switch },
+        { .name = "s3 key enable", .synopsis = "ACCESS-KEY...", .summary = "accept disabled S3 access keys again",
+          .examples = "  orlop s3 key enable ACCESS-KEY",
+          .min_args = 1, .max_args = 1000, .run = cli__run_s3_key_switch },
         { .name = "s3 key ls", .synopsis = "[USER]", .summary = "list the S3 access keys of the cluster or of one user",
           .details = "The columns are the access key, its user and its creation time.\n"
                      "Keys from a node's environment or --s3-keys file are local to that node and are not listed.",

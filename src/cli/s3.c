@@ -1,8 +1,10 @@
 /* cli/s3.c: keys in the cluster's state: of those who may use S3, and for encryption. */
 #include <inttypes.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/text.h"
+#include "cli/identity.h"
 #include "cli/policy.h"
 #include "os/secret.h"
 
@@ -15,11 +17,55 @@ static int read_secret(const char *path, struct buf *ret)
         return e ? cli__fail_err(err_wrap(e, "--secret-file")) : CLI_OK;
 }
 
+static int print_key(struct cli *c, const char *text)
+{
+        AUTO_JSON json_t *key = NULL;
+        char when[32];
+        struct err *e = json_parse(str_of(text), SIZE_MAX, &key);
+        if (e)
+                return cli__fail_err(e);
+        if (cli__field(key, "warning")[0])
+                cli__error("warning: %s", cli__field(key, "warning"));
+        if (c->json)
+                return cli__print_json(c, text, NULL);
+        printf("access key  %s\nsecret key  %s\n", cli__field(key, "access_key"),
+               cli__field(key, "secret_key"));
+        if (cli__number(key, "expires") != 0)
+                cli__error("note: the key expires %s",
+                           cli__when((int64_t)cli__number(key, "expires"), when));
+        return CLI_OK;
+}
+
+/* Whether the cluster has users, but none of this name. If that cannot be known, the server decides. */
+static bool may_be_mistyped(struct cli *c, const char *name)
+{
+        const struct orlop_call call = { .method = "GET", .path = "/v1/authn/users" };
+        AUTO_JSON json_t *users = NULL;
+        struct orlop_reply *r;
+        struct orlop_error e;
+        if (strchr(name, ':') != NULL || orlop_call(c->h, &call, &r, &e))
+                return false;
+        err_free(json_parse(str_of(orlop_reply_body(r, NULL)), SIZE_MAX, &users));
+        orlop_reply_free(r);
+        return json_object_size(users) > 0 && json_object_get(users, name) == NULL;
+}
+
+static bool is_confirmed(struct cli *c, const struct cli_args *a)
+{
+        bool limited = a->npos == 0 || cli_has(a, "policy") || cli_has(a, "prefix");
+        if (limited || cli_has(a, "yes") || c->json || !isatty(STDIN_FILENO) ||
+            !isatty(STDERR_FILENO) || !may_be_mistyped(c, a->pos[0]))
+                return true;
+        cli__error("there is no user %s, so this key would have full control of every bucket that "
+                   "has no owner",
+                   a->pos[0]);
+        return cli__confirm("Create it anyway?");
+}
+
 int cli__run_s3_key_add(struct cli *c, const struct cli_args *a)
 {
         AUTO_BUF struct buf value = BUF_INIT, secret = BUF_INIT;
         AUTO_FREE char *text = NULL;
-        AUTO_JSON json_t *key = NULL;
         const char *access = cli_opt(a, "access-key"), *file = cli_opt(a, "secret-file"), *display = cli_opt(a, "display-name");
         struct json_w w;
         int code = file ? read_secret(file, &secret) : CLI_OK;
@@ -41,18 +87,42 @@ int cli__run_s3_key_add(struct cli *c, const struct cli_args *a)
         if (life_ns > 0)
                 jw_int(&w, "expires_in", life_ns);
         jw_object_end(&w);
-        code = cli__act(c, "POST", "/v1/orlop", NULL, NULL, "add-s3-key", a->pos[0], buf_cstr(&value), &text);
+        if (!is_confirmed(c, a))
+                return CLI_FAILED;
+        code = cli__act(c, "POST", "/v1/orlop", NULL, NULL, "add-s3-key", a->pos[0],
+                        buf_cstr(&value), &text);
         if (code)
                 return code;
-        e = json_parse(str_of(text), SIZE_MAX, &key);
+        return print_key(c, text);
+}
+
+int cli__run_s3_key_rotate(struct cli *c, const struct cli_args *a)
+{
+        AUTO_FREE char *text = NULL;
+        char value[48];
+        int64_t grace_ns;
+        struct err *e = cli_opt_duration(a, "grace", 0, &grace_ns);
         if (e)
-                return cli__fail_err(e);
-        if (cli__field(key, "warning")[0])
-                cli__error("warning: %s", cli__field(key, "warning"));
-        if (c->json)
-                return cli__print_json(c, text, NULL);
-        printf("access key  %s\nsecret key  %s\n", cli__field(key, "access_key"), cli__field(key, "secret_key"));
-        return CLI_OK;
+                return cli__usage(a, e);
+        snprintf(value, sizeof(value), "{\"grace\":%" PRId64 "}", grace_ns);
+        int code = cli__act(c, "POST", "/v1/orlop", NULL, NULL, "rotate-s3-key", a->pos[0], value,
+                            &text);
+        return code ? code : print_key(c, text);
+}
+
+int cli__run_s3_key_switch(struct cli *c, const struct cli_args *a)
+{
+        bool disable = str_ends(str_of(a->command->name), STR("disable"));
+        int code = CLI_OK;
+        for (unsigned i = 0; i < a->npos && !code; i++) {
+                AUTO_FREE char *text = NULL;
+                code = cli__act(c, "POST", "/v1/orlop", NULL, NULL,
+                                disable ? "disable-s3-key" : "enable-s3-key", a->pos[i], NULL,
+                                &text);
+                if (!code)
+                        cli__done(c, a->pos[i], disable ? "disabled" : "enabled");
+        }
+        return code;
 }
 
 int cli__run_s3_key_ls(struct cli *c, const struct cli_args *a)
@@ -69,9 +139,12 @@ int cli__run_s3_key_ls(struct cli *c, const struct cli_args *a)
                 if (c->json)
                         cli__json_line(k);
                 else
-                        printf("%-24s %-24s %s%s%s%s\n", cli__field(k, "access_key"), cli__field(k, "user"),
-                               cli__when((int64_t)cli__number(k, "created"), when), expires ? "  expires " : "",
-                               expires ? cli__when(expires, end) : "", json_object_get(k, "policy") ? "  has a policy" : "");
+                        printf("%-24s %-24s %s%s%s%s%s\n", cli__field(k, "access_key"),
+                               cli__field(k, "user"),
+                               cli__when((int64_t)cli__number(k, "created"), when),
+                               expires ? "  expires " : "", expires ? cli__when(expires, end) : "",
+                               json_object_get(k, "policy") ? "  has a policy" : "",
+                               json_object_get(k, "disabled") ? "  disabled" : "");
         }
         return code;
 }

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/text.h"
+#include "cli/identity.h"
 #include "cli/policy.h"
 #include "cli/profile.h"
 #include "meta/bucket.h"
@@ -61,7 +62,8 @@ static void wipe(struct buf *b)
 
 /* ---- log-in ---- */
 
-static int call(struct cli *c, const char *method, const char *place, const char *name, struct buf *body, char **ret_text)
+int cli__authn_call(struct cli *c, const char *method, const char *place, const char *name,
+                    struct buf *body, char **ret_text)
 {
         AUTO_ARENA struct arena arena;
         struct orlop_reply *r;
@@ -101,7 +103,7 @@ int cli__run_login(struct cli *c, const struct cli_args *a)
         if (expires > 0)
                 jw_int(&w, "expires_in", expires);
         jw_object_end(&w);
-        code = call(c, "POST", USERS, a->pos[0], &body, &text);
+        code = cli__authn_call(c, "POST", USERS, a->pos[0], &body, &text);
         wipe(&password);
         wipe(&body);
         if (code)
@@ -123,7 +125,7 @@ int cli__run_logout(struct cli *c, const struct cli_args *a)
         jw_object(&w, NULL);
         jw_str(&w, "token", text_value(buf_str(&token)));
         jw_object_end(&w);
-        int code = call(c, "DELETE", "/v1/authn/tokens", NULL, &body, NULL);
+        int code = cli__authn_call(c, "DELETE", "/v1/authn/tokens", NULL, &body, NULL);
         if (!code)
                 cli__done(c, a->npos > 0 ? a->pos[0] : "login", "revoked");
         else if (a->npos == 0)
@@ -246,7 +248,7 @@ static int check_roles(struct cli *c, const struct cli_args *a)
         const char *role;
         int code = CLI_OK;
         for (unsigned i = 0; !code && (role = cli_opt_nth(a, "role", i)) != NULL; i++)
-                code = call(c, "GET", "/v1/authn/roles", role, NULL, NULL);
+                code = cli__authn_call(c, "GET", "/v1/authn/roles", role, NULL, NULL);
         return code;
 }
 
@@ -269,7 +271,7 @@ int cli__run_user_add(struct cli *c, const struct cli_args *a)
         write_roles(a, &w);
         struct err *e = cli__write_policy(a, &w);
         jw_object_end(&w);
-        code = e != NULL ? cli__usage(a, e) : call(c, "POST", USERS, NULL, &body, NULL);
+        code = e != NULL ? cli__usage(a, e) : cli__authn_call(c, "POST", USERS, NULL, &body, NULL);
         wipe(&password);
         wipe(&body);
         if (code || given) {
@@ -311,7 +313,7 @@ int cli__run_user_set(struct cli *c, const struct cli_args *a)
                 jw_null(&w, "policy");
         struct err *e = cli__write_policy(a, &w);
         jw_object_end(&w);
-        code = e != NULL ? cli__usage(a, e) : call(c, "PUT", USERS, a->pos[0], &body, NULL);
+        code = e != NULL ? cli__usage(a, e) : cli__authn_call(c, "PUT", USERS, a->pos[0], &body, NULL);
         wipe(&password);
         wipe(&body);
         if (!code)
@@ -335,7 +337,27 @@ int cli__run_user_ls(struct cli *c, const struct cli_args *a)
                 printf("%-24s ", name);
                 for (size_t i = 0; i < json_array_size(roles); i++)
                         printf("%s%s", i ? ", " : "", cli__field(json_array_get(roles, i), "name"));
-                printf("%s\n", json_object_get(user, "policy") != NULL ? "  (has a policy)" : "");
+                printf("%s%s\n", json_object_get(user, "policy") != NULL ? "  (has a policy)" : "",
+                       json_object_get(user, "disabled") != NULL ? "  (disabled)" : "");
+        }
+        return code;
+}
+
+int cli__run_user_switch(struct cli *c, const struct cli_args *a)
+{
+        AUTO_BUF struct buf body = BUF_INIT;
+        bool disable = str_ends(str_of(a->command->name), STR("disable"));
+        int code = CLI_OK;
+        buf_printf(&body, "{\"disabled\":%s}", disable ? "true" : "false");
+        for (unsigned i = 0; i < a->npos && !code; i++) {
+                AUTO_FREE char *text = NULL;
+                code = cli__authn_call(c, "PUT", USERS, a->pos[i], &body, &text);
+                if (!code && str_of(text).n == 0) /* earlier releases ignore the member */
+                        code = cli__fail_err(
+                                err_new(ERR_UNSUPPORTED,
+                                        "the primary's release cannot disable users: upgrade it"));
+                if (!code)
+                        cli__done(c, a->pos[i], disable ? "disabled" : "enabled");
         }
         return code;
 }
@@ -344,7 +366,7 @@ static int remove_all(struct cli *c, const struct cli_args *a, const char *place
 {
         int code = CLI_OK;
         for (unsigned i = 0; i < a->npos && !code; i++) {
-                code = call(c, "DELETE", place, a->pos[i], NULL, NULL);
+                code = cli__authn_call(c, "DELETE", place, a->pos[i], NULL, NULL);
                 if (!code)
                         cli__done(c, a->pos[i], "removed");
         }
@@ -386,7 +408,7 @@ static int send_role(struct cli *c, const struct cli_args *a, const char *method
         if (e != NULL)
                 return cli__usage(a, e);
         jw_object_end(&w);
-        code = call(c, method, ROLES, name, &body, NULL);
+        code = cli__authn_call(c, method, ROLES, name, &body, NULL);
         if (!code)
                 cli__done(c, a->pos[0], done);
         return code;
@@ -404,7 +426,7 @@ int cli__run_role_set(struct cli *c, const struct cli_args *a)
         bool policy = cli_has(a, "policy") || cli_has(a, "prefix"), none = cli_has(a, "no-policy");
         if (policy && none)
                 return cli__usage(a, err_new(ERR_INVALID, "--no-policy excludes --policy and --prefix"));
-        int code = call(c, "GET", ROLES, a->pos[0], NULL, &text);
+        int code = cli__authn_call(c, "GET", ROLES, a->pos[0], NULL, &text);
         if (code)
                 return code;
         struct err *e = json_parse(str_of(text), SIZE_MAX, &old);

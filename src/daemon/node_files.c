@@ -25,7 +25,7 @@
 #define FILE_MAX (1024 * 1024)
 #define TEST_PATHS_MAX 32
 #define HIDDEN "**********" /* what the init image of ais-k8s writes for a secret, or for none */
-#define VERIFIED_IF_GIVEN 3 /* client_auth_tls; 4 refuses who has none, which nodes here do not */
+#define VERIFIED_IF_GIVEN 3 /* client_auth_tls; https.c reads its exact value */
 
 struct local_net {
         struct str host, control_host, data_host, port, control_port, data_port;
@@ -187,6 +187,9 @@ static struct err *take_cluster(struct settings *s, json_t *j)
                                            "keepalivetracker.proxy.name", "keepalivetracker.target.name" };
         json_t *http = json_object_get(json_object_get(j, "net"), "http");
         if (json_is_true(json_object_get(http, "use_https"))) {
+                if (json_string_length(
+                            json_object_get(json_object_get(http, "pub"), "server_crt")) > 0)
+                        http = json_object_get(http, "pub");
                 TRY(set_text(s, &s->tls_cert, json_str(json_object_get(http, "server_crt"))));
                 TRY(set_text(s, &s->tls_key, json_str(json_object_get(http, "server_key"))));
                 if (json_integer_value(json_object_get(http, "client_auth_tls")) >= VERIFIED_IF_GIVEN)

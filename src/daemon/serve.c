@@ -20,6 +20,7 @@
 #include "daemon/cluster_port.h"
 #include "daemon/ending.h"
 #include "daemon/finding.h"
+#include "daemon/https.h"
 #include "daemon/left.h"
 #include "daemon/node_files.h"
 #include "daemon/owner.h"
@@ -485,6 +486,12 @@ static void ask_to_end(void *arg)
         kill(getpid(), SIGTERM);
 }
 
+static struct err *save_https(struct service *v, bool *ret_changed)
+{
+        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(v->node.cluster);
+        return https_save(v->set, v->home, snap->config, ret_changed);
+}
+
 /* In order: what fails ends the start; stop() takes down what was made. */
 static struct err *start(struct service *v, struct settings *s)
 {
@@ -508,13 +515,15 @@ static struct err *start(struct service *v, struct settings *s)
         v->node.pool = v->pool;
         tls_openssl_alone(s->openssl_alone);
         tls_trust_network(s->trusted_network);
-        if (s->tls_cert.n > 0)
-                TRY(tls_server_new(s->tls_cert.p, s->tls_key.p, &v->tls));
-        if (s->tls_client_ca.n > 0)
-                TRY_WRAP(tls_server_ask(v->tls, s->tls_client_ca.p), "--tls-client-ca");
-        struct api_options ao = { .node = &v->node, .pool = v->pool, .log = v->log, .tls = v->tls, .shutdown = ask_to_end, .shutdown_arg = v,
-                                  .state_dir = v->state_path, .log_dir = s->log_dir.p,
-                                  .memory = v->shares.requests, .uploads = v->shares.uploads };
+        struct api_options ao = { .node = &v->node,
+                                  .pool = v->pool,
+                                  .log = v->log,
+                                  .shutdown = ask_to_end,
+                                  .shutdown_arg = v,
+                                  .state_dir = v->state_path,
+                                  .log_dir = s->log_dir.p,
+                                  .memory = v->shares.requests,
+                                  .uploads = v->shares.uploads };
         ao.token_key = s->token_key.n > 0 ? s->token_key.p : NULL;
         ao.token_secret = environment(NODE_FILES_SECRET);
         ao.s3_keys = s->s3_keys.n > 0 ? s->s3_keys.p : NULL;
@@ -542,6 +551,8 @@ static struct err *start(struct service *v, struct settings *s)
         for (unsigned i = 0; i < s->ndirs; i++)
                 store_make_room(s->dirs[i].p);
         TRY(find_home(v));
+        TRY(https_open(s, v->home, &v->tls));
+        ao.tls = v->tls;
         TRY(finding_secret(s));
         ao.orchestrated = s->join_secret_text.n > 0;
         TRY(finding_cluster(s, v->home, v->pool));
@@ -563,6 +574,12 @@ static struct err *start(struct service *v, struct settings *s)
         api_authn_app(v->api, &v->authn);
         TRY(bind_server(v, &app));
         TRY(open_cluster(v));
+        bool https_changed;
+        TRY(save_https(v, &https_changed));
+        if (https_changed)
+                return err_new(ERR_UNAVAILABLE,
+                               "the cluster's TLS settings (net.http) are new to this node, which "
+                               "has now saved them: start it again");
         bool native_always = false, s3_always = false;
         TRY(check_exposure(s, s->listen, "--listen", api_asks_tokens(v->api), &native_always));
         TRY(check_exposure(s, s->s3_listen, "--s3-listen", api_s3_has_keys(v->api), &s3_always));
@@ -609,6 +626,10 @@ static void stop(struct service *v)
         if (v->server != NULL)
                 http_server_stop(v->server, clock_mono_ns() + DRAIN_NS);
         backends_end(v->node.backends);
+        bool unused;
+        if (v->node.cluster != NULL)
+                log_err(LOG_WARN, LOG_FOLDER, save_https(v, &unused),
+                        "save the TLS settings for the next start");
         ending_step("leaving the cluster");
         if (v->port != NULL && v->node.cluster != NULL && !atomic_load(&v->shut_down))
                 log_err(LOG_WARN, LOG_FOLDER, rested_note(v->node.cluster, v->home), "this node will stay in maintenance");

@@ -57,6 +57,8 @@ static const struct setting table[] = {
         TEXT("tls-key", "ORLOP_TLS_KEY", tls_key, "FILE", "PEM private key for --tls-cert; SIGHUP reloads both"),
         TEXT("tls-client-ca", "ORLOP_TLS_CLIENT_CA", tls_client_ca, "FILE",
              "authenticate clients by certificates from these CAs, in PEM (default: none)"),
+        TEXT("tls-client-auth", "ORLOP_TLS_CLIENT_AUTH", tls_client_auth, "MODE",
+             "whether clients need a certificate: required, optional or off (default: optional)"),
         TEXT("token-key", "ORLOP_TOKEN_KEY", token_key, "FILE",
              "require JWTs signed with this key: a secret or a PEM public key (mode 0600); NEW,OLD accepts both"),
         TEXT("authn-listen", "ORLOP_AUTHN_LISTEN", authn_listen, "HOST:PORT",

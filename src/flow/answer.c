@@ -12,6 +12,7 @@
 #include "flow/crypt/data_key.h"
 #include "flow/layout/join.h"
 #include "flow/layout/routes.h"
+#include "flow/object/upload_quota.h"
 #include "flow/object/upload_records.h"
 #include "flow/list/merge.h"
 #include "flow/hub/hub.h"
@@ -519,6 +520,7 @@ struct err *flow_routes(struct node *n, struct rpc_server *s)
         TRY(rpc_server_add(s, flow__peer_routes, n));
         TRY(rpc_server_add(s, flow__release_routes, n));
         TRY(rpc_server_add(s, flow__room_routes, n));
+        TRY(rpc_server_add(s, flow__upload_quota_routes, n));
         TRY(rpc_server_add(s, flow__shard_routes, n));
         TRY(rpc_server_add(s, flow__coded_routes, n));
         TRY(rpc_server_add(s, flow__replica_routes, n));

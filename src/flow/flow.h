@@ -146,6 +146,10 @@ MUST_CHECK struct err *flow_head_anywhere(struct node *n, const struct bucket *b
 struct flow_part {
         struct put *put;
         struct s3_sealer *sealer; /* null: the upload is not encrypted, and `put` may be read back */
+        struct {
+                struct node *node;
+                uint64_t bid;
+        } counted; /* the bucket whose quotas apply */
         /* If the upload is replicated, the object that stores the part; else all zero: */
         struct node *node;
         uint64_t bid;

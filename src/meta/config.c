@@ -369,10 +369,21 @@ const char *config_newer_option(const struct config *c)
         return NULL;
 }
 
+/* Authentication, and TLS on the ports for clients. */
+static bool is_protection(struct str key)
+{
+        static const char *const starts[] = { "auth.", "net.http.use_https", "net.http.server_",
+                                              "net.http.client_", "net.http.pub." };
+        for (size_t i = 0; i < ARRAY_LEN(starts); i++)
+                if (str_starts(key, str_of(starts[i])))
+                        return true;
+        return false;
+}
+
 struct err *config_take_auth(struct config *to, const struct config *from)
 {
         for (unsigned i = 0; i < CONFIG_OPTION_COUNT; i++) {
-                if (!str_starts(str_of(options[i].path), STR("auth.")))
+                if (!is_protection(str_of(options[i].path)))
                         continue;
                 struct option_value v = { .i = from->v[i].i, .s = from->v[i].s ? strdup(from->v[i].s) : NULL };
                 if (from->v[i].s && !v.s)

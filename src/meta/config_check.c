@@ -157,9 +157,6 @@ static struct err *check_auth(const struct config *c)
                 return err_new(ERR_INVALID, "invalid auth config: must provide one of signature or OIDC config when "
                                             "client authentication is "
                                             "required");
-        if (method && oidc)
-                return err_new(ERR_INVALID,
-                               "invalid auth config: only one of signature or OIDC config should be provided");
         return NULL;
 }
 

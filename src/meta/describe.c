@@ -13,7 +13,7 @@ struct row {
 #define USED(key, text) { key, text, false }
 #define UNUSED_KEY(key, text) { key, text, true }
 #define TUNING "Tunes a part of AIStore that Orlop does not have."
-#define TLS_FILE "Read only at startup, from an AIStore-format --config file. Use the --tls-* options of orlopd."
+#define AT_START " Applies when a node starts; the --tls-* options of orlopd take precedence."
 
 static const struct row bucket_rows[] = {
         UNUSED_KEY("lru.capacity_upd_time", "Only the configuration key of this name is used."),
@@ -22,11 +22,11 @@ static const struct row bucket_rows[] = {
 static const struct row rows[] = {
         USED("access", "Bit mask of the operations that the bucket allows, in both APIs. The default allows all."),
         USED("auth.client_auth_required", "Require a token, signature or client certificate for every request."),
-        USED("auth.oidc.allowed_iss", "OpenID Connect issuers (https URLs) whose tokens are accepted."),
+        USED("auth.oidc.allowed_iss", "OpenID Connect issuers (https URLs) whose tokens are accepted, as in AIStore. orlop issuer add has more settings."),
         USED("auth.oidc.issuer_ca_bundle", "File on every node with the CA certificates for those issuers."),
         USED("auth.oidc.jwks_cache.min_background_refresh", "How often an issuer's keys are fetched again; 0 means 15 minutes."),
         USED("auth.oidc.jwks_cache.min_rotation_refresh", "Minimum time between fetches caused by an unknown key ID; 0 means the built-in default."),
-        USED("auth.required_claims.aud", "Audiences, one of which a token must name."),
+        USED("auth.required_claims.aud", "Audiences, one of which a token must name. Issuers of orlop issuer add have their own."),
         USED("auth.signature.key", "Key that verifies tokens: a secret or a public key."),
         USED("auth.signature.method", "Signature algorithm of tokens."),
         UNUSED_KEY("auth.intra_cluster.", "Nodes always authenticate each other with mutual TLS."),
@@ -90,13 +90,15 @@ static const struct row rows[] = {
         USED("mirror.enabled", "Keep copies on several disks of the same node. Does not protect against the loss of the node."),
         USED("mirror.copies", "Number of copies when mirror.enabled is true."),
         UNUSED_KEY("mirror.burst_buffer", TUNING),
-        UNUSED_KEY("net.http.use_https", TLS_FILE),
-        UNUSED_KEY("net.http.server_crt", TLS_FILE),
-        UNUSED_KEY("net.http.server_key", TLS_FILE),
-        UNUSED_KEY("net.http.client_ca_tls", TLS_FILE),
+        USED("net.http.use_https", "Serve only HTTPS to clients." AT_START),
+        USED("net.http.server_crt", "File on every node with its PEM certificate chain, for use_https." AT_START),
+        USED("net.http.server_key", "File on every node with that certificate's private key." AT_START),
+        USED("net.http.client_ca_tls", "File on every node with the CAs of client certificates, if client_auth_tls is 3 or 4." AT_START),
+        USED("net.http.pub.", "If pub.server_crt is set, replaces the key of the same name in net.http." AT_START),
         USED("net.http.cors_origins", "Web origins, separated by commas, that may call S3 for buckets without CORS rules of their own. One * in an origin matches any text."),
-        UNUSED_KEY("net.http.client_auth_tls", TLS_FILE),
-        UNUSED_KEY("net.", "Addresses and TLS are options of orlopd."),
+        USED("net.http.client_auth_tls", "Client certificates with HTTPS: 0 none, 1 requested, 2 required but not verified, 3 verified if sent, 4 required and verified." AT_START),
+        UNUSED_KEY("net.http.skip_verify", "Nodes always verify each other's certificates."),
+        UNUSED_KEY("net.", "Addresses are options of orlopd."),
         USED("object_lock", "S3 Object Lock state and default retention. Set it through the S3 API."),
         USED("provider", "Where the bucket is stored: ais (this cluster), aws, gcp, azure or oci."),
         USED("proxy.primary_url", "URL of the primary."),

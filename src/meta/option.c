@@ -203,29 +203,6 @@ static struct err *option_key_set(const struct option *o, struct str text, struc
         return option_text_set(o, text, v);
 }
 
-/* A list as JSON text from "[a b]" (the wire's path form), "none", or JSON. */
-static struct err *option_list_set(const struct option *o, struct str text, struct option_value *v)
-{
-        AUTO_BUF struct buf b = BUF_INIT;
-        struct json_w w;
-        struct str rest = str_trim(text);
-        TRY(option_text_check(o, text));
-        if (str_starts(rest, STR("[")) && str_ends(rest, STR("]")))
-                rest = (struct str){ rest.p + 1, rest.n - 2 };
-        if (str_eq(rest, STR("none")))
-                rest.n = 0;
-        jw_init(&w, &b, false);
-        jw_array(&w, NULL);
-        while (rest.n) {
-                struct str item = str_cut(&rest, ' ');
-                if (item.n)
-                        jw_str(&w, NULL, item);
-        }
-        jw_array_end(&w);
-        TRY(buf_err(&b));
-        return option_text_set(o, b.n > 2 ? buf_str(&b) : STR(""), v);
-}
-
 static struct err *option_json_set(const struct option *o, const json_t *j, struct option_value *v)
 {
         bool list = o->flags & F_LIST;
@@ -248,6 +225,34 @@ static struct err *option_json_set(const struct option *o, const json_t *j, stru
         struct err *e = option_text_set(o, str_of(text), v);
         free(text);
         return e;
+}
+
+/* A list as JSON text from "[a b]" (the wire's path form), "none", or JSON. */
+static struct err *option_list_set(const struct option *o, struct str text, struct option_value *v)
+{
+        AUTO_BUF struct buf b = BUF_INIT;
+        struct json_w w;
+        struct str rest = str_trim(text);
+        TRY(option_text_check(o, text));
+        if (str_starts(rest, STR("[")) && str_starts(str_trim(str_skip(rest, 1)), STR("\""))) {
+                AUTO_JSON json_t *list = NULL;
+                TRY_WRAP(json_parse(rest, SIZE_MAX, &list), "%s", o->path);
+                return option_json_set(o, list, v);
+        }
+        if (str_starts(rest, STR("[")) && str_ends(rest, STR("]")))
+                rest = (struct str){ rest.p + 1, rest.n - 2 };
+        if (str_eq(rest, STR("none")))
+                rest.n = 0;
+        jw_init(&w, &b, false);
+        jw_array(&w, NULL);
+        while (rest.n) {
+                struct str item = str_cut(&rest, ' ');
+                if (item.n)
+                        jw_str(&w, NULL, item);
+        }
+        jw_array_end(&w);
+        TRY(buf_err(&b));
+        return option_text_set(o, b.n > 2 ? buf_str(&b) : STR(""), v);
 }
 
 static struct err *option_doc_text(const struct option *o, struct str text, struct option_value *v)

@@ -21,7 +21,9 @@ struct http_subject {
         bool may;           /* he was permitted to */
         const char *why;    /* or why not; null: it was not judged */
         uint64_t received; /* bytes of a body whose length was not announced */
-        uint64_t charge[2]; /* for whose limits of traffic its bytes count; 0: nobody's */
+        const uint64_t *charge; /* the limits of traffic for which its bytes count */
+        unsigned ncharge;
+        const char *effects;    /* members for its line in the audit log, as JSON; null: none */
 };
 
 struct http_req {

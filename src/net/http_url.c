@@ -21,6 +21,10 @@ struct err *http_endpoint_parse(struct str url, struct http_endpoint *ret)
         authority = rest;
         if (str_find(rest, '/') >= 0)
                 authority.n = (size_t)str_find(rest, '/');
+        if (str_find(authority, '@') >= 0)
+                return err_new(
+                        ERR_INVALID,
+                        "a URL with a user or password before its host is not supported here");
         at.base = str_skip(rest, authority.n);
         while (at.base.n > 0 && at.base.p[at.base.n - 1] == '/')
                 at.base.n--;

@@ -122,9 +122,23 @@ struct err *os__ssl_ctx_new(bool client, SSL_CTX **ret)
         return NULL;
 }
 
-static struct err *ask_clients(SSL_CTX *s, const char *file)
+/* The result of the verification stays negative, so such a certificate identifies nobody. */
+static int accept_unverified(int verified, X509_STORE_CTX *chain)
 {
-        STACK_OF(X509_NAME) *names;
+        (void)verified;
+        (void)chain;
+        return 1;
+}
+
+static struct err *ask_clients(SSL_CTX *s, enum tls_client_auth mode, const char *file)
+{
+        bool required = mode == TLS_AUTH_REQUIRE_ANY || mode == TLS_AUTH_REQUIRE_VERIFIED;
+        STACK_OF(X509_NAME) * names;
+
+        SSL_CTX_set_verify(s, SSL_VERIFY_PEER | (required ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0),
+                           file ? NULL : accept_unverified);
+        if (!file)
+                return NULL;
 
         ERR_clear_error();
         names = SSL_load_client_CA_file(file);
@@ -133,7 +147,6 @@ static struct err *ask_clients(SSL_CTX *s, const char *file)
                 return os__ssl_err(ERR_INVALID, file);
         }
         SSL_CTX_set_client_CA_list(s, names);
-        SSL_CTX_set_verify(s, SSL_VERIFY_PEER, NULL);
         return NULL;
 }
 
@@ -169,7 +182,9 @@ static struct err *load_server(const struct tls_ctx *c, SSL_CTX **ret)
         (void)SSL_CTX_set_session_id_context(s, id, sizeof(id) - 1);
         e = use_pair(s, c->cert_file, c->key_file);
         if (!e)
-                e = c->clients_file ? ask_clients(s, c->clients_file) : NULL;
+                e = c->client_auth != TLS_AUTH_NONE
+                            ? ask_clients(s, c->client_auth, c->clients_file)
+                            : NULL;
         if (e)
                 SSL_CTX_free(s);
         else
@@ -276,8 +291,27 @@ bool tls_server_stale(struct tls_ctx *c)
         return c->stale;
 }
 
-struct err *tls_server_ask(struct tls_ctx *c, const char *authorities)
+struct err *tls_client_trust_only(struct tls_ctx *c, const char *pem)
 {
+        X509_STORE *store = X509_STORE_new();
+        unsigned n = 0;
+
+        if (!store)
+                return err_static(ERR_NO_MEMORY);
+        SSL_CTX_set_cert_store(c->ssl, store);
+        BIO *in = BIO_new_mem_buf(pem, -1);
+        for (X509 *ca; in && (ca = PEM_read_bio_X509(in, NULL, NULL, NULL)) != NULL; X509_free(ca))
+                n += X509_STORE_add_cert(store, ca) == 1;
+        BIO_free(in);
+        ERR_clear_error();
+        return n > 0 ? NULL : err_new(ERR_INVALID, "the CA bundle has no certificate in PEM");
+}
+
+struct err *tls_server_ask(struct tls_ctx *c, enum tls_client_auth mode, const char *authorities)
+{
+        c->client_auth = mode;
+        if (mode < TLS_AUTH_VERIFY_IF_GIVEN)
+                return tls_server_reload(c);
         c->clients_file = str_dup(str_of(authorities));
         return c->clients_file ? tls_server_reload(c) : err_static(ERR_NO_MEMORY);
 }

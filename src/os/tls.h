@@ -22,9 +22,20 @@ MUST_CHECK struct err *tls_server_new(const char *cert_file, const char *key_fil
 MUST_CHECK struct err *tls_server_reload(struct tls_ctx *ctx);
 /* Whether the files could not be used when they were read last. Any thread. */
 bool tls_server_stale(struct tls_ctx *ctx);
-/* Has clients show a certificate of these authorities (PEM). One without is taken, one whose does not verify is not.
- * Before the first connection; a reload reads the file, too. INVALID. */
-MUST_CHECK struct err *tls_server_ask(struct tls_ctx *ctx, const char *authorities);
+/* What a server demands of clients. The numbers are those of AIStore's client_auth_tls. */
+enum tls_client_auth {
+        TLS_AUTH_NONE,
+        TLS_AUTH_REQUEST,
+        TLS_AUTH_REQUIRE_ANY,
+        TLS_AUTH_VERIFY_IF_GIVEN,
+        TLS_AUTH_REQUIRE_VERIFIED,
+};
+/* Asks clients for a certificate. The modes that verify it require a file of CAs (PEM), which a reload reads again.
+ * Call it before the first connection. INVALID. */
+MUST_CHECK struct err *tls_server_ask(struct tls_ctx *ctx, enum tls_client_auth mode,
+                                      const char *authorities);
+/* Makes a new client context trust only the CAs in this PEM text. INVALID. */
+MUST_CHECK struct err *tls_client_trust_only(struct tls_ctx *ctx, const char *pem);
 /* When the certificate in force ends, Unix seconds; 0: it has none. Any thread. */
 int64_t tls_ctx_ends_s(struct tls_ctx *ctx);
 struct tls_cert_info {

@@ -16,7 +16,8 @@ struct tls_ctx {
         struct mutex lock;
         SSL_CTX *ssl; /* guarded by lock */
         char *cert_file, *key_file;
-        char *clients_file; /* authorities of clients' certificates; null: they are not asked */
+        char *clients_file; /* authorities of clients' certificates; null: they are not verified */
+        enum tls_client_auth client_auth;
         bool stale; /* guarded by lock: they could not be used when they were read last */
         bool client, insecure;
         enum ctx_kind kind;

@@ -17,6 +17,11 @@ bool s3__action_matches(struct str pattern, struct str action)
  * skips it. */
 static bool names_user(const struct s3__statement *s, struct str named, struct str user)
 {
+        /* "ISSUER-URL#NAME" was just NAME in earlier releases, and a Deny for that name keeps applying. */
+        struct str bare = user;
+        if (!s->allow && !s->not_principal && str_starts(str_cut(&bare, '#'), STR("https://")) &&
+            str_eq(named, bare))
+                return true;
         if (user.p == NULL || !str_ends(named, user))
                 return false;
         return named.n == user.n || (!s->allow && !s->not_principal && named.p[named.n - user.n - 1] == '/');
@@ -71,11 +76,10 @@ static bool fits_resource(const struct s3__statement *s, const struct s3_ask *q)
         return in != s->not_resource;
 }
 
-/* Among many objects one may have a tag, and another may not. A copy of many objects writes such tags too. */
+/* Among many objects one may have a tag, and another may not. */
 static bool is_unknown(const struct s3__condition *c, const struct s3_ask *q)
 {
-        bool written = (c->key == S3_C_REQUEST_TAG || c->key == S3_C_REQUEST_TAG_KEYS) && str_eq(q->action, STR("s3:PutObjectTagging"));
-        return q->some_object && (c->key == S3_C_EXISTING_TAG || written);
+        return (q->unknown >> c->key & 1) != 0 || (q->some_object && c->key == S3_C_EXISTING_TAG);
 }
 
 static bool holds(const struct s3__statement *s, const struct s3__condition *c, const struct s3_ask *q)
@@ -122,6 +126,21 @@ enum s3_verdict s3_policy_judge(const struct s3_policy *p, const struct s3_ask *
         return v;
 }
 
+bool s3_policy_concerns(const struct s3_policy *p, const struct s3_ask *q)
+{
+        struct s3_ask objects = *q;
+        objects.some_object = true;
+        for (unsigned i = 0; i < p->n; i++) {
+                struct s3__statement s = p->statements[i];
+                if (!s.allow || (s.actions.n == 0 && !s.not_action))
+                        continue;
+                s.allow = false; /* like a Deny, it counts if it matches any object */
+                if (fits_resource(&s, q) || fits_resource(&s, &objects))
+                        return true;
+        }
+        return false;
+}
+
 static bool has_wildcard(struct str s)
 {
         return str_find(s, '*') >= 0 || str_find(s, '?') >= 0;
@@ -160,11 +179,12 @@ bool s3_policy_is_public(const struct s3_policy *p)
         return false;
 }
 
+bool s3_policy_reads(const struct s3_policy *p, uint64_t keys)
+{
+        return p != NULL && (p->keys & keys) != 0;
+}
+
 bool s3_policy_asks(const struct s3_policy *p, enum s3_condition c)
 {
-        for (unsigned i = 0; p != NULL && i < p->n; i++)
-                for (unsigned k = 0; k < p->statements[i].nconditions; k++)
-                        if (p->statements[i].conditions[k].key == c)
-                                return true;
-        return false;
+        return s3_policy_reads(p, UINT64_C(1) << c);
 }

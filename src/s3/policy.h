@@ -11,6 +11,7 @@
 #define ORLOP_S3_POLICY_H
 
 #include "base/arena.h"
+#include "base/json.h"
 #include "s3/code.h"
 #include "s3/grants.h"
 #include "s3/read.h"
@@ -19,7 +20,7 @@
 #define S3_POLICY_MAX (20 * 1024) /* bytes of a policy's text */
 #define S3_ACCOUNT "000000000000" /* in ARNs; clients expect twelve digits */
 
-/* X(name, key): condition keys. A '/' at the end: the tag's key follows. */
+/* X(name, key): condition keys. A '/' at the end: the tag's key follows. A ':': the claim's name follows. */
 #define S3_CONDITIONS(X)                                                      \
         X(SOURCE_IP, "aws:SourceIp")                                          \
         X(SECURE_TRANSPORT, "aws:SecureTransport")                            \
@@ -63,7 +64,10 @@
         X(PRINCIPAL_ARN, "aws:PrincipalArn")                                  \
         X(PRINCIPAL_IS_SERVICE, "aws:PrincipalIsAWSService")                  \
         X(VIA_SERVICE, "aws:ViaAWSService")                                   \
-        X(TLS_VERSION, "s3:TlsVersion")
+        X(TLS_VERSION, "s3:TlsVersion")                                       \
+        /* from here on: feature level 7 */                                   \
+        X(CREATES_OBJECT, "s3:ObjectCreationOperation")                       \
+        X(JWT, "jwt:")
 
 enum s3_condition {
 #define X(name, key) S3_C_##name,
@@ -71,6 +75,8 @@ enum s3_condition {
 #undef X
                 S3_C_COUNT
 };
+
+#define S3_C_BIT(name) (UINT64_C(1) << S3_C_##name)
 
 struct s3_policy;
 /* Parses and checks. MalformedPolicy with what is wrong; NotImplemented; SlowDown when the arena is full. */
@@ -92,6 +98,8 @@ bool s3_policy_names_roles(const struct s3_policy *p);
 /* Whether the policy has variables, roles as principals or newer condition keys, which nodes below feature level 6 cannot
  * read. */
 bool s3_policy_needs_level_6(const struct s3_policy *p);
+/* The same for feature level 7. */
+bool s3_policy_needs_level_7(const struct s3_policy *p);
 /* The number of a Deny statement that would protect less if the bucket `from` were called `to`; 0: there is none. */
 unsigned s3_policy_deny_lost(const struct s3_policy *p, struct str user, struct str from, struct str to);
 /* The text without what it says of services ("Principal": {"Service": …}), such as log delivery:
@@ -102,6 +110,12 @@ bool s3_policy_is_public(const struct s3_policy *p);
 /* Whether some statement asks for this condition: what is dear to find out (tags of the object) need not be otherwise.
  */
 bool s3_policy_asks(const struct s3_policy *p, enum s3_condition c);
+/* The same for any of these keys (S3_C_BIT), in conditions or as variables. Null is fine. */
+bool s3_policy_reads(const struct s3_policy *p, uint64_t keys);
+/* The claim at a path such as "realm_access.roles", or null. Names of claims may contain dots themselves. */
+const json_t *s3_claim(const json_t *claims, struct str path);
+/* The name of a KMS key, which may be given as an ARN or an alias. */
+struct str s3_policy_kms_name(struct str id);
 
 /* What is asked. The keys for time and principal are answered from these members; all others come from value(). */
 struct s3_ask {
@@ -119,6 +133,8 @@ struct s3_ask {
         const struct str *roles; /* that the user has */
         unsigned nroles;
         struct str assumed;      /* the only role that can admit the user; the others still count for a Deny. n 0: all */
+        const json_t *claims;    /* of an issuer's token, for the keys jwt:CLAIM; null: none */
+        uint64_t unknown;        /* keys (S3_C_BIT) that may have any value: a Deny on one applies, an Allow does not */
 };
 enum s3_verdict { S3_VERDICT_NONE, S3_VERDICT_ALLOW, S3_VERDICT_DENY };
 /* The statement that decided. */
@@ -130,5 +146,7 @@ struct s3_statement_id {
 /* What the policy says: a Deny that matches outweighs every Allow. p null: NONE. ret_by may be null; it is not written for
  * NONE. */
 enum s3_verdict s3_policy_judge(const struct s3_policy *p, const struct s3_ask *q, struct s3_statement_id *ret_by);
+/* Whether an Allow names q's bucket or any object in it, whatever its actions and conditions are. */
+bool s3_policy_concerns(const struct s3_policy *p, const struct s3_ask *q);
 
 #endif

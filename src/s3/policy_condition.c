@@ -230,7 +230,10 @@ static bool fits(const struct s3__condition *c, const struct s3_ask *q, struct s
 {
         bool some = false;
         for (unsigned i = 0; i < c->values.n && !some; i++)
-                some = fits_one(c, q, have, c->values.items[i]);
+                some = fits_one(c, q, have, c->values.items[i]) ||
+                       (c->key == S3_C_SSE_KMS_KEY &&
+                        fits_one(c, q, s3_policy_kms_name(have),
+                                 s3_policy_kms_name(c->values.items[i])));
         return some != c->negated;
 }
 

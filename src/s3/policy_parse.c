@@ -10,6 +10,7 @@ struct parsing {
         bool variables; /* one was seen */
         bool level_6;   /* something else was seen that earlier releases cannot read */
         bool foreign;   /* the statement may name other services */
+        uint64_t keys;  /* that were seen */
 };
 
 static enum s3_code bad(struct parsing *p, const char *text)
@@ -52,7 +53,7 @@ static enum s3_code read_list(struct parsing *p, const json_t *j, bool scalars, 
                 p->level_6 = p->level_6 || json_is_real(one);
                 if (s.p == NULL)
                         return short_of_memory(p);
-                if (!s3__variables_valid(s))
+                if (!s3__variables_valid(s, &p->keys))
                         return bad_word(p, "Policy has an invalid variable", s);
                 p->variables = p->variables || str_find_str(s, STR("${")) >= 0;
                 l.items[l.n++] = s;
@@ -242,6 +243,7 @@ static enum s3_code read_condition(struct parsing *p, struct s3__condition *c, c
                         return short_of_memory(p);
         }
         p->level_6 = p->level_6 || c->key >= S3_C_PRINCIPAL_ARN;
+        p->keys |= UINT64_C(1) << c->key;
         return code;
 }
 
@@ -377,6 +379,7 @@ static enum s3_code read_policy(struct parsing *p, const json_t *j, struct s3_po
         if (p->variables && !str_eq(json_str(json_object_get(j, "Version")), STR("2012-10-17")))
                 return bad(p, "Policy variables require \"Version\": \"2012-10-17\"");
         ret->level_6 = p->variables || p->level_6;
+        ret->keys = p->keys;
         return S3_OK;
 }
 

@@ -30,16 +30,20 @@ static bool cut_variable(struct str *rest, struct variable *ret)
                         return false;
                 ret->fallback = (struct str){ fallback.p + 1, fallback.n - 2 };
         }
-        return s3__key_parse(str_trim(name), &ret->key) && ret->key.tag.p == NULL && ret->key.key != S3_C_REQUEST_TAG_KEYS;
+        return s3__key_parse(str_trim(name), &ret->key) &&
+               (ret->key.tag.p == NULL || ret->key.key == S3_C_JWT) &&
+               ret->key.key != S3_C_REQUEST_TAG_KEYS;
 }
 
-bool s3__variables_valid(struct str text)
+bool s3__variables_valid(struct str text, uint64_t *keys)
 {
-        struct variable unused;
+        struct variable v;
         for (ptrdiff_t at; (at = str_find_str(text, STR("${"))) >= 0;) {
                 text = str_skip(text, (size_t)at);
-                if (!cut_variable(&text, &unused))
+                if (!cut_variable(&text, &v))
                         return false;
+                if (!v.literal)
+                        *keys |= UINT64_C(1) << v.key.key;
         }
         return true;
 }

@@ -36,6 +36,7 @@ struct s3_policy {
         struct s3__statement *statements;
         unsigned n;
         bool level_6; /* it has a variable, a newer condition key or a fraction */
+        uint64_t keys; /* that its conditions and variables read (S3_C_BIT) */
 };
 
 #define S3__ARN "arn:aws:s3:::"
@@ -50,8 +51,8 @@ struct s3__pattern {
         size_t n;
         uint16_t c[S3__PATTERN_MAX]; /* bytes, and the two wildcards */
 };
-/* Whether every "${…}" of the text is a known variable. */
-bool s3__variables_valid(struct str text);
+/* Whether every "${…}" of the text is a known variable. Adds their keys to *keys. */
+bool s3__variables_valid(struct str text, uint64_t *keys);
 /* wildcards: '*' and '?' of the text are such. False: a variable has no value, or the result is too long; then the text
  * matches nothing. */
 bool s3__pattern_expand(struct str text, bool wildcards, const struct s3_ask *q, struct s3__pattern *ret);

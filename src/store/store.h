@@ -296,6 +296,8 @@ MUST_CHECK struct err *store_uploads(struct store *s, uint64_t bid, struct arena
  * serialized; two at a time: BUSY. */
 MUST_CHECK struct err *store_append_begin(struct store *s, const struct obj_key *key, struct str id,
                                           char ret_id[static 17], struct put **ret);
+/* Adds the bytes of a bucket's parts and unflushed appends to *sum. */
+MUST_CHECK struct err *store_add_unfinished(struct store *s, uint64_t bid, uint64_t *sum);
 /* Counts a bucket's appends that began after since_ns and have not been flushed. */
 MUST_CHECK struct err *store_count_appends(struct store *s, uint64_t bid, int64_t since_ns, unsigned *ret);
 /* Keeps what was written so far (durable unless fast); the id stays usable, also after a restart. */

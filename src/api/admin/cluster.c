@@ -390,9 +390,9 @@ static struct err *refuse_delete(struct api_req *r)
 }
 
 const struct api_route api_routes_cluster[] = {
-        { HTTP_GET, "cluster", NULL, NEED_TOKEN, 0, get },
-        { HTTP_PUT, "cluster", NULL, NEED_ENVELOPE | NEED_ANY_ACTION | NEED_PRIMARY, 0, put },
-        { HTTP_POST, "cluster", NULL, NEED_NONE, 0, post },
-        { HTTP_DELETE, "cluster", NULL, NEED_NONE, 0, refuse_delete },
-        { HTTP_GET, NULL, NULL, NEED_NONE, 0, NULL },
+        { HTTP_GET, "cluster", NULL, NEED_TOKEN, 0, get, DOES_NO_DATA },
+        { HTTP_PUT, "cluster", NULL, NEED_ENVELOPE | NEED_ANY_ACTION | NEED_PRIMARY, 0, put, DOES_NO_DATA },
+        { HTTP_POST, "cluster", NULL, NEED_NONE, 0, post, DOES_NO_DATA },
+        { HTTP_DELETE, "cluster", NULL, NEED_NONE, 0, refuse_delete, DOES_NO_DATA },
+        { .fn = NULL },
 };

@@ -453,12 +453,12 @@ struct err *api__daemon_delete(struct api_req *r)
 }
 
 const struct api_route api_routes_daemon[] = {
-        { HTTP_GET, "health", NULL, NEED_NO_TOKEN, 0, api__health_get },
-        { HTTP_GET, "metrics", NULL, NEED_NO_TOKEN, 0, api__metrics_get },
-        { HTTP_GET, "daemon", NULL, NEED_NONE, ONLY_TOKEN(ACCESS_SHOW_CLUSTER), api__daemon_get },
-        { HTTP_PUT, "daemon", NULL, NEED_ENVELOPE | NEED_ANY_ACTION, 0, api__daemon_put },
-        { HTTP_POST, "daemon", NULL, NEED_ENVELOPE | NEED_ANY_ACTION, 0, api__daemon_post },
+        { HTTP_GET, "health", NULL, NEED_NO_TOKEN, 0, api__health_get, DOES_NO_DATA },
+        { HTTP_GET, "metrics", NULL, NEED_NO_TOKEN, 0, api__metrics_get, DOES_NO_DATA },
+        { HTTP_GET, "daemon", NULL, NEED_NONE, ONLY_TOKEN(ACCESS_SHOW_CLUSTER), api__daemon_get, DOES_NO_DATA },
+        { HTTP_PUT, "daemon", NULL, NEED_ENVELOPE | NEED_ANY_ACTION, 0, api__daemon_put, DOES_NO_DATA },
+        { HTTP_POST, "daemon", NULL, NEED_ENVELOPE | NEED_ANY_ACTION, 0, api__daemon_post, DOES_NO_DATA },
         { HTTP_DELETE, "daemon", NULL, NEED_ENVELOPE | NEED_ANY_ACTION | NEED_MEMBER, 0,
-          api__daemon_delete },
-        { HTTP_GET, NULL, NULL, NEED_NONE, 0, NULL },
+          api__daemon_delete, DOES_NO_DATA },
+        { .fn = NULL },
 };

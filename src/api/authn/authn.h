@@ -45,6 +45,12 @@ api_handler_fn authn_login;
 /* Whether who asks may change what his message changes of this user. UNAUTHORIZED. */
 MUST_CHECK struct err *authn_user_may_set(struct api_req *r);
 api_handler_fn authn_whoami, authn_user_list, authn_user_get, authn_user_add, authn_user_set, authn_user_remove;
+/* issuers.c */
+api_handler_fn authn_issuer_list, authn_issuer_add, authn_issuer_set, authn_issuer_remove;
+/* explain.c */
+api_handler_fn authn_explain;
+/* Whether the request has an administrator's rights, on a route that requires no token. */
+bool authn_by_admin(struct api_req *r);
 /* roles.c */
 api_handler_fn authn_role_list, authn_role_get, authn_role_add, authn_role_set, authn_role_remove;
 /* clusters.c */

@@ -160,7 +160,8 @@ struct err *authn_token_revoke(struct api_req *r)
         struct str token = str_trim(json_str(json_get_nocase(r->env.doc, "token")));
         if (token.n == 0)
                 return err_new(ERR_INVALID, "empty token");
-        TRY(api__token_revoke(r, token));
+        TRY(api__token_revoke(r, token,
+                              !json_is_true(json_object_get(r->env.doc, "keep_temporary_keys"))));
         TRY(authn_tell_revoked(r, token));
         api_reply_empty(r, 200);
         return NULL;

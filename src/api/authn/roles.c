@@ -5,8 +5,7 @@
 #include "api/request/tokens.h"
 #include "auth/role.h"
 
-/* Anybody may list roles, as in AIStore. Their policies are for administrators. */
-static bool sees_policies(struct api_req *r)
+bool authn_by_admin(struct api_req *r)
 {
         struct auth_grant *g = NULL;
         if (r->may != ACCESS_ALL && http_req_header(r->rq, STR("Authorization")).n > 0)
@@ -16,11 +15,12 @@ static bool sees_policies(struct api_req *r)
         return admin;
 }
 
+/* Anybody may list roles, as in AIStore. Their policies are for administrators. */
 struct err *authn_role_list(struct api_req *r)
 {
         json_t *all;
         TRY(users_roles(r->node->cluster, &all));
-        for (size_t i = sees_policies(r) ? 0 : json_array_size(all); i-- > 0;)
+        for (size_t i = authn_by_admin(r) ? 0 : json_array_size(all); i-- > 0;)
                 json_object_del(json_array_get(all, i), "policy");
         return authn_reply(r, all);
 }
@@ -34,7 +34,7 @@ struct err *authn_role_get(struct api_req *r)
 {
         json_t *role;
         TRY(users_role(r->node->cluster, r->items[2], &role));
-        if (role != NULL && !sees_policies(r))
+        if (role != NULL && !authn_by_admin(r))
                 json_object_del(role, "policy");
         return role != NULL ? authn_reply(r, role) : unknown(r->items[2]);
 }

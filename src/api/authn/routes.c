@@ -2,6 +2,7 @@
  * a change, the way to the leader and the news to all nodes before the answer. */
 #include "api/authn/authn.h"
 #include "api/request/ask.h"
+#include "api/request/effects.h"
 #include "api/request/reply.h"
 #include "api/request/tokens.h"
 #include "api/route.h"
@@ -24,6 +25,11 @@ static const struct row rows[] = {
         { HTTP_PUT, "users", true, USER, true, authn_user_set },
         { HTTP_DELETE, "users", true, ADMIN, true, authn_user_remove },
         { HTTP_GET, "whoami", false, USER, false, authn_whoami },
+        { HTTP_POST, "explain", false, ANYBODY, false, authn_explain },
+        { HTTP_GET, "issuers", false, ADMIN, false, authn_issuer_list },
+        { HTTP_POST, "issuers", true, ADMIN, true, authn_issuer_add },
+        { HTTP_PUT, "issuers", true, ADMIN, true, authn_issuer_set },
+        { HTTP_DELETE, "issuers", true, ADMIN, true, authn_issuer_remove },
         { HTTP_GET, "roles", false, ANYBODY, false, authn_role_list },
         { HTTP_GET, "roles", true, ANYBODY, false, authn_role_get },
         { HTTP_POST, "roles", false, ADMIN, true, authn_role_add },
@@ -97,6 +103,12 @@ static struct err *run(struct api_req *r, const struct row *row)
         TRY(judge(r, row->who));
         if (r->rq->body_length != 0)
                 TRY(http_req_read_all(r->rq, CONTROL_BODY_MAX, &r->body));
+        if (row->fn == authn_user_add || row->fn == authn_role_add) { /* the path has no name */
+                bool user = row->fn == authn_user_add;
+                TRY(authn_body(r));
+                effects_note_name(r, user ? "iam:CreateUser" : "iam:CreateRole",
+                                  json_str(json_get_nocase(r->env.doc, user ? "id" : "name")));
+        }
         if (row->fn == authn_user_set) /* what he may depends on what he wants */
                 TRY(authn_user_may_set(r));
         if (row->changes)
@@ -122,7 +134,10 @@ static struct err *answer(struct api_req *r)
 }
 
 const struct api_route api_routes_authn[] = {
-        { HTTP_GET, "authn", NULL, NEED_NO_TOKEN, 0, answer },    { HTTP_POST, "authn", NULL, NEED_NO_TOKEN, 0, answer },
-        { HTTP_PUT, "authn", NULL, NEED_NO_TOKEN, 0, answer },    { HTTP_DELETE, "authn", NULL, NEED_NO_TOKEN, 0, answer },
-        { HTTP_PATCH, "authn", NULL, NEED_NO_TOKEN, 0, answer },  { HTTP_GET, NULL, NULL, NEED_NONE, 0, NULL },
+        { HTTP_GET, "authn", NULL, NEED_NO_TOKEN, 0, answer, DOES_NO_DATA },
+        { HTTP_POST, "authn", NULL, NEED_NO_TOKEN, 0, answer, DOES_NO_DATA },
+        { HTTP_PUT, "authn", NULL, NEED_NO_TOKEN, 0, answer, DOES_NO_DATA },
+        { HTTP_DELETE, "authn", NULL, NEED_NO_TOKEN, 0, answer, DOES_NO_DATA },
+        { HTTP_PATCH, "authn", NULL, NEED_NO_TOKEN, 0, answer, DOES_NO_DATA },
+        { .fn = NULL },
 };

@@ -4,6 +4,7 @@
 #include "api/authn/authn.h"
 #include "api/request/policies.h"
 #include "api/request/reply.h"
+#include "api/users/external.h"
 #include "api/users/s3_keys.h"
 #include "os/clock.h"
 #include "os/password.h"
@@ -51,7 +52,7 @@ static struct err *find(struct api_req *r, json_t **ret)
 
 static bool is_self(const struct api_req *r)
 {
-        return r->grant != NULL && str_eq(str_of(r->grant->user), r->items[2]);
+        return r->grant != NULL && r->grant->is_user && str_eq(str_of(r->grant->user), r->items[2]);
 }
 
 static bool may_all(const struct api_req *r)
@@ -65,7 +66,12 @@ struct err *authn_user_may_set(struct api_req *r)
         /* An access key must not turn into a password, which would outlive it. */
         bool rights = json_array_size(json_get_nocase(r->env.doc, "roles")) > 0 || json_object_get(r->env.doc, "policy") != NULL ||
                       (json_get_nocase(r->env.doc, "roles") != NULL && json_is_true(json_object_get(r->env.doc, "replace")));
-        if (may_all(r) || (is_self(r) && !rights && !r->grant->by_key && r->grant->limit == NULL))
+        const json_t *disabled = json_object_get(r->env.doc, "disabled");
+        if (json_is_true(disabled) && r->grant != NULL && r->grant->external != NULL &&
+            str_eq(str_of(r->grant->user), r->items[2]))
+                return err_new(ERR_FORBIDDEN, "you cannot disable yourself");
+        if (may_all(r) || (is_self(r) && !rights && disabled == NULL && !r->grant->by_key &&
+                           r->grant->limit == NULL))
                 return NULL;
         return err_new(ERR_UNAUTHORIZED, "not authorized: requires admin; other users can change only their own password");
 }
@@ -83,7 +89,11 @@ static struct err *describe(struct api_req *r, const char *name, const json_t *u
                 if (whole != NULL)
                         json_array_append_new(roles, whole);
         }
-        *ret = json_pack("{s:s, s:O, s:O*}", "id", name, "roles", roles, "policy", json_object_get(user, "policy"));
+        bool disabled;
+        TRY(users_has(r->node->cluster, USERS_DISABLED, str_of(name), &disabled));
+        *ret = json_pack("{s:s, s:O, s:O*, s:o*}", "id", name, "roles", roles, "policy",
+                         json_object_get(user, "policy"), "disabled",
+                         disabled ? json_true() : NULL);
         return *ret != NULL ? NULL : err_static(ERR_NO_MEMORY);
 }
 
@@ -93,7 +103,10 @@ struct err *authn_user_list(struct api_req *r)
         const char *name;
         json_t *user, *one;
         TRY(users_all(r->node->cluster, USERS_USER, &users));
-        json_object_foreach(users, name, user) {
+        AUTO_JSON json_t *disabled = NULL;
+        TRY(users_all(r->node->cluster, USERS_DISABLED, &disabled));
+        json_object_update_missing(users, disabled); /* users of issuers are listed only then */
+        json_object_foreach (users, name, user) {
                 TRY(describe(r, name, user, &one));
                 json_object_set_new(all, name, one);
         }
@@ -203,13 +216,45 @@ static struct err *check_left(struct api_req *r, const json_t *roles)
         unsigned left = users_is_admin(next);
         TRY(users_all(r->node->cluster, USERS_USER, &users));
         bool was = users_is_admin(json_object_get(users, str_arena(r->arena, r->items[2]).p));
-        json_object_foreach(users, name, user)
-                left += !str_eq(str_of(name), r->items[2]) && users_is_admin(user);
+        AUTO_JSON json_t *disabled = NULL;
+        TRY(users_all(r->node->cluster, USERS_DISABLED, &disabled));
+        json_object_foreach (users, name, user)
+                left += !str_eq(str_of(name), r->items[2]) && users_is_admin(user) &&
+                        json_object_get(disabled, name) == NULL;
         if (was && left == 0)
                 return err_new(ERR_FORBIDDEN, "user " STR_FMT " is the only administrator: create another administrator first",
                                STR_ARG(r->items[2]));
         return !was || users_is_admin(next) || !str_eq(r->items[2], STR(PROTECTED)) ? NULL :
                err_new(ERR_FORBIDDEN, "the built-in user \"" PROTECTED "\" must remain an administrator");
+}
+
+/* Users of issuers have no document, so any name that an issuer can give is accepted. */
+static struct err *check_known(struct api_req *r, struct str name)
+{
+        AUTO_JSON json_t *issuers = NULL;
+        bool user, disabled,
+                bare = config_str_at(r->snap->config, CONFIG_O_AUTH_OIDC_ALLOWED_ISS)[0] != '\0';
+        TRY(users_has(r->node->cluster, USERS_USER, name, &user));
+        TRY(users_has(r->node->cluster, USERS_DISABLED, name, &disabled));
+        TRY(external_issuers(r->node->cluster, &issuers));
+        AUTO_JSON json_t *utf8 = json_stringn(name.p, name.n);
+        bool external = utf8 != NULL && name.n <= AUTH_USER_MAX && str_find(name, '\0') < 0 &&
+                        (bare || external_is_qualified(issuers, name));
+        return user || disabled || external ? NULL : unknown(name);
+}
+
+static struct err *set_disabled(struct api_req *r, const json_t *disabled)
+{
+        AUTO_JSON json_t *mark = json_object();
+        if (!json_is_boolean(disabled) || json_object_size(r->env.doc) != 1)
+                return err_new(ERR_INVALID, "expecting only \"disabled\", with true or false");
+        TRY(policies_need_level_7(r, "disabled users"));
+        TRY(check_known(r, r->items[2]));
+        if (json_is_true(disabled))
+                TRY(check_left(r, NULL));
+        TRY(users_put(r->node->cluster, USERS_DISABLED, r->items[2],
+                      json_is_true(disabled) ? mark : NULL));
+        return authn_reply(r, json_incref(r->env.doc));
 }
 
 /* "replace" is Orlop's: then an empty list of roles takes them all away. */
@@ -218,6 +263,8 @@ struct err *authn_user_set(struct api_req *r)
         AUTO_JSON json_t *user = NULL, *roles = NULL;
         char text[PASSWORD_TEXT_MAX];
         TRY(authn_body(r));
+        if (json_object_get(r->env.doc, "disabled") != NULL)
+                return set_disabled(r, json_object_get(r->env.doc, "disabled"));
         TRY(find(r, &user));
         AUTO_JSON json_t *old = json_deep_copy(user);
         TRY(read_roles(r, &roles));
@@ -262,6 +309,7 @@ struct err *authn_user_remove(struct api_req *r)
         TRY(note_removal(r, r->items[2]));
         TRY(users_drop_s3_keys(r->node->cluster, r->items[2]));
         TRY(users_swap(r->node->cluster, USERS_USER, r->items[2], user, NULL));
+        TRY(users_put(r->node->cluster, USERS_DISABLED, r->items[2], NULL));
         api_reply_empty(r, 200);
         return NULL;
 }

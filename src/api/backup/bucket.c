@@ -195,13 +195,13 @@ static struct err *suspend(struct api_req *r)
 }
 
 const struct api_route api_routes_backup[] = {
-        { HTTP_GET, "buckets", "backup-list", NEED_ENVELOPE | NEED_BUCKET, 0, list },
-        { HTTP_GET, "buckets", "backup-show", NEED_ENVELOPE | NEED_BUCKET, 0, show },
+        { HTTP_GET, "buckets", "backup-list", NEED_ENVELOPE | NEED_BUCKET, 0, list, DOES_ADMINISTER },
+        { HTTP_GET, "buckets", "backup-show", NEED_ENVELOPE | NEED_BUCKET, 0, show, DOES_ADMINISTER },
         { HTTP_POST, "buckets", "backup-create", NEED_ENVELOPE | NEED_PRIMARY | NEED_BUCKET_NAME, 0,
-          create },
+          create, DOES_ADMINISTER },
         { HTTP_POST, "buckets", "backup-suspend", NEED_ENVELOPE | NEED_PRIMARY | NEED_BUCKET, 0,
-          suspend },
+          suspend, DOES_ADMINISTER },
         { HTTP_POST, "buckets", "backup-settings", NEED_ENVELOPE | NEED_PRIMARY | NEED_BUCKET_NAME,
-          0, api__backup_settings },
-        { HTTP_GET, NULL, NULL, NEED_NONE, 0, NULL },
+          0, api__backup_settings, DOES_ADMINISTER },
+        { .fn = NULL },
 };

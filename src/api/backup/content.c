@@ -195,6 +195,6 @@ struct err *api__object_restore(struct api_req *r)
 }
 
 const struct api_route api_routes_backup_objects[] = {
-        { HTTP_POST, "objects", "backup-read", NEED_BUCKET | NEED_OBJECT, 0, read_stored },
-        { HTTP_GET, NULL, NULL, NEED_NONE, 0, NULL },
+        { HTTP_POST, "objects", "backup-read", NEED_BUCKET | NEED_OBJECT, 0, read_stored, DOES_ADMINISTER },
+        { .fn = NULL },
 };

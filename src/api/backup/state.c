@@ -100,6 +100,10 @@ struct err *api__backup_state_put(struct api_req *r)
         struct json_w w;
         TRY(api_value(r, fields, ARRAY_LEN(fields), "restore-state", &in));
         json_object_del(in.config, "auth");
+        static const char *const tls[] = { "use_https",     "server_crt",      "server_key",
+                                           "client_ca_tls", "client_auth_tls", "pub" };
+        for (size_t i = 0; i < ARRAY_LEN(tls); i++) /* this cluster keeps its own */
+                json_object_del(json_object_get(json_object_get(in.config, "net"), "http"), tls[i]);
         AUTO_JSON json_t *have = json_object();
         TRY(flow_accounts_get(r->node, ACCOUNTS_STORED, have));
         json_object_foreach (in.documents, key, doc)

@@ -192,8 +192,8 @@ static struct err *delete_download(struct api_req *r)
 }
 
 const struct api_route api_routes_download[] = {
-        { HTTP_GET, "download", NULL, NEED_NONE, 0, get_download },
-        { HTTP_POST, "download", NULL, NEED_PRIMARY, 0, post_download },
-        { HTTP_DELETE, "download", NULL, NEED_PRIMARY, 0, delete_download },
-        { HTTP_GET, NULL, NULL, NEED_NONE, 0, NULL },
+        { HTTP_GET, "download", NULL, NEED_NONE, 0, get_download, DOES_NO_DATA },
+        { HTTP_POST, "download", NULL, NEED_PRIMARY, 0, post_download, DOES_WRITE },
+        { HTTP_DELETE, "download", NULL, NEED_PRIMARY, 0, delete_download, DOES_NO_DATA },
+        { .fn = NULL },
 };

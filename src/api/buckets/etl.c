@@ -345,9 +345,9 @@ struct err *api__etl_names(struct api_req *r, struct str first, const json_t *mo
 }
 
 const struct api_route api_routes_etl[] = {
-        { HTTP_GET, "etl", NULL, NEED_NONE, 0, get_etl },
-        { HTTP_PUT, "etl", NULL, NEED_PRIMARY, 0, put_etl },
-        { HTTP_POST, "etl", NULL, NEED_PRIMARY, 0, post_etl },
-        { HTTP_DELETE, "etl", NULL, NEED_PRIMARY, 0, delete_etl },
-        { HTTP_GET, NULL, NULL, 0, 0, NULL },
+        { HTTP_GET, "etl", NULL, NEED_NONE, 0, get_etl, DOES_NO_DATA },
+        { HTTP_PUT, "etl", NULL, NEED_PRIMARY, 0, put_etl, DOES_NO_DATA },
+        { HTTP_POST, "etl", NULL, NEED_PRIMARY, 0, post_etl, DOES_NO_DATA },
+        { HTTP_DELETE, "etl", NULL, NEED_PRIMARY, 0, delete_etl, DOES_NO_DATA },
+        { .fn = NULL },
 };

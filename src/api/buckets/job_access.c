@@ -2,6 +2,7 @@
 #include "api/buckets/job_access.h"
 
 #include "api/request/access.h"
+#include "api/request/effects.h"
 #include "meta/selection.h"
 #include "meta/hub.h"
 
@@ -66,13 +67,35 @@ static struct err *permit_scope(struct api_req *r, const struct scope *s, const 
         return NULL;
 }
 
+static struct err *note_scope(struct api_req *r, const struct bck *b, uint64_t bits)
+{
+        struct effect e = { .action =
+                                    bits == ACCESS_DELETE_OBJ ? "s3:DeleteObject" : "s3:GetObject",
+                            .bck = b,
+                            .prefix = true,
+                            .allowed = true };
+        struct scope s;
+        TRY(read_scope(r, &s));
+        e.name = s.prefix;
+        effects_note(r, &e);
+        e.prefix = false;
+        for (size_t i = 0; i < json_array_size(s.names); i++) {
+                e.name = json_str(json_array_get(s.names, i));
+                effects_note(r, &e);
+        }
+        return NULL;
+}
+
 struct err *job_access_source(struct api_req *r, uint64_t bits)
 {
         const struct bck *b = r->bck.name[0] != '\0' ? &r->bck : NULL;
         struct scope s;
 
-        if (b == NULL || api_may(r, b, STR_NONE, bits))
+        if (b == NULL || api_may(r, b, STR_NONE, bits)) {
+                if (b != NULL && r->api->audit != NULL)
+                        err_free(note_scope(r, b, bits)); /* the handler reports a bad message */
                 return api_permit(r, b, bits);
+        }
         TRY(read_scope(r, &s));
         return permit_scope(r, &s, b, bits);
 }
@@ -119,6 +142,8 @@ struct err *job_access_copies(struct api_req *r, const struct bck *to, const str
 
         if (r->may == ACCESS_ALL)
                 return api_permit(r, to, bits);
+        if (o->etl.n == 0)
+                TRY(api_describe_copy(r, &(struct api_copy){ .from = &r->bucket->bck, .to = to }));
         TRY(read_scope(r, &s));
         if (json_array_size(s.names) == 0)
                 return permit_copies_under(r, to, o, prefix_of_copies(r->arena, o, s.prefix), bits);

@@ -51,13 +51,18 @@ static struct str get_text(const json_t *object, const char *name, struct arena 
 struct asking {
         const json_t *doc, *question;
         struct arena *arena;
+        const struct api_req *r;
+        const struct bucket *written; /* null: the question is not about writing */
 };
 
 static bool value(void *arg, enum s3_condition c, struct str tag, unsigned i, struct str *ret)
 {
         const struct asking *a = arg;
         (void)tag;
-        *ret = c == S3_C_PREFIX ? get_text(a->question, "list", a->arena) : STR_NONE;
+        *ret = c == S3_C_PREFIX ? get_text(a->question, "list", a->arena)
+                                : api_encryption_value(a->r, a->written, c);
+        if (c == S3_C_CREATES_OBJECT && a->written != NULL)
+                *ret = STR("true");
         for (size_t k = 0; k < ARRAY_LEN(context); k++)
                 if (context[k].key == c)
                         *ret = get_text(a->doc, context[k].name, a->arena);
@@ -68,7 +73,7 @@ static bool value(void *arg, enum s3_condition c, struct str tag, unsigned i, st
 static struct err *ask_again(struct api_req *r, const json_t *doc, const json_t *question)
 {
         AUTO_BUF struct buf rights = BUF_INIT;
-        struct asking a = { doc, question, r->arena };
+        struct asking a = { doc, question, r->arena, r, NULL };
         struct auth_decision d;
         uint64_t bid = 0, bits = (uint64_t)json_integer_value(json_object_get(question, "rights"));
         char text[192] = "";
@@ -79,6 +84,7 @@ static struct err *ask_again(struct api_req *r, const json_t *doc, const json_t 
         const struct policies_question q = { .who = { str_of(r->grant->user), r->grant, 0 }, .bck = b != NULL ? &b->bck : NULL, .bid = bid,
                                              .key = get_text(question, "key", r->arena),
                                              .prefix = json_is_true(json_object_get(question, "prefix")), .value = value, .arg = &a };
+        a.written = (bits & (ACCESS_PUT | ACCESS_APPEND | ACCESS_PROMOTE)) != 0 ? b : NULL;
         TRY(api_decide_rights(r, q, bits, &d));
         if (auth_is_yes(d.reason))
                 return NULL;

@@ -12,6 +12,8 @@
 #include "api/request/access.h"
 #include "api/request/bucket_find.h"
 #include "api/request/count.h"
+#include "api/request/effects.h"
+#include "api/request/rate.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "base/log.h"
@@ -125,16 +127,18 @@ static struct err *list_buckets(struct api_req *r)
         struct bck *clouds = NULL;
         size_t left = 0;
 
-        TRY(api_permit(r, NULL, ACCESS_LIST_BUCKETS));
+        bool all;
+        TRY(api_permit_bucket_list(r, &all));
         TRY(decode_wanted(r, &wanted));
-        if (wanted.clouds)
+        if (wanted.clouds && all)
                 TRY(ask_clouds(r, &wanted, &clouds, &left));
         api__json(r, &w, &b);
         jw_array(&w, NULL);
         for (size_t i = 0; i < r->snap->bucket_count; i++) { /* sorted as the wire wants it */
                 const struct bck *known = &snapshot_bucket_at(r->snap, i)->bck;
 
-                if (wanted.unknown || bck_is_removed(known) || !is_wanted(r, &wanted, known))
+                if (wanted.unknown || bck_is_removed(known) || !is_wanted(r, &wanted, known) ||
+                    (!all && !api_sees_bucket(r, known)))
                         continue;
                 for (; left > 0 && bck_cmp(clouds, known) < 0; clouds++, left--)
                         bck_json(&w, NULL, clouds);
@@ -196,6 +200,7 @@ struct page {
         struct api_req *r;
         struct buf scratch;
         size_t count, max;
+        uint64_t on_all;    /* rights that the requester has on every listed object */
         bool absent_only;   /* what lies here is left out */
         bool inside;        /* archives are listed with what is in them: */
         int64_t until_ns;   /* clock_mono: then the page ends, since indexes may have to be made */
@@ -447,7 +452,7 @@ static void add_members(struct page *p, struct str shard, const struct archive_i
  * not hide the others. */
 static struct err *open_archive(struct page *p, struct str name, struct archive_index **ret)
 {
-        struct err *e = archive_format_of_name(name) == ARCHIVE_NONE ? NULL : flow_shard_index_anywhere(p->r->node, p->r->bucket, name, ret);
+        struct err *e = flow_shard_index_anywhere(p->r->node, p->r->bucket, name, ret);
 
         switch (err_code(e)) {
         case ERR_NOT_FOUND: /* deleted a moment ago */
@@ -461,6 +466,14 @@ static struct err *open_archive(struct page *p, struct str name, struct archive_
         default:
                 return e;
         }
+}
+
+/* The members of an archive and an object's metadata are for those who may read the object. */
+static bool may_read(struct page *p, struct str name, uint64_t right)
+{
+        const struct bucket *b = p->r->bucket;
+        return (b->props.access & right) != 0 &&
+               ((p->on_all & right) != 0 || api_may(p->r, &b->bck, name, right));
 }
 
 static void visit(void *arg, const struct flow_list_entry *stored)
@@ -479,7 +492,14 @@ static void visit(void *arg, const struct flow_list_entry *stored)
         if (p->absent_only && e->target)
                 return;
         flags |= e->there == FLOW_THERE_CHANGED ? ENTRY_CHANGED : e->there == FLOW_THERE_GONE ? ENTRY_GONE : 0;
-        if (p->inside && !e->dir && !p->failed)
+        if (p->want.custom && e->meta && e->meta->custom.n &&
+            !may_read(p, e->name, ACCESS_HEAD_OBJ)) {
+                plain = *e->meta;
+                plain.custom = STR_NONE;
+                shown.meta = &plain;
+        }
+        if (p->inside && !e->dir && !p->failed && archive_format_of_name(e->name) != ARCHIVE_NONE &&
+            may_read(p, e->name, ACCESS_GET))
                 p->failed = open_archive(p, e->name, &ix);
         add_entry(p, e, flags | (ix ? ENTRY_ARCHIVE : 0));
         if (ix)
@@ -548,6 +568,10 @@ static struct err *scan(struct api_req *r, const struct list_msg *m, struct str 
         b.props.versioning.validate_warm_get |= latest; /* a stale copy is shown as the cloud has the object */
         p->max = o.page_size;
         p->inside = m->flags & LIST_ARCHIVE;
+        if (p->inside && api_may_prefix(r, &r->bucket->bck, m->prefix, ACCESS_GET))
+                p->on_all |= ACCESS_GET;
+        if (w->custom && api_may_prefix(r, &r->bucket->bck, m->prefix, ACCESS_HEAD_OBJ))
+                p->on_all |= ACCESS_HEAD_OBJ;
         p->absent_only = m->flags & LIST_NOT_CACHED;
         p->until_ns = clock_mono_ns() + INSIDE_NS;
         struct err *e = m->inventory == NULL ? flow_list(r->node, &b, &o, visit, p, r->arena, &more, &last) :
@@ -624,7 +648,13 @@ static struct err *list_objects(struct api_req *r)
         TRY(api__parse_bucket(r));
         TRY(decode(r, &m));
         TRY(find_bucket(r, &m));
+        if (m.flags & LIST_NO_RECURSION)
+                TRY(effects_set(r, S3_C_DELIMITER, STR("/")));
+        TRY(effects_set(
+                r, S3_C_MAX_KEYS,
+                str_printf(r->arena, "%ld", m.page_size != 0 ? (long)m.page_size : PAGE_DEFAULT)));
         TRY(api_permit_list(r, &r->bucket->bck, m.prefix));
+        TRY(api__limit_check(r));
         TRY(api__bucket_allows(r, r->bucket, ACCESS_LIST));
         TRY(check(r, &m));
         TRY(open_directory(r, &m));

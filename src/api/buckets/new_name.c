@@ -57,7 +57,7 @@ static struct err *check_everybody(const struct renaming *n)
                 const json_t *policy = json_object_get(doc, "policy");
                 const char *user = json_string_value(json_object_get(doc, "user"));
 
-                if (policy != NULL && user != NULL && !users_key_expired(doc))
+                if (policy != NULL && user != NULL && !users_key_unusable(doc))
                         TRY(check_bearer(n, "a key of", user, credentials_of_key(str_of(user), policy)));
         }
         return NULL;

@@ -208,6 +208,7 @@ struct err *api__removed_purge(struct api_req *r)
         struct wish wish;
         uint64_t bid;
         TRY(find(r, &wish, &bid));
+        TRY(api_permit_purge(r, bid, &r->bck));
         TRY(cluster_bucket_purge(r->node->cluster, bid));
         api__log_done(r, &r->bck, "removed for good");
         api_reply_empty(r, 200);

@@ -49,6 +49,7 @@ static struct err *read_map(struct api_req *r, struct str url, struct str *ret)
         TRY_WRAP(bck_make(str_cut(&name, '/'), STR(""), STR(""), &bck), "ekm_file");
         TRY_WRAP(api_find_bucket(r, &bck, &b), "ekm_file");
         TRY_WRAP(object_name_check(name), "ekm_file");
+        TRY(api_permit_object(r, &b->bck, name, ACCESS_GET));
         owner = snapshot_owner_of(r->snap, snapshot_digest(b, name));
         if (!owner || api__is_own(r, owner)) {
                 TRY_WRAP(read_object(r, b, name, ret), "ekm_file");
@@ -220,8 +221,8 @@ static struct err *delete_sort(struct api_req *r)
 }
 
 const struct api_route api_routes_sort[] = {
-        { HTTP_GET, "sort", NULL, NEED_NONE, 0, get_sort },
-        { HTTP_POST, "sort", NULL, NEED_PRIMARY, 0, post_sort },
-        { HTTP_DELETE, "sort", NULL, NEED_PRIMARY, 0, delete_sort },
-        { HTTP_GET, NULL, NULL, NEED_NONE, 0, NULL },
+        { HTTP_GET, "sort", NULL, NEED_NONE, 0, get_sort, DOES_NO_DATA },
+        { HTTP_POST, "sort", NULL, NEED_PRIMARY, 0, post_sort, DOES_READ | DOES_WRITE | DOES_LIST },
+        { HTTP_DELETE, "sort", NULL, NEED_PRIMARY, 0, delete_sort, DOES_NO_DATA },
+        { .fn = NULL },
 };

@@ -8,6 +8,7 @@
 #include "api/request/reply.h"
 #include "api/request/tokens.h"
 #include "api/state.h"
+#include "api/users/external.h"
 #include "base/hash.h"
 #include "orlop_version.h"
 
@@ -56,12 +57,23 @@ static const char *type_of(struct str path)
 static struct err *reply_settings(struct api_req *r)
 {
         AUTO_BUF struct buf b = BUF_INIT;
-        struct str issuers = str_of(config_str_at(r->snap->config, CONFIG_O_AUTH_OIDC_ALLOWED_ISS));
+        AUTO_JSON json_t *issuers = NULL, *urls = json_array(), *clients = json_object();
         struct json_w w;
+        TRY(external_issuers(r->node->cluster, &issuers));
+        for (size_t i = 0; i < json_array_size(issuers); i++) {
+                const json_t *one = json_array_get(issuers, i);
+                json_t *url = json_object_get(one, "url"), *client = json_object_get(one, "client");
+                if (client == NULL && json_object_get(one, "name") != NULL)
+                        client = json_array_get(json_object_get(one, "audience"), 0);
+                if (client == NULL || json_string_length(client) > 0)
+                        json_array_append(urls, url);
+                json_object_set(clients, json_string_value(url), client);
+        }
         jw_init(&w, &b, false);
         jw_object(&w, NULL);
         jw_cstr(&w, "version", ORLOP_VERSION);
-        jw_raw(&w, "issuers", issuers.n > 0 ? issuers : STR("[]"));
+        jw_json(&w, "issuers", urls);
+        jw_json(&w, "clients", clients);
         jw_str(&w, "client", r->api->ui_client);
         jw_object_end(&w);
         return api_reply_json(r, &b);

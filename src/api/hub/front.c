@@ -1,6 +1,6 @@
 /* api/hub/front.c: a request to /hf: who sends it, which handler serves it, and errors in the hub's form.
  *
- * Clients have one token. It is the hub's, or Orlop's (a JWT), or both as "ORLOP+HUB". Orlop's token is never sent to the
+ * Clients have one token. It is the hub's, or Orlop's (a JWT or an access key), or both as "ORLOP+HUB". Orlop's token is never sent to the
  * hub. Orlop decides first whether the caller may read the bucket, and flow/hub then whether they may read the repository. */
 #define LOG_FOLDER "api"
 #include "api/hub/hub.h"
@@ -30,6 +30,17 @@ bool hub_wants(const struct snapshot *s, struct str path, bool s3)
 
 /* ---- the caller ---- */
 
+/* The secret of an access key may contain '+', so only a final "+hf_…" is the hub's. */
+static struct str cut_access_key(struct str *token)
+{
+        struct str key = *token;
+        const char *plus = memrchr(key.p, '+', key.n);
+        struct str hub = plus != NULL ? str_skip(key, (size_t)(plus - key.p) + 1) : STR("");
+        *token = str_starts(hub, STR("hf_")) && str_find(hub, ':') < 0 ? hub : STR("");
+        key.n -= token->n > 0 ? token->n + 1 : 0;
+        return key;
+}
+
 static struct err *read_tokens(const struct api_req *r, struct str *ret_orlop, struct str *ret_hub)
 {
         struct str header = http_req_header(r->rq, STR("Authorization")), token = header, scheme = str_cut(&token, ' ');
@@ -39,7 +50,13 @@ static struct err *read_tokens(const struct api_req *r, struct str *ret_orlop, s
                 valid = valid && token.p[i] > ' ' && token.p[i] < 0x7f;
         if (!valid)
                 return err_new(ERR_INVALID, "invalid Authorization header: expecting \"Bearer\" and a token");
-        *ret_orlop = str_starts(token, STR("eyJ")) ? str_cut(&token, '+') : STR("");
+        if (str_find(token, ':') >= 0)
+                *ret_orlop = cut_access_key(&token);
+        else
+                *ret_orlop = str_starts(token, STR("eyJ")) ? str_cut(&token, '+') : STR("");
+        if (str_starts(token, STR("eyJ")) || str_find_str(token, STR("+eyJ")) >= 0)
+                return err_new(ERR_INVALID, "invalid token: expecting Orlop's token first, then "
+                                            "\"+\" and the hub's token");
         *ret_hub = token;
         return NULL;
 }
@@ -59,7 +76,7 @@ static struct err *admit(struct hub_req *q)
         if (own.n == 0)
                 return err_new(ERR_UNAUTHORIZED, "this cluster requires an Orlop token: put it in HF_TOKEN, or have the operator set "
                                                  "hub.allow_anonymous");
-        TRY(api__token_judge(r, own, &r->grant));
+        TRY(api__bearer_judge(r, own, &r->grant));
         q->caller.trusted = true;
         return api_permit_object(r, &r->bck, r->object, ACCESS_GET);
 }

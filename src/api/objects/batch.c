@@ -14,11 +14,14 @@
 
 #include "api/request/access.h"
 #include "api/request/author.h"
+#include "api/request/effects.h"
+#include "api/request/rate.h"
 #include "api/request/redirect.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "api/route.h"
 #include "base/digest.h"
+#include "flow/own/limits.h"
 #include "os/clock.h"
 #include "os/random.h"
 
@@ -63,9 +66,14 @@ static struct err *find_buckets(struct api_req *r, struct batch_msg *m)
                         TRY(api_find_bucket(r, &bck, &m->items[i].bucket));
                         whole = api_may(r, &m->items[i].bucket->bck, STR_NONE, ACCESS_GET);
                 }
+                if (whole && r->api->audit != NULL)
+                        effects_note(r, &(struct effect){ .action = "s3:GetObject",
+                                                          .bck = &m->items[i].bucket->bck,
+                                                          .name = m->items[i].name,
+                                                          .allowed = true });
                 if (same && whole)
                         continue;
-                TRY(api_permit_object(r, &m->items[i].bucket->bck, whole ? STR_NONE : m->items[i].name, ACCESS_GET));
+                TRY(api_permit_object(r, &m->items[i].bucket->bck, m->items[i].name, ACCESS_GET));
                 TRY(api__bucket_allows(r, m->items[i].bucket, ACCESS_GET));
         }
         return NULL;
@@ -81,6 +89,22 @@ static struct err *find_buckets_anew(struct api_req *r, struct batch_msg *m)
         TRY(cluster_sync(r->node->cluster, clock_mono_ns() + NEWS_WAIT_NS));
         api__repin(r);
         return find_buckets(r, m);
+}
+
+static struct err *check_limits(struct api_req *r, const struct batch_msg *m)
+{
+        const struct bucket **buckets = arena_alloc(r->arena, (m->n + 1) * sizeof(*buckets));
+        unsigned n = 0;
+        if (buckets == NULL)
+                return err_static(ERR_NO_MEMORY);
+        for (unsigned i = 0; i < m->n; i++) {
+                unsigned k = n;
+                while (k > 0 && buckets[k - 1]->bid != m->items[i].bucket->bid)
+                        k--;
+                if (k == 0)
+                        buckets[n++] = m->items[i].bucket;
+        }
+        return api__limit_check_all(r, buckets, n);
 }
 
 /* ---- which target ---- */
@@ -162,7 +186,13 @@ static struct err *redirect(struct api_req *r, const struct cluster_node *to, un
 /* Whether any target will do, as far as one can tell without understanding the message. */
 static bool goes_anywhere(const struct api_req *r)
 {
-        return r->may == ACCESS_ALL && api_param(r, "coloc").p == NULL && str_find_str(r->body, STR("coloc")) < 0;
+        /* Requests are counted where they arrive, which requires knowing their buckets. */
+        const struct bucket *b = r->nitems > 2 ? snapshot_bucket_ais(r->snap, r->items[2]) : NULL;
+        if (flow_has_rate_limits(r->node, r->snap) ||
+            (b != NULL && b->props.rate_limit.frontend.enabled))
+                return false;
+        return r->may == ACCESS_ALL && api_param(r, "coloc").p == NULL &&
+               str_find_str(r->body, STR("coloc")) < 0;
 }
 
 /* m null: any target will do. *ret_done: the client is on its way to another one. */
@@ -224,6 +254,7 @@ static struct err *serve(struct api_req *r, struct batch_msg *m)
         TRY(api__batch_read(r, m));
         check_sum(r);
         TRY(find_buckets_anew(r, m));
+        TRY(check_limits(r, m));
         if (!anywhere)
                 TRY(route(r, m, &away));
         if (away)
@@ -245,6 +276,6 @@ static struct err *get_batch(struct api_req *r)
 }
 
 const struct api_route api_routes_batch[] = {
-        { HTTP_GET, "ml", NULL, NEED_TOKEN, 0, get_batch },
-        { HTTP_GET, NULL, NULL, NEED_NONE, 0, NULL },
+        { HTTP_GET, "ml", NULL, NEED_TOKEN, 0, get_batch, DOES_READ },
+        { .fn = NULL },
 };

@@ -34,9 +34,11 @@ struct err *api__object_rename_permit(struct api_req *r)
 {
         struct str to;
         TRY(str_from_text(r->arena, r->env.name, &to));
+        const struct api_copy copy = { &r->bck, &r->bck, r->object, to, ACCESS_MOVE_OBJ };
+        TRY(api_describe_copy(r, &copy));
         TRY(api_permit_object(r, &r->bck, to, ACCESS_MOVE_OBJ));
         TRY(api_permit(r, &r->bck, ACCESS_MOVE_OBJ));
-        return api_permit_carried(r, &(struct api_copy){ &r->bck, &r->bck, r->object, to, ACCESS_MOVE_OBJ });
+        return api_permit_carried(r, &copy);
 }
 
 struct err *api__object_rename(struct api_req *r)
@@ -100,20 +102,27 @@ static struct err *check_lock(struct api_req *r)
 }
 
 const struct api_route api_routes_objects[] = {
-        { HTTP_GET, "objects", NULL, NEED_BUCKET | NEED_OBJECT, ACCESS_GET, api__object_get },
-        { HTTP_HEAD, "objects", NULL, NEED_BUCKET | NEED_OBJECT, ACCESS_HEAD_OBJ, api__object_head },
-        { HTTP_PUT, "objects", NULL, NEED_BUCKET | NEED_OBJECT | NEED_PUT_RIGHT, 0, api__object_put_any },
-        { HTTP_POST, "objects", "mpt-upload", NEED_BUCKET | NEED_OBJECT, ACCESS_PUT, api__upload_create },
-        { HTTP_POST, "objects", "mpt-complete", NEED_BUCKET | NEED_OBJECT, ACCESS_PUT, api__upload_complete },
-        { HTTP_POST, "objects", "rename-obj", NEED_BUCKET | NEED_OBJECT, ACCESS_MOVE_OBJ, api__object_rename },
-        { HTTP_POST, "objects", "check-lock", NEED_BUCKET | NEED_OBJECT, ACCESS_HEAD_OBJ, check_lock },
-        { HTTP_POST, "objects", "promote", NEED_BUCKET | NEED_PRIMARY, ACCESS_PROMOTE, api__object_promote },
-        { HTTP_POST, "objects", "blob-download", NEED_BUCKET | NEED_PRIMARY, ACCESS_GET, api__cloud_download },
-        { HTTP_DELETE, "objects", "mpt-abort", NEED_BUCKET | NEED_OBJECT, ACCESS_PUT, api__upload_abort },
+        { HTTP_GET, "objects", NULL, NEED_BUCKET | NEED_OBJECT, ACCESS_GET, api__object_get, DOES_READ },
+        { HTTP_HEAD, "objects", NULL, NEED_BUCKET | NEED_OBJECT, ACCESS_HEAD_OBJ, api__object_head, DOES_READ },
+        { HTTP_PUT, "objects", NULL, NEED_BUCKET | NEED_OBJECT | NEED_PUT_RIGHT, 0, api__object_put_any,
+          DOES_READ | DOES_WRITE },
+        { HTTP_POST, "objects", "mpt-upload", NEED_BUCKET | NEED_OBJECT, ACCESS_PUT, api__upload_create,
+          DOES_WRITE },
+        { HTTP_POST, "objects", "mpt-complete", NEED_BUCKET | NEED_OBJECT, ACCESS_PUT, api__upload_complete,
+          DOES_WRITE },
+        { HTTP_POST, "objects", "rename-obj", NEED_BUCKET | NEED_OBJECT, ACCESS_MOVE_OBJ, api__object_rename,
+          DOES_READ | DOES_WRITE | DOES_DELETE },
+        { HTTP_POST, "objects", "check-lock", NEED_BUCKET | NEED_OBJECT, ACCESS_HEAD_OBJ, check_lock, DOES_READ },
+        { HTTP_POST, "objects", "promote", NEED_BUCKET | NEED_PRIMARY, ACCESS_PROMOTE, api__object_promote,
+          DOES_WRITE },
+        { HTTP_POST, "objects", "blob-download", NEED_BUCKET | NEED_PRIMARY, ACCESS_GET, api__cloud_download,
+          DOES_READ },
+        { HTTP_DELETE, "objects", "mpt-abort", NEED_BUCKET | NEED_OBJECT, ACCESS_PUT, api__upload_abort,
+          DOES_WRITE },
         { HTTP_DELETE, "objects", "evict-listrange", NEED_BUCKET | NEED_OBJECT, ACCESS_DELETE_OBJ,
-          evict_object },
-        { HTTP_DELETE, "objects", NULL, NEED_BUCKET | NEED_OBJECT, ACCESS_DELETE_OBJ, delete_object },
+          evict_object, DOES_DELETE },
+        { HTTP_DELETE, "objects", NULL, NEED_BUCKET | NEED_OBJECT, ACCESS_DELETE_OBJ, delete_object, DOES_DELETE },
         { HTTP_PATCH, "objects", NULL, NEED_BUCKET | NEED_OBJECT | NEED_ENVELOPE | NEED_ANY_ACTION, ACCESS_UPDATE_OBJ,
-          api__object_patch },
-        { HTTP_GET, NULL, NULL, 0, 0, NULL },
+          api__object_patch, DOES_WRITE },
+        { .fn = NULL },
 };

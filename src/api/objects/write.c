@@ -93,6 +93,17 @@ static enum put_kind kind_of(const struct api_req *r)
         return api_param(r, "object_to").p != NULL ? PUT_COPY : PUT_CONTENT;
 }
 
+static struct err *permit_copy(struct api_req *r, const struct api_copy *c)
+{
+        bool plain =
+                !api__object_is_transformed(r); /* else the result has no metadata of the source */
+        if (plain)
+                TRY(api_describe_copy(r, c));
+        TRY(api_permit_object(r, c->to, c->to_name, ACCESS_PUT));
+        TRY(api_permit(r, c->from, ACCESS_GET));
+        return plain ? api_permit_carried(r, c) : NULL;
+}
+
 struct err *api__object_put_permit(struct api_req *r)
 {
         struct bck to;
@@ -106,11 +117,8 @@ struct err *api__object_put_permit(struct api_req *r)
                 return api_permit(r, &r->bck, ACCESS_PUT | ACCESS_APPEND);
         case PUT_COPY:
                 TRY_WRAP(uname_parse(api_param(r, "object_to"), &to, &name), "object_to");
-                TRY(api_permit_object(r, &to, name, ACCESS_PUT));
-                TRY(api_permit(r, &r->bck, ACCESS_GET));
-                if (api__object_is_transformed(r)) /* the result has no metadata of the source */
-                        return NULL;
-                return api_permit_carried(r, &(struct api_copy){ &r->bck, &to, r->object, name, ACCESS_GET | ACCESS_PUT });
+                return permit_copy(r, &(struct api_copy){ &r->bck, &to, r->object, name,
+                                                          ACCESS_GET | ACCESS_PUT });
         case PUT_PART:
         case PUT_CONTENT:
                 break;

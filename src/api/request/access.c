@@ -2,8 +2,9 @@
 #include "api/request/access.h"
 
 #include "api/request/author.h"
+#include "api/request/effects.h"
+#include "flow/crypt/data_key.h"
 #include "flow/object/retention.h"
-#include "flow/object/tags.h"
 #include "flow/object/versions.h"
 #include "os/clock.h"
 
@@ -44,6 +45,17 @@ static struct err *decide_row(struct api_req *r, struct policies_question q, uin
         return policies_decide(r, &q, ret, NULL);
 }
 
+/* Deleting a bucket deletes all versions in it. */
+static struct err *decide_versions(struct api_req *r, struct policies_question q,
+                                   const struct bucket *b, struct auth_decision *ret)
+{
+        static const struct row row = { ACCESS_DESTROY, "s3:DeleteObjectVersion", S3_OP_NONE, true,
+                                        false };
+        if (b == NULL || bucket_versions(&b->props) == VERSIONS_OFF)
+                return NULL;
+        return decide_row(r, q, ACCESS_DESTROY, &row, ret);
+}
+
 struct err *api_decide_rights(struct api_req *r, struct policies_question q, uint64_t bits, struct auth_decision *ret)
 {
         *ret = (struct auth_decision){ .reason = AUTH_NO_RIGHT };
@@ -60,6 +72,8 @@ struct err *api_decide_rights(struct api_req *r, struct policies_question q, uin
                 }
                 if (!named)
                         TRY(decide_row(r, q, right, NULL, ret));
+                if (right == ACCESS_DESTROY && q.bck != NULL)
+                        TRY(decide_versions(r, q, snapshot_bucket(r->snap, q.bck), ret));
                 if (!auth_is_yes(ret->reason))
                         return NULL;
         }
@@ -71,7 +85,8 @@ struct err *api_decide_rights(struct api_req *r, struct policies_question q, uin
 struct asking {
         const struct api_req *r;
         struct str prefix; /* of a listing */
-        struct str tags;   /* that a copy writes */
+        const struct bucket *bucket;
+        bool writes;
 };
 
 /* What else conditions ask for, a native request does not have. */
@@ -93,12 +108,35 @@ struct str api_condition_value(const struct api_req *r, enum s3_condition c)
         }
 }
 
+struct str api_encryption_value(const struct api_req *r, const struct bucket *b,
+                                enum s3_condition c)
+{
+        if (b == NULL || (EFFECT_SSE_KEYS >> c & 1) == 0)
+                return STR_NONE;
+        const struct encryption by = flow_bucket_encryption(r->node, b);
+        return effects_encryption(r->arena, c, &by);
+}
+
+/* A part or a piece is no object yet. */
+static bool creates_object(const struct api_req *r)
+{
+        if (r->of_object && r->rq->method == HTTP_PUT)
+                return api_param(r, "uploadId").p == NULL &&
+                       !str_eq(api_param(r, "append_type"), STR("append"));
+        return r->rq->method == HTTP_PATCH || (!str_eq(r->env.action, STR("mpt-upload")) &&
+                                               !str_eq(r->env.action, STR("mpt-abort")));
+}
+
 static bool value(void *arg, enum s3_condition c, struct str tag, unsigned i, struct str *ret)
 {
         const struct asking *a = arg;
-        if (c == S3_C_REQUEST_TAG || c == S3_C_REQUEST_TAG_KEYS)
-                return s3_tag_value(a->r->arena, a->tags, tag, i, ret);
-        *ret = c == S3_C_PREFIX ? a->prefix : api_condition_value(a->r, c);
+        (void)tag;
+        if (a->writes && c == S3_C_CREATES_OBJECT)
+                *ret = creates_object(a->r) ? STR("true") : STR("false");
+        else if (a->writes && (EFFECT_SSE_KEYS >> c & 1) != 0)
+                *ret = api_encryption_value(a->r, a->bucket, c);
+        else
+                *ret = c == S3_C_PREFIX ? a->prefix : api_condition_value(a->r, c);
         return i == 0 && ret->p != NULL;
 }
 
@@ -108,6 +146,7 @@ static struct policies_question question(struct api_req *r, struct asking *a, co
         if (front != NULL)
                 b = &front->name;
         const struct bucket *bucket = b != NULL && r->may != ACCESS_ALL ? snapshot_bucket(r->snap, b) : NULL;
+        a->bucket = bucket;
         /* The name in a redirect counts only while the redirect does. */
         struct str name = r->grant != NULL || r->may != 0 ? api__asker(r) : STR_NONE;
         return (struct policies_question){ .who = { name.n > 0 ? name : STR_NONE, r->grant, r->may }, .bck = b,
@@ -158,6 +197,25 @@ static struct err *note_permitted(struct api_req *r, const struct policies_quest
         return NULL;
 }
 
+/* Records for the audit log what these rights do to objects. */
+static void note_effects(struct api_req *r, const struct policies_question *q, uint64_t bits,
+                         bool allowed)
+{
+        for (size_t i = 0; r->api->audit != NULL && i < ARRAY_LEN(table); i++)
+                if ((table[i].rights & bits) != 0 && table[i].of_object &&
+                    (bits != ACCESS_MOVE_OBJ || table[i].op == S3_OP_PUT_OBJECT))
+                        effects_note(r, &(struct effect){ table[i].action, q->bck, q->key, STR_NONE,
+                                                          q->prefix, allowed });
+}
+
+static struct err *decide(struct api_req *r, struct policies_question q, uint64_t bits,
+                          struct auth_decision *ret)
+{
+        struct asking *a = q.arg;
+        a->writes = (bits & (ACCESS_PUT | ACCESS_APPEND | ACCESS_MOVE_OBJ | ACCESS_PROMOTE)) != 0;
+        return api_decide_rights(r, q, bits, ret);
+}
+
 static struct err *permit(struct api_req *r, struct policies_question q, uint64_t bits)
 {
         AUTO_BUF struct buf want = BUF_INIT;
@@ -165,7 +223,8 @@ static struct err *permit(struct api_req *r, struct policies_question q, uint64_
         bits = with_system(q.bck, bits);
         stat_add(&r->node->stats, STAT_ACL_TOTAL_N, 1);
         if (r->may != ACCESS_ALL)
-                TRY(api_decide_rights(r, q, bits, &d));
+                TRY(decide(r, q, bits, &d));
+        note_effects(r, &q, bits, auth_is_yes(d.reason));
         if (LIKELY(auth_is_yes(d.reason))) {
                 /* A redirect does not sign the new name of a rename. Where that matters, the token has to come again. */
                 bool any_name = d.reason == AUTH_VOUCHED ||
@@ -181,7 +240,7 @@ static struct err *permit(struct api_req *r, struct policies_question q, uint64_
 static bool may(struct api_req *r, struct policies_question q, uint64_t bits)
 {
         struct auth_decision d;
-        struct err *e = api_decide_rights(r, q, with_system(q.bck, bits), &d);
+        struct err *e = decide(r, q, with_system(q.bck, bits), &d);
         bool yes = e == NULL && auth_is_yes(d.reason);
         err_free(e);
         return yes;
@@ -228,23 +287,25 @@ static const struct carried {
 static bool is_refused(const struct api_req *r, const struct api_copy *c, const struct carried *what, enum auth_reason why)
 {
         bool needs_right = what->lock && c->bits != ACCESS_MOVE_OBJ && (c->bits & ~r->may) != 0;
-        return needs_right ? !auth_is_yes(why) : why == AUTH_BANNED || why == AUTH_DENIED;
+        return needs_right ? !auth_is_yes(why) : auth_is_denied(why);
 }
 
-static struct err *source_pair(struct api_req *r, const struct bucket *from, struct str name, const char *pair, struct str *ret)
+/* A destination that a job creates is the requester's own. A copy to a bucket without Object Lock has no locks. */
+static bool carries_locks(const struct api_req *r, const struct api_copy *c)
 {
-        struct obj_meta m;
-        struct err *e = object_stored_name_check(name);
-        bool invalid = e != NULL;
-        if (e == NULL)
-                e = flow_head_anywhere(r->node, from, name, r->arena, &m);
-        *ret = e == NULL ? store_custom_get(m.custom, str_of(pair)) : STR_NONE;
-        if (e == NULL && strcmp(pair, S3_PAIR_TAGS) == 0)
-                e = flow_tags_of(r->node, from, name, m.custom, r->arena, ret);
-        if (!invalid && err_code(e) != ERR_NOT_FOUND)
-                return e;
-        err_free(e); /* the copy itself reports that */
-        return NULL;
+        const struct bucket *from = snapshot_bucket(r->snap, c->from),
+                            *to = snapshot_bucket(r->snap, c->to);
+        return from != NULL && to != NULL && from->props.object_lock[0] != '\0' &&
+               to->props.object_lock[0] != '\0';
+}
+
+struct err *api_describe_copy(struct api_req *r, const struct api_copy *c)
+{
+        uint64_t keys = EFFECT_TAG_KEYS | (carries_locks(r, c) ? EFFECT_LOCK_KEYS : 0);
+        if (c->from_name.p != NULL)
+                keys |= EFFECT_SSE_KEYS;
+        return effects_set_source(
+                r, &(struct effect_source){ *c->from, c->from_name, STR_NONE, keys, *c->to });
 }
 
 /* Whether every new object of the bucket gets at least this retention. */
@@ -265,19 +326,15 @@ static struct err *permit_carried(struct api_req *r, const struct api_copy *c, c
         struct asking a = { .r = r };
         struct policies_question q = question(r, &a, c->to, c->to_name);
         struct auth_decision d;
-        struct str pair = STR_NONE;
-        bool one = c->from_name.p != NULL, by_tag = false, by_keys = false;
+        bool one = c->from_name.p != NULL;
+        a.writes = true;
         q.action = (struct auth_action){ .rights = what->lock ? ACCESS_UPDATE_OBJ : ACCESS_PUT, .name = what->action };
         q.prefix = !one;
-        TRY(policies_ask_for(r, &q, S3_C_REQUEST_TAG, &by_tag));
-        TRY(policies_ask_for(r, &q, S3_C_REQUEST_TAG_KEYS, &by_keys));
-        if (one && (by_tag || by_keys))
-                TRY(source_pair(r, from, c->from_name, S3_PAIR_TAGS, &a.tags));
         TRY(policies_decide(r, &q, &d, NULL));
         if (!is_refused(r, c, what, d.reason))
                 return NULL;
-        if (one)
-                TRY(source_pair(r, from, c->from_name, what->pair, &pair));
+        TRY(effects_read_source(r));
+        struct str pair = effects_source_pair(r, what->pair);
         if (one && (pair.n == 0 || (what->lock && str_eq(pair, STR("OFF")))))
                 return NULL;
         if (one && what->lock && bck_eq(c->from, c->to) && is_default_retention(from, pair))
@@ -288,13 +345,11 @@ static struct err *permit_carried(struct api_req *r, const struct api_copy *c, c
 
 struct err *api_permit_carried(struct api_req *r, const struct api_copy *c)
 {
-        const struct bucket *from = snapshot_bucket(r->snap, c->from), *to = snapshot_bucket(r->snap, c->to);
+        const struct bucket *from = snapshot_bucket(r->snap, c->from);
         if (r->may == ACCESS_ALL || from == NULL || c->to_name.n > S3_KEY_MAX)
                 return NULL;
-        /* A destination that a job creates is the requester's own. A copy to a bucket without Object Lock has no locks. */
-        bool locks = to != NULL && from->props.object_lock[0] != '\0' && to->props.object_lock[0] != '\0';
         for (size_t i = 0; i < ARRAY_LEN(carried); i++)
-                if (locks || !carried[i].lock)
+                if (carries_locks(r, c) || !carried[i].lock)
                         TRY(permit_carried(r, c, from, &carried[i]));
         return NULL;
 }
@@ -317,6 +372,18 @@ struct err *api_permit_new_name(struct api_req *r, uint64_t bid, const struct bc
         return gained != 0 ? permit(r, before, gained) : NULL;
 }
 
+struct err *api_permit_purge(struct api_req *r, uint64_t bid, const struct bck *name)
+{
+        AUTO_BUF struct buf want = BUF_INIT;
+        struct asking a = { .r = r };
+        struct policies_question q = question(r, &a, name, STR_NONE);
+        struct auth_decision d = { .reason = AUTH_VOUCHED };
+        q.bid = 0; /* its policy has allowed the removal, and cannot be changed any more */
+        TRY(decide_versions(r, q, snapshot_bucket_by_id(r->snap, bid), &d));
+        buf_adds(&want, STR("s3:DeleteObjectVersion"));
+        return auth_is_yes(d.reason) ? NULL : refuse(r, &q, &want, d.reason);
+}
+
 bool api_may(struct api_req *r, const struct bck *b, struct str object, uint64_t bits)
 {
         struct asking a = { .r = r };
@@ -330,6 +397,36 @@ bool api_has_business(struct api_req *r, const struct bck *b)
                 if (api_may(r, b, STR_NONE, rights[i]))
                         return true;
         return false;
+}
+
+bool api_may_prefix(struct api_req *r, const struct bck *b, struct str prefix, uint64_t bits)
+{
+        struct asking a = { .r = r };
+        struct policies_question q = question(r, &a, b, prefix);
+        q.prefix = true;
+        return r->may == ACCESS_ALL || may(r, q, bits);
+}
+
+bool api_lists_own_buckets(const struct api_req *r, enum auth_reason why)
+{
+        const struct auth_grant *g = r->grant;
+        return g != NULL && (why == AUTH_NO_RIGHT || why == AUTH_NARROWED) &&
+               (auth_has_policies(g) || g->external != NULL || (g->is_user && g->nroles == 0));
+}
+
+bool api_sees_bucket(struct api_req *r, const struct bck *b)
+{
+        return !bck_is_system(b) &&
+               (auth_concerns(r->grant, r->snap->uuid, b) || api_has_business(r, b));
+}
+
+struct err *api_permit_bucket_list(struct api_req *r, bool *ret_all)
+{
+        struct asking a = { .r = r };
+        struct auth_decision d;
+        TRY(decide(r, question(r, &a, NULL, STR_NONE), ACCESS_LIST_BUCKETS, &d));
+        *ret_all = !api_lists_own_buckets(r, d.reason);
+        return *ret_all ? api_permit(r, NULL, ACCESS_LIST_BUCKETS) : NULL;
 }
 
 struct err *api_check_access(struct api_req *r, const struct bucket *b, uint64_t bits)

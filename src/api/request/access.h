@@ -37,15 +37,30 @@ struct api_copy {
         struct str from_name, to_name; /* from_name p null: many objects, and to_name is their prefix */
         uint64_t bits;                 /* the rights that the copy itself requires */
 };
+/* Describes the copy for the conditions of policies (effects.h). It precedes every question about the destination. */
+MUST_CHECK struct err *api_describe_copy(struct api_req *r, const struct api_copy *c);
 /* FORBIDDEN if the copy would write what the requester may not. It reads the source's metadata only if that matters. */
 MUST_CHECK struct err *api_permit_carried(struct api_req *r, const struct api_copy *c);
 /* Before the bucket of this id, called `from`, gets another name: FORBIDDEN if that would give the requester a right to its
  * objects which they do not have now. */
 MUST_CHECK struct err *api_permit_new_name(struct api_req *r, uint64_t bid, const struct bck *from, const struct bck *to);
+/* FORBIDDEN if the removed bucket of this id, which was called `name`, has versions that the requester may not delete. */
+MUST_CHECK struct err *api_permit_purge(struct api_req *r, uint64_t bid, const struct bck *name);
 /* As api_permit_object(), but only tells: nothing is counted or noted. False also if it cannot be decided. */
 bool api_may(struct api_req *r, const struct bck *b, struct str object, uint64_t bits);
 /* Whether the requester may read, list or change the bucket, and so may see its jobs. */
 bool api_has_business(struct api_req *r, const struct bck *b);
+/* Whether a requester who may not list all buckets, for this reason, gets a list of those that they can use. */
+bool api_lists_own_buckets(const struct api_req *r, enum auth_reason why);
+/* Whether this bucket is on that list. */
+bool api_sees_bucket(struct api_req *r, const struct bck *b);
+/* FORBIDDEN unless the requester may list buckets. *ret_all false: only those of api_sees_bucket(). */
+MUST_CHECK struct err *api_permit_bucket_list(struct api_req *r, bool *ret_all);
+/* As api_may() for all objects whose names start with the prefix. */
+bool api_may_prefix(struct api_req *r, const struct bck *b, struct str prefix, uint64_t bits);
+/* The value of a condition key that follows from the default encryption of a bucket, which may be null. */
+struct str api_encryption_value(const struct api_req *r, const struct bucket *b,
+                                enum s3_condition c);
 /* The value that a native request gives to a condition key; p null: none. */
 struct str api_condition_value(const struct api_req *r, enum s3_condition c);
 /* Decides for rights of the native API. q has all but the action; its key, if any, is an object or a prefix. */

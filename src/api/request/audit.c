@@ -33,7 +33,8 @@
 enum { CLIENT, USER, KEY, OP, BUCKET, WHY, OBJECT, PATH, TEXTS };
 struct note {
         int64_t start_ns;
-        uint16_t object, path; /* lengths of these texts, which come last */
+        size_t effects;        /* length of that text, which follows the path */
+        uint16_t object, path; /* lengths of these texts, which follow the others */
         uint16_t status;       /* from here on it is compared */
         uint16_t may;
         uint64_t token;
@@ -102,7 +103,8 @@ void audit_note(struct ring *r, const struct http_req *rq, struct str client, in
                 for (unsigned i = 0; i < TEXTS; i++)
                         all += texts[i].n = MIN(texts[i].n, TEXT_MOST);
         }
-        struct note *n = (void *)ring_begin(r, offsetof(struct note, texts) + all);
+        size_t effects = about->effects != NULL ? strlen(about->effects) : 0;
+        struct note *n = (void *)ring_begin(r, offsetof(struct note, texts) + all + effects);
         if (n == NULL)
                 return;
         n->start_ns = rq->start_ns;
@@ -117,6 +119,9 @@ void audit_note(struct ring *r, const struct http_req *rq, struct str client, in
         for (unsigned i = 0; i < TEXTS; to += texts[i++].n)
                 if (texts[i].n > 0)
                         memcpy(to, texts[i].p, texts[i].n);
+        n->effects = effects;
+        if (effects > 0)
+                memcpy(to, about->effects, effects);
         ring_end(r);
         __builtin_prefetch(to + AHEAD, 1);
 }
@@ -283,6 +288,7 @@ static void add_line(void *arg, struct str text)
         begin_line(a, a->wall_ns + n->start_ns, s);
         add_text(b, OBJECT, (struct str){ n->texts + same, n->object });
         add_text(b, PATH, (struct str){ n->texts + same + n->object, n->path });
+        buf_add(b, n->texts + same + n->object + n->path, n->effects);
         buf_adds(b, str_skip(buf_str(&s->line), s->split));
         b->bad = b->bad || s->line.bad;
         a->count++;
@@ -344,7 +350,7 @@ struct err *audit_open(const char *to, bool required, struct audit **ret)
         struct err *e = server ? audit_hook_start(to, &a->hook) : open_file(to, &a->file);
         if (e != NULL) {
                 free(a);
-                return err_wrap(e, "--audit %s", to);
+                return err_wrap(e, "--audit %s", server ? "URL" : to);
         }
         *ret = a;
         return NULL;

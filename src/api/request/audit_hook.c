@@ -79,9 +79,10 @@ static void note(struct audit_hook *h, struct err *e)
         str_copy(h->failure, sizeof(h->failure), str_of(text));
         mutex_unlock(&h->lock);
         if (news && e != NULL)
-                log_warn("%s does not accept audit records; they are queued: %s", h->url, text);
+                log_warn("the server of --audit does not accept audit records; they are queued: %s",
+                         text);
         else if (news)
-                log_info("%s accepts audit records again", h->url);
+                log_info("the server of --audit accepts audit records again");
         err_free(e);
 }
 
@@ -178,7 +179,9 @@ struct err *audit_hook_add(struct audit_hook *h, struct str lines, unsigned coun
 {
         LOCK_SCOPE(&h->lock);
         if (h->waiting.n + h->sending + lines.n > AUDIT_HOOK_MOST)
-                return err_new(ERR_UNAVAILABLE, "too many records are queued for %s: %s", h->url, h->failure[0] != '\0' ? h->failure : "it is slow");
+                return err_new(ERR_UNAVAILABLE,
+                               "too many records are queued for the server of --audit: %s",
+                               h->failure[0] != '\0' ? h->failure : "it is slow");
         size_t before = h->waiting.n;
         buf_adds(&h->waiting, lines);
         struct err *e = buf_err(&h->waiting);

@@ -8,7 +8,9 @@
 
 #include <stdlib.h>
 
-#include "api/users/rights.h"
+#include "api/state.h"
+#include "api/users/credentials.h"
+#include "api/users/external.h"
 #include "base/log.h"
 #include "net/http_proxy.h"
 #include "os/clock.h"
@@ -31,7 +33,11 @@ struct key_set {
         struct named_key list[KEYS_MAX];
 };
 struct issuer {
-        char *url;
+        struct issuer *next;
+        char *url, *ca;
+        struct tls_ctx *tls;
+        const struct http_proxies *proxies;
+        struct http_client *direct, *proxied;
         struct mutex lock; /* guards the rest */
         struct cond changed;
         bool busy;         /* somebody fetches */
@@ -39,12 +45,11 @@ struct issuer {
         struct key_set *keys; /* null: none yet */
 };
 struct issuers {
-        struct tls_ctx *tls;
+        char *ca_file; /* "": the system's CAs */
         const struct http_proxies *proxies;
-        struct http_client *direct, *proxied;
         int64_t again_ns, old_ns;
-        unsigned n;
-        struct issuer list[ISSUERS_MAX];
+        struct mutex lock;
+        struct issuer *list; /* guarded by lock; entries are never removed */
 };
 
 /* ---- keys ---- */
@@ -92,7 +97,8 @@ static struct key_set *read_keys(const char *url, const json_t *doc)
 }
 
 /* A proxy that was set up for the clouds may not reach an internal issuer, so a direct connection is tried too. */
-static struct err *send_request(struct issuers *s, const struct http_client_request *rq, struct http_reply **ret)
+static struct err *send_request(struct issuer *s, const struct http_client_request *rq,
+                                struct http_reply **ret)
 {
         char text[256];
         if (http_proxy_of(s->proxies, &rq->endpoint) == NULL)
@@ -106,7 +112,7 @@ static struct err *send_request(struct issuers *s, const struct http_client_requ
         return NULL;
 }
 
-static struct err *get_json(struct issuers *s, struct str url, json_t **ret)
+static struct err *get_json(struct issuer *s, struct str url, json_t **ret)
 {
         AUTO_BUF struct buf body = BUF_INIT;
         AUTO_REPLY struct http_reply *reply = NULL;
@@ -123,7 +129,7 @@ static struct err *get_json(struct issuers *s, struct str url, json_t **ret)
         return json_parse(buf_str(&body), ANSWER_MAX, ret);
 }
 
-static struct err *fetch(struct issuers *s, const char *url, struct key_set **ret)
+static struct err *fetch(struct issuer *s, const char *url, struct key_set **ret)
 {
         AUTO_JSON json_t *about = NULL, *keys = NULL;
         AUTO_BUF struct buf where = BUF_INIT;
@@ -134,14 +140,16 @@ static struct err *fetch(struct issuers *s, const char *url, struct key_set **re
         TRY(buf_err(&where));
         TRY(get_json(s, buf_str(&where), &about));
         if (!str_eq(json_str(json_object_get(about, "issuer")), str_of(url)))
-                return err_new(ERR_INVALID, "its discovery document names another issuer");
+                return err_new(ERR_INVALID,
+                               "its discovery document names another issuer: \"" STR_FMT "\"",
+                               STR_ARG(json_str(json_object_get(about, "issuer"))));
         TRY_WRAP(get_json(s, json_str(json_object_get(about, "jwks_uri")), &keys), "its keys");
         *ret = read_keys(url, keys);
         return *ret != NULL ? NULL : err_static(ERR_NO_MEMORY);
 }
 
 /* Fetches, unless that was tried less than `age` ago. While another one does, its keys are waited for, but where the old ones will do. */
-static void refresh(struct issuers *s, struct issuer *i, int64_t age, bool old_will_do)
+static void refresh(struct issuer *i, int64_t age, bool old_will_do)
 {
         struct key_set *keys = NULL;
         {
@@ -155,7 +163,7 @@ static void refresh(struct issuers *s, struct issuer *i, int64_t age, bool old_w
                         return;
                 i->busy = true;
         }
-        log_err(LOG_WARN, LOG_FOLDER, fetch(s, i->url, &keys), "keys of issuer %s", i->url);
+        log_err(LOG_WARN, LOG_FOLDER, fetch(i, i->url, &keys), "keys of issuer %s", i->url);
         LOCK_SCOPE(&i->lock);
         i->busy = false;
         i->tried_ns = clock_mono_ns();
@@ -164,6 +172,96 @@ static void refresh(struct issuers *s, struct issuer *i, int64_t age, bool old_w
                 i->keys = keys;
         }
         cond_broadcast(&i->changed);
+}
+
+/* ---- one issuer ---- */
+
+static void issuer_free(struct issuer *i)
+{
+        unref(i->keys);
+        http_client_free(i->direct);
+        http_client_free(i->proxied);
+        tls_ctx_free(i->tls);
+        cond_fini(&i->changed);
+        mutex_fini(&i->lock);
+        free(i->url);
+        free(i->ca);
+        free(i);
+}
+
+static struct err *open_clients(const struct issuers *s, struct issuer *i)
+{
+        bool own_ca = i->ca[0] != '\0';
+        TRY_WRAP(tls_client_new(!own_ca && s->ca_file[0] != '\0' ? s->ca_file : NULL, false,
+                                &i->tls),
+                 "auth.oidc.issuer_ca_bundle");
+        if (own_ca)
+                TRY(tls_client_trust_only(i->tls, i->ca));
+        struct http_client_options o = { .connect_timeout_ns = CALL_NS / 2,
+                                         .total_timeout_ns = CALL_NS,
+                                         .max_idle = 2,
+                                         .tls = i->tls };
+        TRY(http_client_new(&o, &i->direct));
+        o.proxies = i->proxies = s->proxies;
+        return http_client_new(&o, &i->proxied);
+}
+
+static struct err *issuer_new(const struct issuers *s, const json_t *about, struct issuer **ret)
+{
+        struct issuer *i = calloc(1, sizeof(*i));
+        if (i == NULL)
+                return err_static(ERR_NO_MEMORY);
+        mutex_init(&i->lock, "api.issuer", RANK_LEAF);
+        cond_init(&i->changed);
+        i->url = str_dup(json_str(json_object_get(about, "url")));
+        i->ca = str_dup(json_str(json_object_get(about, "ca")));
+        struct err *e =
+                i->url != NULL && i->ca != NULL ? open_clients(s, i) : err_static(ERR_NO_MEMORY);
+        if (e != NULL)
+                issuer_free(i);
+        else
+                *ret = i;
+        return e;
+}
+
+/* Returns the cached issuer. If there is none, adds `fresh`, which may be null. */
+static struct issuer *find_or_add(struct issuers *s, const json_t *about, struct issuer *fresh)
+{
+        LOCK_SCOPE(&s->lock);
+        for (struct issuer *i = s->list; i != NULL; i = i->next)
+                if (str_eq(json_str(json_object_get(about, "url")), str_of(i->url)) &&
+                    str_eq(json_str(json_object_get(about, "ca")), str_of(i->ca)))
+                        return i;
+        if (fresh != NULL) {
+                fresh->next = s->list;
+                s->list = fresh;
+        }
+        return fresh;
+}
+
+static struct issuer *find(struct issuers *s, const json_t *about)
+{
+        struct issuer *i = find_or_add(s, about, NULL), *fresh = NULL;
+        if (i != NULL)
+                return i;
+        log_err(LOG_WARN, LOG_FOLDER, issuer_new(s, about, &fresh),
+                "the tokens of an issuer are refused");
+        i = find_or_add(s, about, fresh);
+        if (fresh != NULL && i != fresh)
+                issuer_free(fresh);
+        return i;
+}
+
+struct err *api__issuers_probe(struct issuers *s, const json_t *issuer)
+{
+        struct issuer *i = NULL;
+        TRY(issuer_new(s, issuer, &i));
+        struct err *e = fetch(i, i->url, &i->keys);
+        if (e == NULL && i->keys->n == 0)
+                e = err_new(ERR_INVALID,
+                            "it publishes no key that Orlop can use; the node's log says why");
+        issuer_free(i);
+        return e;
 }
 
 /* ---- one token ---- */
@@ -198,92 +296,118 @@ static enum auth_fault check(struct issuer *i, struct str kid, const struct auth
         return f;
 }
 
-static struct issuer *find(struct issuers *s, struct str url)
+/* Verifies the signature, the times and the audience. The other claims may mean anything to the issuer. */
+static enum auth_fault verify(struct issuers *s, const json_t *issuer, struct auth_parts p,
+                              int64_t now_s, int64_t *ret_expires_s)
 {
-        for (unsigned i = 0; i < s->n; i++)
-                if (str_eq(url, str_of(s->list[i].url)))
-                        return &s->list[i];
-        return NULL;
-}
-
-static enum auth_fault check_parts(struct issuers *s, const struct auth_parts *p, const json_t *audience, int64_t now_s, struct auth_grant **ret)
-{
-        struct issuer *i = find(s, json_str(json_object_get(p->claims, "iss")));
-        struct str kid = json_str(json_object_get(p->head, "kid"));
+        static const char *const checked[] = { "exp", "nbf", "iat", "aud" };
+        AUTO_JSON json_t *claims = json_pack("{s:s}", "sub", "-");
+        const json_t *audience = json_object_get(issuer, "audience");
+        struct str kid = json_str(json_object_get(p.head, "kid"));
+        struct issuer *i = find(s, issuer);
+        struct auth_grant *g = NULL;
         if (i == NULL || kid.n > AUTH_KID_MAX)
-                return i == NULL ? AUTH_ISSUER : AUTH_KID;
-        refresh(s, i, s->old_ns, true);
-        enum auth_fault f = check(i, kid, p, audience, now_s, ret);
-        if (f != AUTH_KID)
-                return f;
-        refresh(s, i, s->again_ns, false); /* it may have a new one */
-        return check(i, kid, p, audience, now_s, ret);
+                return AUTH_KID;
+        for (size_t k = 0; k < ARRAY_LEN(checked); k++)
+                json_object_set(claims, checked[k], json_object_get(p.claims, checked[k]));
+        p.claims = claims;
+        refresh(i, s->old_ns, true);
+        enum auth_fault f = check(i, kid, &p, audience, now_s, &g);
+        if (f == AUTH_KID) {
+                refresh(i, s->again_ns, false); /* it may have a new key */
+                f = check(i, kid, &p, audience, now_s, &g);
+        }
+        *ret_expires_s = g != NULL ? g->expires_s : 0;
+        auth_grant_unref(g);
+        return f;
 }
 
-enum auth_fault api__issuers_check(struct issuers *s, struct cluster *c, struct str token, const json_t *audience, int64_t now_s,
+static enum auth_fault check_parts(struct issuers *s, const struct api *api,
+                                   const struct auth_parts *p, int64_t now_s,
                                    struct auth_grant **ret)
+{
+        AUTO_JSON json_t *issuers = NULL, *description = NULL;
+        struct cluster *c = api->node->cluster;
+        int64_t expires_s = 0;
+        log_err(LOG_WARN, LOG_FOLDER, external_issuers(c, &issuers), "the list of issuers");
+        const json_t *issuer =
+                external_issuer(issuers, json_str(json_object_get(p->claims, "iss")));
+        if (issuer == NULL)
+                return json_array_size(issuers) > 0 && json_object_get(p->claims, "iss") != NULL
+                               ? AUTH_ISSUER
+                               : AUTH_METHOD;
+        enum auth_fault f = verify(s, issuer, *p, now_s, &expires_s);
+        if (f != AUTH_OK)
+                return f;
+        const struct external_node node = { api->own_keys, api->ui_client };
+        AUTO_ERR struct err *e = external_describe(c, &node, issuers, p->claims, &description);
+        if (e != NULL)
+                return AUTH_CLAIMS;
+        if ((e = credentials_check_enabled(c, json_str(json_object_get(description, "sub")))) !=
+            NULL)
+                return AUTH_DISABLED;
+        if ((e = credentials_grant(c, description, ret)) != NULL)
+                return AUTH_CLAIMS;
+        (*ret)->expires_s = expires_s;
+        return AUTH_OK;
+}
+
+enum auth_fault api__issuers_check(struct issuers *s, const struct api *api, struct str token,
+                                   int64_t now_s, struct auth_grant **ret)
 {
         AUTO_ARENA struct arena a;
         struct auth_parts p;
         arena_init(&a, 4096, 0);
         if (!auth_token_parse(&a, token, &p))
                 return AUTH_FORM;
-        struct err *e = users_add_groups(c, p.claims); /* the signature is of the text */
-        enum auth_fault f = e == NULL ? check_parts(s, &p, audience, now_s, ret) : AUTH_CLAIMS;
-        log_err(LOG_WARN, LOG_FOLDER, e, "roles of groups");
+        enum auth_fault f = check_parts(s, api, &p, now_s, ret);
         auth_parts_fini(&p);
         return f;
 }
 
 /* ---- life ---- */
 
-static struct err *add(struct issuers *s, struct str url)
-{
-        struct http_endpoint at;
-        TRY_WRAP(http_endpoint_parse(url, &at), "auth.oidc.allowed_iss");
-        if (!at.tls || s->n == ISSUERS_MAX)
-                return err_new(ERR_INVALID, "auth.oidc.allowed_iss: expecting up to %u addresses with https", ISSUERS_MAX);
-        struct issuer *i = &s->list[s->n];
-        i->url = str_dup(url);
-        if (i->url == NULL)
-                return err_static(ERR_NO_MEMORY);
-        mutex_init(&i->lock, "api.issuer", RANK_LEAF);
-        cond_init(&i->changed);
-        s->n++;
-        return NULL;
-}
-
-static struct err *open_all(struct issuers *s, const json_t *list, const struct config *c, const struct http_proxies *proxies)
-{
-        const char *ca = config_str_at(c, CONFIG_O_AUTH_OIDC_ISSUER_CA_BUNDLE);
-        const json_t *url;
-        size_t i;
-        json_array_foreach(list, i, url)
-                TRY(add(s, json_str(url)));
-        int64_t again = config_int_at(c, CONFIG_O_AUTH_OIDC_JWKS_CACHE_MIN_ROTATION_REFRESH), old = config_int_at(c, CONFIG_O_AUTH_OIDC_JWKS_CACHE_MIN_BACKGROUND_REFRESH);
-        s->again_ns = again > 0 ? again : AGAIN_NS;
-        s->old_ns = old > 0 ? old : OLD_NS;
-        TRY_WRAP(tls_client_new(ca[0] != '\0' ? ca : NULL, false, &s->tls), "auth.oidc.issuer_ca_bundle");
-        struct http_client_options o = { .connect_timeout_ns = CALL_NS / 2, .total_timeout_ns = CALL_NS, .max_idle = 2, .tls = s->tls };
-        TRY(http_client_new(&o, &s->direct));
-        o.proxies = s->proxies = proxies;
-        return http_client_new(&o, &s->proxied);
-}
-
-struct err *api__issuers_new(const struct config *c, const struct http_proxies *proxies, struct issuers **ret)
+struct err *api__issuers_check_config(const struct config *c)
 {
         AUTO_JSON json_t *list = NULL;
         struct str text = str_of(config_str_at(c, CONFIG_O_AUTH_OIDC_ALLOWED_ISS));
-        *ret = NULL;
+        const char *ca = config_str_at(c, CONFIG_O_AUTH_OIDC_ISSUER_CA_BUNDLE);
+        struct http_endpoint at;
+        struct tls_ctx *tls;
         if (text.n == 0)
                 return NULL;
         TRY_WRAP(json_parse(text, SIZE_MAX, &list), "auth.oidc.allowed_iss");
-        struct issuers *s = calloc(1, sizeof(*s));
-        struct err *e = s != NULL ? open_all(s, list, c, proxies) : err_static(ERR_NO_MEMORY);
-        if (e != NULL) {
-                api__issuers_free(s);
-                return e;
+        for (size_t i = 0; i < json_array_size(list); i++) {
+                TRY_WRAP(http_endpoint_parse(json_str(json_array_get(list, i)), &at),
+                         "auth.oidc.allowed_iss");
+                if (!at.tls || i == ISSUERS_MAX)
+                        return err_new(
+                                ERR_INVALID,
+                                "auth.oidc.allowed_iss: expecting up to %u addresses with https",
+                                ISSUERS_MAX);
         }
+        TRY_WRAP(tls_client_new(ca[0] != '\0' ? ca : NULL, false, &tls),
+                 "auth.oidc.issuer_ca_bundle");
+        tls_ctx_free(tls);
+        return NULL;
+}
+
+struct err *api__issuers_new(const struct config *c, const struct http_proxies *proxies,
+                             struct issuers **ret)
+{
+        int64_t again = config_int_at(c, CONFIG_O_AUTH_OIDC_JWKS_CACHE_MIN_ROTATION_REFRESH);
+        int64_t old = config_int_at(c, CONFIG_O_AUTH_OIDC_JWKS_CACHE_MIN_BACKGROUND_REFRESH);
+        struct issuers *s = calloc(1, sizeof(*s));
+        if (s == NULL ||
+            (s->ca_file = str_dup(str_of(config_str_at(c, CONFIG_O_AUTH_OIDC_ISSUER_CA_BUNDLE)))) ==
+                    NULL) {
+                free(s);
+                return err_static(ERR_NO_MEMORY);
+        }
+        mutex_init(&s->lock, "api.issuers", RANK_LEAF);
+        s->proxies = proxies;
+        s->again_ns = again > 0 ? again : AGAIN_NS;
+        s->old_ns = old > 0 ? old : OLD_NS;
         *ret = s;
         return NULL;
 }
@@ -292,14 +416,11 @@ void api__issuers_free(struct issuers *s)
 {
         if (s == NULL)
                 return;
-        for (unsigned i = 0; i < s->n; i++) {
-                unref(s->list[i].keys);
-                cond_fini(&s->list[i].changed);
-                mutex_fini(&s->list[i].lock);
-                free(s->list[i].url);
+        for (struct issuer *i = s->list, *next; i != NULL; i = next) {
+                next = i->next;
+                issuer_free(i);
         }
-        http_client_free(s->direct);
-        http_client_free(s->proxied);
-        tls_ctx_free(s->tls);
+        mutex_fini(&s->lock);
+        free(s->ca_file);
         free(s);
 }

@@ -6,16 +6,19 @@
 #include "auth/token.h"
 #include "cluster/control.h"
 
+struct api;
 struct issuers;
 struct http_proxies;
-/* Sets up the issuers that the configuration allows, or sets *ret to null if there are none. `proxies` must outlive them.
- * Fails with INVALID if a URL is not https, or if the CA bundle cannot be read. */
+/* Checks auth.oidc. Fails with INVALID if a URL is not https, or if the CA bundle cannot be read. */
+MUST_CHECK struct err *api__issuers_check_config(const struct config *c);
+/* An empty cache of keys, with the settings of auth.oidc. `proxies` must outlive it. */
 MUST_CHECK struct err *api__issuers_new(const struct config *c, const struct http_proxies *proxies, struct issuers **ret);
 /* Null is fine. */
 void api__issuers_free(struct issuers *s);
-/* As auth_token_check, by the key that the token names of its issuer's. Roles of the cluster that have a group of the
- * token's permit what they do, too. */
-enum auth_fault api__issuers_check(struct issuers *s, struct cluster *c, struct str token, const json_t *audience, int64_t now_s,
-                                   struct auth_grant **ret);
+/* As auth_token_check, with the keys and the audience of the token's issuer (users/external.h). */
+enum auth_fault api__issuers_check(struct issuers *s, const struct api *api, struct str token,
+                                   int64_t now_s, struct auth_grant **ret);
+/* Fetches an issuer's keys, only to tell whether that works. */
+MUST_CHECK struct err *api__issuers_probe(struct issuers *s, const json_t *issuer);
 
 #endif

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "api/request/effects.h"
 #include "api/request/loop.h"
 #include "cluster/buckets.h"
 #include "flow/object/tags.h"
@@ -87,11 +88,12 @@ struct s3_acl_list policies_acl_in_force(enum s3_ownership ownership, unsigned b
         return ignored ? (struct s3_acl_list){ .canned = S3_ACL_PRIVATE } : l;
 }
 
-struct err *policies_ask_for(struct api_req *r, const struct policies_question *q, enum s3_condition c, bool *ret)
+struct err *policies_ask_for(struct api_req *r, const struct policies_question *q, uint64_t keys,
+                             bool *ret)
 {
         const struct policies_read *read;
         TRY(find_guards(r, q, &read));
-        *ret = s3_policy_asks(read->policy, c) || auth_policies_ask(q->who.grant, c);
+        *ret = s3_policy_reads(read->policy, keys) || auth_policies_read(q->who.grant, keys);
         return NULL;
 }
 
@@ -153,7 +155,8 @@ static struct err *find_tags(struct api_req *r, const struct policies_question *
 
 struct asking {
         const struct policies_question *q;
-        struct arena *arena;
+        const struct api_req *r;
+        uint64_t described; /* keys that effects.h answers */
         struct str tags; /* of the object */
 };
 
@@ -161,8 +164,33 @@ static bool value(void *arg, enum s3_condition c, struct str tag, unsigned i, st
 {
         const struct asking *a = arg;
         if (c == S3_C_EXISTING_TAG)
-                return s3_tag_value(a->arena, a->tags, tag, i, ret);
+                return s3_tag_value(a->r->arena, a->tags, tag, i, ret);
+        if ((a->described >> c & 1) != 0)
+                return effects_value(a->r, c, tag, i, ret);
+        if (c == S3_C_VERSION_ID && a->q->version.p != NULL) {
+                *ret = a->q->version;
+                return i == 0;
+        }
         return a->q->value != NULL && a->q->value(a->q->arg, c, tag, i, ret);
+}
+
+/* Completes the description of the request, as far as a policy reads it. */
+static struct err *describe(struct api_req *r, struct asking *a, struct auth_context *context)
+{
+        const struct policies_question *q = a->q;
+        struct effect_keys keys = effects_keys(r, q->action.name);
+        bool needed = false;
+        if (keys.unread != 0)
+                TRY(policies_ask_for(r, q, keys.unread, &needed));
+        if (needed) {
+                TRY(effects_read_source(r));
+                keys = effects_keys(r, q->action.name);
+        }
+        a->described = keys.known;
+        context->unknown = keys.unknown;
+        if (q->prefix && str_ends(str_of(q->action.name), STR("Version")))
+                context->unknown |= S3_C_BIT(VERSION_ID);
+        return NULL;
 }
 
 static bool is_shadowed(const struct snapshot *s, const struct bck *b)
@@ -196,10 +224,16 @@ struct err *policies_decide(struct api_req *r, const struct policies_question *q
                 .owner = g->owner, .initiator = q->initiator, .policy = read->policy, .acl = S3_ACL_PRIVATE,
                 .restricted = read->policy != NULL && (g->blocks & S3_RESTRICT_POLICY) != 0 && s3_policy_is_public(read->policy),
         };
-        struct asking a = { .q = q, .arena = r->arena };
-        const struct auth_context context = { .now_ns = any_policy ? clock_wall_ns() : 0, .value = value, .arg = &a };
+        struct asking a = { .q = q, .r = r };
+        struct auth_context context = { .now_ns = any_policy ? clock_wall_ns() : 0,
+                                        .value = value,
+                                        .arg = &a };
+        if (any_policy)
+                TRY(describe(r, &a, &context));
         bool one = q->key.p != NULL && !q->prefix && q->who.vouched != ACCESS_ALL, by_object = goes_by_object(q->action.op), found;
-        bool tags = one && any_policy && (s3_policy_asks(read->policy, S3_C_EXISTING_TAG) || auth_policies_ask(q->who.grant, S3_C_EXISTING_TAG));
+        bool tags = one && any_policy &&
+                    (s3_policy_asks(read->policy, S3_C_EXISTING_TAG) ||
+                     auth_policies_read(q->who.grant, S3_C_BIT(EXISTING_TAG)));
         if (ret_absent != NULL)
                 *ret_absent = false;
         if (!by_object)
@@ -231,6 +265,16 @@ struct err *policies_need_level_6(const struct api_req *r, const char *what)
         return err_new(ERR_CONFLICT, "%s require feature level 6: upgrade all nodes, then run `orlop cluster upgrade finish`", what);
 }
 
+struct err *policies_need_level_7(const struct api_req *r, const char *what)
+{
+        if (r->snap->feature_level >= FEATURE_LEVEL_7)
+                return NULL;
+        return err_new(ERR_CONFLICT,
+                       "%s require feature level 7: upgrade all nodes, then run `orlop cluster "
+                       "upgrade finish`",
+                       what);
+}
+
 struct err *policies_check_identity(struct api_req *r, const json_t *policy)
 {
         AUTO_FREE char *text = json_dumps(policy, JSON_COMPACT | JSON_ENCODE_ANY);
@@ -240,5 +284,7 @@ struct err *policies_check_identity(struct api_req *r, const json_t *policy)
                 return err_static(ERR_NO_MEMORY);
         if (s3_policy_parse_identity(r->arena, str_of(text), &p, &fault) != S3_OK || s3_policy_check(p, STR_NONE, &fault) != S3_OK)
                 return err_new(ERR_INVALID, "invalid policy: %s", fault.text);
+        if (s3_policy_needs_level_7(p))
+                TRY(policies_need_level_7(r, "jwt: keys and s3:ObjectCreationOperation"));
         return policies_need_level_6(r, "policies of users, roles, keys and sessions");
 }

@@ -25,12 +25,12 @@ struct policies_question {
         uint64_t closed;
         struct str key, version;            /* p null: none */
         bool prefix, initiator;             /* as in struct auth_resource */
-        /* Values of condition keys, except the object's tags; null: none. */
+        /* Values of condition keys, except the version, the object's tags and what effects.h describes; null: none. */
         bool (*value)(void *arg, enum s3_condition c, struct str tag, unsigned i, struct str *ret);
         void *arg;
 };
-/* Whether a policy that concerns the question has a condition on this key. CORRUPT. Workers. */
-MUST_CHECK struct err *policies_ask_for(struct api_req *r, const struct policies_question *q, enum s3_condition c, bool *ret);
+/* Whether a policy that concerns the question reads any of these keys (S3_C_BIT). CORRUPT. Workers. */
+MUST_CHECK struct err *policies_ask_for(struct api_req *r, const struct policies_question *q, uint64_t keys, bool *ret);
 /* Decides. *ret_absent (may be null): a read was refused, and the object does not exist. CORRUPT: the policy cannot be read.
  * Workers. */
 MUST_CHECK struct err *policies_decide(struct api_req *r, const struct policies_question *q, struct auth_decision *ret,
@@ -41,5 +41,8 @@ bool policies_name_roles(const struct api_req *r);
 MUST_CHECK struct err *policies_check_identity(struct api_req *r, const json_t *policy);
 /* CONFLICT: older nodes may still join, and would not enforce `what`. */
 MUST_CHECK struct err *policies_need_level_6(const struct api_req *r, const char *what);
+
+/* The same for feature level 7. */
+MUST_CHECK struct err *policies_need_level_7(const struct api_req *r, const char *what);
 
 #endif

@@ -25,9 +25,9 @@ static unsigned proxies(const struct snapshot *s)
         return MAX(n, 1u);
 }
 
-struct err *api__rate_check(struct api_req *r)
+static struct err *check_frontend(struct api_req *r, const struct bucket *b)
 {
-        const struct rate_limit *l = &r->bucket->props.rate_limit.frontend;
+        const struct rate_limit *l = &b->props.rate_limit.frontend;
         struct str kind = kind_of(r->rq->method);
         struct rate_slot *slot;
         uint64_t key;
@@ -38,14 +38,20 @@ struct err *api__rate_check(struct api_req *r)
         if (!l->enabled || r->internal || !r->snap->proxy || api_param(r, "pid").n > 0)
                 return NULL;
         share = 1.0 / proxies(r->snap);
-        key = hash_xxh64(kind.p, kind.n, r->bucket->bid);
+        key = hash_xxh64(kind.p, kind.n, b->bid);
         mutex_lock(&r->api->rates->lock);
         slot = rates_slot_locked(r->api->rates, key);
         ok = rate_take(&slot->tokens, (double)rate_allowed(l, kind) * share * 1e9 / (double)l->interval_ns,
                        MAX((double)l->burst_size * share, 1.0), clock_mono_ns());
         mutex_unlock(&r->api->rates->lock);
-        return ok ? NULL : err_new(ERR_RATE_LIMIT, "%s: too many requests (" STR_FMT ")", bck_text(&r->bucket->bck, text),
-                                   STR_ARG(kind));
+        return ok ? NULL
+                  : err_new(ERR_RATE_LIMIT, "%s: too many requests (" STR_FMT ")",
+                            bck_text(&b->bck, text), STR_ARG(kind));
+}
+
+struct err *api__rate_check(struct api_req *r)
+{
+        return r->bucket->props.rate_limit.frontend.enabled ? check_frontend(r, r->bucket) : NULL;
 }
 
 /* ---- limits of buckets and users ---- */
@@ -89,21 +95,50 @@ static struct err *check(struct api_req *r, const struct flow_limit *l, uint64_t
         return err_new(ERR_RATE_LIMIT, "%s: the limit of %s per second is exceeded", whose, what);
 }
 
+static bool is_limited(const struct api_req *r, const struct bucket *b)
+{
+        return !r->internal &&
+               flow_is_limited(r->node, r->snap, b->bid, api__asker(r), LIMITED_RATE);
+}
+
+/* A refused request is not charged. */
+static struct err *check_limits(struct api_req *r, const struct bucket *const *buckets, unsigned n)
+{
+        struct flow_limit bucket, user = { .requests = 0 };
+        struct str who = api__asker(r);
+        unsigned used = 0;
+        char text[192];
+        TRY(api__needs_worker());
+        uint64_t *charge = arena_zalloc(r->arena, (n + 1) * sizeof(*charge));
+        if (charge == NULL)
+                return err_static(ERR_NO_MEMORY);
+        for (unsigned i = 0; i < n; i++) {
+                TRY(flow_rates_of(r->node, buckets[i]->bid, who, &bucket, &user));
+                TRY(check(r, &bucket, hash_mix(buckets[i]->bid), bck_text(&buckets[i]->bck, text),
+                          &charge[used]));
+                used += charge[used] != 0;
+        }
+        str_copy(text, sizeof(text), who);
+        TRY(check(r, &user, hash_xxh64(who.p, who.n, 1), text, &charge[used]));
+        r->rq->about.charge = charge;
+        r->rq->about.ncharge = used + (charge[used] != 0);
+        return NULL;
+}
+
 struct err *api__limit_check(struct api_req *r)
 {
-        struct flow_limit bucket, user;
-        struct str who = api__asker(r);
-        char text[192];
-        if (r->internal || r->bucket == NULL || !flow_is_limited(r->node, r->snap, r->bucket->bid, who, LIMITED_RATE))
-                return NULL;
-        TRY(api__needs_worker());
-        TRY(flow_rates_of(r->node, r->bucket->bid, who, &bucket, &user));
-        struct http_subject *about = &r->rq->about;
-        struct err *e = check(r, &bucket, hash_mix(r->bucket->bid), bck_text(&r->bucket->bck, text), &about->charge[0]);
-        str_copy(text, sizeof(text), who);
-        if (e == NULL)
-                e = check(r, &user, hash_xxh64(who.p, who.n, 1), text, &about->charge[1]);
-        if (e != NULL) /* else who asks again and again pays for refusals alone */
-                about->charge[0] = about->charge[1] = 0;
-        return e;
+        bool counted = r->rq->about.charge != NULL;
+        return r->bucket != NULL && !counted && is_limited(r, r->bucket)
+                       ? check_limits(r, &r->bucket, 1)
+                       : NULL;
+}
+
+struct err *api__limit_check_all(struct api_req *r, const struct bucket *const *buckets, unsigned n)
+{
+        bool any = false;
+        for (unsigned i = 0; i < n; i++) {
+                TRY(check_frontend(r, buckets[i]));
+                any = any || is_limited(r, buckets[i]);
+        }
+        return any ? check_limits(r, buckets, n) : NULL;
 }

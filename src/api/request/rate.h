@@ -13,5 +13,8 @@ MUST_CHECK struct err *api__rate_check(struct api_req *r);
  * come in, bytes where they pass (rates_charge()). May ask other nodes (lend.h). RATE_LIMIT; then r->retry_s
  * says when to come again. */
 MUST_CHECK struct err *api__limit_check(struct api_req *r);
+/* Both checks for a request that reads objects of these distinct buckets. All of its bytes count for each. */
+MUST_CHECK struct err *api__limit_check_all(struct api_req *r, const struct bucket *const *buckets,
+                                            unsigned n);
 
 #endif

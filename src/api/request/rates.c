@@ -56,12 +56,11 @@ struct rate_slot *rates_slot_locked(struct rates *r, uint64_t key)
         return slot;
 }
 
-void rates_charge(struct rates *r, const uint64_t of[static 2], uint64_t bytes)
+void rates_charge(struct rates *r, const uint64_t *of, unsigned n, uint64_t bytes)
 {
         LOCK_SCOPE(&r->lock);
-        for (unsigned i = 0; i < 2; i++)
-                if (of[i] != 0)
-                        rates_slot_locked(r, of[i])->tokens.left -= (double)bytes;
+        for (unsigned i = 0; i < n; i++)
+                rates_slot_locked(r, of[i])->tokens.left -= (double)bytes;
 }
 
 uint64_t rates_refused(const struct rates *r)

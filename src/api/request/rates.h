@@ -40,7 +40,7 @@ void rates_free(struct rates *r);
 /* The place of a key; lock held. */
 struct rate_slot *rates_slot_locked(struct rates *r, uint64_t key);
 /* So many bytes have passed for these (http_subject). Any thread. */
-void rates_charge(struct rates *r, const uint64_t of[static 2], uint64_t bytes);
+void rates_charge(struct rates *r, const uint64_t *of, unsigned n, uint64_t bytes);
 /* Requests refused since the start for limits of buckets and users. */
 uint64_t rates_refused(const struct rates *r);
 

@@ -9,6 +9,7 @@
 #include "api/request/author.h"
 #include "api/request/body.h"
 #include "api/request/count.h"
+#include "api/request/effects.h"
 #include "api/request/rates.h"
 #include "api/request/reply.h"
 #include "api/request/traffic.h"
@@ -302,6 +303,7 @@ static void describe_decision(struct api_req *r)
         bool none = r->why == NULL && r->why_not != NULL; /* of many that were judged by themselves */
         about->key = r->key;
         about->token = r->token;
+        about->effects = effects_audit_text(r);
         about->op = r->did.n > 0 ? r->did : str_arena(r->arena, r->env.action);
         about->may = r->judged && !none && r->rs->status != 401 && r->rs->status != 403;
         if (about->may)
@@ -366,8 +368,10 @@ void api__core_sent(void *ctx, struct http_req *rq, struct http_resp *rs, uint64
         struct api *api = ctx;
         const struct api_loop *l = rq->loop_ctx;
         api__reserve_end(api, rs);
-        if (UNLIKELY((rq->about.charge[0] | rq->about.charge[1]) != 0))
-                rates_charge(api->rates, rq->about.charge, bytes + rq->about.received + (uint64_t)MAX(rq->body_length, (int64_t)0));
+        if (UNLIKELY(rq->about.ncharge != 0))
+                rates_charge(api->rates, rq->about.charge, rq->about.ncharge,
+                             bytes + rq->about.received +
+                                     (uint64_t)MAX(rq->body_length, (int64_t)0));
         traffic_count(l != NULL ? l->traffic : NULL, rq, rs->status, bytes, complete);
         if (!complete && rq->method == HTTP_GET)
                 stat_add(&api->node->stats, STAT_ERR_HTTP_WRITE_N, 1);

@@ -60,6 +60,7 @@ struct api_req {
         bool blind;                  /* such a bucket is used without asking the cloud whether it exists */
         bool of_object;              /* it is about `object` alone, in bck */
         struct policies_read *policies; /* of buckets, read so far (policies.h) */
+        struct effects *effects;     /* what it does beyond what its head says (effects.h); null: nothing so far */
         struct api_permitted *permitted; /* what it was allowed so far, if it may start a job (access.h) */
         bool itself;                 /* a bucket that has another behind it is meant itself */
         bool role_target;            /* errors name t[ID] instead of p[ID] */
@@ -78,7 +79,7 @@ struct api_req {
         struct change_cause cause;   /* of what its handler changes */
         unsigned retry_s;            /* of a refusal: come again after so long; 0: a second */
         bool judged;                 /* nothing was against it before its handler was called */
-        bool by_own_key;             /* his token is of a user here: api__tokens_is_admin() has seen it */
+        bool by_own_key;             /* the token does not depend on auth.signature: api__tokens_is_admin() has seen it */
         /* null: no body is being taken (body.c) */
         sink_fn *take;
         struct err *(*taken)(struct api_req *r, void *arg, struct err *e);

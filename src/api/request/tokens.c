@@ -25,6 +25,7 @@
 #include "api/state.h"
 #include "api/users/credentials.h"
 #include "api/users/s3_keys.h"
+#include "api/users/sessions.h"
 #include "api/users/token_keys.h"
 #include "auth/authorize.h"
 #include "auth/token.h"
@@ -44,6 +45,7 @@
 #define LARGE_GRANTS_MAX ((size_t)32 << 20) /* bytes of all larger ones that are */
 #define REVOKED_MAX 10000u
 #define REVOKED_DOC "revoked/"
+#define REVOKED_KEYS_DOC REVOKED_DOC "keys:" /* outlives the token, as its temporary keys can */
 
 struct known {
         unsigned char id[DIGEST_MAX];    /* SHA-256 of the token */
@@ -216,8 +218,8 @@ void api__tokens_follow(struct tokens *t, const struct config *c)
                 return;
         }
         log_err(LOG_ERROR, LOG_FOLDER, e, "auth.signature (all tokens are refused)");
-        if (r->key == NULL)
-                log_err(LOG_ERROR, LOG_FOLDER, api__issuers_new(c, &t->proxies, &r->issuers), "auth.oidc (all tokens are refused)");
+        log_err(LOG_ERROR, LOG_FOLDER, api__issuers_new(c, &t->proxies, &r->issuers),
+                "auth.oidc (all tokens of issuers are refused)");
         atomic_init(&r->refs, 1);
         r->audience = config_audience(c);
         {
@@ -357,6 +359,13 @@ static struct str doc_of(struct arena *a, struct str token)
         return str_printf(a, REVOKED_DOC "%s", hex);
 }
 
+struct str api__token_keys_doc(struct arena *a, struct str token)
+{
+        struct str key = doc_of(a, token);
+        return key.p != NULL ? str_printf(a, REVOKED_KEYS_DOC "%s", key.p + strlen(REVOKED_DOC))
+                             : key;
+}
+
 static struct err *check_revoked(struct api_req *r, struct str token)
 {
         struct str key = doc_of(r->arena, token), have, body;
@@ -366,17 +375,36 @@ static struct err *check_revoked(struct api_req *r, struct str token)
         return have.p == NULL ? NULL : err_new(ERR_UNAUTHORIZED, "the token has been revoked");
 }
 
-static enum auth_fault check_configured(const struct api_req *r, const struct rules *rules, struct str token, struct auth_grant **ret)
+static bool is_of_other_key(enum auth_fault f)
+{
+        return f == AUTH_SIGNATURE || f == AUTH_METHOD;
+}
+
+static enum auth_fault check_configured(const struct api_req *r, const struct rules *rules,
+                                        struct str token, struct auth_grant **ret)
 {
         int64_t now_s = clock_wall_ns() / NS_PER_SEC;
-        if (rules != NULL && rules->issuers != NULL)
-                return api__issuers_check(rules->issuers, r->node->cluster, token, rules->audience, now_s, ret);
-        if (rules == NULL || rules->key == NULL)
-                return AUTH_METHOD;
-        enum auth_fault f = auth_token_check(rules->key, token, rules->audience, now_s, ret);
-        if (rules->former == NULL || (f != AUTH_SIGNATURE && f != AUTH_METHOD))
+        enum auth_fault f = AUTH_METHOD;
+        if (rules == NULL)
                 return f;
-        return auth_token_check(rules->former, token, rules->audience, now_s, ret);
+        if (rules->key != NULL)
+                f = auth_token_check(rules->key, token, rules->audience, now_s, ret);
+        if (rules->former != NULL && is_of_other_key(f))
+                f = auth_token_check(rules->former, token, rules->audience, now_s, ret);
+        if (rules->issuers == NULL || !is_of_other_key(f))
+                return f;
+        enum auth_fault by_issuer = api__issuers_check(rules->issuers, r->api, token, now_s, ret);
+        return by_issuer != AUTH_METHOD ? by_issuer : f;
+}
+
+struct err *api__tokens_probe_issuer(struct tokens *t, const json_t *issuer)
+{
+        struct rules *rules = rules_take(t);
+        struct err *e = rules != NULL && rules->issuers != NULL
+                                ? api__issuers_probe(rules->issuers, issuer)
+                                : err_static(ERR_NO_MEMORY);
+        rules_unref(rules);
+        return e;
 }
 
 static enum auth_fault check_own(const struct api_req *r, struct str token, struct auth_grant **ret)
@@ -410,9 +438,18 @@ struct err *api__token_judge(struct api_req *r, struct str token, struct auth_gr
         if (f != AUTH_OK)
                 return refused(r, f);
         struct err *e = check_revoked(r, token);
-        if (e != NULL)
+        if (e != NULL) {
                 auth_grant_unref(*ret);
+                *ret = NULL;
+        }
         return e;
+}
+
+struct err *api__bearer_judge(struct api_req *r, struct str token, struct auth_grant **ret)
+{
+        if (str_find(token, ':') < 0) /* no JSON Web Token has one */
+                return api__token_judge(r, token, ret);
+        return users_key_grant(r->node->cluster, r->node->master_keys, token, ret);
 }
 
 /* By which the audit names a token: the first 16 digits of its SHA-256. */
@@ -446,10 +483,7 @@ static struct err *find_grant(struct api_req *r, struct auth_grant **ret)
         if (*ret != NULL)
                 return NULL;
         uint64_t generation = atomic_load(&t->generation);
-        if (str_find(token, ':') >= 0) /* no JSON Web Token has one */
-                TRY(users_key_grant(r->node->cluster, r->node->master_keys, token, &g));
-        else
-                TRY(api__token_judge(r, token, &g));
+        TRY(api__bearer_judge(r, token, &g));
         remember(t, id, r->snap->seq, generation, g);
         *ret = g;
         return NULL;
@@ -553,7 +587,7 @@ static struct err *describe_key(struct api_req *r, struct str access, json_t **r
 {
         AUTO_JSON json_t *key = NULL;
         TRY(users_get(r->node->cluster, USERS_S3KEY, access, &key));
-        *ret = credentials_of_key(str_of(r->grant->user), json_object_get(key, "policy"));
+        *ret = credentials_of_key(str_of(r->grant->user), key);
         return credentials_bind_key(r->node->cluster, *ret, access);
 }
 
@@ -566,6 +600,10 @@ struct err *api__describe_bearer(struct api_req *r, json_t **ret)
         struct auth_parts p;
         if (str_find(token, ':') >= 0)
                 return describe_key(r, str_cut(&token, ':'), ret);
+        if (r->grant->external != NULL) {
+                *ret = json_deep_copy(r->grant->external);
+                return credentials_add_old_roles(r->node->cluster, *ret);
+        }
         if (!auth_token_parse(r->arena, token, &p))
                 return err_static(ERR_NO_MEMORY);
         struct err *e = users_get(r->node->cluster, USERS_KEY, json_str(json_object_get(p.head, "kid")), &own_key);
@@ -610,7 +648,9 @@ bool api__tokens_is_admin(struct api_req *r)
         if (r->by_own_key)
                 return own;
         struct rules *rules = token_of(r->rq->head).n > 0 ? rules_take(r->api->tokens) : NULL;
-        bool admin = rules != NULL && is_admin(r, rules);
+        bool admin = check_configured(r, rules, token_of(r->rq->head), &g) == AUTH_OK && g->admin;
+        r->by_own_key = admin && g->external != NULL;
+        auth_grant_unref(g);
         rules_unref(rules);
         return admin;
 }
@@ -627,13 +667,17 @@ struct err *api__tokens_judge_opening(struct api_req *r)
 struct err *api__tokens_judge_config(struct api_req *r, bool asked, bool admin, const struct config *c)
 {
         AUTO_SIGNING_KEY struct signing_key *key = NULL;
-        struct issuers *issuers = NULL;
+        bool oidc = config_str_at(c, CONFIG_O_AUTH_OIDC_ALLOWED_ISS)[0] != '\0';
+        if (oidc && config_str_at(c, CONFIG_O_AUTH_SIGNATURE_METHOD)[0] != '\0' && !is_told(r))
+                TRY(policies_need_level_7(r, "auth.oidc.allowed_iss and auth.signature together"));
+        if (strcmp(config_str_at(c, CONFIG_O_AUTH_OIDC_ALLOWED_ISS),
+                   config_str_at(r->snap->config, CONFIG_O_AUTH_OIDC_ALLOWED_ISS)) != 0 &&
+            asked && !is_told(r))
+                TRY(api__issuers_check_config(c));
         if (!config_bool_at(c, CONFIG_O_AUTH_CLIENT_AUTH_REQUIRED) || is_told(r))
                 return NULL;
         TRY_WRAP(config_key(r->api->tokens, c, &key), "auth.signature");
-        TRY(api__issuers_new(c, &r->api->tokens->proxies, &issuers));
-        bool oidc = issuers != NULL;
-        api__issuers_free(issuers);
+        TRY(api__issuers_check_config(c));
         if (r->api->tokens->file != NULL) /* this node asks already, and has its own key */
                 return NULL;
         if (key == NULL && !oidc)
@@ -642,7 +686,7 @@ struct err *api__tokens_judge_config(struct api_req *r, bool asked, bool admin, 
                 return NULL;
         /* by the key that will hold; issuers can not be asked while the state is changed, and must
          * have been configured before */
-        if (!oidc && !r->by_own_key) {
+        if (key != NULL && !r->by_own_key) {
                 struct rules rules = { .key = key, .audience = config_audience(c) };
                 admin = is_admin(r, &rules);
                 json_decref(rules.audience);
@@ -673,7 +717,7 @@ static struct err *prune(void *arg, struct str key, struct str body)
         int64_t expires;
         if (str_i64(body, &expires) && p->now_s >= expires + 2 * AUTH_LEEWAY_S)
                 return cluster_doc_put(p->r->node->cluster, key, STR_NONE);
-        p->left++;
+        p->left += !str_starts(key, STR(REVOKED_KEYS_DOC));
         return NULL;
 }
 
@@ -687,26 +731,39 @@ static struct err *make_room(struct api_req *r, size_t n)
                        REVOKED_MAX);
 }
 
-/* *ret_fault: why it is not good anyway, and needs no document. */
-static struct err *revoke(struct api_req *r, const struct rules *rules, struct str token, enum auth_fault *ret_fault)
+static struct err *put_revocation(struct api_req *r, struct str key, int64_t until_s)
 {
-        char expires[24];
-        struct auth_grant *g;
-        *ret_fault = check(r, rules, token, &g);
-        if (*ret_fault != AUTH_OK)
-                return NULL;
-        snprintf(expires, sizeof(expires), "%ld", (long)g->expires_s);
-        auth_grant_unref(g);
-        struct str key = doc_of(r->arena, token);
-        return key.p != NULL ? cluster_doc_put(r->node->cluster, key, str_of(expires)) : err_static(ERR_NO_MEMORY);
+        char text[24];
+        snprintf(text, sizeof(text), "%ld", (long)until_s);
+        return key.p != NULL ? cluster_doc_put(r->node->cluster, key, str_of(text))
+                             : err_static(ERR_NO_MEMORY);
 }
 
-struct err *api__token_revoke(struct api_req *r, struct str token)
+/* *ret_fault: why it is not good anyway, and needs no document. */
+static struct err *revoke(struct api_req *r, const struct rules *rules, struct str token,
+                          bool with_keys, enum auth_fault *ret_fault)
+{
+        struct auth_grant *g;
+        *ret_fault = check(r, rules, token, &g);
+        if (*ret_fault == AUTH_DISABLED)
+                return err_new(ERR_CONFLICT, "the token's user is disabled: revoke the token when "
+                                             "you enable the user, or set a new password");
+        if (*ret_fault != AUTH_OK)
+                return NULL;
+        int64_t expires_s = g->expires_s;
+        auth_grant_unref(g);
+        TRY(put_revocation(r, doc_of(r->arena, token), expires_s));
+        return with_keys ? put_revocation(r, api__token_keys_doc(r->arena, token),
+                                          clock_wall_ns() / NS_PER_SEC + SESSION_MOST_S)
+                         : NULL;
+}
+
+struct err *api__token_revoke(struct api_req *r, struct str token, bool with_keys)
 {
         enum auth_fault f;
         TRY(make_room(r, 1));
         struct rules *rules = rules_take(r->api->tokens);
-        struct err *e = revoke(r, rules, token, &f);
+        struct err *e = revoke(r, rules, token, with_keys, &f);
         rules_unref(rules);
         if (e == NULL && f != AUTH_OK)
                 e = refused(r, f);
@@ -728,7 +785,7 @@ static struct err *revoke_tokens(struct api_req *r)
         struct rules *rules = rules_take(r->api->tokens);
         struct err *e = NULL;
         for (size_t i = 0; e == NULL && i < json_array_size(list); i++)
-                e = revoke(r, rules, str_trim(json_str(json_array_get(list, i))), &unused);
+                e = revoke(r, rules, str_trim(json_str(json_array_get(list, i))), true, &unused);
         rules_unref(rules);
         api__buckets_spread(r);
         TRY(e);
@@ -737,7 +794,7 @@ static struct err *revoke_tokens(struct api_req *r)
 }
 
 const struct api_route api_routes_tokens[] = {
-        { HTTP_POST, "tokens", NULL, NEED_NO_TOKEN, 0, test_token },
-        { HTTP_DELETE, "tokens", NULL, NEED_PRIMARY, 0, revoke_tokens },
-        { HTTP_GET, NULL, NULL, NEED_NONE, 0, NULL },
+        { HTTP_POST, "tokens", NULL, NEED_NO_TOKEN, 0, test_token, DOES_NO_DATA },
+        { HTTP_DELETE, "tokens", NULL, NEED_PRIMARY, 0, revoke_tokens, DOES_NO_DATA },
+        { .fn = NULL },
 };

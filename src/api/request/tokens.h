@@ -43,8 +43,15 @@ MUST_CHECK struct err *api__identify(struct api_req *r);
  * Worker. */
 MUST_CHECK struct err *api__token_grant(struct api_req *r, struct auth_grant **ret);
 /* Refuses a token from now on, at this node; the others hear of it. UNAUTHORIZED: it was not good
- * anyway. CONFLICT: too many are refused. Worker. */
-MUST_CHECK struct err *api__token_revoke(struct api_req *r, struct str token);
+ * anyway. CONFLICT: too many are refused. with_keys: its temporary keys end too. Worker. */
+MUST_CHECK struct err *api__token_revoke(struct api_req *r, struct str token, bool with_keys);
+/* The value of CLAIM_TOKEN (users/credentials.h) for a temporary key that comes from this token. */
+struct str api__token_keys_doc(struct arena *a, struct str token);
+/* As api__token_judge(), but it also takes ACCESS-KEY:SECRET. */
+MUST_CHECK struct err *api__bearer_judge(struct api_req *r, struct str token,
+                                         struct auth_grant **ret);
+/* Tests whether this node can fetch the keys of an issuer (users/external.h). Worker. */
+MUST_CHECK struct err *api__tokens_probe_issuer(struct tokens *t, const json_t *issuer);
 /* Judges a token that did not come as one: by the keys that hold now, and whether it was revoked. The caller unrefs what
  * it grants. UNAUTHORIZED. Worker. */
 MUST_CHECK struct err *api__token_judge(struct api_req *r, struct str token, struct auth_grant **ret);

@@ -7,10 +7,13 @@
 #include "api/s3/headers.h"
 #include "api/s3/outside.h"
 #include "api/s3/request.h"
+#include "flow/object/retention.h"
 #include "net/rpc.h"
 #include "os/clock.h"
 
 /* Whom to call, and by what. UNAVAILABLE. */
+#define UPLOAD_PAIRS "Orlop-S3-Pairs"
+
 struct err *s3_find_peer(const struct s3_req *q, const struct cluster_member *m,
                          struct rpc_client **ret, struct rpc_peer *ret_peer)
 {
@@ -115,7 +118,23 @@ static struct err *ask_upload(struct s3_req *q, const struct cluster_member *m,
         ret->sealed = str_arena(q->r->arena,
                                 http_reply_header(reply, STR("x-amz-server-side-encryption")));
         ret->by = str_arena(q->r->arena, http_reply_header(reply, STR(S3_UPLOAD_BY)));
+        struct str pairs = http_reply_header(reply, STR(UPLOAD_PAIRS));
+        struct err *e = pairs.n > 0 ? str_base64_decode(q->r->arena, pairs, &ret->custom) : NULL;
         http_reply_close(reply);
+        return e;
+}
+
+struct err *s3_upload_tell(struct s3_req *q, struct str custom)
+{
+        static const char *const names[] = { S3_PAIR_TAGS, S3_PAIR_ACL, S3_PAIR_SEAL,
+                                             LOCK_RETENTION, LOCK_HOLD };
+        AUTO_BUF struct buf b = BUF_INIT;
+        for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+                buf_add_lstr(&b, str_of(names[i]));
+                buf_add_lstr(&b, store_custom_get(custom, str_of(names[i])));
+        }
+        TRY(buf_err(&b));
+        http_resp_header(q->r->rs, UPLOAD_PAIRS, str_base64(q->r->arena, b.p, b.n));
         return NULL;
 }
 
@@ -131,6 +150,7 @@ struct err *s3_upload_ask(struct s3_req *q, struct s3_upload_told *ret)
                 return ask_upload(q, m, ret);
         TRY(flow_upload_custom(q->r->node, q->r->bucket, q->r->object, id, q->r->arena, &custom));
         *ret = (struct s3_upload_told){ s3_sealed_by_us(custom),
-                                        store_custom_get(custom, STR(S3_PAIR_BY)) };
+                                        store_custom_get(custom, STR(S3_PAIR_BY)),
+                                        custom.p != NULL ? custom : STR("") };
         return NULL;
 }

@@ -30,8 +30,12 @@ MUST_CHECK struct err *s3_ask_delete(struct s3_req *q, const struct cluster_memb
 struct s3_upload_told {
         struct str sealed; /* how our keys encrypt it (s3_sealed_by_us()) */
         struct str by;     /* who began it; older nodes do not tell */
+        struct str
+                custom; /* the future object's metadata that conditions read; p null from older nodes */
 };
 #define S3_UPLOAD_BY "Orlop-S3-By" /* the header that does */
+/* Adds `custom` to the response for the node that asks. */
+MUST_CHECK struct err *s3_upload_tell(struct s3_req *q, struct str custom);
 /* Of the upload that q names, a step of which q asks for. UPLOAD_NOT_FOUND. */
 MUST_CHECK struct err *s3_upload_ask(struct s3_req *q, struct s3_upload_told *ret);
 

@@ -9,9 +9,9 @@
 
 /* Whether q's user may do what q asks for. AccessDenied. After s3_find_bucket(). */
 MUST_CHECK struct err *s3_authorize(struct s3_req *q);
-/* Whether he may delete this object of q's bucket; of_version: a version of it for good.
+/* Whether he may delete this object of q's bucket; with a version: that one, permanently.
  * AccessDenied. */
-MUST_CHECK struct err *s3_authorize_delete(struct s3_req *q, struct str key, bool of_version);
+MUST_CHECK struct err *s3_authorize_delete(struct s3_req *q, struct str key, struct str version);
 
 /* The rights that the bucket's property `access` withholds from everybody, as far as they concern S3. */
 uint64_t s3_rights_closed(const struct bucket *b);

@@ -1,6 +1,7 @@
 /* api/s3/bucket.c: buckets as S3 has them: those of provider ais in the global namespace. */
 #include "api/buckets/buckets.h"
 #include "api/buckets/removed.h"
+#include "api/request/access.h"
 #include "api/request/ask.h"
 #include "api/request/request.h"
 #include "api/s3/body.h"
@@ -35,7 +36,8 @@ struct err *s3__list_buckets(struct s3_req *q)
                         continue;
                 if (!q->open && q->r->grant == NULL) /* a token says whether all are shown */
                         TRY(s3_rules_owned(q, snapshot_bucket_at(s, i)->bid, &own));
-                if (!own)
+                if (!own ||
+                    (q->own_buckets && !api_sees_bucket(q->r, &snapshot_bucket_at(s, i)->bck)))
                         continue;
                 more = n == most;
                 if (more)

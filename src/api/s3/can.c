@@ -188,7 +188,7 @@ static struct err *only_key(struct cluster *c, struct str name, json_t **ret)
         json_t *doc, *found = NULL;
         TRY(users_all(c, USERS_S3KEY, &keys));
         json_object_foreach(keys, access, doc) {
-                if (!str_eq(json_str(json_object_get(doc, "user")), name) || users_key_expired(doc))
+                if (!str_eq(json_str(json_object_get(doc, "user")), name) || users_key_unusable(doc))
                         continue;
                 if (found != NULL)
                         return err_new(ERR_INVALID, STR_FMT " is no user and has several keys: give one access key instead of the name", STR_ARG(name));
@@ -213,15 +213,19 @@ static struct err *find_grant(struct api_req *r, struct str name, struct auth_gr
         TRY(users_get(c, USERS_USER, name, &user));
         if (user == NULL) /* an access key stands for itself */
                 TRY(users_get(c, USERS_S3KEY, name, &key));
-        if (users_key_expired(key))
-                return err_new(ERR_CONFLICT, "access key " STR_FMT " has expired, and permits nothing", STR_ARG(name));
+        if (users_key_unusable(key))
+                return err_new(ERR_CONFLICT,
+                               "access key " STR_FMT
+                               " has expired or is disabled, and permits nothing",
+                               STR_ARG(name));
         if (user == NULL && key == NULL && api__s3_keys_unbound(r->api->s3_keys, c, name))
                 return NULL;
         if (user == NULL && key == NULL)
                 TRY(only_key(c, name, &key));
         if (user == NULL && key == NULL)
                 return err_new(ERR_NOT_FOUND, "there is no user or valid access key named " STR_FMT, STR_ARG(name));
-        description = credentials_of_key(key != NULL ? json_str(json_object_get(key, "user")) : name, json_object_get(key, "policy"));
+        description = credentials_of_key(
+                key != NULL ? json_str(json_object_get(key, "user")) : name, key);
         return api__described_grant(r, description, ret);
 }
 

@@ -174,7 +174,7 @@ static struct err *delete_one(struct s3_req *q, struct s3_deletion *d)
 {
         if (d->key.n > OBJECT_NAME_MAX) /* there is no such object */
                 return NULL;
-        TRY(s3_authorize_delete(q, d->key, d->version.p != NULL));
+        TRY(s3_authorize_delete(q, d->key, d->version));
         struct deleting a = { q, d };
         return api__do_at(q->r, delete_at_owner, &a, "the object's owner does not respond");
 }

@@ -85,7 +85,7 @@ struct finding {
 
 static void finding_fini(struct finding *f)
 {
-        json_decref(f->key.policy);
+        json_decref(f->key.doc);
         json_decref(f->description);
         err_free(f->refused);
         explicit_bzero(f->secret, sizeof(f->secret));
@@ -132,7 +132,7 @@ static struct err *take_key(struct s3_req *q, struct finding *f, struct err *e)
         char text[200];
         bool temporary = f->session.n > 0;
         if (e == NULL && f->key.bound)
-                f->description = credentials_of_key(f->key.user, f->key.policy);
+                f->description = credentials_of_key(f->key.user, f->key.doc);
         if (e == NULL && (f->key.bound || f->description != NULL))
                 f->refused = api__described_grant(q->r, f->description, &q->r->grant);
         if (f->refused != NULL) {
@@ -240,7 +240,7 @@ static struct err *run_sts(struct s3_req *q)
                 return s3_refuse(q, S3_ACCESS_DENIED, "The request must be signed with an access key");
         if (ask.iam)
                 return s3_iam_answer(q, ask.form);
-        ask.by_user = f.key.bound && f.key.policy == NULL;
+        ask.by_user = f.key.bound && json_object_get(f.key.doc, "policy") == NULL;
         ask.role_in_use = str_arena(q->r->arena, json_str(json_object_get(f.description, AUTH_CLAIM_ROLE)));
         ask.session_in_use = str_arena(q->r->arena, json_str(json_object_get(f.description, CLAIM_SESSION)));
         ask.until_s = f.key.expires_s;

@@ -6,6 +6,7 @@
 
 #include "api/authn/authn.h"
 #include "api/request/ask.h"
+#include "api/request/effects.h"
 #include "api/request/policies.h"
 #include "api/request/reply.h"
 #include "api/s3/keys.h"
@@ -223,7 +224,7 @@ static struct err *write_key(struct call *c, struct str access, const json_t *ke
 {
         element(c, "UserName", user_name(c));
         element(c, "AccessKeyId", access);
-        element(c, "Status", users_key_expired(key) ? STR("Inactive") : STR("Active"));
+        element(c, "Status", users_key_unusable(key) ? STR("Inactive") : STR("Active"));
         time_element(c, "CreateDate", json_integer_value(json_object_get(key, "created")));
         if (json_object_get(key, "secret_key") != NULL) /* only a new key's; stored documents have no such member */
                 element(c, "SecretAccessKey", json_str(json_object_get(key, "secret_key")));
@@ -274,6 +275,21 @@ static struct err *delete_access_key(struct call *c)
         if (json_object_getn(keys, access.p, access.n) == NULL)
                 return missing(c, "The user has no such access key", access);
         return users_put(c->cluster, USERS_S3KEY, access, NULL);
+}
+
+static struct err *update_access_key(struct call *c)
+{
+        AUTO_JSON json_t *keys = NULL;
+        struct str access = parameter(c, "AccessKeyId"), status = parameter(c, "Status");
+        bool disabled = str_eq(status, STR("Inactive"));
+        if (!disabled && !str_eq(status, STR("Active")))
+                return err_new(ERR_INVALID, "Status must be Active or Inactive");
+        TRY(keys_of_user(c, &keys));
+        if (json_object_getn(keys, access.p, access.n) == NULL)
+                return missing(c, "The user has no such access key", access);
+        TRY(api__s3_key_disable(c->q->r, access, disabled));
+        http_resp_reset(c->q->r->rs);
+        return NULL;
 }
 
 /* ---- a user's inline policy ---- */
@@ -567,6 +583,7 @@ static const struct action {
         { "ListGroupsForUser", list_groups_for_user, false, "UserName", PAGES },
         { "CreateAccessKey", create_access_key, true, "", "UserName" },
         { "ListAccessKeys", list_access_keys, false, "", "UserName " PAGES },
+        { "UpdateAccessKey", update_access_key, true, "AccessKeyId Status", "UserName" },
         { "DeleteAccessKey", delete_access_key, true, "AccessKeyId", "UserName" },
         { "PutUserPolicy", put_user_policy, true, "UserName PolicyName PolicyDocument", "" },
         { "GetUserPolicy", get_user_policy, false, "UserName PolicyName", "" },
@@ -670,6 +687,11 @@ struct err *s3_iam_answer(struct s3_req *q, struct str form)
                 return fail(&c, S3_INVALID_REQUEST, "InvalidAction", "Orlop's IAM API has only users, access keys and policies; "
                                                                      "for roles and groups use `orlop role`. Not supported", name);
         q->r->did = str_of(a->name);
+        static const char *const subjects[] = { "UserName", "AccessKeyId", "PolicyName",
+                                                "PolicyArn" };
+        for (size_t i = 0; i < ARRAY_LEN(subjects); i++)
+                effects_note_name(q->r, str_printf(q->r->arena, "iam:%s", a->name).p,
+                                  parameter(&c, subjects[i]));
         /* A temporary key must not turn into a permanent one. */
         if (g == NULL || !g->admin || !g->by_key)
                 return s3_refuse(q, S3_ACCESS_DENIED, "The IAM API requires an administrator's permanent access key that has no policy");

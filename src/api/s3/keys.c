@@ -218,11 +218,11 @@ static struct err *find_stored(struct s3_keys *k, struct cluster *c, struct aren
         ret->bound = doc == NULL;
         if (doc == NULL)
                 TRY(users_get(c, USERS_S3KEY, access, &doc));
-        if (doc == NULL || users_key_expired(doc))
+        if (doc == NULL || users_key_unusable(doc))
                 return NULL;
         ret->user = str_arena(a, json_str(json_object_get(doc, "user")));
         ret->expires_s = json_integer_value(json_object_get(doc, "expires")) / NS_PER_SEC;
-        ret->policy = json_incref(json_object_get(doc, "policy"));
+        ret->doc = json_incref(doc);
         return users_key_secret(k->seal, doc, access, a, &ret->secret);
 }
 
@@ -249,7 +249,7 @@ static struct err *note_user(void *arg, struct str key, struct str body)
         struct search *s = arg;
         (void)key;
         TRY(json_parse(body, SIZE_MAX, &doc));
-        s->found = s->found || (str_eq(json_str(json_object_get(doc, "user")), s->user) && !users_key_expired(doc));
+        s->found = s->found || (str_eq(json_str(json_object_get(doc, "user")), s->user) && !users_key_unusable(doc));
         return NULL;
 }
 

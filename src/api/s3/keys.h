@@ -36,7 +36,7 @@ struct s3_key_found {
         struct str secret, user; /* live as long as the keys or the arena */
         bool bound;              /* its user's roles or its policy say what it permits; otherwise it owns buckets by name */
         int64_t expires_s;       /* 0: never */
-        json_t *policy;          /* null: none. The caller json_decref()s, also if the key is not found */
+        json_t *doc;             /* null: the key is this node's. The caller json_decref()s, also if the key is not found */
 };
 /* Looks a key up. False also if it has expired, or its user was removed. */
 bool api__s3_keys_find(struct s3_keys *k, struct cluster *c, struct arena *a, struct str access, struct s3_key_found *ret);
@@ -54,6 +54,8 @@ MUST_CHECK struct err *api__s3_keys_write_secret(const struct s3_keys *k, struct
 
 /* See there. */
 MUST_CHECK struct err *api__s3_key_add(struct api_req *r);
+MUST_CHECK struct err *api__s3_key_request(struct api_req *r);
+MUST_CHECK struct err *api__s3_key_disable(struct api_req *r, struct str access, bool disabled);
 MUST_CHECK struct err *api__s3_key_list(struct api_req *r);
 MUST_CHECK struct err *api__s3_key_remove(struct api_req *r, struct str access);
 

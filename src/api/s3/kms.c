@@ -8,15 +8,11 @@
 #include "base/json.h"
 #include "cluster/document.h"
 #include "flow/crypt/data_key.h"
+#include "s3/policy.h"
 
 struct str s3_kms_name(struct str id)
 {
-        if (str_starts(id, STR("arn:aws:kms:"))) {
-                ptrdiff_t at = str_find_str(id, STR(":key/"));
-                id = at >= 0 ? str_skip(id, (size_t)at + 5) : id;
-        }
-        if (str_starts(id, STR("alias/")))
-                id = str_skip(id, 6);
+        id = s3_policy_kms_name(id);
         return id.n > 0 ? id : STR(ENCRYPTION_DEFAULT_NAME);
 }
 

@@ -6,6 +6,8 @@
 #include "api/request/access.h"
 #include "api/request/ask.h"
 #include "api/request/bucket_find.h"
+#include "api/request/effects.h"
+#include "api/request/rate.h"
 #include "api/request/tokens.h"
 #include "api/s3/authorize.h"
 #include "api/s3/find.h"
@@ -58,7 +60,11 @@ static struct err *permit(struct s3_req *q)
         char text[192];
         q->user = r->grant != NULL ? str_of(r->grant->user) : STR_NONE;
         q->auth = S3_AUTH_BEARER;
-        struct err *e = r->internal || !api__tokens_asked(r->api->tokens, r->snap) ? NULL : s3_authorize(q);
+        bool open = r->internal || !api__tokens_asked(r->api->tokens, r->snap);
+        if (open && s3_param(q, S3_P_VERSION_ID).n > 0)
+                effects_note(r, &(struct effect){ action.name, &r->bck, r->object,
+                                                  s3_param(q, S3_P_VERSION_ID), .allowed = true });
+        struct err *e = open ? NULL : s3_authorize(q);
         if (e != NULL && q->fault.code == S3_ACCESS_DENIED) {
                 err_free(e);
                 return err_new(ERR_FORBIDDEN, "user \"" STR_FMT "\" has no permission for %s: %s%s", STR_ARG(q->user),
@@ -71,10 +77,11 @@ static struct err *permit(struct s3_req *q)
 
 struct err *s3_native_begin(struct api_req *r, enum s3_op op, struct s3_req **ret)
 {
-        return s3_native_begin_acl(r, op, STR_NONE, ret);
+        return s3_native_begin_change(r, op, STR_NONE, STR(""), ret);
 }
 
-struct err *s3_native_begin_acl(struct api_req *r, enum s3_op op, struct str canned_acl, struct s3_req **ret)
+struct err *s3_native_begin_change(struct api_req *r, enum s3_op op, struct str canned_acl,
+                                   struct str document, struct s3_req **ret)
 {
         struct s3_req *q = s3_request_new(r);
         if (q == NULL)
@@ -87,7 +94,11 @@ struct err *s3_native_begin_acl(struct api_req *r, enum s3_op op, struct str can
         TRY(api__parse_bucket(r));
         r->itself = s3_is_about_rights(op);
         TRY(api__find_bucket(r));
+        q->whole_body = document.p != NULL ? document : STR("");
         TRY(permit(q));
+        TRY(api__limit_check(r));
+        if (op == S3_OP_GET_OBJECT)
+                TRY(api__rate_check(r));
         TRY(native_error(q, s3_check_cloud(q, api_param(r, "version"))));
         *ret = q;
         return NULL;

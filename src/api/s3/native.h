@@ -10,8 +10,10 @@
 /* Prepares the operation on the request's bucket and on its parameters "object", "version" and "bypass-governance". It finds
  * the bucket, and decides whether the requester may perform the operation. */
 MUST_CHECK struct err *s3_native_begin(struct api_req *r, enum s3_op op, struct s3_req **ret);
-/* The same with a canned ACL (n 0: none), which policies can have conditions on. */
-MUST_CHECK struct err *s3_native_begin_acl(struct api_req *r, enum s3_op op, struct str canned_acl, struct s3_req **ret);
+/* The same with a canned ACL (n 0: none) and S3's document, which policies can have conditions on. */
+MUST_CHECK struct err *s3_native_begin_change(struct api_req *r, enum s3_op op,
+                                              struct str canned_acl, struct str document,
+                                              struct s3_req **ret);
 /* Passes the request on to the node that performs the operation. *ret_done: that node has responded. */
 MUST_CHECK struct err *s3_native_route(struct s3_req *q, bool *ret_done);
 /* Performs it on this node. *ret is the body of S3's response, in the arena; the request has no response yet. After an

@@ -85,9 +85,9 @@ static struct err *change(struct api_req *r, const struct s3_setting *s, enum s3
         char what[64];
         bool done;
         struct str canned_acl = op == S3_OP_PUT_OBJECT_ACL ? json_str(json_object_get(value, "ACL")) : STR_NONE;
-        TRY(s3_native_begin_acl(r, op, canned_acl, &q));
         if (value != NULL)
                 TRY(s3_setting_to_s3(s, value, &document));
+        TRY(s3_native_begin_change(r, op, canned_acl, buf_str(&document), &q));
         if (canned_acl.n > 0 && json_object_size(value) > 1)
                 return err_new(ERR_INVALID, "acl: expecting either \"ACL\" or \"Grants\", but not both");
         TRY(s3_native_route(q, &done));
@@ -126,8 +126,8 @@ static struct err *unset(struct api_req *r)
 }
 
 const struct api_route api_routes_settings[] = {
-        { HTTP_GET, "settings", NULL, NEED_TOKEN, 0, show },
-        { HTTP_PUT, "settings", "set-setting", NEED_TOKEN, 0, set },
-        { HTTP_DELETE, "settings", NULL, NEED_TOKEN, 0, unset },
-        { HTTP_GET, NULL, NULL, NEED_NONE, 0, NULL },
+        { HTTP_GET, "settings", NULL, NEED_TOKEN, 0, show, DOES_CONFIGURE },
+        { HTTP_PUT, "settings", "set-setting", NEED_TOKEN, 0, set, DOES_CONFIGURE },
+        { HTTP_DELETE, "settings", NULL, NEED_TOKEN, 0, unset, DOES_CONFIGURE },
+        { .fn = NULL },
 };

@@ -6,6 +6,7 @@
  *   DELETE /v1/versions/BUCKET?object=NAME&version=ID      deletes it permanently */
 #include "api/objects/objects.h"
 #include "api/request/count.h"
+#include "api/request/effects.h"
 #include "api/request/reply.h"
 #include "api/route.h"
 #include "api/s3/headers.h"
@@ -138,6 +139,9 @@ static struct err *restore(struct api_req *r)
         uint64_t id;
         TRY(check_named(r));
         TRY(s3_native_begin(r, S3_OP_GET_OBJECT, &q));
+        TRY(effects_set_source(
+                r, &(struct effect_source){ r->bck, r->object, api_param(r, "version"),
+                                            EFFECT_TAG_KEYS | EFFECT_SSE_KEYS, r->bck }));
         TRY(s3_native_begin(r, S3_OP_PUT_OBJECT, &q));
         TRY(resolve(r, &id));
         TRY(explain(r, flow_restore_version(r->node, r->bucket, r->object, id), ", or is a delete marker"));
@@ -165,8 +169,8 @@ static struct err *drop(struct api_req *r)
 }
 
 const struct api_route api_routes_versions[] = {
-        { HTTP_GET, "versions", NULL, NEED_TOKEN, 0, get },
-        { HTTP_POST, "versions", NULL, NEED_TOKEN, 0, restore },
-        { HTTP_DELETE, "versions", NULL, NEED_TOKEN, 0, drop },
-        { HTTP_GET, NULL, NULL, NEED_NONE, 0, NULL },
+        { HTTP_GET, "versions", NULL, NEED_TOKEN, 0, get, DOES_READ_VERSIONS },
+        { HTTP_POST, "versions", NULL, NEED_TOKEN, 0, restore, DOES_READ_VERSIONS | DOES_WRITE },
+        { HTTP_DELETE, "versions", NULL, NEED_TOKEN, 0, drop, DOES_DELETE_VERSIONS },
+        { .fn = NULL },
 };

@@ -24,6 +24,7 @@ struct s3_req {
         const struct s3_target_rules *where;
         struct s3_fault fault; /* of s3_refuse() */
         struct str whole_body; /* what s3_read_all() has read, for a handler that runs again; p null: nothing yet */
+        bool read_ahead;       /* whole_body was read for the authorization, and is passed on from there */
         /* the request's body, as it came; its argument is the server's request */
         source_fn *read;
         struct s3_form *form;   /* of a browser; null: none. Freed by s3_form_end() */
@@ -34,6 +35,7 @@ struct s3_req {
         bool for_cloud;         /* signed for the bucket's cloud, which answers it (signed.h) */
         struct str user;        /* who asks; p null: anonymous */
         bool open;              /* there is no key at all: nobody is asked who he is */
+        bool own_buckets;       /* ListBuckets shows only those that the user can use */
         enum s3_auth auth;      /* how the edge was told */
         int64_t signed_s;       /* when that was signed; 0: it does not say */
         char id[20];            /* x-amz-request-id */

@@ -236,7 +236,9 @@ static struct err *call(struct s3_req *q, const struct cluster_member *m, bool *
                 return pass_content(q, c, &peer, &rq);
         struct passed_body body = { .q = q };
         int64_t length = q->body.rules.length;
-        if (length != 0) {
+        if (q->read_ahead) {
+                rq.body = q->whole_body;
+        } else if (length != 0) {
                 rq.body_read = read_body;
                 rq.body_arg = &body;
                 rq.body_length = length;
@@ -316,9 +318,10 @@ static struct err *attempt(void *arg, bool *ret_again)
         if (e == NULL || q->fault.code != S3_OK)
                 return e;
         /* the body must still be whole */
-        *ret_again = q->body.got == 0 ? api__did_nothing(e->code, answered)
-                                      : e->code == ERR_NOT_OWNER && can_send_again(q);
-        if (*ret_again && q->body.got > 0)
+        *ret_again = q->body.got == 0 || q->read_ahead
+                             ? api__did_nothing(e->code, answered)
+                             : e->code == ERR_NOT_OWNER && can_send_again(q);
+        if (*ret_again && q->body.got > 0 && !q->read_ahead)
                 rewind_body(q);
         return e;
 }

@@ -7,6 +7,7 @@
 #include "api/request/reply.h"
 #include "api/request/tokens.h"
 #include "api/s3/sts_xml.h"
+#include "api/users/external.h"
 #include "api/users/sessions.h"
 #include "auth/token.h"
 #include "base/digest.h"
@@ -14,7 +15,6 @@
 
 #define FORM_MAX ((size_t)64 * 1024)
 #define LIFE_S 3600
-#define LIFE_MOST_S (12 * 3600)
 #define SESSION_NAME_MAX 64
 
 /* ---- the request ---- */
@@ -43,9 +43,9 @@ static struct str role_name(struct str arn)
 
 static struct err *read_life(struct s3_req *q, struct str text, int64_t *ret)
 {
-        if (str_i64(text, ret) && *ret >= SESSION_LEAST_S && *ret <= LIFE_MOST_S)
+        if (str_i64(text, ret) && *ret >= SESSION_LEAST_S && *ret <= SESSION_MOST_S)
                 return NULL;
-        return s3_refuse(q, S3_INVALID_ARGUMENT, "DurationSeconds must be %d to %d", SESSION_LEAST_S, LIFE_MOST_S);
+        return s3_refuse(q, S3_INVALID_ARGUMENT, "DurationSeconds must be %d to %d", SESSION_LEAST_S, SESSION_MOST_S);
 }
 
 /* Earlier releases accepted any name. One that cannot be part of an ARN is replaced by the user's. */
@@ -142,33 +142,52 @@ static struct err *describe_user(struct s3_req *q, const struct s3_sts *ask, jso
         return ask->role.p != NULL ? assume(q, ask->role, user, users_is_admin(user), description) : NULL;
 }
 
-/* A token of somebody who is no user here: it has the roles of its groups, and maybe rights in its own claims. */
-static struct err *describe_stranger(struct s3_req *q, const struct s3_sts *ask, const json_t *claims, json_t *description, bool *ret_own)
+/* For somebody who is no user here. The description has the roles of their groups, and maybe rights from their token. */
+static struct err *choose_role(struct s3_req *q, const struct s3_sts *ask, json_t *description,
+                               bool *ret_own)
 {
-        static const char *const rights[] = { "admin", "clusters", "buckets" };
-        AUTO_JSON json_t *roles = NULL, *named = NULL, *holder = NULL;
-        bool admin = json_is_true(json_object_get(claims, "admin"));
-        TRY(users_roles_of_groups(q->r->node->cluster, claims, &roles));
-        json_object_set(description, AUTH_CLAIM_ROLES, roles);
-        json_object_set(description, AUTH_CLAIM_POLICIES, json_object_get(claims, AUTH_CLAIM_POLICIES));
-        *ret_own = admin || json_array_size(json_object_get(claims, "clusters")) + json_array_size(json_object_get(claims, "buckets")) > 0;
-        if (ask->role.p != NULL)
-                TRY(users_role(q->r->node->cluster, ask->role, &named));
+        AUTO_JSON json_t *named = NULL,
+                         *holder = json_pack("{s:O}", "roles",
+                                             json_object_get(description, AUTH_CLAIM_ROLES));
+        bool admin = json_is_true(json_object_get(description, "admin"));
+        *ret_own =
+                admin || json_array_size(json_object_get(description, "clusters")) +
+                                         json_array_size(json_object_get(description, "buckets")) >
+                                 0;
+        if (ask->role.p == NULL)
+                return NULL;
+        TRY(users_role(q->r->node->cluster, ask->role, &named));
         /* SDKs insist on a RoleArn. If it names no role, a token with rights of its own keeps what it has. */
-        if (ask->role.p != NULL && (named != NULL || !*ret_own)) {
-                holder = json_pack("{s:O}", "roles", roles);
-                *ret_own = !users_has_role(holder, ask->role);
-                return assume(q, ask->role, holder, admin, description);
-        }
+        if (named == NULL && *ret_own)
+                return NULL;
+        *ret_own = admin && !users_has_role(holder, ask->role);
+        return assume(q, ask->role, holder, admin || users_is_admin(holder), description);
+}
+
+static struct err *describe_external(struct s3_req *q, const struct s3_sts *ask,
+                                     json_t *description, bool *ret_own)
+{
+        if (json_object_update_new(description, json_deep_copy(q->r->grant->external)) != 0)
+                return err_static(ERR_NO_MEMORY);
+        TRY(credentials_add_old_roles(q->r->node->cluster, description));
+        return choose_role(q, ask, description, ret_own);
+}
+
+static struct err *describe_self_signed(struct s3_req *q, const struct s3_sts *ask,
+                                        const json_t *claims, json_t *description, bool *ret_own)
+{
+        static const char *const rights[] = { "admin", "clusters", "buckets", AUTH_CLAIM_POLICIES };
+        json_t *roles;
+        TRY(external_roles_of_groups(q->r->node->cluster, claims, &roles));
+        json_object_set_new(description, AUTH_CLAIM_ROLES, roles);
         for (size_t i = 0; i < ARRAY_LEN(rights); i++)
                 json_object_set(description, rights[i], json_object_get(claims, rights[i]));
-        return NULL;
+        return choose_role(q, ask, description, ret_own);
 }
 
 /* Rights that the token itself carries end with it: then *expires_s is lowered. */
 static struct err *describe_token(struct s3_req *q, const struct s3_sts *ask, json_t *description, int64_t *expires_s)
 {
-        AUTO_JSON json_t *key = NULL;
         struct auth_grant *g;
         struct auth_parts p;
         char text[200];
@@ -181,20 +200,25 @@ static struct err *describe_token(struct s3_req *q, const struct s3_sts *ask, js
                 return s3_refuse(q, S3_ACCESS_DENIED, "%s", text);
         }
         TRY(e);
-        int64_t token_expires_s = g->expires_s;
-        bool narrowed = g->limit != NULL;
+        q->r->grant = g;
         q->user = str_arena(q->r->arena, str_of(g->user));
-        auth_grant_unref(g);
-        if (narrowed)
+        if (json_object_set_new(description, CLAIM_TOKEN,
+                                json_string(api__token_keys_doc(q->r->arena, ask->web_token).p)) !=
+            0)
+                return err_static(ERR_NO_MEMORY);
+        if (g->limit != NULL)
                 return s3_refuse(q, S3_ACCESS_DENIED, "A token that is narrowed by a policy cannot get temporary keys");
         if (!auth_token_parse(q->r->arena, ask->web_token, &p))
                 return err_static(ERR_NO_MEMORY);
-        e = users_get(q->r->node->cluster, USERS_KEY, json_str(json_object_get(p.head, "kid")), &key);
-        if (e == NULL)
-                e = key != NULL ? describe_user(q, ask, description) : describe_stranger(q, ask, p.claims, description, &own);
+        if (g->is_user)
+                e = describe_user(q, ask, description);
+        else if (g->external != NULL)
+                e = describe_external(q, ask, description, &own);
+        else
+                e = describe_self_signed(q, ask, p.claims, description, &own);
         auth_parts_fini(&p);
         if (own)
-                *expires_s = MIN(*expires_s, token_expires_s);
+                *expires_s = MIN(*expires_s, g->expires_s);
         return e;
 }
 
@@ -284,7 +308,13 @@ struct err *s3_sts_answer(struct s3_req *q, const struct s3_sts *ask)
                 return s3_refuse(q, S3_ACCESS_DENIED, "Temporary keys require a user's permanent access key that has no policy of its own");
         if (ask->until_s != 0)
                 expires_s = MIN(expires_s, ask->until_s);
-        TRY(ask->web ? describe_token(q, ask, description, &expires_s) : describe_user(q, ask, description));
+        bool unused;
+        if (ask->web)
+                TRY(describe_token(q, ask, description, &expires_s));
+        else if (q->r->grant->external != NULL)
+                TRY(describe_external(q, ask, description, &unused));
+        else
+                TRY(describe_user(q, ask, description));
         json_object_set_new(description, "sub", json_stringn(q->user.p, q->user.n));
         if (!ask->web)
                 TRY(credentials_bind_key(q->r->node->cluster, description, q->r->key));

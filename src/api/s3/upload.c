@@ -106,7 +106,7 @@ static struct err *about_upload(struct s3_req *q, struct str *ret_by)
         *ret_by = store_custom_get(custom, STR(S3_PAIR_BY));
         if (q->passed_on && ret_by->n > 0)
                 http_resp_header(q->r->rs, S3_UPLOAD_BY, *ret_by);
-        return NULL;
+        return q->passed_on ? s3_upload_tell(q, custom) : NULL;
 }
 
 /* Ends the part whatever the outcome. */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "api/users/credentials.h"
+#include "api/users/external.h"
 #include "base/log.h"
 #include "os/clock.h"
 #include "os/thread.h"
@@ -94,7 +95,7 @@ static struct err *claims_of(struct cluster *c, const struct tls_client *who, js
                 credentials_bind(claims, user);
         for (unsigned i = 0; i < TLS_GROUPS_MAX && who->groups[i][0] != '\0'; i++)
                 json_array_append_new(json_object_get(claims, "groups"), json_string(who->groups[i]));
-        TRY(users_roles_of_groups(c, claims, &roles));
+        TRY(external_roles_of_groups(c, claims, &roles));
         json_object_del(claims, "groups");
         json_object_set(claims, AUTH_CLAIM_ROLES, roles);
         TRY(credentials_add_rights(c, claims, TOKEN_RIGHTS_MAX));

@@ -1,7 +1,12 @@
 /* api/users/credentials.c: see credentials.h. */
 #include "api/users/credentials.h"
 
+#include "api/users/external.h"
+#include "api/users/s3_keys.h"
+#include "auth/token.h"
 #include "base/digest.h"
+#include "cluster/document.h"
+#include "os/clock.h"
 
 #define FOREVER_S (INT64_MAX / 4)
 #define STAMP_BYTES 12
@@ -33,7 +38,7 @@ struct err *credentials_bind_key(struct cluster *c, json_t *description, struct 
         return json_object_set_new(description, CLAIM_PARENT, parent) == 0 ? NULL : err_static(ERR_NO_MEMORY);
 }
 
-static struct err *check_parent(struct cluster *c, const json_t *description)
+static struct err *check_parent(struct cluster *c, const json_t *description, int64_t *expires_s)
 {
         AUTO_JSON json_t *key = NULL;
         const json_t *parent = json_object_get(description, CLAIM_PARENT);
@@ -41,14 +46,50 @@ static struct err *check_parent(struct cluster *c, const json_t *description)
                 return NULL;
         struct str access = json_str(json_array_get(parent, 0));
         TRY(users_get(c, USERS_S3KEY, access, &key));
-        if (key != NULL && json_integer_value(json_object_get(key, "created")) == json_integer_value(json_array_get(parent, 1)))
+        if (users_key_unusable(key))
+                return err_new(ERR_UNAUTHORIZED,
+                               "the access key " STR_FMT " has expired or is disabled",
+                               STR_ARG(access));
+        if (json_object_get(key, "expires") !=
+            NULL) /* the leeway is for the clocks of other issuers */
+                *expires_s = json_integer_value(json_object_get(key, "expires")) / NS_PER_SEC -
+                             AUTH_LEEWAY_S;
+        if (key != NULL && json_integer_value(json_object_get(key, "created")) ==
+                                   json_integer_value(json_array_get(parent, 1)))
                 return NULL;
         return err_new(ERR_UNAUTHORIZED, "the access key " STR_FMT " was deleted", STR_ARG(access));
 }
 
-json_t *credentials_of_key(struct str user, const json_t *policy)
+static struct err *check_token(struct cluster *c, const json_t *description)
 {
-        return json_pack("{s:s%, s:b, s:b, s:O*}", "sub", user.p, user.n, CLAIM_USER, 1, AUTH_CLAIM_KEY, 1, AUTH_CLAIM_LIMIT, policy);
+        AUTO_ARENA struct arena a;
+        struct str key = json_str(json_object_get(description, CLAIM_TOKEN)), body = STR_NONE;
+        arena_init(&a, 0, 0);
+        if (key.n > 0)
+                TRY(cluster_doc_get(c, key, &a, &body));
+        return body.p == NULL
+                       ? NULL
+                       : err_new(ERR_UNAUTHORIZED, "the token that it came from has been revoked");
+}
+
+json_t *credentials_of_key(struct str user, const json_t *key)
+{
+        json_t *external = json_object_get(key, "external"),
+               *policy = json_object_get(key, "policy");
+        if (external == NULL)
+                return json_pack("{s:s%, s:b, s:b, s:O*}", "sub", user.p, user.n, CLAIM_USER, 1,
+                                 AUTH_CLAIM_KEY, 1, AUTH_CLAIM_LIMIT, policy);
+        AUTO_JSON json_t *description =
+                json_pack("{s:b, s:O*}", AUTH_CLAIM_KEY, 1, AUTH_CLAIM_LIMIT, policy);
+        return json_object_update(description, external) == 0 ? json_incref(description) : NULL;
+}
+
+struct err *credentials_check_enabled(struct cluster *c, struct str name)
+{
+        bool disabled;
+        TRY(users_has(c, USERS_DISABLED, name, &disabled));
+        return disabled ? err_new(ERR_UNAUTHORIZED, "user " STR_FMT " is disabled", STR_ARG(name))
+                        : NULL;
 }
 
 static struct err *ended(void)
@@ -62,7 +103,7 @@ struct err *credentials_check_unbound(struct cluster *c, const json_t *descripti
         TRY(users_get(c, USERS_USER, json_str(json_object_get(description, "sub")), &user));
         if (user == NULL || issued_s < json_integer_value(json_object_get(user, "since")))
                 return ended();
-        return NULL;
+        return credentials_check_enabled(c, json_str(json_object_get(description, "sub")));
 }
 
 /* *ret null: the description names no user, or is that of a key which has only its policy. */
@@ -121,11 +162,15 @@ static struct err *expand(struct cluster *c, const json_t *description, json_t *
         AUTO_JSON json_t *user = NULL, *roles = json_array();
         json_t *only = json_object_get(description, AUTH_CLAIM_ROLE);
         TRY(find_user(c, description, &user));
-        TRY(check_parent(c, description));
-        if (only != NULL && user != NULL && !users_has_role(user, json_str(only)) && !users_is_admin(user))
-                return err_new(ERR_UNAUTHORIZED, "the user no longer has the role " STR_FMT, STR_ARG(json_str(only)));
+        TRY(check_token(c, description));
+        bool external = json_object_get(description, AUTH_CLAIM_JWT) != NULL;
+        if (user != NULL || external)
+                TRY(credentials_check_enabled(c, json_str(json_object_get(description, "sub"))));
         json_array_extend(roles, json_object_get(user, "roles"));
-        json_array_extend(roles, json_object_get(description, AUTH_CLAIM_ROLES));
+        if (external)
+                TRY(external_add_roles(c, description, roles));
+        else
+                json_array_extend(roles, json_object_get(description, AUTH_CLAIM_ROLES));
         if (user != NULL)
                 users_add_policy(claims, "user", json_str(json_object_get(description, "sub")), json_object_get(user, "policy"));
         else if (json_object_get(description, CLAIM_USER) != NULL)
@@ -134,7 +179,14 @@ static struct err *expand(struct cluster *c, const json_t *description, json_t *
                 for (size_t i = 0; i < ARRAY_LEN(own); i++)
                         copy_claim(claims, description, own[i]);
         TRY(users_add_roles(c, roles, claims));
-        return only != NULL ? reduce_to_role(c, only, claims) : NULL;
+        if (only == NULL)
+                return NULL;
+        AUTO_JSON json_t *holder = json_pack("{s:O}", "roles", roles);
+        if ((user != NULL || external) && !users_has_role(holder, json_str(only)) &&
+            !json_is_true(json_object_get(claims, "admin")))
+                return err_new(ERR_UNAUTHORIZED, "the user no longer has the role " STR_FMT,
+                               STR_ARG(json_str(only)));
+        return reduce_to_role(c, only, claims);
 }
 
 struct err *credentials_add_rights(struct cluster *c, json_t *description, size_t max)
@@ -152,9 +204,20 @@ struct err *credentials_add_rights(struct cluster *c, json_t *description, size_
         return json_object_update(description, claims) == 0 ? NULL : err_static(ERR_NO_MEMORY);
 }
 
-struct err *credentials_grant(struct cluster *c, const json_t *description, struct auth_grant **ret)
+struct err *credentials_add_old_roles(struct cluster *c, json_t *description)
+{
+        AUTO_JSON json_t *roles = json_array();
+        TRY(external_add_roles(c, description, roles));
+        return json_object_set(description, AUTH_CLAIM_ROLES, roles) == 0
+                       ? NULL
+                       : err_static(ERR_NO_MEMORY);
+}
+
+static struct err *make_grant(struct cluster *c, const json_t *description, struct auth_grant **ret)
 {
         AUTO_JSON json_t *claims = json_object();
+        int64_t expires_s = FOREVER_S;
+        TRY(check_parent(c, description, &expires_s));
         TRY(expand(c, description, claims));
         copy_claim(claims, description, "sub");
         copy_claim(claims, description, AUTH_CLAIM_LIMIT);
@@ -163,6 +226,37 @@ struct err *credentials_grant(struct cluster *c, const json_t *description, stru
         if (*ret == NULL)
                 return err_new(ERR_UNAUTHORIZED, "the roles of " STR_FMT " are invalid, or name more than %d buckets",
                                STR_ARG(json_str(json_object_get(description, "sub"))), AUTH_RULES_MAX);
-        (*ret)->expires_s = FOREVER_S;
+        (*ret)->expires_s = expires_s;
         return NULL;
+}
+
+/* A bucket rule of another role may give less than the assumed role, and keeps applying. */
+static struct err *set_ceiling(struct cluster *c, const json_t *description, struct auth_grant *g)
+{
+        AUTO_JSON json_t *full = json_deep_copy(description);
+        json_object_del(full, AUTH_CLAIM_ROLE);
+        json_object_del(full, AUTH_CLAIM_LIMIT);
+        return make_grant(c, full, &g->ceiling);
+}
+
+struct err *credentials_grant(struct cluster *c, const json_t *description, struct auth_grant **ret)
+{
+        struct auth_grant *g = NULL;
+        struct err *e = NULL;
+        TRY(make_grant(c, description, &g));
+        if (json_object_get(description, CLAIM_USER) != NULL)
+                e = users_has(c, USERS_USER, str_of(g->user), &g->is_user);
+        else if (json_object_get(description, AUTH_CLAIM_JWT) != NULL &&
+                 (g->external = json_deep_copy(description)) == NULL)
+                e = err_static(ERR_NO_MEMORY);
+        if (e == NULL && json_object_get(description, AUTH_CLAIM_ROLE) != NULL) {
+                e = set_ceiling(c, description, g->whole != NULL ? g->whole : g);
+                const struct auth_grant *ceiling = (g->whole != NULL ? g->whole : g)->ceiling;
+                g->size += ceiling != NULL ? ceiling->size : 0;
+        }
+        if (e != NULL)
+                auth_grant_unref(g);
+        else
+                *ret = g;
+        return e;
 }

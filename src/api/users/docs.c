@@ -7,8 +7,8 @@
  * number. */
 static const char *const prefixes[USERS_KINDS] = {
         [USERS_USER] = "authn/user:",       [USERS_ROLE] = "authn/role:",   [USERS_CLUSTER] = "authn/cluster:",
-        [USERS_KEY] = "authn/token-key:", [USERS_S3KEY] = "authn/s3key:",   [USERS_OPTIONS] = "authn/options:",
-        [USERS_REMOVED] = "authn/removed:",
+        [USERS_KEY] = "authn/token-key:", [USERS_S3KEY] = USERS_S3KEY_DOC,   [USERS_OPTIONS] = "authn/options:",
+        [USERS_REMOVED] = "authn/removed:", [USERS_ISSUER] = "authn/issuer:", [USERS_DISABLED] = "authn/disabled:",
 };
 
 static struct str key_of(struct arena *a, enum users_kind kind, struct str name)
@@ -33,6 +33,15 @@ struct err *users_get(struct cluster *c, enum users_kind kind, struct str name, 
                 return err_static(ERR_NO_MEMORY);
         TRY(cluster_doc_get(c, key, &a, &body));
         return body.p != NULL ? json_parse(body, SIZE_MAX, ret) : NULL;
+}
+
+struct err *users_has(struct cluster *c, enum users_kind kind, struct str name, bool *ret)
+{
+        AUTO_JSON json_t *doc = NULL;
+        *ret = false;
+        TRY(users_get(c, kind, name, &doc));
+        *ret = doc != NULL;
+        return NULL;
 }
 
 struct all {

@@ -6,6 +6,8 @@
 #include "base/json.h"
 #include "cluster/control.h"
 
+#define USERS_S3KEY_DOC "authn/s3key:"
+
 enum users_kind {
         USERS_USER,    /* {password, since, roles: [NAME…], policy} */
         USERS_ROLE,    /* {desc, groups, policy, clusters, buckets}: auth/role.h */
@@ -14,11 +16,16 @@ enum users_kind {
         USERS_S3KEY,   /* as "s3key/" (s3/keys.h), of a user that is here, or with a policy */
         USERS_OPTIONS, /* "all": {expiration_time} */
         USERS_REMOVED, /* {keys: [ACCESS KEY…]}: a removed user had these keys in a file of --s3-keys */
+        USERS_ISSUER,   /* external.h */
+        USERS_DISABLED, /* {}: the user of this name, of the cluster or of an issuer, is disabled */
         USERS_KINDS,
 };
 
 /* The document of this name; *ret null: there is none. The caller json_decref()s. */
 MUST_CHECK struct err *users_get(struct cluster *c, enum users_kind kind, struct str name, json_t **ret);
+/* Whether there is a document of this name. */
+MUST_CHECK struct err *users_has(struct cluster *c, enum users_kind kind, struct str name,
+                                 bool *ret);
 /* All of a kind, {NAME: DOCUMENT}, in order. The caller json_decref()s. */
 MUST_CHECK struct err *users_all(struct cluster *c, enum users_kind kind, json_t **ret);
 /* Makes or replaces a document; doc null: removes it. */

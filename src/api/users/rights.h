@@ -22,11 +22,6 @@ MUST_CHECK struct err *users_add_roles(struct cluster *c, const json_t *names, j
 void users_add_policy(json_t *claims, const char *kind, struct str name, json_t *policy);
 /* Adds "aud": the clusters that the claims give rights in. */
 MUST_CHECK struct err *users_add_audience(struct cluster *c, json_t *claims);
-/* The names of the roles that have one of the groups in claims of another issuer: "groups", "roles", "cognito:groups", and
- * for a Kubernetes service account its subject and the groups that Kubernetes gives it. The caller json_decref()s. */
-MUST_CHECK struct err *users_roles_of_groups(struct cluster *c, const json_t *claims, json_t **ret);
-/* Adds those roles to the claims. */
-MUST_CHECK struct err *users_add_groups(struct cluster *c, json_t *claims);
 /* The UUID of a cluster that is named by it or by its alias; borrowed from clusters (users_all()),
  * or `name` itself. */
 const char *users_cluster_id(const json_t *clusters, const char *name);

@@ -9,7 +9,6 @@
 #include "os/clock.h"
 
 #define PLAIN "s3key/"       /* s3/keys.h */
-#define BOUND "authn/s3key:" /* USERS_S3KEY of docs.c */
 
 struct taking {
         struct cluster *c;
@@ -64,7 +63,7 @@ static struct err *drop(void *arg, struct str key, struct str body)
 struct err *users_drop_s3_keys(struct cluster *c, struct str name)
 {
         struct taking t = { c, name };
-        return cluster_doc_each(c, STR(BOUND), drop, &t);
+        return cluster_doc_each(c, STR(USERS_S3KEY_DOC), drop, &t);
 }
 
 /* ---- using a key ---- */
@@ -87,10 +86,11 @@ struct err *users_key_secret(struct master_keys *seal, const json_t *doc, struct
         return e;
 }
 
-bool users_key_expired(const json_t *doc)
+bool users_key_unusable(const json_t *doc)
 {
         json_int_t expires = json_integer_value(json_object_get(doc, "expires"));
-        return expires != 0 && clock_wall_ns() >= expires;
+        return (expires != 0 && clock_wall_ns() >= expires) ||
+               json_object_get(doc, "disabled") != NULL;
 }
 
 struct err *users_key_grant(struct cluster *c, struct master_keys *seal, struct str pair, struct auth_grant **ret)
@@ -104,9 +104,9 @@ struct err *users_key_grant(struct cluster *c, struct master_keys *seal, struct 
                 TRY(users_key_secret(seal, doc, access, &a, &secret));
         if (secret.n == 0 || secret.n != given.n || !hash_equal_ct(secret.p, given.p, given.n))
                 return err_new(ERR_UNAUTHORIZED, "ACCESS-KEY:SECRET is wrong, or the key has neither a user nor a policy");
-        if (users_key_expired(doc))
-                return err_new(ERR_UNAUTHORIZED, "the access key has expired");
-        description = credentials_of_key(json_str(json_object_get(doc, "user")), json_object_get(doc, "policy"));
+        if (users_key_unusable(doc))
+                return err_new(ERR_UNAUTHORIZED, "the access key has expired or is disabled");
+        description = credentials_of_key(json_str(json_object_get(doc, "user")), doc);
         TRY(credentials_grant(c, description, ret));
         if (json_object_get(doc, "expires") != NULL) /* the leeway is for the clocks of other issuers */
                 (*ret)->expires_s = json_integer_value(json_object_get(doc, "expires")) / NS_PER_SEC - AUTH_LEEWAY_S;

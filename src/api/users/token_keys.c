@@ -154,6 +154,7 @@ static struct err *bring_up_to_date(struct cluster *c, const json_t *claims, str
         if (json_object_get(claims, CLAIM_USER) == NULL && json_object_get(claims, AUTH_CLAIM_ROLES) == NULL) {
                 bool service = strcmp((*grant)->user, TOKEN_SERVICE_USER) == 0 && expires_s - issued_s <= TOKEN_SERVICE_LIFE_S;
                 bool login = json_object_get(claims, "iss") != NULL && !service;
+                (*grant)->is_user = login;
                 return login ? credentials_check_unbound(c, claims, issued_s) : NULL;
         }
         TRY(credentials_grant(c, claims, &now));
@@ -183,9 +184,10 @@ static enum auth_fault check_parts(struct token_keys *k, struct cluster *c, cons
                 *ret = g;
                 return AUTH_OK;
         }
+        AUTO_ERR struct err *disabled = credentials_check_enabled(c, str_of(g->user));
         auth_grant_unref(g);
         log_err(err_code(e) == ERR_UNAUTHORIZED ? LOG_DEBUG : LOG_WARN, LOG_FOLDER, e, "a token");
-        return AUTH_ENDED;
+        return disabled != NULL ? AUTH_DISABLED : AUTH_ENDED;
 }
 
 enum auth_fault token_keys_check(struct token_keys *k, struct cluster *c, struct str token, int64_t now_s,

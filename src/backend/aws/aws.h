@@ -19,6 +19,7 @@ struct profile {
         struct str credential_source, process;
         struct str sso_session, sso_start_url, sso_region, sso_account, sso_role;
         struct str services, s3_endpoint;     /* the name of a "services" section, and its S3 endpoint */
+        struct str sts_endpoint;
         struct str mfa_serial, login_session; /* not supported */
         struct str problem;                   /* why the node's own profile cannot be used */
         struct str container_url; /* or this gives keys to whoever runs here, */

@@ -19,6 +19,8 @@ static void follow_sections(struct profiles *all)
                 struct profile *p = &all->list[i];
                 const struct profile *services = p->services.n > 0 ? profiles_find_section(all, STR("services "), p->services) : NULL;
                 const struct profile *session = p->sso_session.n > 0 ? profiles_find_section(all, STR("sso-session "), p->sso_session) : NULL;
+                p->sts_endpoint = backend__first(
+                        services != NULL ? services->sts_endpoint : STR_NONE, p->endpoint);
                 if (services != NULL)
                         p->endpoint = backend__first(services->s3_endpoint, p->endpoint);
                 else if (p->services.n > 0)

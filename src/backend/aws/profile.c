@@ -22,6 +22,7 @@ static const struct {
         { "", "endpoint_url", offsetof(struct profile, endpoint) },
         { "", "services", offsetof(struct profile, services) },
         { "s3", "endpoint_url", offsetof(struct profile, s3_endpoint) },
+        { "sts", "endpoint_url", offsetof(struct profile, sts_endpoint) },
         { "", "role_arn", offsetof(struct profile, role) },
         { "", "role_session_name", offsetof(struct profile, session_name) },
         { "", "external_id", offsetof(struct profile, external_id) },

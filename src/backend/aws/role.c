@@ -150,12 +150,25 @@ static struct err *read_keys(struct aws_fetch *q, struct str text, struct buf *r
                          xml_child_text(keys, "SessionToken"), xml_child_text(keys, "Expiration"), ret_text, ret_seconds);
 }
 
+/* Credentials for another store must not go to AWS. Empty: the store is AWS, whose S3 endpoints do not serve STS. */
+static struct str sts_endpoint(const struct aws_fetch *q)
+{
+        const struct profile *source = profiles_find(&q->id->files, q->who->source);
+        struct str url = backend__first(q->who->sts_endpoint,
+                                        source != NULL ? source->sts_endpoint : STR_NONE);
+        url = backend__first(url, q->be->o.any_service);
+        bool aws_s3 = str_glob(STR("*://s3*.amazonaws.com*"), url) ||
+                      str_glob(STR("*.s3*.amazonaws.com*"), url);
+        return backend__first(q->be->o.sts, aws_s3 ? STR_NONE : url);
+}
+
 struct err *aws_role_keys(struct aws_fetch *q, const struct profile *by, struct buf *ret_text, int64_t *ret_seconds)
 {
         const struct profile *p = q->who;
         AUTO_BUF struct buf form = BUF_INIT, head = BUF_INIT, file = BUF_INIT, text = BUF_INIT;
-        struct str region = backend__first(p->region, backend__first(q->id->own.region, STR("us-east-1")));
-        struct str url = q->be->o.sts;
+        struct str region =
+                backend__first(p->region, backend__first(q->id->own.region, STR("us-east-1")));
+        struct str url = sts_endpoint(q);
         struct http_client_request rq = { .method = "POST" };
         if (url.n == 0)
                 url = str_printf(&q->arena, "https://sts." STR_FMT ".%s/", STR_ARG(region), aws_domain(region));

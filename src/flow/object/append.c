@@ -14,6 +14,7 @@
 #include "flow/object/parts_crypt.h"
 #include "flow/object/parts_reader.h"
 #include "flow/object/retention.h"
+#include "flow/object/upload_quota.h"
 #include "flow/object/way.h"
 #include "flow/object/write.h"
 #include "flow/own/limits.h"
@@ -190,6 +191,8 @@ struct err *flow_append_begin(struct node *n, const struct bucket *b, struct str
 {
         struct flow_append a = { .fast = b->props.fast };
         struct err *e = begin(n, b, name, handle, &a);
+        a.piece.counted.node = n;
+        a.piece.counted.bid = b->bid;
         if (e != NULL)
                 flow_append_abort(&a);
         else
@@ -210,6 +213,8 @@ struct err *flow_append_end(struct flow_append *a)
                 return err_code(e) == ERR_UPLOAD_NOT_FOUND ? err_recode(e, ERR_NOT_FOUND, "the append was flushed meanwhile") : e;
         }
         struct err *e = a->piece.sealer != NULL ? flow__append_encrypt_end(a) : NULL;
+        if (e == NULL)
+                e = flow__upload_count(&a->piece, a->size);
         if (e != NULL) {
                 flow_append_abort(a);
                 return e;

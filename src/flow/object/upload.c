@@ -8,6 +8,7 @@
 
 #include "flow/crypt/plaintext.h"
 #include "flow/object/parts_crypt.h"
+#include "flow/object/upload_quota.h"
 #include "flow/own/begin.h"
 #include "flow/own/limits.h"
 #include "meta/placement.h"
@@ -146,6 +147,8 @@ struct err *flow_upload_part_begin(struct node *n, const struct bucket *b, struc
                 TRY(flow__room_check(n, b, name, (uint64_t)size_hint));
         TRY(u.replicated ? flow__upload_part_new(&u.record, part, size_hint, &p)
                          : store_upload_part_begin(n->store, &u.key, u.id, part, size_hint, &p.put));
+        p.counted.node = n;
+        p.counted.bid = b->bid;
         struct err *e = flow__part_encrypt(&p, data_key);
         if (e != NULL)
                 flow_part_abort(&p);
@@ -163,6 +166,8 @@ struct err *flow_part_write(void *part, const void *data, size_t len)
 struct err *flow_part_commit(struct flow_part *p, enum cksum_type type, struct str cksum)
 {
         struct err *e = p->sealer != NULL ? s3_sealer_end(p->sealer) : NULL;
+        if (e == NULL)
+                e = flow__upload_count(p, store_put_size(p->put));
         if (e != NULL) {
                 flow_part_abort(p);
                 return e;

@@ -280,6 +280,7 @@ struct listing {
         struct arena *arena;
         struct buf about, rows; /* arrays */
         bool owned, failed;
+        uint64_t bytes;
 };
 
 static void listing_fini(struct listing *l)
@@ -350,6 +351,54 @@ struct err *flow__upload_list_parts(const struct upload_record *u, unsigned afte
         TRY(list(u->node, &l, o, visit_part));
         *ret = (struct upload_parts){ keep_array(&l, &l.about), keep_array(&l, &l.rows), (unsigned)(l.rows.n / sizeof(*ret->rows)) };
         return l.failed ? err_static(ERR_NO_MEMORY) : NULL;
+}
+
+static void visit_owned(void *arg, const struct flow_list_entry *e)
+{
+        struct listing *l = arg;
+        if (e->name.n == UPLOAD_KEY_SIZE &&
+            snapshot_owns(l->snap, snapshot_digest(l->uploads, e->name)))
+                buf_adds(&l->about, e->name);
+}
+
+static void visit_size(void *arg, const struct flow_list_entry *e)
+{
+        struct listing *l = arg;
+        l->bytes += e->meta->size;
+}
+
+/* It goes by the records, because the parts of a finished upload are deleted later. */
+static struct err *add_owned(struct node *n, struct listing *l, uint64_t bid, enum upload_kind kind)
+{
+        char prefix[UPLOAD_KEY_TARGET_AT + 1];
+        snprintf(prefix, sizeof(prefix), UPLOAD_KEY_MAGIC "%c/%016lx/", kind, (unsigned long)bid);
+        buf_clear(&l->about);
+        TRY(list(n, l, (struct flow_list_options){ .prefix = str_of(prefix), .local = true },
+                 visit_owned));
+        TRY(buf_err(&l->about));
+        for (size_t at = 0; at < l->about.n; at += UPLOAD_KEY_SIZE) {
+                char *parts = l->about.p + at;
+                parts[UPLOAD_KEY_KIND_AT] = (char)(kind - 'a' + 'A');
+                TRY(list(n, l,
+                         (struct flow_list_options){ .prefix = { parts, UPLOAD_KEY_SIZE },
+                                                     .local = true },
+                         visit_size));
+        }
+        return NULL;
+}
+
+struct err *flow__uploads_add_owned(struct node *n, uint64_t bid, uint64_t *sum)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        AUTO_ARENA struct arena a;
+        AUTO_LISTING struct listing l = { .snap = s, .arena = &a };
+        arena_init(&a, 1024, 0);
+        for (size_t at = 0; (l.uploads = flow_next_uploads_bucket(s, &at)) != NULL;) {
+                TRY(add_owned(n, &l, bid, UPLOAD_MULTIPART));
+                TRY(add_owned(n, &l, bid, UPLOAD_APPEND));
+        }
+        *sum += l.bytes;
+        return NULL;
 }
 
 static void visit_upload(void *arg, const struct flow_list_entry *e)

@@ -63,6 +63,9 @@ MUST_CHECK struct err *flow__upload_list_parts(const struct upload_record *u, un
 MUST_CHECK struct err *flow__uploads_list(struct node *n, const struct bucket *b, bool owned, struct arena *a,
                                           struct upload_info **ret, unsigned *ret_n);
 
+/* Adds the bytes of a bucket's parts and pieces that this target owns to *sum. */
+MUST_CHECK struct err *flow__uploads_add_owned(struct node *n, uint64_t bid, uint64_t *sum);
+
 extern const struct rpc_route flow__upload_routes[];
 
 #endif

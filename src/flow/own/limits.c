@@ -319,6 +319,13 @@ static struct limit *limit_of_bucket(struct flow_limits *l, uint64_t bid)
         return flow__limit_find(l, str_of(of));
 }
 
+bool flow_has_rate_limits(struct node *n, const struct snapshot *s)
+{
+        struct flow_limits *l = n->work != NULL ? n->work->limits : NULL;
+        return l != NULL &&
+               (atomic_load(&l->seq) < s->seq || (atomic_load(&l->kinds) & LIMITED_RATE) != 0);
+}
+
 bool flow_is_limited(struct node *n, const struct snapshot *s, uint64_t bid, struct str user, unsigned kinds)
 {
         struct flow_limits *l = n->work != NULL ? n->work->limits : NULL;

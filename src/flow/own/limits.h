@@ -35,6 +35,8 @@ enum flow_limited { LIMITED_SPACE = 1, LIMITED_RATE = 2 };
 /* Whether a request about this bucket by this user may meet a limit of these kinds, or that is not known at once. Loops may
  * call it: two loads where nothing is laid down. */
 bool flow_is_limited(struct node *n, const struct snapshot *s, uint64_t bid, struct str user, unsigned kinds);
+/* Whether any bucket or user may have a limit of its rate. */
+bool flow_has_rate_limits(struct node *n, const struct snapshot *s);
 /* The rates of a bucket, and of a user; zero: no limit. Workers. */
 MUST_CHECK struct err *flow_rates_of(struct node *n, uint64_t bid, struct str user, struct flow_limit *ret_bucket,
                                      struct flow_limit *ret_user);
@@ -54,6 +56,12 @@ void flow_room_give(struct node *n, struct flow_room *r);
 /* QUOTA: there is no room for so many bytes, whatever they replace. For who is about to receive them. */
 MUST_CHECK struct err *flow__room_check(struct node *n, const struct bucket *b, struct str name, uint64_t size);
 
+/* Measures the bytes of unfinished uploads and appends to these buckets in the whole cluster. */
+typedef struct err *flow_measure_fn(struct node *n, const uint64_t *bids, size_t count,
+                                    uint64_t *ret);
+/* Counts a part or a piece. Unfinished data may be as large as a quota, besides the objects. QUOTA. May block. */
+MUST_CHECK struct err *flow__room_unfinished(struct node *n, uint64_t bid, uint64_t size,
+                                             flow_measure_fn *measure);
 /* The quota of a bucket, and what lies of it on this node. False: it has none, or that is not known at once. */
 bool flow_quota_of(struct node *n, uint64_t bid, struct flow_amount *ret_most, struct flow_amount *ret_held);
 /* What lies on this node of a limit, by the key of its document without "quota/". */

@@ -18,6 +18,8 @@ struct limit {
         size_t nbids;
         struct flow_amount taken; /* by writes under way */
         struct flow_amount grant; /* what may lie here, those included */
+        uint64_t unfinished_left; /* bytes of parts that this target accepts before it measures again */
+        int64_t measured_ns;
         struct limit_heard *heard;
         unsigned nheard;
         bool asking, lost; /* the others are being asked; one of them asked meanwhile, and goes first */

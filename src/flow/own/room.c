@@ -321,3 +321,63 @@ struct err *flow__room_check(struct node *n, const struct bucket *b, struct str 
         flow_room_give(n, &room);
         return NULL;
 }
+
+/* ---- unfinished uploads ---- */
+
+#define MEASURE_NS (60 * NS_PER_SEC)
+
+/* Each target may accept its share of what was free when it measured. Lock held, but not while it measures. */
+static struct err *take_unfinished_locked(struct node *n, uint64_t id, uint64_t size,
+                                          unsigned targets, flow_measure_fn *measure)
+{
+        struct flow_limits *l = n->work->limits;
+        struct limit *x = flow__limit_by_id(l, id);
+        uint64_t used = 0;
+        char text[32];
+        if (x == NULL)
+                return NULL;
+        if (size < x->unfinished_left && clock_mono_ns() < x->measured_ns + MEASURE_NS) {
+                x->unfinished_left -= size;
+                return NULL;
+        }
+        size_t count = x->nbids;
+        AUTO_FREE uint64_t *bids = malloc(count * sizeof(*bids) + 1);
+        if (bids == NULL)
+                return err_static(ERR_NO_MEMORY);
+        for (size_t i = 0; i < count; i++)
+                bids[i] = x->bids[i];
+        mutex_unlock(&l->lock);
+        struct err *e = measure(n, bids, count, &used);
+        mutex_lock(&l->lock);
+        x = flow__limit_by_id(l, id);
+        if (e != NULL || x == NULL || x->is.space.bytes == 0)
+                return e;
+        x->measured_ns = clock_mono_ns();
+        x->unfinished_left = minus(x->is.space.bytes, used + size) / targets;
+        if (used < x->is.space.bytes && size <= x->is.space.bytes)
+                return NULL;
+        return err_new(ERR_QUOTA,
+                       "the quota of %s is used up by unfinished uploads and appends: complete or "
+                       "abort some",
+                       str_size_text(x->is.space.bytes, text));
+}
+
+struct err *flow__room_unfinished(struct node *n, uint64_t bid, uint64_t size,
+                                  flow_measure_fn *measure)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        uint64_t ids[2]; /* the bucket's limit and its owner's */
+        unsigned count = 0;
+        struct limit *x;
+        if (n->work == NULL || !flow_is_limited(n, s, bid, STR_NONE, LIMITED_SPACE))
+                return NULL;
+        TRY(flow__limits_follow(n));
+        LOCK_SCOPE(&n->work->limits->lock);
+        for (size_t at = 0;
+             count < ARRAY_LEN(ids) && (x = flow__limit_next(n->work->limits, bid, &at)) != NULL;)
+                if (x->is.space.bytes != 0)
+                        ids[count++] = x->id;
+        for (unsigned i = 0; i < count; i++)
+                TRY(take_unfinished_locked(n, ids[i], size, MAX(s->target_count, 1u), measure));
+        return NULL;
+}

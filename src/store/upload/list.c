@@ -138,6 +138,42 @@ struct err *store_uploads(struct store *s, uint64_t bid, struct arena *a, struct
         return NULL;
 }
 
+static struct err *add_size(void *arg, const struct upload_key *k, struct str key, struct str value)
+{
+        struct append_row append = { .size = 0 };
+        struct part_row part = { .size = 0 };
+
+        TRY(k->kind == UPLOAD_ROW_PART ? part_row_decode(key, value, &part)
+                                       : append_row_decode(key, value, &append));
+        *(uint64_t *)arg += part.size + append.size;
+        return NULL;
+}
+
+static struct err *add_sizes(struct mountpath *mp, uint64_t bid, enum upload_row_kind kind,
+                             uint64_t *sum)
+{
+        char from[UPLOAD_KEY_MAX], to[UPLOAD_KEY_MAX];
+        struct str end, start = upload_row_range(bid, kind, STR_NONE, from, to, &end);
+
+        return upload_each_row(mp->records, start, end, add_size, sum);
+}
+
+struct err *store_add_unfinished(struct store *s, uint64_t bid, uint64_t *sum)
+{
+        AUTO_SET struct mp_set *set = store__set_enter(s);
+        struct err *e = NULL;
+
+        for (unsigned i = 0; i < set->nall && !e; i++) {
+                if (!mountpath_enter(set->mp[i]))
+                        continue;
+                e = add_sizes(set->mp[i], bid, UPLOAD_ROW_PART, sum);
+                if (!e)
+                        e = add_sizes(set->mp[i], bid, UPLOAD_ROW_APPEND, sum);
+                mountpath_leave(set->mp[i]);
+        }
+        return e;
+}
+
 /* ---- appends of a bucket ---- */
 
 struct append_count {

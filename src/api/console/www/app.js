@@ -35,7 +35,7 @@ const VIEWS = new Map(Object.entries({
   can: { view: Can, label: 'Permissions', icon: 'check', heading: 'Access' },
   users: { view: Users, label: 'Users', icon: 'user', admin: true },
   roles: { view: Roles, label: 'Roles', icon: 'role', admin: true },
-  keys: { view: Keys, label: 'Access keys', icon: 'key', admin: true },
+  keys: { view: Keys, label: 'Access keys', icon: 'key' },
 }));
 
 function applyTheme() {

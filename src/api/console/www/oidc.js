@@ -15,7 +15,8 @@ async function fetchJson(url, options) {
 }
 
 async function begin(issuer) {
-  const { issuers, client } = await fetchJson('settings.json');
+  const { issuers, clients, client: usual } = await fetchJson('settings.json');
+  const client = clients?.[issuer] ?? usual;
   if (!issuers.includes(issuer)) throw new Error('The cluster does not accept this issuer');
   const about = await fetchJson(`${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`);
   const url = new URL(about.authorization_endpoint);

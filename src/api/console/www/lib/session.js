@@ -44,11 +44,12 @@ export function setS3Key(key) {
 }
 
 // Only a token that the console requested itself is revoked. A pasted token may be in use elsewhere.
+// Shared links are signed with temporary keys, and stay valid.
 export async function signOut() {
   const { token, revoke } = credentials();
   sessionStorage.clear();
   if (revoke) {
-    await request('DELETE', '/v1/authn/tokens', { body: JSON.stringify({ token }) }).catch(error => {
+    await request('DELETE', '/v1/authn/tokens', { body: JSON.stringify({ token, keep_temporary_keys: true }) }).catch(error => {
       sessionStorage.setItem('sign-in-error', `You are signed out, but your token could not be revoked: ${error.message}`);
     });
   }

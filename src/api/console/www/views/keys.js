@@ -4,21 +4,22 @@ import { command, fromNanoseconds, time } from '../lib/format.js';
 import { encode } from '../lib/http.js';
 import { act, call, get } from '../lib/native.js';
 import { href } from '../lib/route.js';
-import { session } from '../lib/session.js';
+import { isAdmin, session } from '../lib/session.js';
 import { useLoad } from '../lib/state.js';
 import { Badge, Button, Card, Copyable, Name, Notice, Page, Table } from '../parts/basics.js';
 import { Action, Dialog, DoneButton, open } from '../parts/dialog.js';
-import { Field, parsePolicy } from '../parts/form.js';
+import { Check, Field, parsePolicy } from '../parts/form.js';
 import { Icon } from '../parts/icon.js';
 import { Empty, Loaded } from '../parts/states.js';
 
-const LIFETIMES = [['', 'Never'], ['24', 'In 1 day'], ['720', 'In 30 days'], ['8760', 'In 1 year']];
+const LIFETIMES = [['', 'As late as allowed'], ['24', 'In 1 day'], ['720', 'In 30 days'], ['8760', 'In 1 year']];
 
-const NewKey = ({ access_key: access, secret_key: secret, warning }) => html`
+const NewKey = ({ access_key: access, secret_key: secret, warning, expires }) => html`
   <${Dialog} title="Access key created">
     <${Notice} tone="warn">Copy the secret key now. It is not shown again.<//>
     <div class="field"><strong>Access key</strong><${Copyable} label="access key" text=${access} /></div>
     <div class="field"><strong>Secret key</strong><${Copyable} label="secret key" text=${secret} /></div>
+    ${expires && html`<${Notice}>The key expires ${time(fromNanoseconds(expires))}.<//>`}
     ${warning && html`<${Notice} tone="warn">Note: ${warning}.<//>`}
     <${DoneButton} />
   <//>`;
@@ -29,17 +30,48 @@ async function create({ user, hours, policy }) {
 }
 
 function AddKey({ first }) {
-  const users = Object.keys(useLoad(() => get('authn/users'), [], { once: true }).data ?? {});
+  const users = Object.keys(useLoad(async () => (isAdmin() ? get('authn/users') : {}), [], { once: true }).data ?? {});
+  function run(values) {
+    const unknown = users.length && !users.includes(values.user) && values.user !== session.value.me.user;
+    if (unknown && !values.policy?.trim() && !values.unlimited) {
+      throw new Error(`There is no user ${values.user}. Correct the name, add a policy, or allow a key without a user.`);
+    }
+    return create(values);
+  }
   return html`
-    <${Action} title="Create an access key" submit="Create" run=${create} then=${key => open(NewKey, key)}
-      command=${({ user, hours, policy }) => command('orlop s3 key add', user || 'USER', hours && ['--expires', `${hours}h`], policy?.trim() && ['--policy', 'policy.json'])}>
+    <${Action} title="Create an access key" submit="Create" run=${run} then=${key => open(NewKey, key)}
+      command=${({ user, hours, policy }) => command('orlop s3 key add', isAdmin() && (user || 'USER'), hours && ['--expires', `${hours}h`], policy?.trim() && ['--policy', 'policy.json'])}>
       ${first && !session.value.me.asked && html`<${Notice} tone="warn">Once the cluster has a key, S3 refuses clients without one.<//>`}
       <div class="fields">
-        <${Field} label="User" name="user" list="users" required />
+        ${isAdmin() && html`<${Field} label="User" name="user" list="users" required />`}
         <${Field} label="Expires" name="hours" options=${LIFETIMES} />
       </div>
       <datalist id="users">${users.map(user => html`<option value=${user} />`)}</datalist>
       <${Field} label="Policy (optional)" name="policy" rows="4" hint="The key may do what its user may do. A policy narrows that." />
+      ${users.length > 0 && html`
+        <${Check} name="unlimited">Allow a key without a user<small>It has full control of every bucket that has no owner.</small><//>`}
+    <//>`;
+}
+
+const GRACES = [['24', 'In 1 day'], ['1', 'In 1 hour'], ['0', 'At once']];
+
+const rotate = async (access, hours) => JSON.parse((await act('POST', 'orlop', 'rotate-s3-key', { grace: hours * 3600e9 }, access)).responseText);
+
+const RotateKey = ({ access_key: access }) => html`
+  <${Action} title="Rotate the access key" submit="Rotate" run=${({ hours }) => rotate(access, hours)} then=${key => open(NewKey, key)}
+    command=${({ hours = '24' }) => command('orlop s3 key rotate', access, ['--grace', `${hours}h`])}>
+    <${Notice}>A new key with the same user, policy and lifetime replaces <strong>${access}</strong>.<//>
+    <${Field} label="The old key stops working" name="hours" options=${GRACES} />
+  <//>`;
+
+const verb = key => (key.disabled ? 'Enable' : 'Disable');
+
+function SwitchKey(key) {
+  const word = verb(key).toLowerCase();
+  return html`
+    <${Action} title="${verb(key)} the access key" submit=${verb(key)} done="Key ${word}d"
+      run=${() => act('POST', 'orlop', `${word}-s3-key`, undefined, key.access_key)} command=${() => command(`orlop s3 key ${word}`, key.access_key)}>
+      <${Notice}>While <strong>${key.access_key}</strong> is disabled, its programs, links and temporary keys are refused.<//>
     <//>`;
 }
 
@@ -56,14 +88,22 @@ function expiry({ expires }) {
 
 const COLUMNS = [
   { title: 'Access key', cell: key => html`<span class="entry mono"><${Icon} name="key" /><${Name} text=${key.access_key} /></span>` },
-  { title: 'User', cell: key => html`<div class="badges"><${Name} text=${key.user} />${key.policy && html`<${Badge}>Policy<//>`}</div>` },
+  {
+    title: 'User',
+    cell: key => html`
+      <div class="badges">
+        <${Name} text=${key.user} />${key.policy && html`<${Badge}>Policy<//>`}${key.disabled && html`<${Badge} tone="warn">Disabled<//>`}
+      </div>`,
+  },
   { title: 'Created', class: 'optional nowrap muted', cell: key => key.created && time(fromNanoseconds(key.created)) },
   { title: 'Expires', class: 'optional nowrap muted', cell: expiry },
   {
     title: 'Actions',
     class: 'bare actions',
     cell: key => html`
-      <a class="button quiet optional" href=${href('can', { user: key.policy ? key.access_key : key.user })}>Permissions</a>
+      ${isAdmin() && html`<a class="button quiet optional" href=${href('can', { user: key.policy ? key.access_key : key.user })}>Permissions</a>`}
+      <${Button} kind="quiet" label="Rotate ${key.access_key}" onClick=${() => open(RotateKey, key)}>Rotate<//>
+      <${Button} kind="quiet" label="${verb(key)} ${key.access_key}" onClick=${() => open(SwitchKey, key)}>${verb(key)}<//>
       <${Button} kind="quiet" icon="trash" label="Delete ${key.access_key}" onClick=${() => open(DeleteKey, key)} />`,
   },
 ];

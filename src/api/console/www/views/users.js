@@ -51,10 +51,20 @@ const DeleteUser = ({ user }) => html`
     ${isMe(user) && html`<${Notice} tone="warn">You are signed in as this user, and you will not be able to sign in again.<//>`}
   <//>`;
 
+const verb = user => (user.disabled ? 'Enable' : 'Disable');
+
+const SwitchUser = ({ user }) => html`
+  <${Action} title="${verb(user)} ${user.id}" submit=${verb(user)} done="User ${verb(user).toLowerCase()}d" confirm=${isMe(user) ? user.id : undefined}
+    run=${() => call('PUT', `authn/users/${encode(user.id)}`, { body: { disabled: !user.disabled } })}
+    command=${() => command(`orlop user ${verb(user).toLowerCase()}`, user.id)}>
+    <${Notice}>A disabled user cannot sign in, and their tokens, keys and shared links are refused. Nothing is deleted.<//>
+  <//>`;
+
 const rolesOf = user => html`
   <div class="badges">
     ${user.roles.map(role => html`<${Badge} tone=${role.admin ? 'info' : ''}><${Name} text=${role.name} /><//>`)}
     ${user.policy && html`<${Badge}>Own policy<//>`}
+    ${user.disabled && html`<${Badge} tone="warn">Disabled<//>`}
   </div>`;
 
 const COLUMNS = [
@@ -66,6 +76,7 @@ const COLUMNS = [
     cell: user => html`
       <a class="button quiet optional" href=${href('can', { user: user.id })}>Permissions</a>
       <${Button} kind="quiet" label="Edit ${user.id}" onClick=${() => open(EditUser, { user })}>Edit<//>
+      <${Button} kind="quiet" label="${verb(user)} ${user.id}" onClick=${() => open(SwitchUser, { user })}>${verb(user)}<//>
       <${Button} kind="quiet" icon="trash" label="Delete ${user.id}" onClick=${() => open(DeleteUser, { user })} />`,
   },
 ];

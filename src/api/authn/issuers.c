@@ -1,0 +1,175 @@
+/* api/authn/issuers.c: adds, changes, lists and removes OpenID Connect issuers. */
+#include "api/authn/authn.h"
+#include "api/request/policies.h"
+#include "api/request/reply.h"
+#include "api/request/tokens.h"
+#include "api/users/external.h"
+#include "cluster/document.h"
+
+#define ISSUERS_MAX 64u
+
+struct err *authn_issuer_list(struct api_req *r)
+{
+        json_t *all;
+        TRY(external_issuers(r->node->cluster, &all));
+        return authn_reply(r, all);
+}
+
+static struct err *check_member(const char *name, const json_t *value)
+{
+        static const struct {
+                const char *name;
+                json_type type;
+        } members[] = {
+                { "url", JSON_STRING },         { "audience", JSON_ARRAY },
+                { "name_claim", JSON_STRING },  { "groups_claims", JSON_ARRAY },
+                { "admin_group", JSON_STRING }, { "client", JSON_STRING },
+                { "ca", JSON_STRING },          { "key_lifetime", JSON_INTEGER },
+        };
+        for (size_t i = 0; i < json_array_size(value); i++)
+                if (json_string_length(json_array_get(value, i)) == 0)
+                        return err_new(ERR_INVALID, "\"%s\": expecting a list of names", name);
+        if (json_integer_value(value) < 0)
+                return err_new(ERR_INVALID, "\"%s\" cannot be negative", name);
+        for (size_t i = 0; i < ARRAY_LEN(members); i++)
+                if (strcmp(name, members[i].name) == 0 && json_typeof(value) == members[i].type)
+                        return NULL;
+        return err_new(ERR_INVALID, "\"%s\" is not a setting of an issuer, or has the wrong type",
+                       name);
+}
+
+/* Applies the request's settings to the document. */
+static struct err *apply(struct api_req *r, json_t *doc)
+{
+        const char *name;
+        json_t *value;
+        TRY(authn_body(r));
+        json_object_foreach (r->env.doc, name, value)
+                TRY(check_member(name, value));
+        if (json_object_update(doc, r->env.doc) != 0)
+                return err_static(ERR_NO_MEMORY);
+        if (!str_starts(json_str(json_object_get(doc, "url")), STR("https://")))
+                return err_new(ERR_INVALID, "an issuer's URL must start with https://");
+        if (json_array_size(json_object_get(doc, "audience")) == 0)
+                return err_new(
+                        ERR_INVALID,
+                        "an issuer requires an audience, which is usually Orlop's client ID there");
+        if (str_find_str(json_str(json_object_get(doc, "ca")), STR("PRIVATE KEY")) >= 0)
+                return err_new(ERR_INVALID,
+                               "the CA bundle contains a private key: give only certificates");
+        if (json_object_get(r->env.doc, "url") == NULL && json_object_get(r->env.doc, "ca") == NULL)
+                return NULL;
+        struct err *e = api__tokens_probe_issuer(r->api->tokens, doc);
+        return e == NULL ? NULL
+                         : err_recode(e, ERR_INVALID, "the primary cannot fetch the issuer's keys");
+}
+
+struct err *authn_issuer_add(struct api_req *r)
+{
+        AUTO_JSON json_t *all = NULL,
+                         *doc = json_pack("{s:I}", "created", (json_int_t)clock_wall_ns());
+        struct cluster *c = r->node->cluster;
+        struct str name = r->items[2];
+        bool exists;
+        TRY(policies_need_level_7(r, "named issuers"));
+        TRY(authn_check_name("issuer", name));
+        if (str_eq(name, STR("system")) || str_eq(name, STR("https")) || str_eq(name, STR("arn")))
+                return err_new(ERR_INVALID, "the name " STR_FMT " is reserved", STR_ARG(name));
+        TRY(users_has(c, USERS_ISSUER, name, &exists));
+        if (exists)
+                return err_new(ERR_EXISTS, "issuer " STR_FMT " already exists", STR_ARG(name));
+        TRY(apply(r, doc));
+        TRY(external_issuers(c, &all));
+        const json_t *same = external_issuer(all, json_str(json_object_get(doc, "url")));
+        if (json_object_get(same, "name") != NULL)
+                return err_new(ERR_EXISTS, "issuer %s already has this URL",
+                               json_string_value(json_object_get(same, "name")));
+        if (json_array_size(all) >= ISSUERS_MAX)
+                return err_new(ERR_INVALID, "a cluster has at most %u issuers", ISSUERS_MAX);
+        bool first = json_array_size(all) == 0 || json_is_true(json_object_get(same, "default"));
+        json_object_set_new(doc, "default", json_boolean(first));
+        if (!users_any(c, USERS_KEY)) /* auth.client_auth_required needs one */
+                TRY(authn_make_key(r->api->token_keys, c));
+        TRY(users_swap(c, USERS_ISSUER, name, NULL, doc));
+        api_reply_empty(r, 200);
+        return NULL;
+}
+
+static struct err *find(struct api_req *r, json_t **ret)
+{
+        TRY(users_get(r->node->cluster, USERS_ISSUER, r->items[2], ret));
+        return *ret != NULL ? NULL
+                            : err_new(ERR_NOT_FOUND, "issuer " STR_FMT " does not exist",
+                                      STR_ARG(r->items[2]));
+}
+
+struct err *authn_issuer_set(struct api_req *r)
+{
+        AUTO_JSON json_t *old = NULL;
+        TRY(find(r, &old));
+        AUTO_JSON json_t *doc = json_deep_copy(old);
+        TRY(apply(r, doc));
+        if (!json_equal(json_object_get(doc, "url"), json_object_get(old, "url")))
+                return err_new(ERR_INVALID,
+                               "an issuer's URL cannot be changed: add another issuer");
+        TRY(users_swap(r->node->cluster, USERS_ISSUER, r->items[2], old, doc));
+        api_reply_empty(r, 200);
+        return NULL;
+}
+
+/* Without its issuer, "NAME:GROUP" would be a group of the default issuer. */
+static struct err *take_from_roles(struct cluster *c, struct str prefix)
+{
+        AUTO_JSON json_t *roles = NULL;
+        const char *name;
+        json_t *role;
+        TRY(users_all(c, USERS_ROLE, &roles));
+        json_object_foreach (roles, name, role) {
+                AUTO_JSON json_t *old = json_deep_copy(role);
+                json_t *groups = json_object_get(role, "groups");
+                for (size_t i = json_array_size(groups); i-- > 0;)
+                        if (str_starts(json_str(json_array_get(groups, i)), prefix))
+                                json_array_remove(groups, i);
+                if (!json_equal(old, role))
+                        TRY(users_swap(c, USERS_ROLE, str_of(name), old, role));
+        }
+        return NULL;
+}
+
+static struct err *delete_keys(struct cluster *c, struct str prefix)
+{
+        AUTO_JSON json_t *keys = NULL;
+        const char *access;
+        json_t *key;
+        TRY(users_all(c, USERS_S3KEY, &keys));
+        json_object_foreach (keys, access, key)
+                if (str_starts(json_str(json_object_get(key, "user")), prefix))
+                        TRY(users_put(c, USERS_S3KEY, str_of(access), NULL));
+        return NULL;
+}
+
+struct err *authn_issuer_remove(struct api_req *r)
+{
+        AUTO_JSON json_t *old = NULL;
+        struct cluster *c = r->node->cluster;
+        TRY(find(r, &old));
+        struct str prefix = str_printf(r->arena, STR_FMT ":", STR_ARG(r->items[2]));
+        struct str url =
+                str_printf(r->arena, "\"%s\"", json_string_value(json_object_get(old, "url")));
+        if (prefix.p == NULL || url.p == NULL)
+                return err_static(ERR_NO_MEMORY);
+        if (strstr(config_str_at(r->snap->config, CONFIG_O_AUTH_OIDC_ALLOWED_ISS), url.p) != NULL)
+                return err_new(ERR_INVALID,
+                               "auth.oidc.allowed_iss would still admit %s: remove it there first",
+                               url.p);
+        if (!users_any(c, USERS_USER) &&
+            json_string_length(json_object_get(old, "admin_group")) > 0 &&
+            strcmp(api__tokens_source(r->api->tokens, r->snap), "configuration") == 0)
+                return err_new(ERR_FORBIDDEN, "this issuer may have the only administrators: first "
+                                              "run `orlop user add NAME --admin`");
+        TRY(delete_keys(c, prefix));
+        TRY(take_from_roles(c, prefix));
+        TRY(users_swap(c, USERS_ISSUER, r->items[2], old, NULL));
+        api_reply_empty(r, 200);
+        return NULL;
+}

@@ -1,0 +1,272 @@
+/* api/users/external.c: see external.h. */
+#include "api/users/external.h"
+
+#include <stdio.h>
+
+#include "cluster/document.h"
+#include "s3/policy.h"
+
+#define CLAIM_ISSUER "orlop_issuer" /* when the issuer was added; absent for allowed_iss */
+
+static struct str text(const json_t *object, const char *member)
+{
+        return json_str(json_object_get(object, member));
+}
+
+static bool is_named(const json_t *issuer)
+{
+        return json_object_get(issuer, "name") != NULL;
+}
+
+/* A claim may be one value in place of a list. */
+static const json_t *item(const json_t *claim, size_t i)
+{
+        return json_is_array(claim) ? json_array_get(claim, i) : i == 0 ? claim : NULL;
+}
+
+static bool contains(const json_t *claim, struct str value)
+{
+        for (size_t i = 0; item(claim, i) != NULL; i++)
+                if (str_eq(json_str(item(claim, i)), value))
+                        return true;
+        return false;
+}
+
+/* ---- issuers ---- */
+
+static struct err *parse_list(const char *value, json_t **ret)
+{
+        return json_parse(value[0] != '\0' ? str_of(value) : STR("[]"), SIZE_MAX, ret);
+}
+
+struct err *external_issuers(struct cluster *c, json_t **ret)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
+        AUTO_JSON json_t *named = NULL, *urls = NULL, *audience = NULL, *all = json_array();
+        bool has_default = false;
+        const char *name;
+        json_t *one;
+        size_t i;
+        TRY(users_all(c, USERS_ISSUER, &named));
+        TRY(parse_list(config_str_at(s->config, CONFIG_O_AUTH_OIDC_ALLOWED_ISS), &urls));
+        TRY(parse_list(config_str_at(s->config, CONFIG_O_AUTH_REQUIRED_CLAIMS_AUD), &audience));
+        json_object_foreach (named, name, one) {
+                has_default = has_default || json_is_true(json_object_get(one, "default"));
+                if (json_object_update_new(one, json_pack("{s:s, s:s+}", "name", name, "prefix",
+                                                          name, ":")) != 0 ||
+                    json_array_append(all, one) != 0)
+                        return err_static(ERR_NO_MEMORY);
+        }
+        json_array_foreach (urls, i, one) {
+                if (external_issuer(all, json_str(one)) != NULL)
+                        continue;
+                json_t *issuer = json_pack("{s:O, s:O, s:s+, s:b}", "url", one, "audience",
+                                           audience, "prefix", json_string_value(one), "#",
+                                           "default", i == 0 && !has_default);
+                if (json_array_append_new(all, issuer) != 0)
+                        return err_static(ERR_NO_MEMORY);
+        }
+        *ret = json_incref(all);
+        return NULL;
+}
+
+const json_t *external_issuer(const json_t *issuers, struct str url)
+{
+        for (size_t i = 0; i < json_array_size(issuers); i++)
+                if (str_eq(text(json_array_get(issuers, i), "url"), url))
+                        return json_array_get(issuers, i);
+        return NULL;
+}
+
+bool external_is_qualified(const json_t *issuers, struct str name)
+{
+        for (size_t i = 0; i < json_array_size(issuers); i++)
+                if (str_starts(name, text(json_array_get(issuers, i), "prefix")))
+                        return true;
+        return str_starts(name, STR("https://")) && str_find(name, '#') >= 0;
+}
+
+/* ---- names ---- */
+
+const char *external_name_claim(const json_t *issuer)
+{
+        return text(issuer, "name_claim").n > 0 ? text(issuer, "name_claim").p : "sub";
+}
+
+static struct str name_in(const json_t *issuer, const json_t *claims)
+{
+        const char *claim = external_name_claim(issuer);
+        const json_t *verified = json_object_get(claims, "email_verified");
+        if (strcmp(claim, "email") == 0 &&
+            (json_is_false(verified) || contains(verified, STR("false"))))
+                return STR_NONE;
+        return json_str(s3_claim(claims, str_of(claim)));
+}
+
+/* Stored policies name the users of auth.oidc.allowed_iss without a prefix. The first of those
+ * issuers keeps such a name unless somebody else has it or had it. */
+static struct err *may_omit_prefix(struct cluster *c, const json_t *issuers, const json_t *issuer,
+                                   struct str name, bool *ret)
+{
+        AUTO_ARENA struct arena a;
+        char key[AUTH_USER_MAX + 8];
+        struct str has_keys;
+        bool user, removed;
+        arena_init(&a, 0, 0);
+        *ret = false;
+        if (is_named(issuer) || !json_is_true(json_object_get(issuer, "default")) ||
+            external_is_qualified(issuers, name))
+                return NULL;
+        snprintf(key, sizeof(key), "user/" STR_FMT, STR_ARG(name));
+        TRY(cluster_doc_get(c, str_of(key), &a, &has_keys));
+        TRY(users_has(c, USERS_USER, name, &user));
+        TRY(users_has(c, USERS_REMOVED, name, &removed));
+        *ret = !user && !removed && has_keys.p == NULL;
+        return NULL;
+}
+
+/* Other applications have a claim `admin` too. */
+static bool is_for_this_cluster(struct cluster *c, struct str client, const json_t *issuer,
+                                const json_t *claims)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
+        const json_t *aud = json_object_get(claims, "aud");
+        return json_array_size(json_object_get(issuer, "audience")) > 0 || aud == NULL ||
+               contains(aud, str_of(s->uuid)) || contains(aud, client);
+}
+
+struct err *external_describe(struct cluster *c, const struct external_node *node,
+                              const json_t *issuers, const json_t *claims, json_t **ret)
+{
+        static const char *const rights[] = { "admin", "clusters", "buckets", AUTH_CLAIM_POLICIES,
+                                              AUTH_CLAIM_LIMIT };
+        const json_t *issuer = external_issuer(issuers, text(claims, "iss"));
+        struct str name = name_in(issuer, claims);
+        bool bare;
+        if (name.n == 0)
+                return err_new(ERR_UNAUTHORIZED, "the token has no name");
+        TRY(may_omit_prefix(c, issuers, issuer, name, &bare));
+        bare = bare && json_object_getn(node->own_keys, name.p, name.n) == NULL;
+        *ret = json_pack("{s:s+%, s:o, s:O*}", "sub", bare ? "" : text(issuer, "prefix").p, name.p,
+                         name.n, AUTH_CLAIM_JWT, json_deep_copy(claims), CLAIM_ISSUER,
+                         json_object_get(issuer, "created"));
+        if (*ret == NULL)
+                return err_static(ERR_NO_MEMORY);
+        for (size_t i = 0; !is_named(issuer) && i < ARRAY_LEN(rights); i++) {
+                json_object_set(*ret, rights[i], json_object_get(claims, rights[i]));
+                json_object_del(json_object_get(*ret, AUTH_CLAIM_JWT), rights[i]);
+        }
+        if (!is_for_this_cluster(c, node->client, issuer, claims))
+                json_object_del(*ret, "admin");
+        return NULL;
+}
+
+/* ---- groups ---- */
+
+static void add_groups(json_t *groups, const json_t *claim)
+{
+        for (size_t i = 0; item(claim, i) != NULL; i++)
+                if (json_string_length(item(claim, i)) > 0)
+                        json_object_set(groups, json_string_value(item(claim, i)), json_true());
+}
+
+/* The token of "system:serviceaccount:NAMESPACE:NAME" has no claim for groups. */
+static void add_kubernetes_groups(json_t *groups, struct str subject)
+{
+        static const char account[] = "system:serviceaccount:";
+        if (!str_starts(subject, STR(account)))
+                return;
+        struct str rest = str_skip(subject, sizeof(account) - 1), space = str_cut(&rest, ':');
+        AUTO_JSON json_t *list =
+                json_pack("[s, s, s+%]", subject.p, "system:serviceaccounts",
+                          "system:serviceaccounts:", space.n > 0 ? space.p : "", space.n);
+        add_groups(groups, list);
+}
+
+json_t *external_groups(const json_t *issuer, const json_t *claims)
+{
+        static const char *const usual[] = { "groups", "roles", "cognito:groups",
+                                             "realm_access.roles" };
+        const json_t *chosen = json_object_get(issuer, "groups_claims");
+        json_t *groups = json_object();
+        for (size_t i = 0; i < json_array_size(chosen); i++)
+                add_groups(groups, s3_claim(claims, json_str(json_array_get(chosen, i))));
+        for (size_t i = 0; json_array_size(chosen) == 0 && i < ARRAY_LEN(usual); i++)
+                add_groups(groups, s3_claim(claims, str_of(usual[i])));
+        add_kubernetes_groups(groups, text(claims, "sub"));
+        return groups;
+}
+
+/* `group` is written as in a role. */
+static bool is_member(const json_t *issuers, const json_t *issuer, const json_t *groups,
+                      struct str group)
+{
+        struct str prefix = text(issuer, "prefix");
+        bool takes_bare = issuer == NULL || json_is_true(json_object_get(issuer, "default"));
+        if (issuer != NULL && str_starts(group, prefix))
+                group = str_skip(group, prefix.n);
+        else if (!takes_bare || external_is_qualified(issuers, group))
+                return false;
+        return json_object_getn(groups, group.p, group.n) != NULL;
+}
+
+static struct err *add_roles(struct cluster *c, const json_t *issuers, const json_t *issuer,
+                             const json_t *claims, json_t *names)
+{
+        AUTO_JSON json_t *roles = NULL, *groups = external_groups(issuer, claims);
+        struct str admins = text(issuer, "admin_group");
+        const char *name;
+        json_t *role;
+        TRY(users_all(c, USERS_ROLE, &roles));
+        if (admins.n > 0 && json_object_get(groups, admins.p) != NULL)
+                json_array_append_new(names, json_string(USERS_ADMIN_ROLE));
+        json_object_foreach (roles, name, role) {
+                const json_t *given_to = json_object_get(role, "groups");
+                bool has = false;
+                for (size_t i = 0; i < json_array_size(given_to) && !has; i++)
+                        has = is_member(issuers, issuer, groups, json_str(item(given_to, i)));
+                if (has && json_array_append_new(names, json_string(name)) != 0)
+                        return err_static(ERR_NO_MEMORY);
+        }
+        return NULL;
+}
+
+struct err *external_roles_of_groups(struct cluster *c, const json_t *claims, json_t **ret)
+{
+        AUTO_JSON json_t *issuers = NULL, *names = json_array();
+        TRY(external_issuers(c, &issuers));
+        TRY(add_roles(c, issuers, NULL, claims, names));
+        *ret = json_incref(names);
+        return NULL;
+}
+
+static bool has_audience(const json_t *issuer, const json_t *claims)
+{
+        const json_t *audience = json_object_get(issuer, "audience");
+        for (size_t i = 0; i < json_array_size(audience); i++)
+                if (contains(json_object_get(claims, "aud"), json_str(item(audience, i))))
+                        return true;
+        return json_array_size(audience) == 0;
+}
+
+struct err *external_add_roles(struct cluster *c, const json_t *description, json_t *roles)
+{
+        AUTO_JSON json_t *issuers = NULL;
+        TRY(external_issuers(c, &issuers));
+        const json_t *claims = json_object_get(description, AUTH_CLAIM_JWT);
+        const json_t *issuer = external_issuer(issuers, text(claims, "iss"));
+        json_int_t added = json_integer_value(json_object_get(description, CLAIM_ISSUER));
+        if (issuer == NULL || added != json_integer_value(json_object_get(issuer, "created")) ||
+            !has_audience(issuer, claims))
+                return err_new(ERR_UNAUTHORIZED, "the user's issuer was removed or changed");
+
+        struct str name = text(description, "sub"), prefix = text(issuer, "prefix");
+        bool valid;
+        if (str_starts(name, prefix))
+                valid = str_eq(str_skip(name, prefix.n), name_in(issuer, claims));
+        else
+                TRY(may_omit_prefix(c, issuers, issuer, name, &valid));
+        if (!valid)
+                return err_new(ERR_UNAUTHORIZED, "the user has another name now: sign in again");
+        return add_roles(c, issuers, issuer, claims, roles);
+}
