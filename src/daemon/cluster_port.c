@@ -51,6 +51,9 @@ struct err *address_told(struct str told, struct str bound, char buf[static 64],
         ptrdiff_t scheme = str_find_str(told, STR("://"));
         struct str address = told.n == 0 ? bound : scheme < 0 ? told : str_skip(told, (size_t)scheme + 3);
         struct str host;
+        if (str_find(address, '@') >= 0 || str_find(address, '?') >= 0)
+                return err_new(ERR_INVALID,
+                               "expecting a host and a port, without credentials or a query");
         TRY(sock_split_address(address, &host, ret_port));
         if (str_eq(host, STR("0.0.0.0")) || str_eq(host, STR("::")))
                 host = str_of(sock_host_ip(buf));

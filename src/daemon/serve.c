@@ -108,6 +108,9 @@ static void on_change(void *arg, const struct snapshot *before, const struct sna
 static struct err *start_log(struct service *v)
 {
         const struct settings *s = v->set;
+        if (str_find(s->log_level, '?') >= 0 || str_find(s->log_level, '@') >= 0)
+                return err_new(ERR_INVALID,
+                               "--log-level: expecting a level such as info, and not a URL");
         if (s->log_level.n > 0)
                 TRY_WRAP(log_set_levels(s->log_level), "--log-level");
         if (s->log_format.n > 0 && !str_eq(s->log_format, STR("text")) && !str_eq(s->log_format, STR("json")))

@@ -202,9 +202,9 @@ def test_jobs(admin, bed):
 def test_restricted_user(tabs, bed, tmp_path):
     alice = tabs(bed.url, color_scheme="dark").sign_in(bed.login("alice"))
     alice.sees("All nodes and disks are up", "3 of 3")
-    expect(alice.page.get_by_role("navigation").get_by_role("link")).to_have_text(["Overview", "Buckets", "Nodes", "Jobs", "Permissions"])
+    expect(alice.page.get_by_role("navigation").get_by_role("link")).to_have_text(["Overview", "Buckets", "Nodes", "Jobs", "Permissions", "Access keys"])
     alice.check("restricted-overview")
-    for view, params in [("users", {}), ("keys", {}), ("browse", {"bucket": "checkpoints"}), ("settings", {"bucket": "checkpoints"}),
+    for view, params in [("users", {}), ("browse", {"bucket": "checkpoints"}), ("settings", {"bucket": "checkpoints"}),
                          ("object", {"bucket": "teams", "key": "speech/notes.txt"})]:
         alice.open("nowhere").sees("no such page")
         alice.open(view, **params).sees("You do not have permission")
@@ -252,7 +252,7 @@ def test_user_without_a_role(tabs, bed):
     guest.check("no-role")
     guest.requests.clear()
     guest.page.clock.run_for(60_000)
-    guest.open("buckets").sees("Create bucket", "Open a bucket by its name")
+    guest.open("buckets").sees("Create bucket", "Your buckets", "teams", "Open a bucket by its name")
     assert not [r.url for r in guest.requests if "/v1/cluster" in r.url], "refused requests were repeated"
     guest.fill({"Bucket or folder": "s3://teams/vision/"})
     guest.click("Open")

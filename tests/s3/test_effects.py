@@ -12,6 +12,7 @@ import re
 import tarfile
 
 import pytest
+from lib.namespaces import etl_rules
 from lib.node import until
 from lib.orlop import Cluster, Node
 from lib.signer import Request
@@ -35,7 +36,7 @@ MESSAGES = {
     "POST sort": {"input_bck": {"name": "@B"}, "input_extension": ".tar", "input_format": {"template": "in-{0..0}"}, "output_format": "out-{0..0}",
                   "output_shard_size": "1MiB"},
     "POST download": {"type": "single", "bucket": {"name": "@B"}, "link": "@N/v1/health", "object_name": "x"},
-    "copy-listrange": {"value": SOME}, "etl-listrange": {"value": {**SOME, "id": "unpack"}}, "etl-bck": {"value": {"id": "unpack"}},
+    "copy-listrange": {"value": SOME}, "etl-listrange": {"value": {**SOME, "id": "unchanged"}}, "etl-bck": {"value": {"id": "unchanged"}},
     "archive": {"value": {"objnames": ["o"], "tobck": {"name": "@B"}, "archname": "a.tar"}}, "rename-obj": {"name": "new"},
     "set-setting": {"name": "tags", "value": {"TagSet": []}}, "purge-bucket": {"value": {"id": "@R"}}, "restore-bucket": {"value": {"id": "@R"}},
 }
@@ -86,12 +87,15 @@ class Bed(Site):
 
 @pytest.fixture(scope="module")
 def bed(tmp_path_factory, options):
-    with Cluster(1, 2, args=options) as c:
+    folder = tmp_path_factory.mktemp("effects")
+    (folder / "etl.json").write_text(json.dumps(etl_rules("cat")))
+    with Cluster(1, 2, args=[*options, "--etl", folder / "etl.json"]) as c:
         c.rebalanced()
-        made = Bed(c.proxies[0].port, folder=tmp_path_factory.mktemp("effects")).close()
+        made = Bed(c.proxies[0].port, folder=folder).close()
         made.boss = made.user("boss", "--admin")
         made.power = made.user("power", "--policy", made.file(policy(says("Allow", "s3:*", "*"))))
         made.orlop("s3", "kms", "add", "team")
+        made.orlop("etl", "add", "unchanged", "--", "cat")
         yield made
 
 

@@ -184,6 +184,9 @@ def test_issuers_of_the_configuration_and_level_6(tmp_path, issuers):
         for words in (["config", "set", *settings], ["issuer", "add", "a", first.url, "--audience", "x"], ["user", "disable", "root"],
                       ["s3", "key", "disable", site.key("root")[0]], ["role", "add", "r", "--policy", site.file(policy(says("Allow", "s3:*", "b/${jwt:sub}")))]):
             assert "level 7" in site.orlop(*words, check=False).stderr, words
+        node.stop()
+        node.args = []
+        node.start()
         site.orlop("cluster", "upgrade", "finish")
         site.orlop("config", "set", *settings)
         names = [explain(site, token(*who))["user"] for who in ((first, "al"), (first, "root"), (first, "main"), (second, "al"))]

@@ -1,6 +1,7 @@
 /* api/s3/conditions.c: see conditions.h. */
 #include "api/s3/conditions.h"
 
+#include "api/request/access.h"
 #include "api/request/effects.h"
 #include "api/s3/body.h"
 #include "api/s3/headers.h"
@@ -17,8 +18,6 @@ static bool one(unsigned i, struct str v, struct str *ret)
 
 /* Conditions whose value is a header of the request. */
 static const char *const by_header[S3_C_COUNT] = {
-        [S3_C_USER_AGENT] = "user-agent",
-        [S3_C_REFERER] = "referer",
         [S3_C_ACL] = "x-amz-acl",
         [S3_C_GRANT_READ] = "x-amz-grant-read",
         [S3_C_GRANT_WRITE] = "x-amz-grant-write",
@@ -92,6 +91,9 @@ bool s3_condition_value(void *arg, enum s3_condition c, struct str tag, unsigned
         if (by_header[c] != NULL)
                 return one(i, s3_header(q, by_header[c]), ret);
         switch ((int)c) {
+        case S3_C_USER_AGENT:
+        case S3_C_REFERER: /* a native request for a setting or a version has no headers in q */
+                return one(i, api_condition_value(q->r, c), ret);
         case S3_C_SOURCE_IP:
                 return one(i, s3_asker(q), ret);
         case S3_C_SECURE_TRANSPORT:

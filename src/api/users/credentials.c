@@ -2,7 +2,6 @@
 #include "api/users/credentials.h"
 
 #include "api/users/external.h"
-#include "api/users/s3_keys.h"
 #include "auth/token.h"
 #include "base/digest.h"
 #include "cluster/document.h"
@@ -36,6 +35,13 @@ struct err *credentials_bind_key(struct cluster *c, json_t *description, struct 
                 return NULL;
         json_t *parent = json_pack("[s%I]", access.p, access.n, json_integer_value(json_object_get(key, "created")));
         return json_object_set_new(description, CLAIM_PARENT, parent) == 0 ? NULL : err_static(ERR_NO_MEMORY);
+}
+
+bool users_key_unusable(const json_t *doc)
+{
+        json_int_t expires = json_integer_value(json_object_get(doc, "expires"));
+        return (expires != 0 && clock_wall_ns() >= expires) ||
+               json_object_get(doc, "disabled") != NULL;
 }
 
 static struct err *check_parent(struct cluster *c, const json_t *description, int64_t *expires_s)

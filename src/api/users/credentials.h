@@ -31,6 +31,8 @@ void credentials_bind(json_t *description, const json_t *user);
 MUST_CHECK struct err *credentials_bind_key(struct cluster *c, json_t *description, struct str access);
 /* The description of an access key. key: its document; null: it has none. The caller json_decref()s. */
 json_t *credentials_of_key(struct str user, const json_t *key);
+/* Whether the access key of this document has expired or is disabled. */
+bool users_key_unusable(const json_t *doc);
 /* UNAUTHORIZED if the user of this name is disabled. */
 MUST_CHECK struct err *credentials_check_enabled(struct cluster *c, struct str name);
 /* Adds the present rights as AIStore's claims, for other clusters and for nodes of earlier releases. They are left out if

@@ -86,13 +86,6 @@ struct err *users_key_secret(struct master_keys *seal, const json_t *doc, struct
         return e;
 }
 
-bool users_key_unusable(const json_t *doc)
-{
-        json_int_t expires = json_integer_value(json_object_get(doc, "expires"));
-        return (expires != 0 && clock_wall_ns() >= expires) ||
-               json_object_get(doc, "disabled") != NULL;
-}
-
 struct err *users_key_grant(struct cluster *c, struct master_keys *seal, struct str pair, struct auth_grant **ret)
 {
         AUTO_JSON json_t *doc = NULL, *description = NULL;

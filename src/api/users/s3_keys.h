@@ -4,6 +4,7 @@
 #define ORLOP_API_USERS_S3_KEYS_H
 
 #include "api/users/docs.h"
+#include "api/users/credentials.h"
 #include "flow/crypt/master_keys.h"
 #include "auth/grant.h"
 
@@ -14,8 +15,6 @@ MUST_CHECK struct err *users_drop_s3_keys(struct cluster *c, struct str name);
 
 /* The secret in the document of a key, decrypted, in the arena. CORRUPT. */
 MUST_CHECK struct err *users_key_secret(struct master_keys *seal, const json_t *doc, struct str access, struct arena *a, struct str *ret);
-/* Whether the key of this document has expired or is disabled. */
-bool users_key_unusable(const json_t *doc);
 /* What "ACCESS-KEY:SECRET" grants as a bearer token; the caller unrefs it. UNAUTHORIZED. */
 MUST_CHECK struct err *users_key_grant(struct cluster *c, struct master_keys *seal, struct str pair, struct auth_grant **ret);
 

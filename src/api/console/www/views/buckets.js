@@ -26,8 +26,11 @@ export function BucketLink({ bucket }) {
   return html`<span class="entry" title="S3 cannot address this bucket. Use the orlop command.">${text}</span>`;
 }
 
-// For users who have a policy but no role, and therefore may not see the cluster or its list of buckets.
+// For users who have a policy but no role, and therefore may not see the cluster.
 export function OpenByName() {
+  const listed = useLoad(() => get('buckets'), []).data ?? [];
+  const own = listed.filter(one => !one.namespace?.name && !one.namespace?.uuid).map(one => ({ ...bucketOf(one.name, one.provider), global: true, browsable: true }));
+  const columns = [{ title: 'Bucket', cell: bucket => html`<${BucketLink} bucket=${bucket} />` }];
   function run({ place }) {
     const [, name, prefix] = place.trim().match(/^(?:ais:\/\/|s3:\/\/)?([^/]*)\/?(.*)$/s);
     if (!name) throw new Error('Begin with the name of a bucket.');
@@ -35,9 +38,11 @@ export function OpenByName() {
   }
   const form = html`<${Form} submit="Open" run=${run}><${Field} label="Bucket or folder" name="place" placeholder="bucket/folder/" required /><//>`;
   return html`
+    ${own.length > 0 && html`
+      <${Card} title="Your buckets" flush><${Table} label="Your buckets" columns=${columns} rows=${own} rowKey=${bucket => bucket.uri} /><//>`}
     <${Card}>
       <${Empty} icon="bucket" title="Open a bucket by its name" action=${form}>
-        You do not have permission to view the cluster and its list of buckets. Any role gives that permission.
+        You do not have permission to view the cluster and all of its buckets. Any role gives that permission.
       <//>
     <//>`;
 }
