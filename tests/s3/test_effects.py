@@ -12,6 +12,7 @@ import re
 import tarfile
 
 import pytest
+
 from lib.namespaces import etl_rules
 from lib.node import until
 from lib.orlop import Cluster, Node

@@ -7,8 +7,9 @@ import ssl
 import subprocess
 
 import pytest
-from blackbox.issuer import Issuer
 from botocore.exceptions import ClientError
+
+from blackbox.issuer import Issuer
 from lib import tokens
 from lib.node import StartFailed
 from lib.orlop import Cluster, Node, make_cert
