@@ -126,11 +126,6 @@ bool cluster_has_lease(struct cluster *c, int64_t now)
         return c->leased;
 }
 
-bool cluster_has_unrecorded_crash(struct cluster *c)
-{
-        return (void)c, false;
-}
-
 bool cluster_is_ending(struct cluster *c)
 {
         return c->gate == 0;

@@ -34,15 +34,17 @@ static bool ask(struct node *n, const struct snapshot *s, struct roll_call *roll
 bool flow_is_dispensable(struct node *n, const struct snapshot *s)
 {
         AUTO_ROLL_CALL struct roll_call roll = { 0 };
-        if (flow_any_unreplicated(s) != NULL || !ask(n, s, &roll))
+        bool gains = flow_any_unreplicated(s) == NULL;
+        if (!ask(n, s, &roll))
                 return false;
         for (size_t i = 0; i < s->bucket_count; i++) {
                 const struct bucket *b = snapshot_bucket_at(s, i);
                 if (flow__is_replicated(s, b) &&
                     flow__uncovered(s, b, roll.reports + 1, roll.targets - 1) != NULL)
                         return false;
+                gains |= flow__is_replicated(s, b) && !bck_is_system(&b->bck);
         }
-        return true;
+        return gains;
 }
 
 bool flow_repairs_a_disk(struct node *n, const struct snapshot *s)

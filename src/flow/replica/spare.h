@@ -8,7 +8,8 @@
 const struct bucket *flow_any_replicated(const struct snapshot *s);
 /* Any bucket of which one disk may have the only copy of an object, or null. Caches of clouds do not count. */
 const struct bucket *flow_any_unreplicated(const struct snapshot *s);
-/* Whether all objects stay readable without this target. Asks the other targets, and reads no disk. */
+/* Whether users have replicated buckets, and these stay readable without this target.
+ * Asks the other targets, and reads no disk. */
 bool flow_is_dispensable(struct node *n, const struct snapshot *s);
 /* Whether a target waits for the end of a rebalance to have the loss of a disk count as repaired. Asks them. */
 bool flow_repairs_a_disk(struct node *n, const struct snapshot *s);

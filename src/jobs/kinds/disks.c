@@ -33,8 +33,8 @@ struct err *jobs_check_disk(struct jobs *js, const struct snapshot *snap, const 
         return *ret_disabled ? jobs_resilver_of_change(js, "fshc") : NULL;
 }
 
-/* Most of a damaged disk is readable, so it stays in service while an object may need it. A node cannot work without
- * its state directory, so it withdraws as a whole if that hangs. */
+/* Most of a damaged disk is readable, so it stays in service while a replicated bucket needs it. A node cannot work
+ * without its state directory, so it withdraws as a whole if that hangs. */
 static struct err *check(struct jobs *js, const struct snapshot *snap, const struct mountpath_info *disk, bool last)
 {
         struct node *n = jobs__node(js);

@@ -18,7 +18,9 @@ void store__pulse(struct mountpath *mp)
 {
         AUTO_FD int fd = -1;
         struct err *e;
-        if (atomic_load(&mp->users) <= 1) /* the caller alone: a disk may sleep */
+        struct mp_set *set = atomic_load(&mp->store->set);
+        bool reading = set && atomic_load(&set->users) > 0; /* a reader that hangs stays in the set */
+        if (atomic_load(&mp->users) <= 1 && !reading) /* the caller alone: a disk may sleep */
                 return;
         e = file_open(mp->orlop_fd, ".", O_TMPFILE | O_RDWR, 0600, &fd);
         if (!e)
