@@ -32,6 +32,17 @@ struct err *cluster_doc_get(struct cluster *c, struct str key, struct arena *a, 
         return (void)c, (void)key, (void)a, (void)ret, err_static(ERR_NOT_FOUND);
 }
 
+bool cluster_doc_retry(struct cluster *c, unsigned *tries, struct err **e)
+{
+        return (void)c, (void)e, *tries = 0, false;
+}
+
+struct err *cluster_bucket_doc_swap(struct cluster *c, uint64_t bid, const struct cluster_bucket_doc *doc, struct str old,
+                                    struct err *(*fn)(void *arg, struct bucket_props *props), void *arg)
+{
+        return (void)c, (void)bid, (void)doc, (void)old, (void)fn, (void)arg, err_static(ERR_UNSUPPORTED);
+}
+
 struct err *cluster_doc_swap(struct cluster *c, struct str key, struct str old, struct str body)
 {
         return (void)c, (void)key, (void)old, (void)body, err_static(ERR_UNSUPPORTED);
