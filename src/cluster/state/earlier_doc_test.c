@@ -4,7 +4,7 @@
 
 #include "base/hash.h"
 
-static struct epoch_target now[] = { { "target-a", false, 0, false }, { "target-c", false, 1, false }, { "target-d", false, 0, false } };
+static struct epoch_target now[] = { { "target-a", false, 0, false, false }, { "target-c", false, 1, false, false }, { "target-d", false, 0, false, false } };
 static const struct epoch_set current = { .epoch = 8, .n = 3, .targets = now };
 
 static struct err *decode(struct str text, const struct epoch_set *newer, struct epoch_set *ret)
@@ -38,7 +38,8 @@ static void round_trip(const struct epoch_set *s, const struct epoch_set *newer,
 static void test_example(void **state)
 {
         (void)state;
-        struct epoch_target before[] = { { "target-a", false, 0, false }, { "target-b", true, 1, false }, { "target-c", true, 1, false }, { "target-d", false, 0, false } };
+        struct epoch_target before[] = { { "target-a", false, 0, false, false }, { "target-b", true, 1, false, false },
+                                         { "target-c", true, 1, false, false }, { "target-d", false, 0, false, false } };
         round_trip(&(struct epoch_set){ .epoch = 7, .n = 4, .targets = before }, &current,
                    "{\"epoch\":\"7\",\"differs\":[\"target-b\"],\"domains\":[2,1],\"pending\":\"6\"}");
 }
