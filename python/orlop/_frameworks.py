@@ -40,6 +40,8 @@ class Loader(NamedTuple):
     evaluates: bool = False  # Trainer.evaluate() or predict(), which expect the stored order
     data_seed: int | None = None  # of Trainer
     shards: int = 0  # of a Hugging Face IterableDataset, which gives each shard to one worker
+    prefetch: int = 2  # the batches that each worker prepares ahead
+    in_order: bool = True
 
     @property
     def spends(self) -> int | None:
@@ -62,6 +64,7 @@ def _callers(*modules: str) -> Iterator[Any]:
 
 def calling_loader() -> Loader:
     batch_size = divides_among = skipped = 0
+    prefetch, in_order = 2, True
     for caller in _callers(_TORCH, _TORCHDATA, _ACCELERATE):
         kind = type(caller).__name__
         if kind in ("DataLoaderDispatcher", "DataLoaderShard"):
@@ -72,11 +75,13 @@ def calling_loader() -> Loader:
             divides_among = divides_among or 1
         if kind == "DataLoaderShard" or isinstance(caller, DataLoader):
             batch_size = batch_size or caller.batch_size or 1
+            prefetch, in_order = caller.prefetch_factor or prefetch, getattr(caller, "in_order", True)
             caller = caller.dataset
         if type(caller).__name__ == "IterableDatasetShard":
             divides_among = caller.num_processes
             batch_size = (caller.batch_size or 1) * (1 if caller.split_batches else divides_among)
-    return _under_trainer(_under_lightning(Loader(batch_size or 1, divides_among, replays=skipped > 0)))
+    loader = Loader(batch_size or 1, divides_among, replays=skipped > 0, prefetch=prefetch, in_order=in_order)
+    return _under_trainer(_under_lightning(loader))
 
 
 def _under_lightning(loader: Loader) -> Loader:
@@ -132,6 +137,11 @@ def iteration() -> Any:
         return next((c for c in _callers(_TORCH, _TORCHDATA) if isinstance(c, _BaseDataLoaderIter)), None)
     fetchers = (f.f_locals.get("self") or f.f_locals.get("fetcher") for f in _frames(_FETCHER, _TORCHDATA_WORKER))
     return next(filter(None, fetchers), None)
+
+
+def fetch_call() -> FrameType | None:
+    """The call in which the DataLoader forms its current batch."""
+    return next(_frames(_FETCHER), None)
 
 
 def is_torchdata(loader: Any) -> bool:

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any
 
 from torch.utils.data import get_worker_info
 
-from . import _frameworks
+from . import _audit, _frameworks
 from ._cursors import Cursor, furthest, position_of
 from ._frameworks import Loader
 from ._position import Loop, State, move
@@ -66,6 +66,8 @@ def current(state: State) -> State:
 
 
 def advance(state: State, share: Share, steps: int) -> None:
+    if state["audit"]:
+        state["audit"]["expected"] += steps * share.world * share.batch
     while state["reached"] > state["epoch"] and steps > (left := share.steps(state["done"])):
         if state.pop("uneven", False):
             warnings.warn(
@@ -191,6 +193,8 @@ class _Start:
                     "state_dict() is wrong: use a second Samples to look at samples or to evaluate"
                 )
             state.update(running=True, ended=None, spent=self.loader.spends, reached=0)
+            workers, delivered = getattr(get_worker_info(), "num_workers", 0), sum(self._data._position.delivered)
+            state["audit"] = _audit.begin(state, self.blank, self.loader, workers, delivered)
             state.update(begun=state["begun"] + 1, deals=deals)
             start = {"joined": [], **{key: state[key] for key in ("seed", "epoch", "done", "deals")}}
         start["joined"].append(self._worker)
@@ -250,13 +254,27 @@ class _Start:
         self._compare(cursor, False)
         if in_step - cursor.taken < 4 * cursor.turns.length:  # a DataLoader prefetches so far
             in_step = 0
+        delivered, step = data._position.delivered, cursor.share.world * cursor.share.batch
+        counter, second_turn = self._worker % len(delivered), cursor.taken + cursor.turns.length
+        first_fetch = _frameworks.fetch_call() if cursor.turns.workers > 1 and second_turn < items else None
         for item in Reading(data, cursor, data.shuffle).items():
+            if first_fetch and cursor.taken == second_turn:
+                if first_fetch is _frameworks.fetch_call():
+                    self._note_regrouping()
+                first_fetch = None
+            delivered[counter] += step
             cursor.taken += 1
             if cursor.taken == in_step:
                 self._compare(cursor, True)
             if cursor.taken == last:
                 self._end(cursor)  # now: Lightning stops after len() items, without asking for another
             yield item
+
+    def _note_regrouping(self) -> None:
+        """One batch has samples of two turns, so they overtake those of the other workers."""
+        with self._data._position.change() as state:
+            if state["audit"]:
+                state["audit"]["reordered"] = True
 
     def _warn(self) -> None:
         if self._worker == 0 and (wrapper := _frameworks.stateless_wrapper()):

@@ -14,14 +14,19 @@ a small JSON document in an anonymous file, under a POSIX lock, which a worker t
     begun, restarts     how many passes have begun, and how many in a row at the start of an unfinished one
     offset              from accelerate's count of epochs to ours; None if it has to be computed again
     loaded              the states that the workers of a StatefulDataLoader have loaded
+    restored            `begun` when the program loaded this position
     moves               how often the program has set the position
     passes              for the latest passes with workers: where they began, and which workers have joined
+    audit               how many samples the workers should have delivered (_audit.py)
+
+Before the document, the file has a counter of delivered samples for each worker, which needs no lock.
 """
 
 from __future__ import annotations
 
 import fcntl
 import json
+import mmap
 import os
 import tempfile
 import weakref
@@ -35,7 +40,8 @@ from torch.utils.data import get_worker_info
 
 State = dict[str, Any]
 
-_UNREAD = {"running": False, "ended": None, "spent": None, "reached": 0, "restarts": 0}
+_UNREAD = {"running": False, "reached": 0, "restarts": 0, **dict.fromkeys(["ended", "spent", "restored", "audit"])}
+_COUNTER_BYTES = 4096
 
 _all: weakref.WeakSet[Position] = weakref.WeakSet()
 
@@ -79,22 +85,25 @@ class Position:
     def _create(self, state: State) -> None:
         memory = "/dev/shm" if os.access("/dev/shm", os.W_OK) else None
         with tempfile.TemporaryFile(dir=memory) as file:
+            file.truncate(_COUNTER_BYTES)
             self._attach(os.dup(file.fileno()), os.getpid())
-        self._store({**_UNREAD, "deals": [], "begun": 0, "offset": 0, "loaded": None, **state})
+        self._store({**_UNREAD, "deals": [], "begun": 0, "offset": 0, "loaded": None, **state, "audit": None})
 
     def _attach(self, fd: int, owner: int) -> None:
         self._fd, self._owner = fd, owner
         self._close = weakref.finalize(self, os.close, fd)
         self._close.atexit = False
+        self.delivered = memoryview(mmap.mmap(fd, _COUNTER_BYTES)).cast("q")
         self.local = Local()
         _all.add(self)
 
     def _load(self) -> State:
-        return dict(json.loads(os.pread(self._fd, os.fstat(self._fd).st_size, 0)))
+        return dict(json.loads(os.pread(self._fd, os.fstat(self._fd).st_size, _COUNTER_BYTES)))
 
     def _store(self, state: State) -> None:
         # One write, so that a worker that is killed leaves a whole document.
-        os.pwrite(self._fd, json.dumps(state).encode().ljust(os.fstat(self._fd).st_size), 0)
+        size = os.fstat(self._fd).st_size - _COUNTER_BYTES
+        os.pwrite(self._fd, json.dumps(state).encode().ljust(size), _COUNTER_BYTES)
 
     @contextmanager
     def _locked(self) -> Iterator[None]:

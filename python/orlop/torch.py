@@ -21,7 +21,7 @@ from torch.utils.data import (
     default_collate,
 )
 
-from . import _accelerate, _frameworks, _lightning, _passes, _streams
+from . import _accelerate, _audit, _frameworks, _lightning, _passes, _streams
 from ._cursors import position_of
 from ._orders import LANES, Order
 from ._position import Position
@@ -213,6 +213,12 @@ class Samples(_Data, IterableDataset[Any]):
             epoch += offset
         else:
             self._position.detach_worker()
+        if epoch < now["epoch"] and now["restored"] == now["begun"]:
+            warnings.warn(
+                f"Samples.set_epoch({epoch}) discards the position in epoch {now['epoch']} that was just loaded, "
+                "so samples repeat: begin the loop at data.epoch",
+                stacklevel=2,
+            )
         if epoch != now["epoch"] or now["ended"]:
             self._position.move(epoch=int(epoch), done=0, counted=False)
         with self._position.change() as state:
@@ -245,6 +251,8 @@ class Samples(_Data, IterableDataset[Any]):
 
     def _state(self) -> dict[str, Any]:
         now = _passes.current(self._position.read())
+        if problem := _audit.problem(now, sum(self._position.delivered)):
+            warnings.warn(problem, stacklevel=3)
         state = {"seed": now["seed"], "epoch": now["epoch"], "done": now["done"], **self._identity()}
         # A string, because torch.distributed.checkpoint loads only into a state of the same shape.
         return state if self._corpus is None else {**state, "deals": json.dumps(now["deals"])}
@@ -268,7 +276,7 @@ class Samples(_Data, IterableDataset[Any]):
         if _frameworks.in_stateful_loader():
             _passes.load_worker_state(self, state)
         else:
-            self._position.move(**position_of(state))
+            self._position.move(**position_of(state), restored=self._position.read()["begun"])
 
 
 class _Chain(ChainDataset):

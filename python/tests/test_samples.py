@@ -89,6 +89,13 @@ def test_set_epoch_keeps_the_position_of_the_same_epoch(filled):
     assert flat(pickle.loads(pickle.dumps(resumed))) == flat(resumed) == whole[70:]
 
 
+def test_an_earlier_epoch_after_loading_warns(filled):
+    data = Samples(filled)
+    data.load_state_dict({**data.state_dict(), "epoch": 2, "done": 7})
+    with pytest.warns(UserWarning, match="begin the loop at data.epoch"):
+        data.set_epoch(0)
+
+
 def test_a_state_without_a_digest_goes_on_in_the_same_order(filled):
     data = Samples(filled, decode=lambda s: s.name)
     data.load_state_dict({"seed": 5, "epoch": 2, "done": 123, "samples": 500})

@@ -13,7 +13,12 @@ from training import number
 
 from orlop.torch import Samples
 
-pytestmark = pytest.mark.filterwarnings("ignore:This DataLoader will create", "ignore:a wrapped Samples resumes")
+pytestmark = pytest.mark.filterwarnings(
+    "ignore:This DataLoader will create",
+    "ignore:a wrapped Samples resumes",
+    "error:Samples.advance.. has counted",
+    "error:Samples cannot resume",
+)
 
 
 class Forwarding(IterableDataset):
@@ -169,6 +174,36 @@ def test_what_cannot_be_exact_is_said(filled):
     second.load_state_dict(first.state_dict())
     with pytest.raises(ValueError, match="only with the same number of ranks"):
         list(second)
+
+
+@pytest.mark.parametrize(
+    "batch_size,wrap,options,steps,message",
+    [
+        (4, Forwarding, {}, 4, "240 samples more"),
+        (4, Forwarding, {"num_workers": 2}, 4, "samples more"),
+        (None, Forwarding, {"batch_size": 4}, 1, "60 samples fewer"),
+        (None, Forwarding, {"batch_size": 4, "num_workers": 2}, 1, "samples fewer"),
+        (None, Packing, {}, 1, "samples fewer"),
+        (None, Packing, {"num_workers": 2}, 3, "regrouped"),
+        (2, Forwarding, {"batch_size": 2, "num_workers": 2}, 2, "regrouped"),
+        (2, Forwarding, {"in_order": False, "num_workers": 2}, 1, "reordered"),
+    ],
+)
+def test_a_position_that_differs_from_what_was_read_warns(filled, batch_size, wrap, options, steps, message):
+    data = Samples(filled, batch_size=batch_size, shuffle=False, decode=lambda s: [number(s)])
+    for _ in islice(DataLoader(wrap(data), **options), 20):
+        data.advance(steps)
+    with pytest.warns(UserWarning, match=message):
+        data.state_dict()
+
+
+def test_prefetching_and_a_look_at_a_batch_do_not_warn(filled):
+    data = Samples(filled, decode=number)
+    for step, _ in zip(range(1, 30), DataLoader(data, batch_size=4, num_workers=2, prefetch_factor=9)):
+        data.advance(4)
+        if step in (10, 15):
+            next(iter(data))
+        assert data.state_dict()["done"] == 4 * step
 
 
 @pytest.mark.filterwarnings("ignore:StatefulDataLoader cannot save")
