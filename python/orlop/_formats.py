@@ -33,6 +33,13 @@ _INFLATE_BYTES = 16 << 10  # the input of one call, which bounds its output
 
 _MEGATRON = struct.Struct("<9sQBQQ")  # magic, version, type, sequences, documents
 _MEGATRON_TYPES = {1: "u1", 2: "i1", 3: "<i2", 4: "<i4", 5: "<i8", 8: "<u2"}
+_LLMC_TYPES = {struct.pack("<ii", 20240520, 1): "<u2", struct.pack("<ii", 20240801, 7): "<u4"}  # by magic and version
+_LLMC_HEADER_BYTES = 1024
+_CONTAINERS = (
+    *(".gz", ".zst", ".zstd", ".bz2", ".xz", ".lz4", ".zip", ".tar", ".npz", ".parquet", ".arrow", ".jsonl"),
+    *(".pt", ".pth", ".safetensors", ".h5", ".hdf5", ".mds", ".tfrecord"),
+)
+_OTHER_FORMATS = {b"BZh": "bzip2", b"\xfd7zX": "xz", b"\x04\x22\x4d\x18": "LZ4", b"PK\3\4": "ZIP"}
 
 File = dict[str, Any]  # an entry of the index's header
 Wanted = Iterable[tuple[int, Any]]  # ascending chunk numbers, each with an array of rows of that chunk
@@ -96,6 +103,11 @@ def open_frozen(bucket: Bucket, file: File) -> Version:
 
 def _compression(version: Version) -> str | None:
     magic = version.read(0, 4)
+    if magic == b"PAR1":
+        raise Invalid(f'{version.uri} is a Parquet file: freeze it with the unit "rows"')
+    for start, name in _OTHER_FORMATS.items():
+        if magic.startswith(start):
+            raise Invalid(f"{version.uri} is compressed with {name}: store it uncompressed, or with gzip or zstd")
     if magic == b"\x28\xb5\x2f\xfd" or magic[1:] == b"\x2a\x4d\x18":  # a frame or a skippable frame
         return "zstd"
     if magic.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
@@ -163,12 +175,13 @@ def index_lines(
     """Parses every line. `found` is called with the number of samples so far."""
     codec = file["codec"] = _compression(version)
     number = total = start = rows = size = 0
+    row = None
     for lines, restart in _lines(version, codec, 0, version.size):
         for i, line in enumerate(lines, 1):
             size += len(line)
             if text := _trim(line):
                 try:
-                    json.loads(text.decode())
+                    row = json.loads(text.decode())
                 except (ValueError, RecursionError) as e:
                     why = f"{e.msg} (column {e.colno})" if isinstance(e, json.JSONDecodeError) else e
                     raise Invalid(f"{version.uri}, line {number + i} is not valid JSON: {why}") from None
@@ -179,6 +192,11 @@ def index_lines(
                 start, rows, size = stop, 0, 0
         number += len(lines)
         found(total)
+    if total == 1 and isinstance(row, list) and "json" in file["name"].lower().split(".")[-2:]:
+        raise Invalid(
+            f"{version.uri} is one JSON array, not JSON Lines: convert it with jq -c '.[]', "
+            "or name it .jsonl if it is one sample"
+        )
     yield Block(0, start, version.size, rows, _chunk_rows(rows, size))
 
 
@@ -297,11 +315,15 @@ def index_tokens(version: Version, file: File, bucket: Bucket, raw: str | None) 
     except TypeError:
         raise Invalid(f"dtype must be a NumPy type such as uint16, not {raw!r}") from None
     index = file["name"].removesuffix(".bin") + ".idx"
-    if version.read(0, 6) == b"\x93NUMPY":
+    head = bytes(version.read(0, 12))
+    if head.startswith(b"\x93NUMPY"):
         dtype, start, count = _npy(version)
     elif index in bucket:
         dtype, start, count = _megatron(Version(bucket, index))
-    elif file["name"].endswith((".gz", ".zst", ".npz", ".parquet", ".jsonl")):
+    elif head[:8] in _LLMC_TYPES:
+        dtype = require("numpy", version.uri).dtype(_LLMC_TYPES[head[:8]])
+        start, count = _LLMC_HEADER_BYTES, int.from_bytes(head[8:], "little")
+    elif file["name"].lower().endswith(_CONTAINERS):
         raise Invalid(f"{version.uri} is not an uncompressed array of tokens")
     elif given is None:
         raise Invalid(f"{version.uri} has no .npy header and no .idx file: give its dtype, such as uint16")

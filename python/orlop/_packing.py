@@ -32,7 +32,7 @@ class Packed(Sequential):
         self,
         documents: Selection,
         length: int,
-        tokenize: Callable[[Any], Sequence[int]],
+        tokenize: Callable[[Any], Sequence[int] | None],
         eos: int | None,
         pad: int | None,
         where: str | None,
@@ -67,6 +67,8 @@ class Packed(Sequential):
         except Exception as e:
             _add_note(e, f"while tokenizing the sample {name_of(sample)!r}")
             raise
+        if result is None:
+            return numpy.empty(0, "int64")
         tokens = numpy.asarray(memoryview(result) if isinstance(result, bytes) else result)
         if tokens.ndim != 1 or (len(tokens) and tokens.dtype.kind not in "iu"):
             raise Invalid(f"tokenize must return a flat sequence of integers, not {result!r:.80}")

@@ -84,7 +84,7 @@ class Corpus:
     def pack(
         self,
         length: int,
-        tokenize: Callable[[Any], Sequence[int]],
+        tokenize: Callable[[Any], Sequence[int] | None],
         *,
         eos: int | None = None,
         pad: int | None = None,
@@ -93,8 +93,8 @@ class Corpus:
     ) -> Corpus:
         """Concatenates the tokens of the shuffled documents, and cuts them into int64 arrays of `length` tokens.
 
-        `tokenize` must always return the same tokens for a sample. `eos` is appended to each document. The last, incomplete
-        array of an epoch is filled with `pad`, or is left out if there is no `pad`.
+        `tokenize` must always return the same tokens for a sample, or None to drop it. `eos` is appended to each document.
+        The last, incomplete array of an epoch is filled with `pad`, or is left out if there is no `pad`.
 
         This call tokenizes every document to count the tokens, and calls `progress` with the number of documents so far.
         `counts` names an object, such as "ais://text/web.counts", in which the result is stored for later calls."""

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import fcntl
 import json
-import logging
 import mmap
 import os
+import re
 import struct
 import tarfile
 from array import array
@@ -20,7 +20,7 @@ from itertools import islice
 from pathlib import Path
 from typing import Any
 
-from . import _core, _formats, _streams, shards
+from . import _core, _folders, _formats, _streams, shards
 from .bucket import AHEAD_BYTES, Bucket, Entry, Name, _raw, locate
 from .errors import Damaged, Denied, Error, Exists, Invalid, NotFound
 
@@ -28,13 +28,6 @@ SUFFIX = ".frozen"
 BLOCK_UNITS = ("rows", "lines", "tokens")
 UNITS = ("objects", "members", "samples", *BLOCK_UNITS)
 
-_NOT_SHARDS = (".md", ".txt", ".json", ".csv", ".parquet", ".idx", ".yaml", ".gitattributes")
-_NOT_DATA = (".md", ".idx", ".yaml", ".yml", ".crc", ".py", ".gitattributes", ".ds_store", "_success", "license")
-_LEFT_OUT = {
-    "rows": (*_NOT_DATA, ".txt", ".json", "_metadata"),
-    "lines": (*_NOT_DATA, "readme.txt", "dataset_info.json", "dataset_infos.json"),
-    "tokens": (*_NOT_DATA, ".txt", ".json", ".csv", ".csv.gz", ".pkl", ".model"),
-}
 _PROBES = 8
 _MAGIC, _FORMAT, _BLOCK_FORMAT = b"ORLOPSET", 1, 2
 _START = struct.Struct("<8sIIQ")  # magic, format, length of the header, XXH64 of all that follows
@@ -52,7 +45,7 @@ def listing(bucket: Bucket, prefix: str) -> Iterator[Entry]:
         if not e.name.endswith("/") and not is_frozen(bucket, e.name):
             empty = False
             yield e
-    if empty and shards.expand(prefix) != [prefix]:
+    if empty and ("*" in prefix or shards.expand(prefix) != [prefix]):
         raise NotFound(
             f"{bucket.uri}/{prefix} has no samples: a pattern is accepted only by freeze() with a unit "
             'other than "objects"; freeze the shards, and read the frozen data set'
@@ -374,25 +367,27 @@ def _encode(number: int, header: dict[str, Any], *tables: Any) -> tuple[bytes, b
     return _START.pack(_MAGIC, number, len(text), _core.xxh64(rest)), rest
 
 
+def _matching(bucket: Bucket, pattern: str) -> list[str]:
+    """`*` matches within one folder, and `**/` matches any number of folders. A final `*` matches everything, as in a listing."""
+    expression = re.compile(re.escape(pattern).replace(r"\*\*/", "(?:.*/)?").replace(r"\*", "[^/]*"))
+    matches = expression.match if pattern.endswith("*") else expression.fullmatch
+    names = filter(matches, bucket.names(pattern.partition("*")[0]))
+    if found := [name for name in names if not name.endswith("/") and not is_frozen(bucket, name)]:
+        return found
+    raise NotFound(f"no object matches {bucket.uri}/{pattern}")
+
+
 def _shards(bucket: Bucket, prefix: str, unit: str) -> list[str]:
-    """A folder of shards often has a README, and an index or statistics beside each shard."""
-    if (names := shards.expand(prefix)) != [prefix]:
+    names = shards.expand(prefix)
+    if prefix.endswith("*") or ("*" in prefix and not bucket._has_prefix(names[0])):
+        names = sorted({name for pattern in names for name in _matching(bucket, pattern)})
+    elif names != [prefix]:
         return names
-    names = [e.name for e in listing(bucket, prefix)]
+    else:
+        names = [e.name for e in listing(bucket, prefix)]
     if unit in BLOCK_UNITS and prefix in names:
         return [prefix]
-    if unit == "tokens":
-        names = [name for name in names if not name.endswith(".idx")]  # read with their .bin
-    others = {name for name in names if name.lower().endswith((*_LEFT_OUT.get(unit, _NOT_SHARDS), ".counts"))}
-    if others:
-        logging.getLogger("orlop").warning(
-            "%s/%s: left out %d objects that are not shards, such as %r",
-            bucket.uri,
-            prefix,
-            len(others),
-            min(others),
-        )
-    return [name for name in names if name not in others]
+    return _folders.data_files(bucket.uri, prefix, names, unit)
 
 
 def freeze(
@@ -410,8 +405,9 @@ def freeze(
     `where` is a bucket or a folder. `unit` says what a sample is: each of the "objects"; each of the "members" of the
     shards; WebDataset's "samples", the members of a shard that differ only in their extension; the "rows" of Parquet files;
     the "lines" of JSON Lines files; or "tokens" in .npy, Megatron or raw files. Raw files require a `dtype` such as "uint16".
-    Except for objects, `where` may be a pattern such as "ais://data/train-{000..127}.tar". Shards and JSON Lines are read
-    once. `progress` is called with the number of samples so far. The `options` are those of `Bucket`."""
+    Except for objects, `where` may be a pattern such as "ais://data/train-{000..127}.tar" or "ais://data/**/*.jsonl".
+    Shards and JSON Lines are read once.
+    `progress` is called with the number of samples so far. The `options` are those of `Bucket`."""
     if dtype is not None and unit != "tokens":
         raise Invalid('dtype requires the unit "tokens"')
     if unit not in UNITS:

@@ -1,5 +1,6 @@
 """Rows, lines and tokens, and their splits, packing and mixes. These tests do not import PyTorch."""
 
+import bz2
 import codecs
 import gzip
 import pickle
@@ -30,6 +31,7 @@ from orlop.corpus import load, mix
 
 LINES = jsonl(rows(0, 50))
 TOKENS = numpy.arange(100, dtype="uint16")
+LLMC = numpy.array([20240520, 1, 100, *[0] * 253], "<i4").tobytes() + TOKENS.tobytes()
 
 
 def flat(samples):
@@ -96,6 +98,13 @@ def test_lines_as_people_save_them(bucket, data, monkeypatch):
         ("lines", {"a": b'{}\n"\xff"'}, "line 2 .*utf-8"),
         ("lines", {"a": gzip.compress(LINES)[:-3]}, "truncated"),
         ("lines", {"a": zstandard.compress(LINES)[:-3]}, "truncated"),
+        ("lines", {"a.json": b'[{"n": 1}, {"n": 2}]'}, "one JSON array"),
+        ("lines", {"a": bz2.compress(LINES)}, "compressed with bzip2"),
+        ("lines", {"a": parquet(rows(0, 5))}, 'unit "rows"'),
+        ("rows", {"a": parquet(rows(0, 5)), "_delta_log/0.json": b"{}"}, "Delta Lake"),
+        ("tokens", {"a.bin": LLMC[:-2]}, "100 tokens of uint16 take"),
+        ("tokens", {"a.bin": LLMC, "run.log": b"done"}, "several types"),
+        ("tokens", {"a.pt": b"1234"}, "not an uncompressed array"),
         ("rows", {"a": LINES}, "not a Parquet file"),
         ("tokens", {"a.bin": b"1234"}, "give its dtype"),
         ("tokens", {"a.npy": npy(TOKENS)[:-2]}, "100 tokens of uint16 take"),
@@ -133,6 +142,34 @@ def test_random_damage_is_read_or_refused(bucket, unit, files):
             assert "f/a" in str(e)
             refused += 1
     assert refused
+
+
+def test_only_the_data_of_a_folder_is_read(bucket, caplog):
+    names = "a.jsonl", "_k=1/b.jsonl", ".ipynb_checkpoints/a.jsonl", "_temporary/0/a.jsonl", "._a.jsonl"
+    assert len(frozen(bucket, "lines", dict.fromkeys(names, LINES), "_in/.here")) == 100
+    assert "left out 3" in caplog.text
+    frozen(bucket, "lines", {"a": LINES, "a.gz": gzip.compress(LINES)})
+    assert "'f/a' also in compressed form" in caplog.text
+    for i, files in enumerate([{"a.bin": LLMC}, {"a.ds": TOKENS.tobytes(), "a.ds.index": bytes(8)}]):
+        assert flat(load(frozen(bucket, "tokens", files, f"t{i}", dtype="uint16"), window=4)) == list(range(100))
+
+
+def test_patterns(bucket):
+    def matches(pattern):
+        options = {"unit": "lines", "replace": True, **bucket._options}
+        return list(load(orlop.freeze(f"{bucket.uri}/{pattern}", f"{bucket.uri}/a.frozen", **options)))
+
+    for i, name in enumerate(["1/a.jsonl", "2/b/a.jsonl", "2/c.jsonl", "a.jsonl", "a.jsonl.old"]):
+        bucket.put(name, b"%d" % i)
+    for pattern, expected in {"*.jsonl": [3], "a*": [3, 4], "**/a.jsonl": [0, 1, 3], "{1..2}/*": [0, 1, 2]}.items():
+        assert matches(pattern) == expected
+    with pytest.raises(orlop.NotFound, match="no object matches"):
+        matches("*.gz")
+
+
+def test_packing_drops_a_document_with_its_eos(corpora):
+    packed = corpora["lines"][0].pack(2, lambda row: None if row["n"] % 40 else [row["n"]], eos=7)
+    assert sorted(s.tolist() for s in packed.read()) == [[0, 7], [40, 7], [80, 7]]
 
 
 def test_columns_and_windows(bucket):
