@@ -50,6 +50,7 @@ struct flow_work {
         struct layout_queues *layouts; /* layout/later.c */
         struct upload_sweep *uploads;  /* object/upload_sweep.c */
         atomic_bool disks_missing; /* at more targets than an erasure-coded bucket can stand */
+        _Atomic int64_t lacked_key_ns;           /* clock_mono of the last failure to unwrap an object's key, or 0 */
         _Atomic uint64_t repair_bid;             /* flow__repair_soon(); 0: none */
         _Atomic uint64_t stuck_bid, stuck_epoch; /* a replicated bucket in which the last pass of that rebalance left objects */
         /* Operations in progress, spread over many locks by flow__stripe(). */

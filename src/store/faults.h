@@ -16,6 +16,8 @@ enum disk_fault {
 enum disk_fault store_mountpath_fault(struct store *s, unsigned index);
 /* Describes a fault, such as "not responding". */
 const char *store_fault_text(enum disk_fault fault);
+/* Whether a disk in service has failed or has damaged metadata, also if that was found just now. */
+bool store_disk_is_failing(struct store *s);
 /* Whether a disk hangs, in service or not. Never blocks. */
 bool store_disk_hangs(struct store *s);
 /* Records the result of a test of a disk that stays in service. */

@@ -68,7 +68,7 @@ static struct err *set_options(struct store *s, const struct store_options *o)
         s->o.cache_bytes = default_cache_bytes(o->cache_bytes);
         s->o.cache_files = default_cache_files(o->cache_files);
         s->content_files_max = MAX(max_files() / 2, s->o.cache_files + 64);
-        s->o.verify_expiry_ns = o->verify_expiry_ns ? o->verify_expiry_ns : 3600 * NS_PER_SEC;
+        s->o.verify_expiry_ns = o->verify_expiry_ns ? o->verify_expiry_ns : 60 * NS_PER_SEC;
         return NULL;
 }
 

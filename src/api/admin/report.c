@@ -79,9 +79,10 @@ static void add_disk_blocker(struct report *r, const struct cluster_member *m, c
                 bck_text(&single->bck, uri);
         if (json_is_true(json_object_get(d, "away")) && (single != NULL || snapshot_is_pending(r->snap, str_of(m->target))))
                 say(r->blockers, "mountpath %s of node %s may have the only copy of objects of %s: bring it back, or declare it lost with "
-                                 "\"orlop mountpath detach %s --node %s\"", path, m->id, uri, path, m->target);
+                                 "\"orlop mountpath detach %s --node %s\"; \"orlop fsck --rebuild\" repairs damaged metadata",
+                    path, m->id, uri, path, m->target);
         else if (m->up && strcmp(text(d, "state"), store_fault_text(DISK_DAMAGED)) == 0)
-                say(r->blockers, "mountpath %s of node %s stays in service while %s needs it: stop the node and run \"orlop fsck --repair\"",
+                say(r->blockers, "mountpath %s of node %s stays in service while %s needs it: stop the node and run \"orlop fsck --rebuild\"",
                     path, m->id, uri);
 }
 
@@ -134,6 +135,9 @@ static void add_responding_node(struct report *r, const struct cluster_member *m
         if (unrepaired > 0)
                 say(r->problems, "a scrub could not repair %lld corrupt objects on node %s, whose log names them: overwrite or "
                                  "delete them, and run \"orlop job start scrub\"", unrepaired, m->id);
+        if (json_is_true(json_object_get(share, "lacks_key")))
+                say(r->problems, "node %s could not decrypt an object in the last minute: compare its --s3-seal-keys with those of the "
+                                 "other nodes", m->id);
         if (json_object_size(share) == 0)
                 say(r->notes, "node %s runs an earlier release, which does not report its disks and objects", m->id);
         r->targets_lost += json_array_size(disks) > 0;

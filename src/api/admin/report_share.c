@@ -5,6 +5,7 @@
 #include "api/admin/report.h"
 #include "api/request/capacity.h"
 #include "api/state.h"
+#include "flow/crypt/missing_key.h"
 #include "flow/replica/failing.h"
 #include "flow/replica/health.h"
 #include "jobs/kinds/kinds.h"
@@ -57,6 +58,7 @@ static void add_links(struct node *n, const struct snapshot *s, json_t *share)
                 if (flow_cannot_write_to(n, s->members[i].target))
                         json_array_append_new(bad, json_string(s->members[i].id));
         json_object_set_new(share, "bad_links", bad);
+        json_object_set_new(share, "lacks_key", json_boolean(n->work != NULL && flow_lacks_key(n)));
 }
 
 static struct err *add_rebalance(struct api *a, const struct snapshot *s, const struct report_options *o, json_t *share)

@@ -31,6 +31,7 @@ static void round_trip(const struct epoch_set *s, const struct epoch_set *newer,
                 assert_int_equal(got.targets[i].domain, s->targets[i].domain);
                 assert_int_equal(got.targets[i].pending, s->targets[i].pending);
                 assert_int_equal(got.targets[i].departed, s->targets[i].departed);
+                assert_int_equal(got.targets[i].crashed, s->targets[i].crashed);
         }
         free(got.targets);
 }
@@ -64,6 +65,7 @@ static void make_set(struct epoch_set *s, unsigned of, unsigned labels)
                 first[label] = first[label] ? first[label] : s->n;
                 *t = (struct epoch_target){ .pending = below(2), .domain = first[label] - 1 };
                 t->departed = !t->pending && below(8) == 0;
+                t->crashed = below(64) == 0;
                 snprintf(t->id, sizeof(t->id), "target%04u", i);
         }
 }

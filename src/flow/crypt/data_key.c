@@ -8,6 +8,8 @@
 #include "cluster/document.h"
 #include "cluster/encryption.h"
 #include "flow/crypt/master_keys.h"
+#include "flow/crypt/missing_key.h"
+#include "flow/work.h"
 #include "os/clock.h"
 #include "os/pki.h"
 #include "os/random.h"
@@ -194,11 +196,20 @@ struct err *flow_key_open(struct node *n, struct str custom, const unsigned char
                 return NULL;
         if (!str_copy(ret->pair, sizeof(ret->pair), pair))
                 return err_new(ERR_CORRUPT, "the object's wrapped key is too long (%zu bytes)", pair.n);
-        TRY(unwrap(n, ret, customer, &plain));
+        struct err *e = unwrap(n, ret, customer, &plain);
+        if (err_code(e) == ERR_CORRUPT && n->work != NULL)
+                atomic_store(&n->work->lacked_key_ns, clock_mono_ns());
+        TRY(e);
         if (plain.n != S3_SEAL_KEY)
                 return err_new(ERR_CORRUPT, "the object's key has %zu bytes instead of %d", plain.n, S3_SEAL_KEY);
         memcpy(ret->bytes, plain.p, S3_SEAL_KEY);
         return NULL;
+}
+
+bool flow_lacks_key(struct node *n)
+{
+        int64_t when = atomic_load(&n->work->lacked_key_ns);
+        return when != 0 && clock_mono_ns() - when < 60 * NS_PER_SEC;
 }
 
 bool flow_key_is_current(struct node *n, struct str custom, const struct encryption *by)

@@ -373,7 +373,11 @@ static struct err *attempt(struct node *n, const struct bucket *b, struct lister
         if (!e)
                 e = list_parts(n, l, &p);
         free(p.members);
-        return flow__is_replicated(s, b) && !l->uncovered ? flow__await_failover(e) : e;
+        if (!flow__is_replicated(s, b) || l->uncovered)
+                return e;
+        if (err_code(e) == ERR_CORRUPT || err_code(e) == ERR_IO) /* that disk is about to be taken out of service */
+                e = err_recode(e, ERR_UNAVAILABLE, "a disk is failing");
+        return flow__await_failover(e);
 }
 
 /* Under the next epoch, when the one of the last attempt has ended; the position stays. */

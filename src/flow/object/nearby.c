@@ -7,6 +7,17 @@
 #include "flow/own/begin.h"
 #include "flow/own/owner.h"
 #include "flow/replica/sources.h"
+#include "store/space.h"
+
+#define VERIFY_AHEAD_MAX (UINT64_C(16) << 20)
+
+struct err *flow__verify_if_full(struct node *n, struct content *c)
+{
+        const struct obj_meta *m = content_meta(c);
+        if (m->layout != 0 || m->size > VERIFY_AHEAD_MAX || content_range_ready(c, 0, m->size) || store_room(n->store) > 0)
+                return NULL;
+        return content_verify(c, 0, m->size);
+}
 
 /* Opens the version `current` from this node's disk, or from its slices. */
 static bool open_described(struct node *n, const struct bucket *b, struct str name, const struct obj_meta *current,
@@ -17,7 +28,9 @@ static bool open_described(struct node *n, const struct bucket *b, struct str na
                 return false;
         AUTO_ERR struct err *e = current->layout != 0 ? flow_relay_open_slices(n, b, name, current, &o.relay)
                                                       : store_open_object(n->store, &(struct obj_key){ b->bid, name }, &o.content);
-        if (e == NULL && o.content != NULL && stamp_cmp(content_meta(o.content)->stamp, current->stamp) != 0) {
+        if (e == NULL && o.content != NULL)
+                e = flow__verify_if_full(n, o.content);
+        if (o.content != NULL && (e != NULL || stamp_cmp(content_meta(o.content)->stamp, current->stamp) != 0)) {
                 content_unref(o.content);
                 return false;
         }

@@ -114,7 +114,10 @@ static struct err *open_confirmed(struct node *n, const struct flow_ownership *o
         struct obj_key key = { b->bid, name };
         struct content *c = NULL;
         struct err *e = store_open_object(n->store, &key, &c);
-        e = flow__confirm_read(n, own, b, name, e == NULL ? content_meta(c) : NULL, e);
+        if (e == NULL && flow__is_replicated(own->snap, b))
+                e = flow__verify_if_full(n, c);
+        if (e == NULL || e->code == ERR_NOT_FOUND)
+                e = flow__confirm_read(n, own, b, name, e == NULL ? content_meta(c) : NULL, e);
         if (e == NULL)
                 *ret = c;
         else if (c != NULL)

@@ -6,6 +6,7 @@
 #include "flow/coded/coded.h"
 #include "flow/own/gate.h"
 #include "flow/own/settle.h"
+#include "flow/replica/calls.h"
 #include "flow/replica/sync.h"
 #include "store/slices.h"
 #include "meta/hub.h"
@@ -95,7 +96,7 @@ static struct err *own_under(struct node *n, struct flow_ownership *o, const str
         }
         const struct bucket *now = flow__bucket_now(s, b);
         if (flow__is_replicated(s, now))
-                return flow__replica_take_over(n, s, now, name, deadline, use == FLOW_READS ? ret_source : NULL);
+                return flow__await_disk(n, flow__replica_take_over(n, s, now, name, deadline, use == FLOW_READS ? ret_source : NULL));
         return is_unsettled(n, s, b, o->digest)
                        ? flow__settle(n, o, b->bid, name, use, deadline, asked, ret_source)
                        : NULL;

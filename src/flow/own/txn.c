@@ -112,7 +112,7 @@ static struct err *enter_replicated(struct flow_txn *t, bool keeps_data, bool wa
                                      was_doubtful);
         if (e != NULL)
                 flow__unclaim(t->node, &t->claim);
-        return e;
+        return flow__await_disk(t->node, e);
 }
 
 /* CONFLICT: try again. */
@@ -240,6 +240,8 @@ struct err *flow__txn_end(struct flow_txn *t, struct err *e)
         if (t->replicated != NULL) {
                 bool locked = true;
                 store_name_end(t->node->store, &t->change);
+                if (err_code(e) == ERR_CORRUPT || err_code(e) == ERR_IO)
+                        e = err_recode(e, ERR_UNAVAILABLE, "a disk is failing; repeat the request");
                 if (e == NULL && t->change.revised)
                         e = confirm(t, &locked);
                 for (unsigned i = 0; e == NULL && t->change.revised && i < t->change.nreleased; i++)
@@ -272,19 +274,20 @@ static struct err *recheck_absent(struct node *n, const struct snapshot *s, cons
 struct err *flow__confirm_read(struct node *n, const struct flow_ownership *o, const struct bucket *b,
                                struct str key, const struct obj_meta *m, struct err *e)
 {
-        if (LIKELY(e == NULL && !m->unconfirmed && !object_is_older(key)) || (e != NULL && e->code != ERR_NOT_FOUND) ||
-            o->snap == NULL)
+        if (LIKELY(e == NULL && !m->unconfirmed && !object_is_older(key)) || o->snap == NULL)
                 return e;
         b = flow__bucket_now(o->snap, b);
         if (!flow__is_replicated(o->snap, b))
                 return e;
+        if (e != NULL && e->code != ERR_NOT_FOUND)
+                return flow__await_disk(n, e);
         int64_t deadline = clock_mono_ns() + FLOW_WAIT_NS;
         struct err *waited = e != NULL && flow__is_doubtful(n) ? recheck_absent(n, o->snap, b, key, deadline) : NULL;
         if (waited == NULL)
                 waited = flow__replica_await(n, o->snap, b, key, deadline);
         if (waited == NULL && !flow__is_current(n, o))
                 waited = err_static(ERR_CONFLICT);
-        return err_first(waited, e);
+        return err_first(flow__await_disk(n, waited), e);
 }
 
 /* Since the takeover, the source may have received a write of this owner, or of a later one. */

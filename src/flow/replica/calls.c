@@ -6,6 +6,7 @@
 
 #include "flow/own/ask.h"
 #include "flow/replica/failing.h"
+#include "store/faults.h"
 
 #define SURVEY_WAIT_NS (2 * NS_PER_SEC) /* for one name; after that the other holders must do */
 #define FAILOVER_LOOK_NS (50 * NS_PER_MS)
@@ -30,6 +31,14 @@ struct err *flow__await_failover(struct err *e)
                 return e;
         clock_sleep_ns(FAILOVER_LOOK_NS);
         return err_recode(e, ERR_CONFLICT, "a target with a copy does not respond");
+}
+
+struct err *flow__await_disk(struct node *n, struct err *e)
+{
+        if ((err_code(e) != ERR_CORRUPT && err_code(e) != ERR_IO) || !store_disk_is_failing(n->store))
+                return e;
+        clock_sleep_ns(FAILOVER_LOOK_NS);
+        return err_recode(e, ERR_CONFLICT, "a disk is failing");
 }
 
 static const char *own_id(const struct snapshot *s)

@@ -63,6 +63,8 @@ MUST_CHECK struct err *flow__offer(struct node *n, const struct snapshot *s, con
 /* Takes the error of a call to a holder. One that does not respond is about to be declared down, so
  * this pauses and turns UNAVAILABLE into CONFLICT, upon which requests start again. */
 MUST_CHECK struct err *flow__await_failover(struct err *e);
+/* The same for a local error, if a disk of this node is about to be taken out of service. */
+MUST_CHECK struct err *flow__await_disk(struct node *n, struct err *e);
 /* Lists the current holders of a name other than this node, and returns how many there are. */
 unsigned flow__other_holders(const struct snapshot *s, const struct bucket *b, uint64_t digest,
                              const struct cluster_member *ret[static BUCKET_COPIES_MAX]);

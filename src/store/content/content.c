@@ -95,10 +95,10 @@ static size_t buffer_size(int64_t size_hint)
         return MAX(want, (size_t)CONTENT_BLOCK);
 }
 
-/* A directory that has vanished is a fault of the disk, not a missing object. */
+/* A directory that has vanished is a fault of the disk, not a missing object. The disk is about to be taken out. */
 static struct err *write_error(struct err *e, const char *doing)
 {
-        return e->code == ERR_NOT_FOUND ? err_recode(e, ERR_IO, "%s", doing) : err_wrap(e, "%s", doing);
+        return e->code == ERR_NOT_FOUND ? err_recode(e, ERR_UNAVAILABLE, "%s", doing) : err_wrap(e, "%s", doing);
 }
 
 struct err *content_writer_new(struct content_dir *d, int64_t size_hint, struct content_writer **ret)

@@ -59,7 +59,7 @@ bool store_disk_hangs(struct store *s)
 
 bool store__contents_missing(const struct mountpath *mp)
 {
-        return faccessat(mp->orlop_fd, "content", F_OK, 0) != 0 && errno == ENOENT;
+        return faccessat(mp->orlop_fd, "content/ff", F_OK, 0) != 0 && errno == ENOENT;
 }
 
 /* Writes to open files succeed after their deletion, so no request would notice it. */
@@ -76,7 +76,7 @@ void store__faults_tick(struct mountpath *mp)
         }
         if (records_damaged(mp->records) && atomic_compare_exchange_strong(&mp->fault, &sound, DISK_DAMAGED)) {
                 log_error("the metadata database of mountpath %s is damaged: replace the disk, or stop the node and run "
-                          "orlop fsck --repair", mp->path);
+                          "orlop fsck --rebuild", mp->path);
                 store__io_error(mp);
         }
 }
@@ -91,6 +91,19 @@ enum disk_fault store_mountpath_fault(struct store *s, unsigned index)
         enum disk_fault fault = (enum disk_fault)atomic_load(&mp->fault);
         bool failed = atomic_load(&mp->state) == MOUNTPATH_FAILED && !atomic_load(&mp->full);
         return failed && fault != DISK_VANISHED ? DISK_FAILING : fault;
+}
+
+bool store_disk_is_failing(struct store *s)
+{
+        bool failing = false;
+        for (unsigned i = 0; i < atomic_load(&s->nmp); i++) {
+                struct mountpath *mp = s->mp[i];
+                if (!mountpath_enter(mp))
+                        continue;
+                failing |= store_mountpath_fault(s, i) != DISK_SOUND || records_damaged(mp->records) || store__contents_missing(mp);
+                mountpath_leave(mp);
+        }
+        return failing;
 }
 
 const char *store_fault_text(enum disk_fault fault)

@@ -16,7 +16,7 @@ void store__hangs_tick(struct store *s);
 void store__pulse(struct mountpath *mp);
 /* The background's: finds damaged metadata and vanished files. To be called every second. */
 void store__faults_tick(struct mountpath *mp);
-/* Whether the directory of the data files is absent. */
+/* Whether the directories of the data files are absent. */
 bool store__contents_missing(const struct mountpath *mp);
 /* Counts an error of a mountpath's disk. disks/health.c */
 void store__io_error(struct mountpath *mp);

@@ -305,7 +305,8 @@ static struct err *repair(struct fsck_disk *d)
         fsck_say(d->fsck, "%s: the original metadata files were saved as quarantine/%s", d->path, name);
         struct err *e = twice(renew, d, name);
         if (!e) {
-                fsck_say(d->fsck, "%s: metadata records were repaired; objects may be missing", d->path);
+                fsck_say(d->fsck, "%s: metadata records were repaired; objects may be missing%s", d->path,
+                         d->fsck->mode == FSCK_REPAIR ? " until --rebuild restores them from their data files" : "");
                 d->fsck->report.repaired++;
                 return NULL;
         }
