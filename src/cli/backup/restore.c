@@ -168,6 +168,62 @@ static int report_left_out(struct restoring *r, const struct manifest *chosen)
         return e ? cli__fail_err(e) : CLI_OK;
 }
 
+static const json_t *creation_of(const struct manifest_bucket *b)
+{
+        return b ? json_object_get(json_object_get(b->about, "props"), "created") : NULL;
+}
+
+static bool share_a_bucket(const struct manifest *a, const struct manifest *b)
+{
+        for (unsigned i = 0; i < a->n; i++)
+                if (json_equal(creation_of(&a->buckets[i]),
+                               creation_of(manifest_find(b, a->buckets[i].uri.p))))
+                        return true;
+        return false;
+}
+
+/* A requested bucket of `older` that has lost most of its objects in `chosen`, or null. */
+static const struct manifest_bucket *find_emptied(const struct manifest *older,
+                                                  const struct manifest *chosen,
+                                                  const struct pair *pairs, unsigned n)
+{
+        for (unsigned i = 0; i < (n > 0 ? n : older->n); i++) {
+                const char *uri = n > 0 ? pairs[i].from : older->buckets[i].uri.p;
+                const struct manifest_bucket *then = manifest_find(older, uri),
+                                             *now = manifest_find(chosen, uri);
+                if (then && (now ? 2 * now->objects < then->objects : !chosen->partial))
+                        return then;
+        }
+        return NULL;
+}
+
+/* A nightly job may have saved the empty cluster that replaces a lost one. */
+static int report_replaced(struct restoring *r, const struct manifest *chosen,
+                           const struct pair *pairs, unsigned n)
+{
+        struct ids ids = { .n = 0 };
+        struct err *e = store_ids(r->vault, "backups", &ids);
+        for (size_t i = ids.n; !e && i-- > 0;) {
+                AUTO_MANIFEST struct manifest m;
+                bool hurt;
+                manifest_init(&m);
+                AUTO_ERR struct err *damaged =
+                        store_load(r->vault, "backups", ids.id[i], &m, &hurt);
+                if (damaged || m.begun_ns >= chosen->begun_ns || share_a_bucket(&m, chosen))
+                        continue;
+                const struct manifest_bucket *b = find_emptied(&m, chosen, pairs, n);
+                if (!b)
+                        continue;
+                cli__error("backup %s seems to be of a new cluster or new buckets. %s had %llu "
+                           "objects before: --backup %s restores them",
+                           chosen->id, b->uri.p, (unsigned long long)b->objects, m.id);
+                r->differences++;
+                break;
+        }
+        free(ids.id);
+        return e ? cli__fail_err(e) : CLI_OK;
+}
+
 /* ---- the cluster's state ---- */
 
 static size_t report_each(const json_t *names, const char *text)
@@ -237,6 +293,8 @@ static int restore_backup(struct cli *c, struct restoring *r, const struct manif
                 code = restore_state(r, m, true, ret);
         if (!code && w->n == 0 && !w->id)
                 code = report_left_out(r, m);
+        if (!code && !w->id)
+                code = report_replaced(r, m, pairs, w->n);
         return failed ? failed : code;
 }
 
@@ -289,6 +347,13 @@ int restore_run(struct cli *c, const struct cli_args *a, struct vault *v,
                 int ended = cli__work_finish(&r.work);
                 code = !code && ended == CLI_INTERRUPTED ? ended : code;
                 report(&r, &m, w, began, ret);
+        }
+        if (!code && r.prefix.n > 0 &&
+            ret->restored + ret->there + ret->kept + ret->damaged + ret->differences == 0) {
+                cli__error("backup %s has no object with the prefix \"%s\": check the prefix, or "
+                           "choose an earlier backup with --at",
+                           m.id, w->prefix);
+                code = CLI_NOT_FOUND;
         }
         reader_end(v, &r.reader);
         for (unsigned i = 0; pairs && i < w->n; i++) {
