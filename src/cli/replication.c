@@ -469,7 +469,8 @@ int cli__run_replication_verify(struct cli *c, const struct cli_args *a)
         cli__say(c, "%s names compared, %s differ%s\n", cli__count(compared, counts[0]),
                  cli__count(different, counts[1]),
                  different > 0 ? "; if that remains after orlop replication wait, orlop "
-                                 "replication resync repairs objects, and deletes the extra ones"
+                                 "replication resync repairs objects, and deletes the extra ones. "
+                                 "If this site has lost objects, copy them back first"
                                : "");
         return different > 0 ? CLI_FAILED : CLI_OK;
 }

@@ -48,6 +48,13 @@ struct err *flow__site_history(struct node *n, uint64_t bid, json_t **ret)
         return *ret != NULL ? NULL : err_static(ERR_NO_MEMORY);
 }
 
+/* See checkpoint.h. */
+static bool only_grows(const char *member)
+{
+        return strcmp(member, "announced") == 0 || strcmp(member, "checkpoint") == 0 ||
+               strcmp(member, "confirmed") == 0;
+}
+
 static struct err *swap_history(struct node *n, uint64_t bid, json_t *members)
 {
         AUTO_ARENA struct arena a;
@@ -64,7 +71,7 @@ static struct err *swap_history(struct node *n, uint64_t bid, json_t *members)
         json_object_foreach (members, name, value)
                 if (json_is_null(value))
                         json_object_del(doc, name);
-                else
+                else if (!only_grows(name) || json_integer_value(value) > site_number(doc, name))
                         json_object_set(doc, name, value);
         AUTO_FREE char *text = json_dumps(doc, JSON_COMPACT);
         if (text == NULL || members == NULL)
@@ -153,7 +160,7 @@ struct err *flow__site_config_store(struct node *n, uint64_t bid, const struct s
         jw_object_end(&w);
         TRY(buf_err(&b));
         TRY(flow_change_log_create(n));
-        TRY(flow__site_remember(n, bid, json_pack("{s:n}", "sent")));
+        TRY(flow__site_remember(n, bid, json_pack("{s:n, s:n}", "sent", "confirmed")));
         TRY(flow__gap_mark(n, bid, SETTLE_NS, 0)); /* in case this node fails before the second mark */
         TRY(put_everywhere(n, REPLICATION_DOC, bid, buf_str(&b)));
         return flow__gap_mark(n, bid, SETTLE_NS * 2, 0);
@@ -211,6 +218,19 @@ static struct err *check_empty(struct node *n, const struct bucket *b)
                 bck_text(&b->bck, text));
 }
 
+/* Retains only the checkpoints of the bucket's own replication, which may be running. */
+static struct err *clear_history(struct node *n, uint64_t bid)
+{
+        json_t *members = NULL, *value;
+        const char *name;
+        TRY(flow__site_history(n, bid, &members));
+        json_object_del(members, "announced");
+        json_object_del(members, "confirmed");
+        json_object_foreach (members, name, value)
+                json_object_set(members, name, json_null());
+        return flow__site_remember(n, bid, members);
+}
+
 /* inherited: the bucket may have versions that the new source has not written. */
 static struct err *note_claim(struct node *n, const struct bucket *b, struct str source,
                               bool inherited)
@@ -218,13 +238,14 @@ static struct err *note_claim(struct node *n, const struct bucket *b, struct str
         AUTO_JSON json_t *history = NULL;
         TRY(flow__site_history(n, b->bid, &history));
         if (str_eq(source, site_text(history, "successor"))) /* a failback has merged both sides */
-                return flow__site_doc_put(n, HISTORY_DOC, b->bid, NULL);
+                return clear_history(n, b->bid);
         if (!str_eq(source, site_text(history, "source")))
                 TRY(flow__standby_forget(n, b));
         json_int_t now = inherited ? cluster_time_ns(n->cluster) : 0;
         return flow__site_remember(n, b->bid,
-                                   json_pack("{s:I, s:n, s:n, s:n, s:n}", "claimed", now,
-                                             "received", "config", "returning", "successor"));
+                                   json_pack("{s:I, s:n, s:n, s:n, s:n, s:n}", "claimed", now,
+                                             "received", "config", "returning", "successor",
+                                             "checkpoint"));
 }
 
 struct err *flow_replica_admit(struct node *n, const struct bucket *b, struct str source, bool claim)
@@ -277,7 +298,7 @@ struct err *flow__replica_end(struct node *n, const struct bucket *b)
 {
         TRY(put_everywhere(n, REPLICA_DOC, b->bid, STR_NONE));
         TRY(flow__standby_forget(n, b));
-        return flow__site_doc_put(n, HISTORY_DOC, b->bid, NULL);
+        return clear_history(n, b->bid);
 }
 
 struct err *flow_replica_promote(struct node *n, const struct bucket *b)

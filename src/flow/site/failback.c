@@ -9,6 +9,7 @@
 #include "flow/site/failback.h"
 
 #include "cluster/replication.h"
+#include "flow/site/checkpoint.h"
 #include "flow/site/message.h"
 #include "flow/site/sites.h"
 #include "flow/site/start.h"
@@ -79,6 +80,8 @@ static struct err *load(struct failback *f)
 
         const json_t *sent = json_object_get(f->peer, "sent");
         bool original = is_peer(f, site_text(f->history, "source"));
+        bool old_source = original && site_source_is_old(f->peer, f->history);
+        bool in_step = original && !old_source && !site_replica_is_old(f->peer, f->history);
         json_t *known = json_object_get(f->history, "config");
         f->config = sent != NULL ? json_object_get(sent, "config") : known;
         int64_t received = json_equal(known, f->config) ? site_number(f->history, "received") : 0;
@@ -86,10 +89,11 @@ static struct err *load(struct failback *f)
                    str_eq(f->own.rules.bucket, f->to.rules.bucket);
         f->merge = (struct site_merge){
                 .rebuilt = !original,
-                .trust_deletes = !site_flag(f->state, "copy_back"),
+                .rolled_back = old_source ? (uint64_t)MAX(site_number(f->peer, "announced"), 1) : 0,
+                .trust_deletes = !old_source && !site_flag(f->state, "copy_back"),
                 .versioned = bucket_versions(&f->bucket->props) != VERSIONS_OFF,
                 .promoted = (uint64_t)site_number(f->history, "promoted"),
-                .delivered = (uint64_t)MAX(received, original ? site_number(sent, "before") : 0)
+                .delivered = (uint64_t)MAX(received, in_step ? site_number(sent, "before") : 0)
         };
         f->link.merge = &f->merge;
         return flow__site_config_parse(f->config, &f->arena, &f->merge.rules);
@@ -102,7 +106,8 @@ static struct err *send_items(struct failback *f, bool dry, json_t **ret_message
         bool users = site_flag(json_object_get(f->history, "config"), "users");
         *ret_message = json_pack("{s:s, s:O*, s:b, s:b}", "name", f->bucket->bck.name, "config",
                                  f->config, "users", users, "dry", dry);
-        TRY(flow__standby_changes(f->node, f->bucket, f->merge.rebuilt, *ret_message));
+        TRY(flow__standby_changes(f->node, f->bucket, f->merge.rebuilt || f->merge.rolled_back != 0,
+                                  *ret_message));
         if (!f->merge.rules.settings)
                 json_object_clear(json_object_get(*ret_message, "items"));
         TRY(flow__link_message(&f->link, "merge", *ret_message, &response));
@@ -200,8 +205,9 @@ static struct err *plan(struct failback *f)
                                "from an old backup, --allow-loss deletes them",
                                deleted, total);
         /* A site that lacks more than it has queued has lost data, or runs on an old copy of its disks. */
-        if (site_number(pass, "deleted_there") >
-            site_number(json_object_get(f->peer, "sent"), "pending")) {
+        if (f->merge.trust_deletes &&
+            site_number(pass, "deleted_there") >
+                    site_number(json_object_get(f->peer, "sent"), "pending")) {
                 json_object_set(f->state, "copy_back", json_true());
                 flow__site_count(pass, "copied", (uint64_t)site_number(pass, "deleted_there"));
                 flow__site_count(pass, "conflicts", (uint64_t)site_number(pass, "deleted_there"));

@@ -3,6 +3,7 @@
 
 #include "cluster/replication.h"
 #include "flow/changes/gap.h"
+#include "flow/site/checkpoint.h"
 #include "flow/site/sites.h"
 #include "flow/site/start.h"
 #include "flow/site/transfer.h"
@@ -47,6 +48,8 @@ struct err *flow__site_heartbeat(const struct site_link *l, bool fresh, json_t *
         if (!replicates_all_deletes(&c->rules))
                 json_object_del(items, "lifecycle");
         TRY(flow__bucket_doc_get(l->node, REPLICATION_DOC, l->bucket->bid, &config));
+        if (config != NULL)
+                TRY(flow__site_checkpoint(l, level, fresh ? 0 : RECORD_EVERY_NS));
         err_free(flow__sites_progress(l->node, l->bucket->bid, fresh,
                                       &progress)); /* then 0 is sent */
         AUTO_JSON json_t *message = json_pack("{s:s, s:O*, s:O*, s:I, s:b, s:b, s:b}", "name",
@@ -100,6 +103,17 @@ static struct err *on_state(struct receiving *r)
                                json_object_update(r->response, more) == 0
                        ? NULL
                        : err_static(ERR_NO_MEMORY);
+}
+
+static struct err *on_checkpoint(struct receiving *r)
+{
+        json_int_t time = site_number(r->message, "checkpoint");
+        TRY(flow_replica_admit(r->node, r->bucket, r->source, false));
+        if (time > 0)
+                return flow__site_remember(r->node, r->bucket->bid,
+                                           json_pack("{s:I}", "checkpoint", time));
+        json_object_del(r->history, "config");
+        return json_object_update(r->response, r->history) == 0 ? NULL : err_static(ERR_NO_MEMORY);
 }
 
 static struct err *on_heartbeat(struct receiving *r)
@@ -265,6 +279,7 @@ struct err *flow_site_receive(struct node *n, const struct bucket *b, const stru
                 { "state", on_state, false }, { "heartbeat", on_heartbeat, false },
                 { "merge", on_merge, true },  { "begin", on_begin, true },
                 { "save", on_save, true },    { "finish", on_finish, true },
+                { "checkpoint", on_checkpoint, false },
         };
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         AUTO_ARENA struct arena a;

@@ -109,6 +109,7 @@ struct merging {
         merge_step_fn *fn;
         void *arg;
         struct site_outcome *out;
+        bool added_there; /* the other site has a new version of its own */
 };
 
 static bool changed_here(const struct merging *g, const struct s3_transfer *v)
@@ -154,6 +155,7 @@ static struct err *merge_missing(struct merging *g, const struct s3_transfer *v,
 {
         bool unchanged = !changed_here(g, v);
         if (rival != NULL && unchanged && rival->born > v->born) {
+                g->added_there = true;
                 g->out->kept++;
                 return NULL;
         }
@@ -163,7 +165,8 @@ static struct err *merge_missing(struct merging *g, const struct s3_transfer *v,
                 TRY(g->fn(g->arg, MERGE_SAVE, rival));
         }
         if (rival == NULL && !g->m->rebuilt && v->born < g->m->promoted) {
-                if (unchanged && g->m->rules.rules.n > 0 &&
+                bool lost = g->m->rolled_back != 0 && written(v) >= g->m->rolled_back;
+                if (unchanged && !lost && g->m->rules.rules.n > 0 &&
                     !replicates_deletes(&g->m->rules, g->name, g->m->versioned))
                         return NULL;
                 bool deleted = unchanged && !flow_weakens_lock(v->pairs, STR_NONE);
@@ -190,9 +193,7 @@ static struct err *merge_extra(struct merging *g, const struct s3_transfer *v)
         if (v->born < g->m->delivered)
                 g->out->conflict = "this site lacks a version that the other site has changed or "
                                    "locked; it is retained";
-        else if (g->out->copied > 0 && g->out->conflict == NULL)
-                g->out->conflict = "both sites have added versions; all are retained, and the "
-                                   "newest is current";
+        g->added_there = true;
         return NULL;
 }
 
@@ -200,7 +201,7 @@ struct err *flow__merge_name(const struct site_merge *m, struct str name,
                              const struct site_versions *here, const struct site_versions *there,
                              merge_step_fn *fn, void *arg, struct site_outcome *ret)
 {
-        struct merging g = { m, name, fn, arg, ret };
+        struct merging g = { m, name, fn, arg, ret, false };
         *ret = (struct site_outcome){ .total = (unsigned)there->n };
         for (size_t i = here->n; i-- > 0;) {
                 const struct s3_transfer *v = &here->list[i], *other = flow__version_find(there, v);
@@ -211,5 +212,8 @@ struct err *flow__merge_name(const struct site_merge *m, struct str name,
                 if (flow__version_find(here, &there->list[i]) == NULL &&
                     rival_of(here, &there->list[i]) == NULL)
                         TRY(merge_extra(&g, &there->list[i]));
+        if (g.added_there && ret->copied > 0 && ret->conflict == NULL)
+                ret->conflict = "both sites have added versions; all are retained, and the "
+                                "newest is current";
         return NULL;
 }

@@ -333,6 +333,8 @@ struct err *flow__sites_progress(struct node *n, uint64_t bid, bool fresh, json_
                 before = MIN(before, (int64_t)site->all.oldest);
         if (site->gap_since_ns != 0)
                 before = MIN(before, site->gap_since_ns - 1);
+        if (flow__gap_is_open(&gap))
+                before = MIN(before, MAX(gap.since_ns, 1) - 1);
         if (gap.clean_ns <= site->config.changed_ns)
                 before = 0;
         *ret = json_pack("{s:I, s:I, s:O}", "before", (json_int_t)before, "pending",

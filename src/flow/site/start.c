@@ -2,6 +2,7 @@
 #include "flow/site/start.h"
 
 #include "cluster/replication.h"
+#include "flow/site/checkpoint.h"
 #include "flow/site/message.h"
 #include "flow/site/sites.h"
 #include "flow/site/sync.h"
@@ -87,6 +88,13 @@ static bool is_claimed(const struct starting *s)
         return str_eq(site_text(s->peer, "replica_of"), str_of(s->link.source));
 }
 
+static struct err *check_not_old(const struct starting *s)
+{
+        AUTO_JSON json_t *own = NULL;
+        TRY(flow__site_history(s->link.node, s->link.bucket->bid, &own));
+        return is_claimed(s) && site_source_is_old(own, s->peer) ? flow__old_source_error() : NULL;
+}
+
 static bool needs_survey(const struct starting *s)
 {
         bool unchanged = s->same_destination && str_eq(s->old.xml, s->next.xml);
@@ -110,7 +118,7 @@ static struct err *read_histories(const struct starting *s, struct site_losses *
         ret->going_back = site_number(own, "promoted") > site_number(s->peer, "promoted") &&
                           (original || str_eq(site_text(own, "name"), s->next.rules.bucket));
         const json_t *promoted = ret->going_back ? own : s->peer;
-        int64_t sent = ret->going_back && original
+        int64_t sent = ret->going_back && original && !site_replica_is_old(s->peer, own)
                                ? site_number(json_object_get(s->peer, "sent"), "before")
                                : 0;
         if (!ret->going_back && str_eq(site_text(s->peer, "source"), str_of(s->link.source))) {
@@ -134,7 +142,12 @@ static struct err *judge(const struct starting *s, const json_t *survey, bool go
                 n[i] = (long)site_number(survey, count_names[i]);
         bool most =
                 n[LOSS_DESTROYED] > n[LOSS_TOTAL] / 2 && (!going_back || n[LOSS_DESTROYED] >= FEW);
-        if (!most && n[LOSS_LOCKED] == 0 && n[LOSS_PROMOTED] == 0 && n[LOSS_REVIVED] == 0)
+        /* A bucket that replaces a lost source lacks the writes since its backup. */
+        int64_t received = site_number(s->peer, "received");
+        bool last_copy = n[LOSS_DESTROYED] > 0 && !going_back && !is_claimed(s) && received != 0 &&
+                         s->link.bucket->created_ns > received;
+        if (!most && !last_copy && n[LOSS_LOCKED] == 0 && n[LOSS_PROMOTED] == 0 &&
+            n[LOSS_REVIVED] == 0)
                 return NULL;
         return err_new(ERR_INVALID,
                        "it would destroy %ld of %ld versions there (%ld locked, %ld written after "
@@ -154,6 +167,7 @@ static struct err *survey_page(struct starting *s, json_t *survey)
         AUTO_PAGE struct site_page page = { .n = 0 };
         struct site_losses losses = { .going_back = false };
         struct site_link link = s->link;
+        TRY(check_not_old(s));
         if (!needs_survey(s)) {
                 json_object_del(survey, "next");
                 return NULL;
@@ -201,6 +215,10 @@ static struct err *prepare_destination(struct starting *s, enum site_start how)
         if (!s->next.to_orlop)
                 return NULL;
         TRY(flow__site_claim(&s->link));
+        if (is_claimed(s)) /* if this source is old, the loss has been accepted */
+                TRY(flow__site_remember(
+                        s->link.node, s->link.bucket->bid,
+                        json_pack("{s:O*}", "announced", json_object_get(s->peer, "checkpoint"))));
         /* Policy and encryption go ahead of the first object. If this fails, the bucket's thread
  * repeats it and reports the error. */
         if (s->old.xml.p == NULL)

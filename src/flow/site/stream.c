@@ -10,6 +10,7 @@
 
 #include "base/log.h"
 #include "flow/changes/gap.h"
+#include "flow/site/checkpoint.h"
 #include "flow/site/message.h"
 #include "flow/site/sync.h"
 #include "flow/work.h"
@@ -37,6 +38,7 @@ struct running {
         char early_after[OBJECT_NAME_MAX + 1]; /* see copy_early() */
         bool early_done;
         bool tried;   /* this step has contacted the destination */
+        bool checked; /* since the last failure, neither site was found to be old */
         bool failing; /* the last step has failed */
 };
 
@@ -259,6 +261,18 @@ static struct err *send_settings(struct running *r, const struct snapshot *snap)
         return heartbeat(r, snap);
 }
 
+/* An old source must send nothing: it would delete the versions that it has lost. */
+static struct err *check_sites(struct running *r)
+{
+        unsigned level = 0;
+        if (r->checked || !r->config.to_orlop)
+                return NULL;
+        TRY(flow__link_probe(&r->link, true, &level));
+        TRY(flow__site_checkpoint(&r->link, level, INT64_MAX));
+        r->checked = true;
+        return NULL;
+}
+
 /* *ret_more: the next step has work at once. */
 static struct err *step(struct running *r, bool *ret_more)
 {
@@ -273,6 +287,7 @@ static struct err *step(struct running *r, bool *ret_more)
         /* A comparison logs the names that fail, so it would never end if it dropped them again. */
         if (atomic_load(&s->backlog) > r->config.max_backlog && (r->failing || r->comparison.after[0] == '\0'))
                 TRY(drop_backlog(r));
+        TRY(check_sites(r));
         TRY(send_settings(r, snap));
         TRY(flow_change_log_page(s->node, r->queue, &r->pages, send_names, r));
         TRY(begin_comparison(r, snap, &compares));
@@ -307,6 +322,7 @@ static void follow(struct running *r)
                 AUTO_ERR struct err *e = step(r, &more);
                 atomic_store(&s->busy, e == NULL && more);
                 r->failing = e != NULL;
+                r->checked = r->checked && e == NULL;
                 if (e != NULL) /* the profile may have been corrected */
                         err_free(backends_reload(s->node->backends));
                 if (e != NULL || !r->tried)

@@ -228,6 +228,10 @@ struct err *flow_site_confirm(struct node *n, const struct bucket *b, struct jso
                 return not_replicated(b);
         TRY(flow__link_init(&link, n, s, b, &config, &flow));
         AUTO_ERR struct err *e = flow__site_heartbeat(&link, true, &differences);
+        struct flow_gap gap;
+        TRY(flow__gap_get(n, b->bid, &gap));
+        if (e == NULL && flow__gap_is_open(&gap))
+                e = err_new(ERR_UNAVAILABLE, "the whole bucket must be compared again");
         jw_object(w, NULL);
         if (e != NULL)
                 jw_cstr(w, "error", err_text(e, text, sizeof(text)));
