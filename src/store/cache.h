@@ -50,6 +50,7 @@ struct content {
         uint64_t ngroups;
         _Atomic uint64_t *verified;       /* a bit per group */
         _Atomic uint64_t verified_groups; /* how many are set */
+        _Atomic int64_t unchanged_ns;     /* monotonic: until when content__changed() does not look again */
         _Atomic int64_t verified_ns;      /* monotonic: when the first of them was verified */
         _Atomic int64_t atime_ns;
         size_t cost;     /* bytes, for the cache */
@@ -98,6 +99,8 @@ MUST_CHECK struct err *content__new(struct store *s, struct mountpath *mp, const
 void content__free(struct content *c);
 /* Opens a slot's file, within the bound of all: BUSY. The content's mountpath is held. */
 MUST_CHECK struct err *content__open_slot(struct content *c, struct content_slot *s, struct content_file **ret);
+/* Whether one of its files was modified, which voids its verification. Any thread. */
+bool content__changed(struct content *c);
 /* Whether all of it is in memory, or verified and not expired. */
 bool content__ready(const struct content *c);
 /* content_verify of this very copy: no other one is asked. CORRUPT, IO. */

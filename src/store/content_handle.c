@@ -199,6 +199,23 @@ bool content_is_streamed(const struct content *c)
         return c->nslots > 1 && c->nslots > c->store->content_files_max / FILES_SHARE;
 }
 
+/* This costs a hot object at most 100 system calls a second. */
+bool content__changed(struct content *c)
+{
+        if (c->nslots == 0 || content_is_streamed(c))
+                return false;
+        int64_t now = clock_mono_coarse_ns();
+        if (now < atomic_load_explicit(&c->unchanged_ns, memory_order_relaxed))
+                return false;
+        for (unsigned i = 0; i < c->nslots; i++) {
+                const struct content_file *f = atomic_load(&c->slots[i].file);
+                if (f && content_file_changed(f))
+                        return true;
+        }
+        atomic_store_explicit(&c->unchanged_ns, now + (int64_t)c->nslots * 10 * NS_PER_MS, memory_order_relaxed);
+        return false;
+}
+
 bool content__ready(const struct content *c)
 {
         return c->mem || (atomic_load_explicit(&c->verified_groups, memory_order_acquire) == c->ngroups && !expired(c) &&

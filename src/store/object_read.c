@@ -163,6 +163,11 @@ struct err *store_open_object(struct store *s, const struct obj_key *key, struct
         ASSERT_MAY_BLOCK();
         uint64_t digest = obj_key_digest(key);
         struct content *c = cache_get(s->cache, key, digest, true);
+        if (c && content__changed(c)) {
+                cache_drop_content(s->cache, c);
+                content_unref(c);
+                c = NULL;
+        }
         if (!c) {
                 struct err *e = load_in_set(s, key, digest, false, &c);
                 if (mirror__is_bad(e) && !(key->bid & BID_SLICES) && mirror__made_anew(s, key)) {
@@ -190,7 +195,7 @@ void store_read_ahead(struct store *s, const struct obj_key *key)
 struct content *store_cached(struct store *s, const struct obj_key *key)
 {
         struct content *c = cache_get(s->cache, key, obj_key_digest(key), false);
-        if (c && !content__ready(c)) {
+        if (c && (!content__ready(c) || content__changed(c))) {
                 content_unref(c);
                 return NULL;
         }

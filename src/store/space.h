@@ -11,8 +11,8 @@ MUST_CHECK struct err *store_admit(struct store *s, const struct obj_key *key, u
 bool store_is_full(struct store *s);
 /* store_put_begin() for data that replaces a damaged file of that size, and ends with store_put_stage(). It may use
  * half of the space beyond the limit, because the old file is then removed. */
-MUST_CHECK struct err *store_put_begin_replacement(struct store *s, const struct obj_key *key, int64_t size,
-                                                   struct put **ret);
+MUST_CHECK struct err *store_put_begin_replacement(struct store *s, const struct obj_key *key,
+                                                   int64_t size, struct put **ret);
 /* How many more bytes this node accepts if they are spread evenly over its disks, as of the last sample. */
 uint64_t store_room(struct store *s);
 /* Deletes the unfinished appends whose last piece was added before this time (wall clock). */

@@ -75,6 +75,8 @@ MUST_CHECK struct err *content_file_open_passing(struct content_dir *d, struct c
 MUST_CHECK struct err *content_file_open_any(struct content_dir *d, struct content_id id, struct content_file **ret);
 /* Closes it. Null is fine. */
 void content_file_close(struct content_file *f);
+/* Whether something has written to the file since it was opened. Reads no disk. */
+bool content_file_changed(const struct content_file *f);
 /* The descriptor; data starts at offset 0. */
 int content_file_fd(const struct content_file *f);
 /* Bytes of memory that the open file takes. */

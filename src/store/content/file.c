@@ -21,6 +21,7 @@ struct content_file {
         struct content_id id;
         int fd;
         uint64_t size;
+        struct timespec modified; /* when it was opened */
         size_t footer_n;
         _Atomic(char *) footer; /* checked; set once. It begins with the sums, one for each block */
 };
@@ -48,6 +49,7 @@ static struct err *measure_footer(struct content_file *f)
                 return err_new(ERR_CORRUPT, "file of %lld bytes cannot hold %llu of data",
                                (long long)st.st_size, (unsigned long long)f->size);
         f->footer_n = (size_t)n;
+        f->modified = st.st_mtim;
         return NULL;
 }
 
@@ -150,6 +152,13 @@ void content_file_close(struct content_file *f)
         cleanup_fd(&f->fd);
         free(atomic_load(&f->footer));
         free(f);
+}
+
+bool content_file_changed(const struct content_file *f)
+{
+        struct stat st;
+
+        return fstat(f->fd, &st) != 0 || st.st_mtim.tv_sec != f->modified.tv_sec || st.st_mtim.tv_nsec != f->modified.tv_nsec;
 }
 
 int content_file_fd(const struct content_file *f)

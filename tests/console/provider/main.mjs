@@ -15,8 +15,8 @@ const provider = new Provider(`https://127.0.0.1:${port}`, {
   features: { deviceFlow: { enabled: true } },
   claims: { openid: ['sub'], profile: ['preferred_username'], email: ['email'], groups: ['groups'] },
   conformIdTokenClaims: false,
-  clientBasedCORS: (context, from) => from === origin,
-  findAccount: (context, id) => ({ accountId: id, claims: () => ({ sub: id, preferred_username: id, groups: ['ml'] }) }),
+  clientBasedCORS: (_context, from) => from === origin,
+  findAccount: (_context, id) => ({ accountId: id, claims: () => ({ sub: id, preferred_username: id, groups: ['ml'] }) }),
 });
 createServer({ cert: readFileSync(cert), key: readFileSync(key) }, provider.callback())
   .listen(port, '127.0.0.1', () => console.log('ready'));
