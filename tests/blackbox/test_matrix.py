@@ -97,7 +97,7 @@ def test_native_denied(url):
     table = {action: " | ".join(rights for rights, same in rows if same == action) for _, action in rows}
     can_deny = bits_of(" ".join(table.values()))
     rules = {"Effect": "Deny", "Principal": {"AWS": "alice"}, "Action": list(table), "Resource": ["arn:aws:s3:::denied", "arn:aws:s3:::denied/*"]}
-    assert len(table) == 9 and ask(url, "PUT", "/s3/denied", admin=True).status_code == 200
+    assert len(table) == 12 and ask(url, "PUT", "/s3/denied", admin=True).status_code == 200
     assert ask(url, "PUT", "/s3/denied?policy", admin=True, json={"Version": "2012-10-17", "Statement": [rules]}).status_code == 204
     cells = 0
     for method, resource, action, bits in native_rows():

@@ -236,6 +236,82 @@ def test_conditions_on_the_signature(bed):
     assert bed.refused(("GET", "/s3/@B/o", None, dict(signed.headers))) and not bed.refused(("GET", "/s3/@B/o"))
 
 
+NEW_LOCKED = "PUT", "/s3/@B-new", None, {"x-amz-bucket-object-lock-enabled": "true"}
+SIDE_EFFECTS = {
+    "s3:GetObject": [("GET", "/s3/@B/o?attributes")],
+    "s3:GetObjectVersion": [("GET", "/s3/@B/o?attributes&versionId=@V")],
+    "s3:GetObjectTagging": [COPY, *MOVES, native("POST buckets copy-bck"), native("POST buckets copy-listrange")],
+    "s3:GetObjectVersionTagging": [VERSIONS[1]],
+    "s3:AbortMultipartUpload": [("DELETE", "/v1/objects/@B/new?uploadId=@U", {"action": "mpt-abort"})],
+    "s3:PutBucketObjectLockConfiguration": [NEW_LOCKED],
+    "s3:PutBucketVersioning": [NEW_LOCKED],
+    "s3:PutBucketOwnershipControls": [("PUT", "/s3/@B-new", None, {"x-amz-object-ownership": "BucketOwnerEnforced"})],
+    "s3:PutBucketTagging": [("PUT", "/s3/@B-new", "<CreateBucketConfiguration><Tags><Tag><Key>k</Key><Value>v</Value></Tag></Tags>"
+                                                  "</CreateBucketConfiguration>")],
+    "s3:PutBucketAcl": [("POST", "/v1/buckets/@B-new", {"action": "create-bck", "value": {"access": "3"}})],
+    "s3:ListAllMyBuckets": [("GET", f"/v1/{path}?what={what}") for path in ("daemon", "cluster") for what in ("bmd", "smapvote")],
+}
+
+
+@pytest.mark.parametrize("action", SIDE_EFFECTS)
+def test_side_effect(bed, action):
+    for request in SIDE_EFFECTS[action]:
+        bed.fresh(TAGS)
+        check(bed, [action], (*request, *(None, {})[len(request) - 2:]))
+
+
+def test_requests_without_the_side_effect(bed):
+    bed.fresh()
+    bed.deny(["s3:PutBucket*", "s3:GetObjectTagging"])
+    for request in ("PUT", "/s3/@B-a"), ("POST", "/v1/buckets/@B-b", {"action": "create-bck"}), COPY, MOVES[0]:
+        assert bed.send(bed.boss, *request)[0] == 200, request
+    assert bed.refused(("GET", "/v1/settings/@B?object=o&name=tags")) and b"/o: s3:GetObjectTagging" in bed.said
+    bed.must("PUT", "/s3/@B?policy", policy(says("Deny", "s3:GetObjectTagging", "@B/private/*", Principal="*")))
+    assert not bed.refused(native("POST buckets copy-listrange"), bed.power), bed.said
+
+
+def test_responses_omit_denied_settings(bed):
+    bed.fresh({**TAGS, **LOCK, **HOLD}, lock=True)
+    shown = {"s3:GetObjectTagging": {"TagCount"}, "s3:GetObjectLegalHold": {"ObjectLockLegalHoldStatus", "legal_hold"},
+             "s3:GetObjectRetention": {"ObjectLockMode", "ObjectLockRetainUntilDate", "retention", "retain_until"}}
+    for action, hidden in shown.items():
+        bed.must("PUT", "/s3/@B?policy", policy(says("Deny", action, "@B/o", Principal="*")))
+        got = bed.owner.get_object(Bucket=bed.fill("@B"), Key="o")
+        assert got["Body"].read() == b"data"
+        seen = {*got, *bed.owner.head_object(Bucket=bed.fill("@B"), Key="o"), *json.loads(bed.must("GET", "/v1/versions/@B"))["versions"][0]}
+        assert set().union(*shown.values()) - seen == hidden
+    assert not re.search("k=v|GOVERNANCE", bed.orlop("--json", "head", bed.fill("ais://@B/o")).stdout)
+
+
+EVERYBODY = "http://acs.amazonaws.com/groups/global/AllUsers"
+
+
+@pytest.mark.parametrize("condition", [{"s3:x-amz-acl": "public-read"}, {"s3:x-amz-grant-read": f"uri={EVERYBODY}"}], ids=["canned", "grant"])
+def test_a_deny_covers_every_form_of_an_acl(bed, condition):
+    def forms(canned, uri):
+        grant = f"<Grant><Grantee><URI>{uri}</URI></Grantee><Permission>READ</Permission></Grant>"
+        for path in "/s3/@B?acl", "/s3/@B/o?acl":
+            yield "PUT", path, f"<AccessControlPolicy><AccessControlList>{grant}</AccessControlList></AccessControlPolicy>"
+        yield setting("acl", {"Grants": [{"Grantee": {"Type": "Group", "URI": uri}, "Permission": "READ"}]})
+        for i, headers in enumerate([{"x-amz-acl": canned}, {"x-amz-grant-read": f'id=root, uri="{uri}"'}, {"x-amz-grant-full-control": f"uri={uri}"}]):
+            yield from [*writes(headers), ("PUT", "/s3/@B/o?acl", None, headers), ("PUT", f"/s3/@B-{i}", None, headers)]
+
+    bed.fresh()
+    bed.deny("s3:Put*Acl", {"StringEquals": condition})
+    for request in forms("public-read", EVERYBODY):
+        assert bed.refused(request), request
+    for request in forms("authenticated-read", EVERYBODY.replace("All", "Authenticated")):
+        assert bed.send(bed.boss, *request)[0] == 200, request
+    bed.orlop("acl", "rm", bed.fill("ais://@B/o"), token=bed.boss)
+
+
+def test_views_of_other_nodes(bed):
+    narrow = ":".join(bed.key("root", "--prefix", "data/a/=ro"))
+    for node in json.loads(bed.must("GET", "/v1/daemon?what=smap"))["tmap"]:
+        for what, status in ("smap", 200), ("log", 403), ("bmd", 403):
+            assert bed.send(narrow, "GET", f"/v1/reverse/daemon?what={what}", None, {"Ais-Node-Id": node})[0] == status, what
+
+
 def test_indirect_effects(bed):
     bed.fresh({"x-amz-meta-note": "confidential"})
     archive = io.BytesIO()
@@ -279,6 +355,8 @@ def test_audit_log_and_rate_limits(tmp_path):
         lines = [json.loads(line) for line in (tmp_path / "audit.log").read_text().splitlines()]
         named = [[e.get("object") or e["name"] for e in line["effects"]] for line in lines if "effects" in line]
         assert sorted(named) == sorted([["root"], ["root"], *(names for _, names in requests)])
+        bed.must("PUT", "/v1/authn/users/root", {"disabled": False})
+        until("the change of the user", lambda: '{"action":"iam:EnableUser","name":"root"}' in (tmp_path / "audit.log").read_text())
         bed.must("PUT", "/s3/@B/o", "x" * 100000)
         bed.orlop("quota", "set", bed.fill("ais://@B"), "--traffic", "10")
         batch = "GET", "/v1/ml/moss", {"in": [{"bucket": "@B", "objname": "o"}]}

@@ -1,6 +1,7 @@
 /* api/admin/nodes.c: what the routes of the cluster and of its nodes have in common. */
 #include "api/admin/admin.h"
 #include "api/admin/wire_json.h"
+#include "api/request/access.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "api/request/tokens.h"
@@ -10,6 +11,11 @@ struct err *api__common_what(struct api_req *r, struct str what, bool *ret_done)
         AUTO_BUF struct buf b = BUF_INIT;
         struct json_w w;
 
+        bool names_buckets = str_eq(what, STR("bmd")) || str_eq(what, STR("smapvote"));
+        if (names_buckets &&
+            api_lists_own_buckets(r,
+                                  AUTH_NO_RIGHT)) /* else SHOW-CLUSTER is enough, as in AIStore */
+                TRY(api_permit(r, NULL, ACCESS_LIST_BUCKETS));
         api__json(r, &w, &b);
         *ret_done = true;
         if (str_eq(what, STR("smap"))) {

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "api/authn/authn.h"
+#include "api/request/effects.h"
 #include "api/request/policies.h"
 #include "api/request/reply.h"
 #include "api/users/external.h"
@@ -60,9 +61,30 @@ static bool may_all(const struct api_req *r)
         return r->grant == NULL || r->grant->admin; /* without one he was not asked */
 }
 
+/* All changes of a user have the same method and path, so the audit log needs their names. */
+static void note_changes(struct api_req *r)
+{
+        const json_t *disabled = json_object_get(r->env.doc, "disabled");
+        const json_t *policy = json_object_get(r->env.doc, "policy");
+        const json_t *roles = json_get_nocase(r->env.doc, "roles");
+        if (disabled != NULL)
+                effects_note_name(r, json_is_true(disabled) ? "iam:DisableUser" : "iam:EnableUser",
+                                  r->items[2]);
+        if (policy != NULL)
+                effects_note_name(
+                        r, json_is_null(policy) ? "iam:DeleteUserPolicy" : "iam:PutUserPolicy",
+                        r->items[2]);
+        if (json_array_size(roles) > 0 ||
+            (roles != NULL && json_is_true(json_object_get(r->env.doc, "replace"))))
+                effects_note_name(r, "iam:SetUserRoles", r->items[2]);
+        if (json_string_length(json_get_nocase(r->env.doc, "pass")) > 0)
+                effects_note_name(r, "iam:ChangePassword", r->items[2]);
+}
+
 struct err *authn_user_may_set(struct api_req *r)
 {
         TRY(authn_body(r));
+        note_changes(r);
         /* An access key must not turn into a password, which would outlive it. */
         bool rights = json_array_size(json_get_nocase(r->env.doc, "roles")) > 0 || json_object_get(r->env.doc, "policy") != NULL ||
                       (json_get_nocase(r->env.doc, "roles") != NULL && json_is_true(json_object_get(r->env.doc, "replace")));

@@ -87,6 +87,7 @@ struct asking {
         struct str prefix; /* of a listing */
         const struct bucket *bucket;
         bool writes;
+        const char *denied; /* the side effect that refused the request, or null */
 };
 
 /* What else conditions ask for, a native request does not have. */
@@ -208,12 +209,48 @@ static void note_effects(struct api_req *r, const struct policies_question *q, u
                                                           q->prefix, allowed });
 }
 
+/* What the request's message does beyond these rights, or null. Only a Deny refuses it. */
+static const struct row *side_effect(const struct api_req *r, uint64_t bits)
+{
+        static const struct {
+                const char *message, *member; /* member: only if the message's value has it */
+                struct row row;
+        } all[] = {
+                { "mpt-abort",
+                  NULL,
+                  { ACCESS_PUT, "s3:AbortMultipartUpload", S3_OP_NONE, true, true } },
+                { "create-bck",
+                  "access",
+                  { ACCESS_CREATE, "s3:PutBucketAcl", S3_OP_NONE, false, true } },
+                { "copy-bck", NULL, { ACCESS_GET, "s3:GetObjectTagging", S3_OP_NONE, true, true } },
+                { "copy-listrange",
+                  NULL,
+                  { ACCESS_GET, "s3:GetObjectTagging", S3_OP_NONE, true, true } },
+        };
+        for (size_t i = 0; r->env.action.n > 0 && i < ARRAY_LEN(all); i++)
+                if ((all[i].row.rights & bits) != 0 &&
+                    str_eq(r->env.action, str_of(all[i].message)) &&
+                    (all[i].member == NULL || json_get_nocase(r->env.value, all[i].member) != NULL))
+                        return &all[i].row;
+        return NULL;
+}
+
 static struct err *decide(struct api_req *r, struct policies_question q, uint64_t bits,
                           struct auth_decision *ret)
 {
         struct asking *a = q.arg;
         a->writes = (bits & (ACCESS_PUT | ACCESS_APPEND | ACCESS_MOVE_OBJ | ACCESS_PROMOTE)) != 0;
-        return api_decide_rights(r, q, bits, ret);
+        TRY(api_decide_rights(r, q, bits, ret));
+        const struct row *more = side_effect(r, bits);
+        struct auth_decision d;
+        if (more == NULL || !auth_is_yes(ret->reason))
+                return NULL;
+        TRY(decide_row(r, q, more->rights, more, &d));
+        if (auth_is_denied(d.reason)) {
+                a->denied = more->action;
+                *ret = d;
+        }
+        return NULL;
 }
 
 static struct err *permit(struct api_req *r, struct policies_question q, uint64_t bits)
@@ -233,7 +270,11 @@ static struct err *permit(struct api_req *r, struct policies_question q, uint64_
                 r->why = d.reason == AUTH_VOUCHED && r->may != ACCESS_ALL ? ACCESS_BY_NODE : auth_reason_text(d.reason);
                 return note_permitted(r, &q, bits);
         }
-        access_text(bits, &want);
+        const struct asking *a = q.arg;
+        if (a->denied != NULL)
+                buf_adds(&want, str_of(a->denied));
+        else
+                access_text(bits, &want);
         return refuse(r, &q, &want, d.reason);
 }
 
@@ -343,6 +384,22 @@ static struct err *permit_carried(struct api_req *r, const struct api_copy *c, c
         return refuse(r, &q, &want, d.reason);
 }
 
+/* The tags of the source could be read from the copy. */
+static struct err *permit_source_tags(struct api_req *r, const struct api_copy *c)
+{
+        AUTO_BUF struct buf want = BUF_INIT;
+        struct asking a = { .r = r };
+        struct policies_question q = question(r, &a, c->from, c->from_name);
+        struct auth_decision d;
+        q.action = (struct auth_action){ .rights = ACCESS_GET, .name = "s3:GetObjectTagging" };
+        TRY(policies_decide(r, &q, &d, NULL));
+        if (!auth_is_denied(d.reason))
+                return NULL;
+        TRY(effects_read_source(r));
+        buf_adds(&want, str_of(q.action.name));
+        return effects_source_pair(r, S3_PAIR_TAGS).n > 0 ? refuse(r, &q, &want, d.reason) : NULL;
+}
+
 struct err *api_permit_carried(struct api_req *r, const struct api_copy *c)
 {
         const struct bucket *from = snapshot_bucket(r->snap, c->from);
@@ -351,7 +408,7 @@ struct err *api_permit_carried(struct api_req *r, const struct api_copy *c)
         for (size_t i = 0; i < ARRAY_LEN(carried); i++)
                 if (carries_locks(r, c) || !carried[i].lock)
                         TRY(permit_carried(r, c, from, &carried[i]));
-        return NULL;
+        return c->from_name.n > 0 && c->from_name.n <= S3_KEY_MAX ? permit_source_tags(r, c) : NULL;
 }
 
 /* ---- other questions ---- */

@@ -4,6 +4,7 @@
 #include "api/request/access.h"
 #include "api/request/effects.h"
 #include "api/request/policies.h"
+#include "api/s3/acl_conditions.h"
 #include "api/s3/ask.h"
 #include "api/s3/conditions.h"
 #include "api/s3/find.h"
@@ -79,6 +80,7 @@ static struct err *decide(struct s3_req *q, const struct place *at, struct auth_
         if (!q->open)
                 TRY(s3_conditions_prepare(q, &question));
         TRY(policies_decide(q->r, &question, ret, &absent));
+        TRY(s3_acl_apply_denials(q, &question, ret));
         if (ret->reason == AUTH_NO_RIGHT)
                 TRY(is_initiator(q, action.op, &question.initiator));
         if (absent) { /* that it is not there may be told to those who may list */
@@ -110,12 +112,22 @@ static void note(struct s3_req *q, const struct place *at, const char *action, e
                                              at->prefix, auth_is_yes(why) });
 }
 
+/* Names the action, because the operation's own action may well be allowed. */
+static struct err *refuse_if_denied(struct s3_req *q, const char *action, enum auth_reason why)
+{
+        if (!auth_is_denied(why))
+                return NULL;
+        q->r->why_not = auth_reason_text(why);
+        return s3_refuse(q, S3_ACCESS_DENIED,
+                         "Access Denied: the request includes %s, which a policy denies", action);
+}
+
 /* For an effect that requires no permission of its own. */
 static struct err *judge_denial(struct s3_req *q, const struct place *at, struct auth_action action)
 {
         struct auth_decision d;
         TRY(decide(q, at, action, &d));
-        return auth_is_denied(d.reason) ? conclude(q, d.reason) : NULL;
+        return refuse_if_denied(q, action.name, d.reason);
 }
 
 static struct err *judge(struct s3_req *q, const struct place *at, struct auth_action action)
@@ -209,29 +221,73 @@ struct err *s3_authorize_delete(struct s3_req *q, struct str key, struct str ver
         return judge_bypass(q, &at);
 }
 
-static struct err *judge_without_bucket(struct s3_req *q, enum s3_op op)
+static struct err *decide_without_bucket(struct s3_req *q, enum s3_op op, struct auth_decision *ret)
 {
         struct s3_asking a = { .q = q };
-        struct auth_decision d;
         const struct policies_question question = { .who = principal(q), .action = s3_action_of(op, false),
                                                     .bck = op != S3_OP_LIST_BUCKETS ? &q->r->bck : NULL, .value = s3_condition_value, .arg = &a };
         TRY(s3_conditions_prepare(q, &question));
-        TRY(policies_decide(q->r, &question, &d, NULL));
+        TRY(policies_decide(q->r, &question, ret, NULL));
+        return s3_acl_apply_denials(q, &question, ret);
+}
+
+static struct err *judge_without_bucket(struct s3_req *q, enum s3_op op)
+{
+        struct auth_decision d;
+        TRY(decide_without_bucket(q, op, &d));
         q->own_buckets = op == S3_OP_LIST_BUCKETS && api_lists_own_buckets(q->r, d.reason);
         return auth_is_yes(d.reason) || q->own_buckets ? NULL : conclude(q, d.reason);
 }
 
-/* A copy or rename brings this pair of its source along, which a Deny of the operation that sets it forbids. */
-static struct err *judge_carried(struct s3_req *q, const struct place *to, enum s3_op op,
+/* Whether a CreateBucket request also does what this operation does. */
+static struct err *creates_with(struct s3_req *q, enum s3_op op, bool *ret)
+{
+        struct s3_create_bucket c;
+        struct str text;
+        if (op == S3_OP_PUT_OWNERSHIP) {
+                *ret = s3_header(q, "x-amz-object-ownership").n > 0;
+        } else if (op == S3_OP_PUT_BUCKET_TAGGING) {
+                TRY(s3_read_ahead(q, &text));
+                TRY(s3_judge(q, s3_read_create_bucket(q->r->arena, text, &c, &q->fault)));
+                *ret = c.tags.n > 0;
+        } else {
+                *ret = str_eq_nocase(s3_header(q, "x-amz-bucket-object-lock-enabled"), STR("true"));
+        }
+        return NULL;
+}
+
+static struct err *judge_first_settings(struct s3_req *q)
+{
+        static const enum s3_op ops[] = { S3_OP_PUT_OBJECT_LOCK, S3_OP_PUT_VERSIONING,
+                                          S3_OP_PUT_OWNERSHIP, S3_OP_PUT_BUCKET_TAGGING };
+        bool acl;
+        for (size_t i = 0; i < ARRAY_LEN(ops); i++) {
+                struct auth_decision d;
+                bool sent = false;
+                TRY(decide_without_bucket(q, ops[i], &d));
+                if (auth_is_denied(d.reason))
+                        TRY(creates_with(q, ops[i], &sent));
+                if (sent)
+                        return refuse_if_denied(q, s3_op_action(ops[i], false), d.reason);
+        }
+        TRY(shares(q, &acl));
+        return acl ? judge_without_bucket(q, S3_OP_PUT_BUCKET_ACL) : NULL;
+}
+
+/* A copy or rename brings this pair of its source along, which a Deny of the operation that reads or sets it forbids. */
+static struct err *judge_carried(struct s3_req *q, const struct place *at, enum s3_op op,
                                  const char *pair)
 {
         struct auth_decision d;
-        TRY(decide(q, to, s3_action_of(op, false), &d));
+        const struct auth_action action = s3_action_of(op, at->source && at->version.p != NULL);
+        TRY(decide(q, at, action, &d));
         if (!auth_is_denied(d.reason))
                 return NULL;
         TRY(effects_read_source(q->r));
         struct str value = effects_source_pair(q->r, pair);
-        return value.n == 0 || str_eq(value, STR("OFF")) ? NULL : conclude(q, d.reason);
+        return value.n == 0 || str_eq(value, STR("OFF"))
+                       ? NULL
+                       : refuse_if_denied(q, action.name, d.reason);
 }
 
 static struct err *describe_source(struct s3_req *q, const struct place *from, uint64_t carried)
@@ -254,6 +310,7 @@ static struct err *judge_rename(struct s3_req *q, const struct place *to)
                 TRY(judge(q, &from, action));
                 TRY(judge(q, to, action));
         }
+        TRY(judge_carried(q, &from, S3_OP_GET_OBJECT_TAGGING, S3_PAIR_TAGS));
         TRY(judge_carried(q, to, S3_OP_PUT_OBJECT_TAGGING, S3_PAIR_TAGS));
         if (to->bucket->props.object_lock[0] == '\0')
                 return NULL;
@@ -291,7 +348,10 @@ static struct err *judge_copy(struct s3_req *q, const struct place *to)
         TRY(judge(q, &from, s3_action_of(S3_OP_GET_OBJECT, from.version.p != NULL)));
         TRY(describe_source(q, &from, tags ? EFFECT_TAG_KEYS : 0));
         TRY(judge_write(q, to));
-        return tags ? judge_carried(q, to, S3_OP_PUT_OBJECT_TAGGING, S3_PAIR_TAGS) : NULL;
+        if (!tags)
+                return NULL;
+        TRY(judge_carried(q, &from, S3_OP_GET_OBJECT_TAGGING, S3_PAIR_TAGS));
+        return judge_carried(q, to, S3_OP_PUT_OBJECT_TAGGING, S3_PAIR_TAGS);
 }
 
 /* Whether the requester is an administrator, or has a key of no user that owns the bucket. */
@@ -371,14 +431,11 @@ struct err *s3_authorize(struct s3_req *q)
         const struct place at = { .bucket = q->r->bucket, .key = q->t.key, .version = s3_param(q, S3_P_VERSION_ID) };
         enum s3_op op = q->t.op;
         struct auth_decision d;
-        bool acl = false;
         if (op == S3_OP_PREFLIGHT || op == S3_OP_DELETE_OBJECTS) /* there each key is judged by itself */
                 return NULL;
         if (at.bucket == NULL) {
                 TRY(judge_without_bucket(q, op));
-                if (op == S3_OP_CREATE_BUCKET)
-                        TRY(shares(q, &acl));
-                return acl ? judge_without_bucket(q, S3_OP_PUT_BUCKET_ACL) : NULL;
+                return op == S3_OP_CREATE_BUCKET ? judge_first_settings(q) : NULL;
         }
         if (op == S3_OP_RENAME_OBJECT)
                 return judge_rename(q, &at);
@@ -402,6 +459,8 @@ struct err *s3_authorize(struct s3_req *q)
                 return s3_refuse(q, S3_ACCESS_DENIED,
                                  "Access Denied: replication uses the nodes' credentials, so it "
                                  "requires an administrator");
+        if (op == S3_OP_GET_ATTRIBUTES) /* it returns what HeadObject does */
+                TRY(judge_denial(q, &at, s3_action_of(S3_OP_HEAD_OBJECT, at.version.n > 0)));
         if (op == S3_OP_PUT_LIFECYCLE && !has_full_control(q, d.reason))
                 return judge_expirations(q);
         if (op == S3_OP_DELETE_OBJECT || op == S3_OP_PUT_RETENTION)
@@ -409,4 +468,56 @@ struct err *s3_authorize(struct s3_req *q)
         if (op == S3_OP_TRANSFER_VERSIONS)
                 return judge_transfer(q);
         return refuse_acl(q);
+}
+
+/* ---- responses ---- */
+
+bool s3_is_withheld(struct s3_req *q, enum s3_op op, struct str key, struct str version)
+{
+        const struct bucket *b = q->r->bucket;
+        const struct api_front *front = api_front_of(q->r, &b->bck);
+        struct s3_asking a = { .q = q };
+        struct auth_decision d;
+        const struct policies_question question = { .who = principal(q),
+                                                    .action = s3_action_of(op, version.n > 0),
+                                                    .bck = front != NULL ? &front->name : &b->bck,
+                                                    .bid = front != NULL ? front->bid : b->bid,
+                                                    .key = key,
+                                                    .version = version,
+                                                    .value = s3_condition_value,
+                                                    .arg = &a };
+        AUTO_ERR struct err *e = policies_decide(q->r, &question, &d, NULL);
+        return e != NULL || auth_is_denied(d.reason);
+}
+
+void s3_withhold_headers(struct s3_req *q)
+{
+        static const struct {
+                const char *start;
+                enum s3_op op;
+        } lines[] = {
+                { "\nx-amz-tagging-count:", S3_OP_GET_OBJECT_TAGGING },
+                { "\nx-amz-object-lock-mode:", S3_OP_GET_RETENTION },
+                { "\nx-amz-object-lock-retain-until-date:", S3_OP_GET_RETENTION },
+                { "\nx-amz-object-lock-legal-hold:", S3_OP_GET_LEGAL_HOLD },
+        };
+        struct api_req *r = q->r;
+        if (q->open || (q->t.op != S3_OP_GET_OBJECT && q->t.op != S3_OP_HEAD_OBJECT))
+                return;
+        const struct api_front *front = api_front_of(r, &r->bucket->bck);
+        if (!auth_has_policies(r->grant) &&
+            !snapshot_may_have_policy(r->snap, front != NULL ? front->bid : r->bucket->bid))
+                return;
+        struct buf *head = &r->rs->head;
+        for (size_t i = 0; i < ARRAY_LEN(lines); i++) {
+                ptrdiff_t at = str_find_str(buf_str(head), str_of(lines[i].start));
+                if (at < 0 ||
+                    !s3_is_withheld(q, lines[i].op, q->t.key, s3_param(q, S3_P_VERSION_ID)))
+                        continue;
+                struct str rest = str_skip(buf_str(head), (size_t)at + 1);
+                (void)str_cut(&rest, '\n');
+                if (rest.n > 0)
+                        memmove(head->p + at + 1, rest.p, rest.n);
+                head->n = (size_t)at + 1 + rest.n;
+        }
 }

@@ -13,6 +13,12 @@ MUST_CHECK struct err *s3_authorize(struct s3_req *q);
  * AccessDenied. */
 MUST_CHECK struct err *s3_authorize_delete(struct s3_req *q, struct str key, struct str version);
 
+/* Whether a response must omit what this operation would return for an object of q's bucket: a
+ * policy denies the operation, or that cannot be decided. */
+bool s3_is_withheld(struct s3_req *q, enum s3_op op, struct str key, struct str version);
+/* Removes such headers from the response to GetObject or HeadObject. */
+void s3_withhold_headers(struct s3_req *q);
+
 /* The rights that the bucket's property `access` withholds from everybody, as far as they concern S3. */
 uint64_t s3_rights_closed(const struct bucket *b);
 

@@ -253,6 +253,7 @@ static struct err *run_cached(struct s3_req *q)
         if (q->logging.bucket.n > 0)
                 return api__needs_worker();
         TRY(s3_handle(q));
+        s3_withhold_headers(q);
         api__count_asked(q->r);
         return NULL;
 }
@@ -311,6 +312,7 @@ static struct err *run(struct s3_req *q, const struct s3_target_rules *rules)
                 return run_cached(q);
         api__count_asked(q->r);
         TRY(s3_keep_alive_during(q, s3_do));
+        s3_withhold_headers(q);
         return q->form != NULL ? s3_form_answer(q) : NULL;
 }
 

@@ -67,8 +67,14 @@ static struct err *permit(struct s3_req *q)
         struct err *e = open ? NULL : s3_authorize(q);
         if (e != NULL && q->fault.code == S3_ACCESS_DENIED) {
                 err_free(e);
-                return err_new(ERR_FORBIDDEN, "user \"" STR_FMT "\" has no permission for %s: %s%s", STR_ARG(q->user),
-                               bck_text(&r->bck, text), action.name, s3_lock_bypass(q) ? " or s3:BypassGovernanceRetention" : "");
+                const char *cause = strchr(q->fault.text, ':'); /* "Access Denied: CAUSE" */
+                struct str key = q->t.key.n > 0 ? q->t.key : STR("");
+                return err_new(ERR_FORBIDDEN,
+                               "user \"" STR_FMT "\" has no permission for %s%s" STR_FMT ": %s%s%s",
+                               STR_ARG(q->user), bck_text(&r->bck, text), key.n > 0 ? "/" : "",
+                               STR_ARG(key), action.name,
+                               s3_lock_bypass(q) ? " or s3:BypassGovernanceRetention" : "",
+                               cause != NULL ? cause : "");
         }
         TRY(native_error(q, e));
         q->open = s3_ops[q->t.op].where == S3_AT_LEADER; /* the requester does not become the owner of a bucket that has none */

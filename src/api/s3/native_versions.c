@@ -9,6 +9,7 @@
 #include "api/request/effects.h"
 #include "api/request/reply.h"
 #include "api/route.h"
+#include "api/s3/authorize.h"
 #include "api/s3/headers.h"
 #include "api/s3/lock.h"
 #include "api/s3/native.h"
@@ -20,15 +21,28 @@
 
 #define PAGE 1000u
 
+struct listing {
+        struct s3_req *q;
+        struct json_w *w;
+};
+
+static bool shows(struct s3_req *q, enum s3_op op, const struct flow_list_entry *e,
+                  struct str version)
+{
+        return q->r->grant == NULL || !s3_is_withheld(q, op, object_name_of(e->name), version);
+}
+
 static void write_version(void *arg, const struct flow_list_entry *e)
 {
-        struct json_w *w = arg;
+        const struct listing *l = arg;
+        struct json_w *w = l->w;
         const struct obj_meta *m = e->meta;
         struct s3_retention retention = s3_retention_of(m);
         char id[17], date[25], etag[80];
         jw_object(w, NULL);
         jw_str(w, "name", object_name_of(e->name));
-        jw_str(w, "version", flow_version_text(m, id));
+        struct str version = flow_version_text(m, id);
+        jw_str(w, "version", version);
         jw_bool(w, "latest", !object_is_older(e->name));
         jw_bool(w, "delete_marker", m->marker);
         jw_cstr(w, "modified", s3_when_iso_text(m->mtime_ns, date));
@@ -37,11 +51,11 @@ static void write_version(void *arg, const struct flow_list_entry *e)
                 jw_str(w, "etag", s3_bare(str_of(s3_etag(m, etag))));
                 jw_bool(w, "encrypted", flow_is_encrypted(m));
         }
-        if (retention.mode != S3_LOCK_NONE) {
+        if (retention.mode != S3_LOCK_NONE && shows(l->q, S3_OP_GET_RETENTION, e, version)) {
                 jw_cstr(w, "retention", s3_lock_mode_name(retention.mode));
                 jw_cstr(w, "retain_until", s3_when_iso_text(retention.until_ns, date));
         }
-        if (s3_is_held(m))
+        if (s3_is_held(m) && shows(l->q, S3_OP_GET_LEGAL_HOLD, e, version))
                 jw_bool(w, "legal_hold", true);
         jw_object_end(w);
 }
@@ -61,7 +75,8 @@ static struct err *list(struct api_req *r)
         api__json(r, &w, &b);
         jw_object(&w, NULL);
         jw_array(&w, "versions");
-        TRY(flow_list(r->node, r->bucket, &o, write_version, &w, r->arena, &more, &last));
+        TRY(flow_list(r->node, r->bucket, &o, write_version, &(struct listing){ q, &w }, r->arena,
+                      &more, &last));
         jw_array_end(&w);
         if (more)
                 jw_str(&w, "next", str_base64url(r->arena, last.p, last.n));
