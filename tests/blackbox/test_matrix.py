@@ -39,7 +39,7 @@ def bits_of(text):
 def native_rows():
     """(method, resource, action, bits) of the rows that are judged by their table alone."""
     text = "".join(f.read_text() for f in (SOURCE / "api").rglob("*.c") if not f.name.endswith("_test.c"))
-    rows = re.findall(r'\{\s*HTTP_(\w+),\s*"(\w+)",\s*(?:NULL|"([\w-]+)"),\s*([\w| ]+?),\s*([^{}]*?),\s*\w+\s*\}', text)
+    rows = re.findall(r'\{\s*HTTP_(\w+),\s*"(\w+)",\s*(?:NULL|"([\w-]+)"),\s*([\w| ]+?),\s*([^{}]*?),\s*\w+,\s*DOES_[\w|\s]+\}', text)
     assert len(rows) > 80
     for method, resource, action, needs, access in rows:
         if re.search("NEED_TOKEN|NEED_NO_TOKEN|NEED_MEMBER", needs):
