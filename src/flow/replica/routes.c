@@ -95,7 +95,7 @@ static struct err *do_name(struct rpc_req *rq)
         TRY(rpc_query_u64(rq, "bid", 0, &bid));
         TRY(flow__peer_bucket(n, bid, &s, &b));
         /* Always scanned: this node may not know yet that the bucket has versions. */
-        TRY(flow__local_rows(n, bid, rpc_query(rq, "name"), false, &a, &state));
+        TRY(flow__await_disk(n, flow__local_rows(n, bid, rpc_query(rq, "name"), false, &a, &state)));
         if (state.rows[0].meta.stamp.hlc == 0)
                 return err_new(ERR_CONFLICT, "the object is no longer on this target");
         TRY(flow__local_small(n, &a, &state));
@@ -135,7 +135,7 @@ static struct err *install_if_fresh(struct rpc_req *rq, const struct snapshot *s
         o.prefetched = fetch ? flow__prefetched_take(n, state->ticket) : NULL;
         struct err *e = flow__replica_install(n, s, b, state, &o);
         flow__prefetch_free(o.prefetched);
-        TRY(e);
+        TRY(flow__await_disk(n, e));
         store_put_abort(flow__staged_take(n, state->ticket)); /* the data was here already */
         if (state->small.p != NULL)
                 stat_came(&n->stats, state->small.n);

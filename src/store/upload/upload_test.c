@@ -1042,13 +1042,12 @@ static void test_files_bounded(void **state)
         unsigned max = store->content_files_max;
         store->content_files_max = 5;
         assert_ok(store_open_object(store, &key, &c));
-        assert_ok(content_read(c, 0, p, 500));
-        assert_err(content_read(c, 500, p, 100), ERR_BUSY);
-        assert_int_equal(atomic_load(&store->content_files), 5);
-        store->content_files_max = max;
         assert_ok(content_read(c, 0, p, 800));
-        assert_int_equal(atomic_load(&store->content_files), 8);
+        assert_int_equal(atomic_load(&store->content_files), 2);
+        store->content_files_max = 1;
+        assert_err(content_read(c, 500, p, 100), ERR_BUSY);
         content_unref(c);
+        store->content_files_max = max;
         assert_ok(store_delete(store, &key, NULL, false)); /* which drops it from the cache */
         for (int i = 0; i < 1000 && atomic_load(&store->content_files); i++)
                 clock_sleep_ns(NS_PER_MS);
