@@ -14,6 +14,8 @@ MUST_CHECK struct err *cluster_report_unreachable(struct cluster *c, const char 
 MUST_CHECK struct err *cluster_withdraw(struct cluster *c, bool out);
 /* Whether this mountpath is also the node's state directory. */
 bool cluster_keeps_state_in(struct cluster *c, const char *path);
+/* Whether this proxy has no usable Raft log until it is restarted. */
+bool cluster_log_is_lost(struct cluster *c);
 /* Whether a write of an earlier epoch is still in progress, so that the newest epoch cannot open. */
 bool cluster_delays_epoch(struct cluster *c);
 

@@ -131,6 +131,9 @@ static void add_responding_node(struct report *r, const struct cluster_member *m
         bool running = json_is_true(json_object_get(rebalance, "running"));
         add_disks(r, m, share);
         add_links(r, m, json_object_get(share, "bad_links"));
+        if (json_is_true(json_object_get(share, "raft_log_lost")))
+                say(r->problems, "node %s has no usable Raft log, which a voter requires: check the disk "
+                                 "of its state directory, and restart the node", m->id);
         long long unrepaired = json_integer_value(json_object_get(share, "unrepaired"));
         if (unrepaired > 0)
                 say(r->problems, "a scrub could not repair %lld corrupt objects on node %s, whose log names them: overwrite or "

@@ -5,6 +5,7 @@
 #include "api/admin/report.h"
 #include "api/request/capacity.h"
 #include "api/state.h"
+#include "cluster/unreachable.h"
 #include "flow/crypt/missing_key.h"
 #include "flow/replica/failing.h"
 #include "flow/replica/health.h"
@@ -163,6 +164,8 @@ struct err *report_share(struct api *a, const struct report_options *o, json_t *
         unsigned uploads = 0;
         if (share == NULL)
                 return err_static(ERR_NO_MEMORY);
+        if (cluster_log_is_lost(a->node->cluster))
+                json_object_set_new(share, "raft_log_lost", json_true());
         if (a->node->store != NULL && s->target != NULL) {
                 TRY(add_disks(a->node->store, share));
                 add_links(a->node, s, share);

@@ -230,6 +230,23 @@ struct err *cluster__refound(struct many *m, const struct found *f, bool *ret)
 
 /* ---- one of several voters ---- */
 
+/* With its higher terms, such a log would win an election against the new one. */
+void cluster__outdate_log(struct many *m)
+{
+        struct engine_status st = { .last_index = 0 };
+        AUTO_FD int dir = -1;
+        if (m->engine)
+                engine_status(m->engine, &st);
+        if (st.last_index == 0)
+                return;
+        atomic_store(&m->log_lost, true);
+        log_warn("the Raft log of this node is from before a recovery: restart the node");
+        struct err *e = file_open_dir(m->c->dir, "../raft", &dir);
+        if (!e)
+                e = file_unlink(dir, "voter");
+        log_err(LOG_WARN, LOG_FOLDER, e ? e : file_sync(dir), "mark the Raft log as outdated");
+}
+
 /* Until the leader has written down this voter's new number. */
 static struct err *tell_number(struct many *m, const struct found *f)
 {
@@ -255,6 +272,9 @@ struct err *cluster__renew_voter(struct many *m, const struct found *f, bool *re
         *ret_votes = true;
         TRY(log_is_lost(m, &lost));
         if (lost) {
+                AUTO_FD int orlop = -1;
+                TRY(file_open_dir(c->dir, "..", &orlop));
+                TRY(cluster__places_old_log(orlop));
                 c->id.voter_id = random_u64() >> 1 | 1;
                 TRY(cluster__identity_write(&c->places, &c->id));
                 TRY(cluster__places_remove(&c->places, "voter"));

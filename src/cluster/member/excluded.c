@@ -65,6 +65,11 @@ bool cluster_keeps_state_in(struct cluster *c, const char *path)
         return c->many != NULL && strcmp(c->many->state_path, path) == 0;
 }
 
+bool cluster_log_is_lost(struct cluster *c)
+{
+        return c->many != NULL && atomic_load(&c->many->log_lost);
+}
+
 bool cluster_delays_epoch(struct cluster *c)
 {
         return !cluster__gate_drained(&c->gate);

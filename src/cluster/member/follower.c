@@ -256,6 +256,8 @@ static struct err *follow_once(struct many *m, const struct rpc_peer *peer)
         mutex_unlock(&m->feed);
         TRY(cluster__watch_fetch(m->watch_client, peer, generation, from, clock_mono_ns() + 5 * WATCH_WAIT_NS, &j));
         TRY(answer_decode(j, &d, &docs, &n));
+        if (!d.again && d.generation > generation)
+                cluster__outdate_log(m);
         if (!d.again)
                 cluster__feed(m, d.generation, d.index, d.whole, docs, n);
         free(docs);

@@ -101,6 +101,8 @@ static struct err *wait_without_vote(struct many *m, int64_t deadline)
 struct err *cluster__heir_lead(struct many *m, uint64_t voter, int64_t deadline_ns)
 {
         unsigned n;
+        if (atomic_load(&m->log_lost))
+                return err_new(ERR_CONFLICT, "the primary has lost its Raft log: restart it first");
         if (votes(m, voter, &n))
                 return engine_transfer(m->engine, voter, deadline_ns);
         struct err *e = NULL;

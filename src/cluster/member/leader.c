@@ -223,6 +223,7 @@ static struct err *take_over(struct many *m)
         before.voters_count = cluster__many_voting(m, before.voters);
         before.own = cluster__mark_said(m);
         TRY(tell_leases(m, &before));
+        atomic_store(&m->refounding, false);
         atomic_store(&m->deciding, true);
         log_info("this node is the primary (Raft term %llu)", (unsigned long long)st.role.term);
         cluster__beat_kick(m);
@@ -444,6 +445,8 @@ static bool voters(struct many *m)
         struct raft_voter listed[RAFT_VOTERS_MAX];
         if (engine_voters(m->engine, listed) == 1)
                 log_err(LOG_WARN, LOG_FOLDER, cluster__note_alone(m, true), "record that this is the only voter");
+        if (atomic_load(&m->log_lost)) /* a new quorum could depend on this vote */
+                return false;
         unsigned n = candidates(m, &list, &addresses), at = 0;
         if (n == 0)
                 return false;

@@ -113,7 +113,7 @@ void cluster__many_self(const struct many *m, struct member *ret)
         str_copy(ret->m.target, sizeof(ret->m.target), str_of(id->target));
         str_copy(ret->m.host, sizeof(ret->m.host), str_of(m->host));
         ret->m.port = m->port;
-        ret->m.voter = id->proxy[0] && !m->non_electable;
+        ret->m.voter = id->proxy[0] && !m->non_electable && !atomic_load(&m->log_lost);
         ret->voter_id = id->voter_id;
         ret->feature_level = m->c->feature_level;
         memcpy(ret->addr, m->addr, sizeof(ret->addr));
@@ -158,7 +158,7 @@ static void on_alarm(void *arg, const char *text)
 static void on_failed(void *arg)
 {
         struct many *m = arg;
-        atomic_store(&m->non_electable, true);
+        atomic_store(&m->log_lost, true);
         cluster__beat_kick(m);
 }
 
@@ -200,15 +200,29 @@ static struct err *find_voter(struct many *m, uint64_t id, const char *address, 
         return *ret_told ? cluster__address_parse(str_of(told), p) : NULL;
 }
 
+/* Logs of different generations must never meet. Fails if this log belongs to none at the moment. */
+static struct err *log_generation(struct many *m, uint64_t *ret)
+{
+        bool recovering = atomic_load(&m->refounding);
+        LOCK_SCOPE(&m->feed);
+        *ret = m->fed_generation;
+        if (recovering || atomic_load(&m->log_lost))
+                return err_new(ERR_UNAVAILABLE, "the Raft log of this node is lost or being recovered");
+        return NULL;
+}
+
 static struct err *dial(void *arg, uint64_t id, const char *address, int *ret_fd)
 {
         struct many *m = arg;
         struct rpc_peer p;
         bool told;
+        uint64_t generation;
+        TRY(log_generation(m, &generation));
         TRY(find_voter(m, id, address, &p, &told));
         char target[400];
-        snprintf(target, sizeof(target), "/cluster/raft?voter=%llu&to=%llu&address=%s",
-                 (unsigned long long)m->c->id.voter_id, (unsigned long long)id, m->address);
+        snprintf(target, sizeof(target), "/cluster/raft?voter=%llu&to=%llu&generation=%llu&address=%s",
+                 (unsigned long long)m->c->id.voter_id, (unsigned long long)id,
+                 (unsigned long long)generation, m->address);
         struct http_upgraded u = { .fd = -1 };
         struct err *e = rpc_upgrade(m->client, &p, target, STREAM_PROTOCOL, clock_mono_ns() + 3 * NS_PER_SEC, &u);
         if (e && told)
@@ -243,7 +257,11 @@ static void stream_taken(void *arg, int fd, struct tls_conn *tls, const char *ea
 static struct err *handle_stream(struct rpc_req *rq)
 {
         struct many *m = rq->ctx;
-        uint64_t voter, to;
+        uint64_t voter, to, ours, theirs;
+        TRY(log_generation(m, &ours));
+        TRY(rpc_query_u64(rq, "generation", ours, &theirs)); /* earlier releases send none */
+        if (theirs != ours)
+                return err_new(ERR_UNAVAILABLE, "one of the two voters has not seen the last recovery");
         TRY(rpc_query_u64(rq, "voter", 0, &voter));
         TRY(rpc_query_u64(rq, "to", 0, &to));
         if (to && to != m->c->id.voter_id) /* one whose log was lost, and who has another number now */
@@ -491,6 +509,7 @@ struct err *cluster__many_open(struct cluster *c, const struct cluster_opts *o, 
                 TRY(cluster__refound(m, f, &refound));
         if (f->engine == STATE_FOLLOWED && !refound)
                 return NULL;
+        atomic_store(&m->refounding, refound);
         TRY(engine_start(m, true));
         return import_state(m, f);
 }
@@ -511,7 +530,7 @@ struct err *cluster__many_run(struct cluster *c, const struct found *f)
         if (votes && !m->engine)
                 TRY(cluster__renew_voter(m, f, &votes));
         if (!votes && c->id.proxy[0])
-                atomic_store(&m->non_electable, true);
+                atomic_store(&m->log_lost, true);
         if (votes && !m->engine)
                 TRY(engine_start(m, false));
         cluster__gate_follow(m);

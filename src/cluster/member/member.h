@@ -48,7 +48,9 @@ struct many {
         uint16_t port;
         struct rpc_server *rpc;
         struct pool *pool;
-        _Atomic bool non_electable; /* by its settings, or since its log is gone */
+        bool non_electable;     /* by its settings */
+        _Atomic bool log_lost;  /* it has no usable Raft log until it is restarted */
+        _Atomic bool refounding; /* it has begun a new log, and not raised the generation yet */
         struct str join_secret; /* lets in who has it; none: tokens alone do */
         char label[CLUSTER_LABEL_MAX + 1];
         struct cluster_addr addr[CLUSTER_NETS];
@@ -183,6 +185,8 @@ MUST_CHECK struct err *cluster__refound(struct many *m, const struct found *f, b
 /* A voter whose log is lost gets a new number, and the leader is told. *ret_votes false: it may not open an engine in this
  * run. */
 MUST_CHECK struct err *cluster__renew_voter(struct many *m, const struct found *f, bool *ret_votes);
+/* Before a newer generation is stored: a log with entries of the earlier one counts as lost. */
+void cluster__outdate_log(struct many *m);
 
 /* ---- moved.c ---- */
 

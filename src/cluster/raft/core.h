@@ -25,6 +25,8 @@ enum {
         INSTALL_MS = 10000,
 };
 #define AWAY_NS (60 * NS_PER_SEC) /* between two transfers that a watch asks for */
+#define LOG_WATCH_NS (NS_PER_SEC / 4)
+#define RESIGN_NS (5 * NS_PER_SEC)
 #define RESULT_FROZEN UINTPTR_MAX
 
 /* What a leader remembers of a follower, to see that it stands still. */
@@ -80,6 +82,9 @@ struct raft_core {
         bool holding;
 
         int64_t next_disk_ns, next_still_ns, away_ns;
+        int64_t next_log_ns;
+        int64_t vanished_ns; /* when the log was found missing, or 0 */
+        bool marked;         /* the directory had a mark (mark.h) at the start */
         bool low, frozen, running, closing, dirty;
         bool abandoned;      /* a write has failed: nothing of libraft runs any more, its memory stays */
         struct follower follower[RAFT_VOTERS_MAX];

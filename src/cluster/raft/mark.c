@@ -45,6 +45,20 @@ struct err *raft__mark_lost(int control_dir, const char *dir, bool *ret)
         return NULL;
 }
 
+bool raft__mark_gone(int fd, const char *dir)
+{
+        char path[4096 + 32];
+        struct stat held, named;
+
+        snprintf(path, sizeof(path), "%s/" MARK, dir);
+        AUTO_ERR struct err *e = file_stat_at(fd, MARK, &held);
+        if (!e)
+                e = file_stat_at(AT_FDCWD, path, &named);
+        if (e)
+                return err_code(e) == ERR_NOT_FOUND;
+        return held.st_dev != named.st_dev || held.st_ino != named.st_ino;
+}
+
 struct err *raft__mark(int control_dir, const char *dir, uint64_t voter)
 {
         AUTO_FD int fd = -1;

@@ -13,5 +13,7 @@ MUST_CHECK struct err *raft__mark(int control_dir, const char *dir, uint64_t vot
 
 /* Whether this voter has had a log, and it is gone. control_dir as above. */
 MUST_CHECK struct err *raft__mark_lost(int control_dir, const char *dir, bool *ret);
+/* Whether the open directory `fd` is no longer at the path `dir`, or has no mark. */
+bool raft__mark_gone(int fd, const char *dir);
 
 #endif

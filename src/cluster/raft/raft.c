@@ -13,6 +13,7 @@
 #include <stdio.h>
 
 #include "base/log.h"
+#include "cluster/raft/mark.h"
 #include "os/clock.h"
 
 #ifdef __SANITIZE_THREAD__
@@ -114,12 +115,12 @@ static void stop_timer(uv_handle_t *h, void *arg)
 /* A write to the log has failed. libraft 0.22 tries it again after DISK_RETRY_MS, and ends the process by that: its timer
  * carries something else than the callback expects. It can not be closed either while the write is pending. So its timers
  * are stopped, its loop is left, and its memory stays, since a thread of the pool may still use it. */
-static void give_up(struct raft_core *c)
+static void give_up(struct raft_core *c, const char *why)
 {
         struct engine *e = c->e;
         const struct engine_role none = { .leader = false };
 
-        raft__alarm(c, "%s cannot be written (%s): this voter no longer takes part in Raft", e->o.dir, c->io.errmsg);
+        raft__alarm(c, "%s cannot be written (%s): this voter no longer takes part in Raft", e->o.dir, why);
         leave(c);
         c->abandoned = true;
         uv_walk(&c->loop, stop_timer, NULL);
@@ -136,6 +137,35 @@ static bool write_has_failed(const struct raft_core *c)
         struct str text = str_of(c->io.errmsg);
 
         return str_starts(text, STR("write failed")) || str_starts(text, STR("short write"));
+}
+
+/* Writes to the open files of a deleted log still succeed, so only its path shows the loss. */
+static void watch_log(struct raft_core *c, int64_t now)
+{
+        struct engine *e = c->e;
+
+        if (!c->marked || c->vanished_ns || now < c->next_log_ns)
+                return;
+        c->next_log_ns = now + LOG_WATCH_NS;
+        if (!raft__mark_gone(e->dir_fd, e->o.dir))
+                return;
+        c->vanished_ns = now;
+        raft__alarm(c, "the log in %s has vanished: restart this node", e->o.dir);
+        if (e->o.events.failed)
+                e->o.events.failed(e->o.events.arg);
+}
+
+/* Without its log, a follower stays briefly, because its own removal may require its vote. The only
+ * voter continues: nobody can replace it, and its next start creates a log (member/comeback.c). */
+static bool must_resign(const struct raft_core *c, int64_t now)
+{
+        unsigned voters = 0;
+
+        if (!c->vanished_ns || c->closing)
+                return false;
+        for (unsigned i = 0; i < c->raft.configuration.n; i++)
+                voters += c->raft.configuration.servers[i].role == RAFT_VOTER;
+        return c->led ? voters > 1 : now - c->vanished_ns > RESIGN_NS;
 }
 
 static bool must_stop(struct raft_core *c)
@@ -181,7 +211,12 @@ static void on_timer(uv_timer_t *t)
         int64_t now = clock_mono_ns();
 
         if (!c->closing && write_has_failed(c)) {
-                give_up(c);
+                give_up(c, c->io.errmsg);
+                return;
+        }
+        watch_log(c, now);
+        if (must_resign(c, now)) {
+                give_up(c, "the log has vanished");
                 return;
         }
         raft__look(c);
@@ -286,6 +321,7 @@ static void serve(struct raft_core *c)
         c->wake.data = c->timer.data = c;
         uv_timer_start(&c->timer, on_timer, TICK_MS, TICK_MS);
         c->running = true;
+        c->marked = !raft__mark_gone(c->e->dir_fd, c->e->o.dir);
         raft__report_whole(c);
         raft__look(c);
         raft__publish(c, clock_mono_ns());

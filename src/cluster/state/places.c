@@ -74,6 +74,8 @@ static struct err *copy_file(int from, int to, const char *name)
 
 struct err *cluster__places_copy(int from, int to)
 {
+        if (!cluster__places_has(from, "identity.json")) /* an emptied directory is no source */
+                return err_new(ERR_NOT_FOUND, "identity.json is missing");
         for (size_t i = 0; i < ARRAY_LEN(files); i++)
                 TRY(copy_file(from, to, files[i]));
         return file_sync(to);
@@ -211,6 +213,22 @@ static void spread_locked(struct places *p, unsigned names)
                 }
 }
 
+/* After the state directory has failed, a new disk gets its files from another disk. */
+static void copy_between_disks(struct places *p)
+{
+        unsigned from = 1;
+        while (from < p->n && (!p->list[from].path || p->list[from].behind))
+                from++;
+        for (unsigned i = 1; from < p->n && i < p->n; i++) {
+                struct place *x = &p->list[i];
+                if (!x->path || !x->behind)
+                        continue;
+                struct err *e = cluster__places_copy(p->list[from].dir, x->dir);
+                x->behind = e != NULL;
+                log_err(LOG_WARN, LOG_FOLDER, e, "copy the node's state to %s", x->path);
+        }
+}
+
 /* The state directory can not be written: one other disk that can is enough. */
 static struct err *write_elsewhere(struct places *p, const char *name, struct str content, struct err *e)
 {
@@ -233,6 +251,7 @@ static struct err *write_elsewhere(struct places *p, const char *name, struct st
         if (!p->list[0].behind) {
                 log_err(LOG_ERROR, LOG_FOLDER, e, "the state directory cannot be written: continuing with the copies on the other disks");
                 p->round++;
+                copy_between_disks(p);
         } else {
                 err_free(e);
         }
@@ -403,4 +422,6 @@ void cluster__places_follow(struct places *p, const struct cluster_mountpath *mp
         }
         if (!p->list[0].behind)
                 spread_locked(p, 0);
+        else
+                copy_between_disks(p);
 }
