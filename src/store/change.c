@@ -9,6 +9,7 @@
  * the new one was made (rename_recover). Readers see the old name, both for a moment, or the new one. */
 #include "store/change.h"
 #include "store/commit/commit.h"
+#include "store/describe.h"
 #include "store/engine.h"
 #include "store/find.h"
 
@@ -88,6 +89,8 @@ static struct err *set_custom(struct store *s, const struct obj_key *key, const 
         struct mp_set *set = store__set_enter(s);
         struct commit_op op = { .kind = COMMIT_CUSTOM, .fast = fast, .key = *key, .attrs = &a, .set = set };
         struct err *e = store__commit_here(set, &op);
+        if (!e)
+                store__refresh_descriptions(set, key);
         store__set_leave(set);
         return e;
 }

@@ -4,6 +4,7 @@
 #include "store/change.h"
 #include "store/commit/commit.h"
 #include "store/commit/staged.h"
+#include "store/describe.h"
 #include "store/disks/room.h"
 #include "store/mirror/mirror.h"
 #include "store/mirror/move.h"
@@ -158,6 +159,9 @@ struct err *store_name_replace(struct store *s, uint64_t bid, struct revision ex
         struct commit_op op = { .kind = COMMIT_REPLACE, .key = { bid, rows[0].key }, .expect = &expect,
                                 .name_rows = rows, .nname_rows = n, .set = set };
         struct err *e = replace_in(set, &op);
+        for (size_t i = 0; !e && i < n; i++)
+                if (!rows[i].remove && !rows[i].data && rows[i].meta.born != rows[i].meta.stamp.hlc)
+                        store__refresh_descriptions(set, &(struct obj_key){ bid, rows[i].key });
         store__set_leave(set);
         for (size_t i = 0; !e && i < n; i++)
                 if (rows[i].data && rows[i].data->joined.n > 0)

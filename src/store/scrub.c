@@ -7,6 +7,7 @@
 #include "os/crew.h"
 #include "store/bucket_names.h"
 #include "store/commit/commit.h"
+#include "store/describe.h"
 #include "store/engine.h"
 #include "store/mirror/mirror.h"
 
@@ -85,6 +86,8 @@ static struct err *visit(struct scrub *w, struct mountpath *mp, struct str k, st
         struct err *e = repair(w, set, mp, &key, bad ? bad : mirror__check(mp, &key), &left);
         if (!e && !set->mixed && mirror__number(set, key.bid).most > 1 && store__set_choose(set, obj_key_digest(&key)) == mp)
                 e = mirror__arrange(set, &key); /* copies that are missing */
+        if (!e && !bad && !left && r.born)
+                store__refresh_description(mp, &key);
         store__set_leave(set);
         if (left)
                 make_anew(w, mp, &key, left);

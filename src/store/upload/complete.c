@@ -9,6 +9,7 @@
  *
  * On any error the upload stays as it was; after an I/O error of the commit nobody knows, and nothing is removed. */
 #include "store/commit/commit.h"
+#include "store/describe.h"
 #include "store/disks/trash.h"
 #include "store/engine.h"
 #include "store/find.h"
@@ -338,21 +339,16 @@ static struct err *describe(struct store *s, const struct obj_key *key, struct s
                             bool fast)
 {
         AUTO_SET struct mp_set *set = store__set_enter(s);
-        AUTO_BUF struct buf b = BUF_INIT, self = BUF_INIT;
-        char raw[RECORD_KEY_MAX];
+        AUTO_BUF struct buf b = BUF_INIT;
         struct mountpath *mp;
         struct record r;
 
         TRY(store__record_get(set, key, false, &b, &r, &mp));
         if (stamp_cmp(r.stamp, stamp) != 0)
                 return NULL; /* somebody else's by now */
-        /* As record_self_encode, but with all chunks and pairs: a replaced description may be long. */
-        buf_addc(&self, RECORD_SELF_OBJECT);
-        buf_add_u64(&self, key->bid);
-        buf_add_lstr(&self, key->name);
-        record_encode(record_key_bound(key->bid, key->name, raw), &r, &self);
-        TRY(buf_err(&self));
-        return content_file_set_self(mp->contents, id, buf_str(&self), fast);
+        TRY(store__describe(mp, key, &r, id, fast));
+        store__refresh_description(mp, key); /* the metadata may have changed meanwhile */
+        return NULL;
 }
 
 void upload_describe(struct store *s, const struct obj_key *key, struct stamp stamp, struct content_id id, bool fast)
