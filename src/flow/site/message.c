@@ -276,9 +276,12 @@ struct err *flow_site_receive(struct node *n, const struct bucket *b, const stru
                 struct err *(*handle)(struct receiving *r);
                 bool failback;
         } handlers[] = {
-                { "state", on_state, false }, { "heartbeat", on_heartbeat, false },
-                { "merge", on_merge, true },  { "begin", on_begin, true },
-                { "save", on_save, true },    { "finish", on_finish, true },
+                { "state", on_state, false },
+                { "heartbeat", on_heartbeat, false },
+                { "merge", on_merge, true },
+                { "begin", on_begin, true },
+                { "save", on_save, true },
+                { "finish", on_finish, true },
                 { "checkpoint", on_checkpoint, false },
         };
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);

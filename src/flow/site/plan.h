@@ -47,7 +47,7 @@ struct site_merge {
         bool trust_deletes; /* its backlog accounts for all old versions that it lacks */
         bool versioned;
         uint64_t promoted, delivered;
-        uint64_t rolled_back; /* the other site may have lost the changes since then; 0: none */
+        uint64_t rolled_back;     /* the other site may have lost the changes since then; 0: none */
         struct site_config rules; /* of the former replication; without rules if they are unknown */
 };
 /* Counts of versions, for one name. */
