@@ -70,11 +70,15 @@ struct err *flow__parts_send(struct node *n, const struct cluster_member *to, co
         return rpc_call(cluster_rpc(n->cluster), &peer, "POST", target, buf_str(&body), clock_mono_ns() + JOIN_WAIT_NS, 64, NULL);
 }
 
-static struct err *join_copy(struct node *n, const struct part_list *parts, const struct flow_part_row *row, struct put *put)
+static struct err *join_copy(struct node *n, const struct part_list *parts, const struct flow_part_row *row, bool verify,
+                             struct put *put)
 {
         char memory[UPLOAD_PART_KEY_SIZE + 1];
         struct content *c;
-        TRY(store_open_object(n->store, &(struct obj_key){ parts->bid, flow__part_name(parts->prefix, row->number, memory) }, &c));
+        const struct obj_key key = { parts->bid, flow__part_name(parts->prefix, row->number, memory) };
+        if (verify)
+                TRY(store_check(n->store, &key));
+        TRY(store_open_object(n->store, &key, &c));
         const struct obj_meta *m = content_meta(c);
         struct err *e = stamp_cmp(m->stamp, row->stamp) == 0 && m->size == row->size
                                 ? store_put_join(put, c)
@@ -85,11 +89,15 @@ static struct err *join_copy(struct node *n, const struct part_list *parts, cons
 
 struct err *flow__parts_join(struct node *n, const struct part_list *parts, const struct obj_key *key, struct put **ret)
 {
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        const struct bucket *b = snapshot_bucket_by_id(s, key->bid);
+        /* A mirror copy is made after the commit, which is too late to find that a part is damaged. */
+        bool verify = b != NULL && b->props.mirror.enabled;
         struct put *put;
         struct err *e = NULL;
         TRY(store_put_begin(n->store, key, -1, &put));
         for (unsigned i = 0; i < parts->n && e == NULL; i++)
-                e = join_copy(n, parts, &parts->rows[i], put);
+                e = join_copy(n, parts, &parts->rows[i], verify, put);
         if (e != NULL)
                 store_put_abort(put);
         else

@@ -177,7 +177,7 @@ struct err *flow__site_sync(const struct site_link *l, struct site_page *p)
 void flow__site_count(json_t *counts, const char *name, uint64_t more)
 {
         json_object_set_new(counts, name,
-                            json_integer((json_int_t)((uint64_t)site_number(counts, name) + more)));
+                            json_integer((json_int_t)site_number(counts, name) + (json_int_t)more));
 }
 
 struct err *flow__site_walk(const struct site_link *l, json_t *position, struct site_page *p)
