@@ -39,7 +39,7 @@ struct store_options {
         bool cache_grows;         /* … or more, as long as as much memory again is free */
         uint64_t page_cache;      /* its most: contents of larger buckets pass; 0: none do */
         unsigned cache_files;     /* bound of open descriptors; 0: 1/4 of RLIMIT_NOFILE, at most 8,192 */
-        int64_t verify_expiry_ns; /* contents in the cache are verified again after this; 0: 1 h */
+        int64_t verify_expiry_ns; /* contents in the cache are verified again after this; 0: 1 min */
         /* The time of the cluster, ns since 1970: the physical part of stamps. now_ns may be null: the wall clock.
          * Called by any thread, often; must not block. It may jump: stamps never go back. */
         struct {

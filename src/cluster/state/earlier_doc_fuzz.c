@@ -12,7 +12,7 @@ static struct err *decode(struct str text, const struct epoch_set *newer, struct
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-        static struct epoch_target targets[] = { { "target-a", false, 0, false }, { "target-c", false, 1, false }, { "target-d", false, 0, false } };
+        static struct epoch_target targets[] = { { "target-a", false, 0, false, false }, { "target-c", false, 1, false, false }, { "target-d", false, 0, false, false } };
         const struct epoch_set newer = { .epoch = 8, .n = ARRAY_LEN(targets), .targets = targets };
         struct epoch_set s = { .n = 0 }, again = { .n = 0 };
         AUTO_BUF struct buf b = BUF_INIT;
