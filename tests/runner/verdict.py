@@ -24,11 +24,15 @@ TRANSIENT = re.compile(
     r"timed out|Timeout(Error|Expired|:)|not within \d|did not start \(status None|clock_mono_ns"
     r"|Connection ?(Refused|Reset|Aborted|Closed|Error)|Broken ?Pipe|RemoteDisconnected"
     r"|Address already in use", re.I)
+# A failed cmocka test jumps past its clean-up. A real leak is reported again by the second try.
+LEAK_OF_FAILURE = re.compile(
+    r"(?<=FAILED TEST\(S\))[\s=\d]*ERROR: LeakSanitizer.*?^SUMMARY: [^\n]*leaked[^\n]*", re.M | re.S)
 UNAVAILABLE = re.compile(r"(?<!== )\b503\b|ServiceUnavailable|SlowDown")
 
 
 def is_transient(log: str, unavailable_too: bool) -> bool:
     """Whether each failure in the log is a timeout or a failed connection."""
+    log = LEAK_OF_FAILURE.sub("", log)
     if WRONG.search(log):
         return False
     lines = log.strip().splitlines()

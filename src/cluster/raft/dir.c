@@ -16,7 +16,6 @@
 #include "os/file.h"
 #include "os/sock.h"
 
-#define TRY_DEADLINE_NS (60 * NS_PER_SEC)
 
 NORETURN static void child(const char *dir, uint64_t id, const char *address, int out)
 {
@@ -33,9 +32,8 @@ NORETURN static void child(const char *dir, uint64_t id, const char *address, in
 }
 
 /* What the child said; an empty answer if it ended before. */
-static struct err *listen_to(int fd, pid_t pid, char *text, size_t size, size_t *ret_n)
+static struct err *listen_to(int fd, pid_t pid, int64_t deadline, char *text, size_t size, size_t *ret_n)
 {
-        int64_t deadline = clock_mono_ns() + TRY_DEADLINE_NS;
         size_t n = 0, more = 1;
 
         while (more > 0 && n < size) {
@@ -52,7 +50,7 @@ static struct err *listen_to(int fd, pid_t pid, char *text, size_t size, size_t 
         return NULL;
 }
 
-struct err *raft__try(const char *dir, uint64_t id, const char *address)
+static struct err *try_once(const char *dir, uint64_t id, const char *address, int64_t deadline)
 {
         int ends[2], status = 0;
         char text[512];
@@ -67,7 +65,7 @@ struct err *raft__try(const char *dir, uint64_t id, const char *address)
         close(ends[1]);
         if (pid < 0)
                 return err_sys(errno, "fork");
-        struct err *e = listen_to(in, pid, text, sizeof(text) - 1, &n);
+        struct err *e = listen_to(in, pid, deadline, text, sizeof(text) - 1, &n);
         while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
                 continue;
         if (e)
@@ -80,6 +78,20 @@ struct err *raft__try(const char *dir, uint64_t id, const char *address)
         if (code == ERR_NONE)
                 return NULL;
         return err_new(code < ERR_CODE_COUNT ? (enum err_code)code : ERR_CORRUPT, "%s", text + 1);
+}
+
+/* The child hangs if another thread held a lock at the fork that no fork handler releases, such as one of
+ * AddressSanitizer's allocator. */
+struct err *raft__try(const char *dir, uint64_t id, const char *address)
+{
+        static const int64_t seconds[] = { 10, 10, 60 };
+
+        for (size_t i = 0;; i++) {
+                struct err *e = try_once(dir, id, address, clock_mono_ns() + seconds[i] * NS_PER_SEC);
+                if (err_code(e) != ERR_TIMEOUT || i + 1 == ARRAY_LEN(seconds))
+                        return e;
+                err_free(e);
+        }
 }
 
 struct err *raft__lock_dir(const char *dir, int *ret_fd)

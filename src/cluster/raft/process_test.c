@@ -408,7 +408,8 @@ static void wait_equal(void)
                                b.status.applied_index == b.status.last_index && b.status.state_hash == a.status.state_hash;
                 clock_sleep_ns(50 * NS_PER_MS);
         }
-        assert_true(same);
+        if (!same)
+                fail_msg("timed out waiting for equal states");
 }
 
 static int by_size(const void *a, const void *b)
