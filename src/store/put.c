@@ -58,7 +58,10 @@ struct err *store__put_new(struct store *s, enum put_kind kind, const struct obj
         TRY(record_key(key, kb, &k)); /* the name's length */
         if (kind != PUT_REPLACEMENT)
                 TRY(store__space_check(s));
-        TRY(store__writable(mp));
+        struct err *e = store__writable(mp);
+        if (err_code(e) == ERR_IO && store__is_replicated(s, key->bid)) /* the disk is about to be taken out */
+                return err_recode(e, ERR_UNAVAILABLE, "repeat the request");
+        TRY(e);
         struct put *p = calloc(1, sizeof *p);
         char *name = str_dup(key->name);
         if (!p || !name || !mountpath_enter(mp)) {
@@ -73,7 +76,7 @@ struct err *store__put_new(struct store *s, enum put_kind kind, const struct obj
                            .mp = mp,
                            .size_hint = size_hint,
                            .small_max = small_max };
-        struct err *e = size_hint > 0 ? promise(p, (uint64_t)size_hint) : NULL;
+        e = size_hint > 0 ? promise(p, (uint64_t)size_hint) : NULL;
         if (e) {
                 store__put_free(p);
                 return e;
