@@ -1,4 +1,4 @@
-# Alerts for Prometheus (rule_files). What to do is in docs/watch.md.
+# Alerts for Prometheus (rule_files). What to do is in docs/operate/monitoring.md.
 groups:
   - name: orlop
     rules:

@@ -1,4 +1,4 @@
-/* api/provision.h (inside api): creates the buckets, roles and users of `orlopd --provision FILE` (docs/provision.md).
+/* api/provision.h (inside api): creates the buckets, roles and users of `orlopd --provision FILE` (docs/deploy/provisioning.md).
  *
  * Only the primary does it, through the ordinary handlers. The cluster metadata records each item that was dealt with,
  * so an item is created at most once, and nothing that exists is changed. */

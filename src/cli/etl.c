@@ -1,4 +1,4 @@
-/* cli/etl.c: transformations next to the data: programs that the nodes run on objects as they are read (docs/etl.md). */
+/* cli/etl.c: transformations next to the data: programs that the nodes run on objects as they are read (docs/train/etl.md). */
 #include "cli/hosts.h"
 #include "cli/priv.h"
 

@@ -29,7 +29,7 @@ static const char *advice(const struct orlop_error *e)
         if (strstr(e->message, "backend is not configured"))
                 return "enable the provider first, for example: orlop config set backend='{\"aws\": {}}'";
         if (strstr(e->message, "no usable credentials"))
-                return "give every node the cloud's credentials (docs/clouds.md); \"orlop log\" shows why a node cannot use them";
+                return "give every node the cloud's credentials (docs/use/cloud-buckets.md); \"orlop log\" shows why a node cannot use them";
         if (strstr(e->message, "invalid xaction (job) kind"))
                 return "\"orlop job start --help\" lists the kinds that can be started";
         if (strstr(e->message, "EC configuration") && strstr(e->message, "requires at least"))

@@ -303,7 +303,7 @@ struct orlop_batch;
  * in parallel. Whole objects are verified if the server sends their checksums (CHECKSUM). Free *ret with orlop_batch_free. */
 enum orlop_code orlop_batch_get(struct orlop *h, const struct orlop_bucket *b, const struct orlop_item *items, size_t n, bool missing_ok,
                                 struct orlop_batch **ret, struct orlop_error *ret_error);
-/* Like orlop_batch_get(), with each object transformed by the nodes (docs/etl.md). `etl` names an ETL, or several separated by
+/* Like orlop_batch_get(), with each object transformed by the nodes (docs/train/etl.md). `etl` names an ETL, or several separated by
  * commas, and `args` is passed to the first; both may be null. An object that cannot be transformed is INVALID, or counts as
  * missing with missing_ok. */
 enum orlop_code orlop_batch_get_through(struct orlop *h, const struct orlop_bucket *b, const struct orlop_item *items, size_t n, bool missing_ok,

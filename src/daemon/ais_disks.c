@@ -39,7 +39,7 @@ void ais_disks_tell(const char *dir)
                 err_free(file_each(fd, path, note_bucket, &f)); /* most have none */
         }
         if (is_one)
-                log_warn("%s belonged to an AIStore node: its %u buckets (%s%s) are left alone, and not served; docs/migrate.md says how to import them",
+                log_warn("%s belonged to an AIStore node: its %u buckets (%s%s) are left alone, and not served; docs/migrate/importing-data.md says how to import them",
                          dir, f.n, buf_cstr(&f.names), f.n > NAMED_MAX ? ", …" : "");
         err_free(e);
         buf_fini(&f.names);

@@ -98,7 +98,7 @@ static const struct setting table[] = {
         TEXT("cluster-tokens", "ORLOP_CLUSTER_TOKENS", cluster_tokens, "DIR", "directory of tokens for attached clusters, one file per alias"),
         TEXT("download-from", "ORLOP_DOWNLOAD_FROM", download_from, "NETWORK[,…]",
              "private networks that downloads may use, such as 10.0.0.0/8 (default: none)"),
-        TEXT("etl", "ORLOP_ETL", etl, "FILE", "enable ETL; the JSON file lists the programs that may run (docs/etl.md)"),
+        TEXT("etl", "ORLOP_ETL", etl, "FILE", "enable ETL; the JSON file lists the programs that may run (docs/train/etl.md)"),
         HEADING("Logging"),
         TEXT("log-level", "ORLOP_LOG_LEVEL", log_level, "SPEC", "debug, info, warn or error; can be set per module, as in info,store=debug"),
         TEXT("log-format", "ORLOP_LOG_FORMAT", log_format, "text|json", "format of log lines (default text)"),

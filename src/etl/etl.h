@@ -13,7 +13,7 @@
 #include "os/pool.h"
 
 struct etls;
-/* What this node lets run, by the file of --etl (docs/etl.md). The launcher stays the caller's; it may be null if the
+/* What this node lets run, by the file of --etl (docs/train/etl.md). The launcher stays the caller's; it may be null if the
  * file is, too: then nothing runs here. */
 MUST_CHECK struct err *etl_new(struct node *n, struct pool *p, const char *file, struct etl_launcher *l, struct etls **ret);
 /* When nothing runs any more. Null is fine. */

@@ -1,4 +1,4 @@
-/* orlop_etl.h: a transformation as a C function (docs/etl.md).
+/* orlop_etl.h: a transformation as a C function (docs/train/etl.md).
  *
  * A shared library defines orlop_transform(). Nodes call it in a process of its own, from one thread, for one object
  * after the other. One may come again, when something has failed. What it prints goes to the ETL's log. */

@@ -1,4 +1,4 @@
-/* etl/pod.h (inside etl): a transformer as a pod, for nodes that are pods themselves (docs/etl.md).
+/* etl/pod.h (inside etl): a transformer as a pod, for nodes that are pods themselves (docs/train/etl.md).
  *
  * The API server is asked in the name of the node's own service account. Workers; each call waits for some seconds at most.
  * What a pod does is for Kubernetes to shut in: nothing else of this folder's walls is around it. */

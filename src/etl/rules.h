@@ -1,4 +1,4 @@
-/* etl/rules.h (inside etl): what the operator lets run, and how: the file of --etl (docs/etl.md). Immutable. */
+/* etl/rules.h (inside etl): what the operator lets run, and how: the file of --etl (docs/train/etl.md). Immutable. */
 #ifndef ORLOP_ETL_RULES_H
 #define ORLOP_ETL_RULES_H
 

@@ -67,7 +67,7 @@ static const struct row rows[] = {
         USED("extra.cold_range", "What a range read of an uncached cloud object caches: object (the default) fetches the whole object in the "
                                  "background; pieces caches the 256 KiB pieces that are read; none fetches only the range and caches nothing."),
         USED("extra.custom", "Free text for your own use."),
-        USED("features", "AIStore feature flags, as a bit mask. docs/native.md lists those that have an effect."),
+        USED("features", "AIStore feature flags, as a bit mask. docs/migrate/differences-from-aistore.md lists those that have an effect."),
         USED("fshc.enabled", "Test a disk after I/O errors, and take it out of service if it fails."),
         USED("fshc.io_err_limit", "Number of I/O errors within fshc.io_err_time that starts a disk test."),
         USED("fshc.io_err_time", "Time window for fshc.io_err_limit."),

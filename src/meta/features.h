@@ -1,5 +1,5 @@
 /* meta/features.h: the wire's feature flags, as far as something here looks at them. Bits of "features"
- * of the cluster's configuration and of a bucket's properties. docs/native.md says what becomes of the
+ * of the cluster's configuration and of a bucket's properties. docs/migrate/differences-from-aistore.md says what becomes of the
  * others. */
 #ifndef ORLOP_META_FEATURES_H
 #define ORLOP_META_FEATURES_H

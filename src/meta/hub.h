@@ -1,4 +1,4 @@
-/* meta/hub.h: names and URLs of a model hub, and the configuration's section "hub" (docs/hub.md). Pure; any thread.
+/* meta/hub.h: names and URLs of a model hub, and the configuration's section "hub" (docs/train/hugging-face.md). Pure; any thread.
  *
  * The provider hf has the buckets "models" and "datasets". Clients name a file ORG/REPO[@REVISION]/PATH. What is stored
  * has other names, which start with a dot (docs/format/hub.md). */

@@ -1,4 +1,4 @@
-"""Takes docs/console.png: the overview of the test cluster while a client reads and writes. It is not part of the suite."""
+"""Takes docs/start/console.png: the overview of the test cluster while a client reads and writes. It is not part of the suite."""
 
 import math
 import time
@@ -17,4 +17,4 @@ def test_take_picture(tabs, bed):
         bed.s3("PUT", "checkpoints", "tiny/latest.bin", b"x" * int(1e6 * (1.5 + math.sin(now / 5))))
         time.sleep(0.3 - time.monotonic() % 0.3)
     tab.sees("Your data is safe")
-    tab.page.screenshot(path=ROOT / "docs/console.png")
+    tab.page.screenshot(path=ROOT / "docs/start/console.png")

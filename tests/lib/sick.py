@@ -134,7 +134,7 @@ class Snapshot:
 
 
 def return_disks(c: Cluster, m: Member, replace: bool) -> None:
-    """Enables the disks that the node has taken out of service, or replaces them by empty ones (docs/recovery.md)."""
+    """Enables the disks that the node has taken out of service, or replaces them by empty ones (docs/repair/recovery.md)."""
     def mountpath(*words: object) -> None:
         loopfs.run(str(pathlib.Path(BINARY).with_name("orlop")), "--endpoint", f"http://{m.host}:{m.port}",
                    "mountpath", *map(str, words), "--node", m.ids()["target"])

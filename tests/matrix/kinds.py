@@ -17,7 +17,7 @@ NODE, DISK, FILE = "node", "disk", "file"  # what an event can take away
 class Feature:
     name: str
     title: str
-    setting: str  # for docs/features.md
+    setting: str  # for docs/reference/feature-matrix.md
     enable: Callable[[Client], Response] | None  # None: it is chosen when the bucket is created
     survives: frozenset[str] = frozenset()
 

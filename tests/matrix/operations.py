@@ -334,7 +334,7 @@ def metadata(b: Bucket, key: Key, api: str) -> None:
 
 @dataclasses.dataclass(frozen=True)
 class Operation:
-    name: str  # as in refused.py and docs/features.md
+    name: str  # as in refused.py and docs/reference/feature-matrix.md
     api: str
     run: Callable[[Bucket, Key, str], None]
     begin: Callable[[Bucket, Key, str], Finish | None] | None = None  # for uploads that span the event

@@ -1,7 +1,7 @@
 """The combinations that Orlop refuses, and the known gaps of those that it accepts.
 
 The matrix test requires that everything listed here is refused with this status and changes
-nothing, and that everything else works. docs/features.md is generated from these tables: after a
+nothing, and that everything else works. docs/reference/feature-matrix.md is generated from these tables: after a
 change, run `tests/matrix/features --write`."""
 
 from __future__ import annotations

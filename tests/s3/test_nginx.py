@@ -1,4 +1,4 @@
-"""nginx terminates TLS in front of a cluster, configured as docs/network.md says."""
+"""nginx terminates TLS in front of a cluster, configured as docs/deploy/networking.md says."""
 
 import http.client
 import json
@@ -59,7 +59,7 @@ def listens(port):
 def front(tmp_path_factory):
     folder, secure, plain = tmp_path_factory.mktemp("nginx"), free_port(), free_port()
     cert, key = make_cert(folder)
-    documented = [line for line in (ROOT / "docs/network.md").read_text().splitlines() if line.startswith(("    proxy_", "    client_max"))]
+    documented = [line for line in (ROOT / "docs/deploy/networking.md").read_text().splitlines() if line.startswith(("    proxy_", "    client_max"))]
     with Cluster(2, 2, args=["--trusted-proxies", "127.0.0.1"]) as c:
         c.rebalanced()
         site = Site(c.proxies[0].port).close()

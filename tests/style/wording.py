@@ -52,7 +52,7 @@ def texts(name: str) -> Iterator[tuple[int, str]]:
         for statement in ast.walk(ast.parse(pathlib.Path(name).read_text())):
             if isinstance(statement, ast.Raise):
                 yield from ((c.lineno, c.value) for c in ast.walk(statement) if isinstance(c, ast.Constant) and isinstance(c.value, str) and " " in c.value)
-    elif re.fullmatch(r"((python/)?README|CHANGELOG|CONTRIBUTING|SECURITY|docs/(reference/)?[\w-]+)\.md", name):
+    elif re.fullmatch(r"((python/)?README|CHANGELOG|CONTRIBUTING|SECURITY|docs/(?!adr/|format/|inside/)(\w+/)?[\w-]+)\.md", name):
         for number, line in enumerate(pathlib.Path(name).read_text().splitlines(), 1):
             yield number, re.sub(r"`[^`]*`|\]\([^)]*\)", "", line)
 

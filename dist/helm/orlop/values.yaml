@@ -1,7 +1,7 @@
-# Runs on a laptop as it is. values.schema.json refuses values that cannot work. See docs/kubernetes.md.
+# Runs on a laptop as it is. values.schema.json refuses values that cannot work. See docs/deploy/kubernetes.md.
 
 # The number of nodes: 1, or at least 3. With zones, the number in each zone.
-# New buckets store each object on three nodes (docs/redundancy.md), so a third of the disk space is usable.
+# New buckets store each object on three nodes (docs/protect/redundancy.md), so a third of the disk space is usable.
 replicas: 3
 # Names of zones as the label topology.kubernetes.io/zone of your machines has them: 3 or more. Each gets a StatefulSet, and
 # the copies or slices of an object go to different zones.
@@ -24,7 +24,7 @@ config: {}
 # Options of orlopd with _ for - (orlopd --help), such as log_level: debug.
 options: {}
 
-# Buckets, roles and users that are created once (docs/provision.md), such as buckets: [{name: data, versioning: true}].
+# Buckets, roles and users that are created once (docs/deploy/provisioning.md), such as buckets: [{name: data, versioning: true}].
 # Secrets belong in a Secret that you create: its keys become files in /etc/orlop/provision, for password_file and secret_key_file.
 provision:
   buckets: []
@@ -32,7 +32,7 @@ provision:
   users: []
   filesSecret: ""
 
-# Credentials for cloud buckets (docs/clouds.md). Both name Secrets that you create.
+# Credentials for cloud buckets (docs/use/cloud-buckets.md). Both name Secrets that you create.
 cloud:
   envSecret: ""                 # its keys become environment variables, such as AWS_ACCESS_KEY_ID
   filesSecret: ""               # its keys become files in /etc/orlop/cloud
@@ -46,7 +46,7 @@ runAsUser: 10001
 # Listen on IPv6 as well as IPv4. Required where pods have IPv6 addresses only.
 ipv6: false
 
-# pods: transformers run as pods (docs/etl.md). Administrators of the store can then start any pod
+# pods: transformers run as pods (docs/train/etl.md). Administrators of the store can then start any pod
 # in this namespace, and so read its Secrets.
 etl:
   pods: false

@@ -1,4 +1,4 @@
-/* api/hub/hub.h (inside api): the download protocol of the Hugging Face hub, at /hf (docs/hub.md). Workers. */
+/* api/hub/hub.h (inside api): the download protocol of the Hugging Face hub, at /hf (docs/train/hugging-face.md). Workers. */
 #ifndef ORLOP_API_HUB_HUB_H
 #define ORLOP_API_HUB_HUB_H
 

@@ -1,5 +1,5 @@
 /* api/request/audit.h (inside api): who did what, from where, by which key or token, and why he
- * might or might not: a line of JSON for each request that a client has made here (docs/audit.md).
+ * might or might not: a line of JSON for each request that a client has made here (docs/secure/audit-log.md).
  *
  * The lines go to a file, or to a server (audit_hook.h). A loop only copies what is known into its
  * ring; the thread of traffic.c makes lines of it and writes them. Nothing that proves who somebody

@@ -1,4 +1,4 @@
-/* api/s3/replication.c: replication to another site, in both APIs (docs/replication.md).
+/* api/s3/replication.c: replication to another site, in both APIs (docs/protect/site-replication.md).
  *
  *   GET, PUT, DELETE /BUCKET?replication     S3's configuration
  *   POST   /BUCKET?orlop-versions            versions from another site

@@ -14,7 +14,7 @@ void flow_sites_stop(struct node *n);
 /* When no request is in progress. */
 void flow_sites_free(struct node *n);
 
-/* An array with the state of each bucket that is replicated, a replica or promoted, as docs/replication.md describes it.
+/* An array with the state of each bucket that is replicated, a replica or promoted, as docs/protect/site-replication.md describes it.
  * fresh: the targets are asked now; else it is a few seconds old. The caller json_decref()s. */
 MUST_CHECK struct err *flow_sites_report(struct node *n, bool fresh, json_t **ret);
 /* "PENDING", "COMPLETED", "FAILED" or "REPLICA"; null if the version is not replicated. Loops may call it. */

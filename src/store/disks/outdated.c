@@ -161,7 +161,7 @@ static struct err *check_record(struct store *s, const char *path, struct str k,
         return err_new(ERR_CONFLICT,
                        "%s is outdated: it has objects or versions that were deleted, moved or lost since, such as %s. "
                        "Set its data aside with `orlop mountpath attach --anew`. If it has last copies, read about --force in "
-                       "docs/disks.md first", path, store__object_text(s, &key, &text));
+                       "docs/operate/disks.md first", path, store__object_text(s, &key, &text));
 }
 
 static struct err *check_records(struct store *s, const char *path, struct records *records)
