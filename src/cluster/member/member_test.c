@@ -123,6 +123,8 @@ static void clean_all(void)
                 if (s->target)
                         assert_ok(cluster_report_clean(nodes[i].c, s->placement.epoch));
         }
+        /* A node can publish a change before the others do, even before the primary. */
+        assert_ok(cluster_sync(leader()->c, clock_mono_ns() + 30 * NS_PER_SEC));
 }
 
 static void test_one_with_a_port(void **state)
