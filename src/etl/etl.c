@@ -218,7 +218,7 @@ struct err *etl_transform_object(struct etls *t, struct str names, struct str ar
         AUTO_ARENA struct arena a;
         struct flow_object o;
         arena_init(&a, 1024, 0);
-        TRY(flow_open_anywhere(t->node, b, object, &a, &o));
+        TRY(flow_open(t->node, b, object, FLOW_OPEN(.anywhere = true), &a, &o));
         struct encryption by = flow_object_encryption(o.meta.custom);
         struct etl_input in = { .bck = &b->bck, .object = object, .size = o.meta.size, .stamp = o.meta.stamp,
                                 .encryption = &by, .read = object_read, .arg = &o };

@@ -148,7 +148,7 @@ struct flow_spool *etl__kept_find(const struct transformer *t, const char *name,
         struct flow_object o;
         struct flow_spool *found = NULL;
         arena_init(&a, 1024, 0);
-        struct err *e = b == NULL ? err_static(ERR_NOT_FOUND) : flow_open_anywhere(n, b, str_of(name), &a, &o);
+        struct err *e = b == NULL ? err_static(ERR_NOT_FOUND) : flow_open(n, b, str_of(name), FLOW_OPEN(.anywhere = true), &a, &o);
         if (e == NULL) {
                 *ret_size = o.meta.size;
                 e = copy(n, &o, &found);

@@ -8,10 +8,7 @@
 #define LOG_FOLDER "flow"
 #include "base/log.h"
 #include "flow/batch/batch_priv.h"
-#include "flow/coded/coded.h"
 #include "flow/crypt/data_key.h"
-#include "flow/layout/join.h"
-#include "flow/layout/routes.h"
 #include "flow/object/upload_quota.h"
 #include "flow/object/upload_records.h"
 #include "flow/list/merge.h"
@@ -20,10 +17,8 @@
 #include "flow/own/cause.h"
 #include "flow/own/install.h"
 #include "flow/own/limits.h"
-#include "flow/own/release.h"
-#include "flow/own/settle.h"
-#include "flow/replica/routes.h"
-#include "flow/replica/stage.h"
+#include "flow/protocol/table.h"
+#include "flow/single/settle.h"
 #include "flow/shard/cache.h"
 #include "flow/site/sites.h"
 #include "flow/site/transfer.h"
@@ -254,13 +249,14 @@ static void code_copy(struct receipt *r, const struct parcel *p, unsigned slot)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(r->node->cluster);
         const struct bucket *b = snapshot_bucket_by_id(s, p->bid);
-        struct coded_repaired repaired;
-        if (b == NULL || !flow__is_coded(b) || r->results[slot].fate != PARCEL_TAKEN)
+        const struct flow_spares *spares = b != NULL ? flow__protocol(s, b)->spares : NULL;
+        bool complete;
+        if (spares == NULL || r->results[slot].fate != PARCEL_TAKEN)
                 return;
         if (object_is_older(p->name)) /* a tombstone that a delete by version ID left: it has no slices */
                 return;
-        struct err *e = flow__coded_repair(r->node, s, b, p->name, false, &repaired);
-        if (e == NULL && repaired.short_of)
+        struct err *e = spares->create(r->node, s, b, p->name, &complete);
+        if (e == NULL && !complete)
                 e = err_new(ERR_UNAVAILABLE, "not enough targets: the object is not moved");
         if (e == NULL)
                 return;
@@ -518,15 +514,10 @@ const struct rpc_route flow__peer_routes[] = {
 struct err *flow_routes(struct node *n, struct rpc_server *s)
 {
         TRY(rpc_server_add(s, flow__peer_routes, n));
-        TRY(rpc_server_add(s, flow__release_routes, n));
         TRY(rpc_server_add(s, flow__room_routes, n));
         TRY(rpc_server_add(s, flow__upload_quota_routes, n));
         TRY(rpc_server_add(s, flow__shard_routes, n));
-        TRY(rpc_server_add(s, flow__coded_routes, n));
-        TRY(rpc_server_add(s, flow__replica_routes, n));
-        TRY(rpc_server_add(s, flow__stage_routes, n));
-        TRY(rpc_server_add(s, flow__layout_routes, n));
-        TRY(rpc_server_add(s, flow__join_routes, n));
+        TRY(flow__protocols_routes(n, s));
         TRY(rpc_server_add(s, flow__upload_routes, n));
         TRY(rpc_server_add(s, flow__transfer_routes, n));
         TRY(rpc_server_add(s, flow__site_routes, n));

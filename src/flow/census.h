@@ -34,5 +34,39 @@ bool flow_census_is_unprotected(const struct bucket *b);
  * error the objects that were not examined are CENSUS_UNCHECKED. */
 MUST_CHECK struct err *flow_census(struct node *n, const struct snapshot *s, const struct bucket *b, const struct census_options *o,
                                    struct census *ret);
+/* Whether a list of IDs, separated by commas, has this one. Null is an empty list. */
+static inline bool flow_is_listed(const char *ids, const char *id)
+{
+        for (struct str rest = str_of(ids != NULL ? ids : ""); rest.n > 0;)
+                if (str_eq(str_cut(&rest, ','), str_of(id)))
+                        return true;
+        return false;
+}
+
+/* ---- inside flow: for flow_protocol.count ---- */
+
+struct census_walk {
+        struct node *node;
+        const struct snapshot *snap;
+        const struct bucket *bucket;
+        const struct census_options *options;
+        struct census *sum;
+        uint64_t held; /* objects on this target */
+};
+
+static inline bool flow__census_excludes(const struct census_walk *w, const char *target)
+{
+        return flow_is_listed(w->options->without, target);
+}
+
+static inline void flow__census_add(struct census *sum, struct str name, enum census_class class)
+{
+        sum->objects[class]++;
+        if (class != CENSUS_UNAVAILABLE || sum->name_count == CENSUS_NAMES_MAX)
+                return;
+        buf_adds(&sum->names, name);
+        buf_addc(&sum->names, '\0');
+        sum->name_count++;
+}
 
 #endif

@@ -8,6 +8,7 @@
 
 #include "backend/backend.h"
 #include "cluster/control.h"
+#include "flow/own/reader.h"
 #include "flow/stats.h"
 #include "meta/bucket.h"
 #include "store/store.h"
@@ -33,52 +34,32 @@ struct node {
         struct flow_work *work; /* flow/own/owner.h; null until flow_start(): fine for a cluster of one */
 };
 
-/* What a reader gets: the content, or, while a large one has not yet arrived from its earlier owner, a way to read it
- * there (flow_relay_read of flow/own/owner.h). */
-struct flow_relay;
-struct flow_arrival;
-struct flow_cold_range;
-struct flow_plain;
 struct flow_fetch_options;
-struct flow_object {           /* one of these: */
-        struct content *content;
-        struct flow_relay *relay;
-        struct flow_arrival *arrival; /* by flow_open_arriving() alone */
-        struct flow_cold_range *range; /* likewise: read straight from the cloud */
-        struct flow_plain *plain; /* decrypts one of the above; then meta describes the plaintext */
-        struct obj_meta meta;     /* strings live as long as the object or the arena */
+struct flow_open_options {
+        bool stored;   /* the bytes as they are stored, also if they are encrypted (CUSTOM_SEALED) */
+        bool anywhere; /* also at a node that is not the owner */
+        /* In a cloud bucket: */
+        bool latest;    /* the cloud's current object, even if the bucket disables cold reads */
+        bool cached;    /* NOT_FOUND unless it is cached */
+        bool unaliased; /* the name is a stored one (own/alias.h) */
+        /* If set, a large object is read while it arrives, and has the cloud's checksum. Its last bytes come after the
+         * copy is verified. With `partial`, flow_object_select() must precede the first read. */
+        const struct flow_fetch_options *arriving;
 };
-/* Opens for reading the plaintext; does not wait for a large content to be fetched. NOT_FOUND with the wire's text; errors of
- * flow_object_decrypt(). NOT_OWNER and UNAVAILABLE, here and below: see flow/own/owner.h. */
-MUST_CHECK struct err *flow_open_read(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct flow_object *ret);
-/* As flow_open_read, wherever the object lies: from its owner it comes as a relay. */
-MUST_CHECK struct err *flow_open_anywhere(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct flow_object *ret);
-/* The same with the bytes as they are stored, encrypted or not (CUSTOM_SEALED): for copies, and for S3. */
-MUST_CHECK struct err *flow_open_stored(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct flow_object *ret);
-MUST_CHECK struct err *flow_open_stored_anywhere(struct node *n, const struct bucket *b,
-                                                 struct str name, struct arena *a,
-                                                 struct flow_object *ret);
-/* As flow_open_stored, for who passes the bytes on as they come: a large object of a cloud that does not lie here yet is read while it arrives. Its checksum is the cloud's,
- * if that tells one; its last bytes come when the copy here is whole and checked. how may be null. */
-MUST_CHECK struct err *flow_open_arriving(struct node *n, const struct bucket *b, struct str name, const struct flow_fetch_options *how, struct arena *a,
-                                          struct flow_object *ret);
-/* Says which bytes of an object from flow_open_arriving() will be read, in order. If they are not cached and would not arrive soon, they
- * are requested from the cloud at once. Required before reading if how->partial was set. */
-MUST_CHECK struct err *flow_object_select(struct flow_object *o, uint64_t offset, uint64_t length);
+#define FLOW_OPEN(...) (&(const struct flow_open_options){ __VA_ARGS__ })
+/* Opens an object. With null options, it opens the plaintext at the owner. Errors: NOT_FOUND with the AIStore API's
+ * text; those of flow_object_decrypt(); NOT_OWNER and UNAVAILABLE, here and below, as in flow/own/owner.h. */
+MUST_CHECK struct err *flow_open(struct node *n, const struct bucket *b, struct str name, const struct flow_open_options *o,
+                                 struct arena *a, struct flow_object *ret);
 /* Makes an object that was opened as it is stored yield its plaintext. After an error the object is as it was.
  * FORBIDDEN: it requires the client's key (SSE-C). CORRUPT: this node lacks the master key. */
 MUST_CHECK struct err *flow_object_decrypt(struct node *n, const struct bucket *b, struct str name, struct flow_object *o);
-/* Reads exactly n bytes, wherever it lies; of a relay, offsets that follow each other are one
- * stream. */
-MUST_CHECK struct err *flow_object_read(const struct flow_object *o, uint64_t offset, void *p,
-                                        size_t n);
-/* The same, but of an object on its way here what is there already: at least one byte. */
-MUST_CHECK struct err *flow_object_next(const struct flow_object *o, uint64_t offset, void *p, size_t n, size_t *ret_n);
-/* The same for an object on its way here as a range of a file, which stays open as long as the object: *ret_n, before: what is wanted.
- * -1: flow_object_next() has the next bytes. */
-int flow_object_file(const struct flow_object *o, uint64_t offset, uint64_t *ret_n);
-/* Ends it. All-zero is fine. */
-void flow_object_close(struct flow_object *o);
+/* The ciphertext that `o` decrypts, or `o` itself. */
+const struct flow_object *flow_object_stored(const struct flow_object *o);
+static inline bool flow_object_decrypts(const struct flow_object *o)
+{
+        return flow_object_stored(o) != o;
+}
 /* Metadata of what lies here; strings in the arena. */
 MUST_CHECK struct err *flow_head_present(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct obj_meta *ret);
 /* The same, or what the cloud says; then `copies` is 0. */

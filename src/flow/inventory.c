@@ -293,7 +293,7 @@ struct err *flow_inventory_list(struct node *n, const struct bucket *in, const s
         char object[208];
         r.behind = str_cmp(o->start_after, o->prefix) >= 0 && o->start_after.n > 0;
         r.from = r.behind ? o->start_after : o->prefix;
-        TRY(flow_open_anywhere(n, in, str_of(flow_inventory_object(of, object)), a, &r.object));
+        TRY(flow_open(n, in, str_of(flow_inventory_object(of, object)), FLOW_OPEN(.anywhere = true), a, &r.object));
         struct err *e = read_pages(&r, a);
         flow_object_close(&r.object);
         TRY(e);

@@ -8,7 +8,6 @@
 #include "base/log.h"
 #include "cluster/buckets.h"
 #include "cluster/coding.h"
-#include "flow/coded/coded.h"
 #include "flow/layout/later.h"
 #include "flow/layout/sweep.h"
 #include "flow/list/cursors.h"
@@ -18,6 +17,7 @@
 #include "flow/own/begin.h"
 #include "flow/own/limits.h"
 #include "flow/own/owner.h"
+#include "flow/protocol/table.h"
 #include "flow/replica/calls.h"
 #include "flow/replica/pass.h"
 #include "flow/replica/stage.h"
@@ -260,9 +260,7 @@ struct err *flow_start(struct node *n)
         if (e == NULL)
                 e = thread_start(&w->keeper, "flow", THREAD_OTHER, keep, n);
         if (e == NULL)
-                e = flow__coded_trims_start(n);
-        if (e == NULL)
-                e = flow__layouts_start(n);
+                e = flow__protocols_start(n);
         if (e == NULL)
                 e = flow__upload_sweep_start(n);
         if (e != NULL)
@@ -282,8 +280,7 @@ void flow_release_store(struct node *n)
         thread_join(w->keeper);
         w->keeper = NULL;
         flow__upload_sweep_stop(n);
-        flow__coded_trims_stop(n);
-        flow__layouts_stop(n);
+        flow__protocols_stop(n);
         flow__staged_expire(n, INT64_MAX);
 }
 
@@ -409,7 +406,7 @@ static struct err *follow_codings(struct node *n, const struct snapshot *before,
         AUTO_BUF struct buf bids = BUF_INIT;
         const struct bucket *b;
         for (size_t i = 0; (b = snapshot_bucket_with_coding(after, i)) != NULL; i++)
-                if (flow__is_coded(b) && !snapshot_is_encoding(after, b->bid))
+                if (flow__protocol(after, b)->spares != NULL && !snapshot_is_encoding(after, b->bid))
                         buf_add(&bids, &b->bid, sizeof(b->bid));
         TRY(buf_err(&bids));
         return store_set_elsewhere(n->store, (const uint64_t *)(const void *)bids.p, (unsigned)(bids.n / sizeof(uint64_t)));

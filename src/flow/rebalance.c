@@ -9,11 +9,11 @@
 
 #include "base/list.h"
 #include "base/log.h"
-#include "flow/coded/coded.h"
 #include "flow/own/ask.h"
 #include "flow/own/begin.h"
 #include "flow/own/owner.h"
 #include "flow/own/pace.h"
+#include "flow/protocol/table.h"
 #include "flow/replica/holders.h"
 #include "flow/replica/pass.h"
 #include "flow/replica/spare.h"
@@ -77,9 +77,10 @@ static struct err *prepare(struct node *n, const struct obj_key *key, struct are
                 return NULL;
         *ret = (struct flow_sending){ .parcel = { .bid = key->bid, .name = key->name, .meta = m } };
         if (!m.tombstone && !m.marker) {
-                TRY(store_open_object(n->store, key, &ret->source.content));
-                ret->parcel.meta = *content_meta(ret->source.content); /* of this very content; lives as long */
-                ret->source.size = ret->parcel.meta.size;
+                struct content *c;
+                TRY(store_open_object(n->store, key, &c));
+                ret->parcel.meta = *content_meta(c); /* of this very content; lives as long */
+                ret->source = flow__content_source(c);
         }
         *ret_any = true;
         return NULL;
@@ -88,8 +89,7 @@ static struct err *prepare(struct node *n, const struct obj_key *key, struct are
 static void release(struct flow_sending *list, unsigned count)
 {
         for (unsigned i = 0; i < count; i++)
-                if (list[i].source.content != NULL)
-                        content_unref(list[i].source.content);
+                flow_reader_close(list[i].source.reader);
 }
 
 struct sent {
@@ -427,6 +427,16 @@ static struct err *run_pass(struct pass *p, flow_go_on_fn *go_on, void *arg)
         return p->failed;
 }
 
+struct err *flow_code_bucket(struct node *n, const struct snapshot *s, const struct bucket *b, struct roll_call *roll,
+                             unsigned workers, flow_go_on_fn *go_on, void *arg, struct flow_moved *ret)
+{
+        const struct flow_protocol *protocol = flow__protocol(s, b);
+        *ret = (struct flow_moved){ 0, 0, 0 };
+        if (n->store == NULL || s->target == NULL || protocol->rebalance == NULL)
+                return NULL;
+        return protocol->rebalance(n, s, b, roll, workers, go_on, arg, ret);
+}
+
 /* What is told to be done includes the work on slices before. */
 struct coding {
         const struct pass *pass;
@@ -468,7 +478,8 @@ static struct err *mend_buckets(struct pass *p, uint64_t losses, flow_go_on_fn *
         TRY(code_buckets(p, go_on, arg));
         for (size_t i = 0; i < p->snap->bucket_count && losses != 0; i++) {
                 const struct bucket *b = snapshot_bucket_at(p->snap, i);
-                struct err *e = flow__is_coded(b) ? flow__coded_check_lost(p->node, p->snap, b) : NULL;
+                const struct flow_spares *spares = flow__protocol(p->snap, b)->spares;
+                struct err *e = spares != NULL ? spares->check_disks(p->node, p->snap, b) : NULL;
                 missing |= e != NULL;
                 log_err(LOG_WARN, LOG_FOLDER, e, "bucket %s is not completely repaired", b->bck.name);
         }

@@ -1,4 +1,4 @@
-/* flow/work.h (inside flow): what a node's flow keeps in memory: flights of settling (own/settle.c), what is due
+/* flow/work.h (inside flow): what a node's flow keeps in memory: flights of settling (single/settle.c), what is due
  * (on_change.c), and whether clients are at work (own/pace.c). */
 #ifndef ORLOP_FLOW_WORK_H
 #define ORLOP_FLOW_WORK_H
@@ -16,9 +16,13 @@
 struct flow_pace {
         _Atomic int64_t looked_ns, requests, active_until_ns;
 };
+struct bucket;
 struct coded_trims;
 struct flow_aliases;
 struct flow_hub;
+struct flow_predecessor;
+struct flow_protocol;
+struct snapshot;
 struct flow_limits;
 struct change_subscriber;
 struct layout_queues;
@@ -41,6 +45,8 @@ struct flow_work {
         struct shard_cache shards;
         struct flow_hub *hub;               /* hub/hub.h */
         const struct flow_aliases *aliases; /* own/alias.h */
+        const struct flow_protocol *(*protocol_of)(const struct snapshot *s, const struct bucket *b); /* protocol/table.h */
+        const struct flow_predecessor *predecessor; /* replica/predecessor.h */
         struct flow_limits *limits; /* own/limits.h */
         const struct change_subscriber *_Atomic subscriber; /* changes/log.h; null: none */
         _Atomic int64_t change_warning_ns;                  /* clock_mono of the next warning about the change log */
@@ -58,7 +64,7 @@ struct flow_work {
                 struct mutex lock;         /* RANK_FLOW */
                 struct cond ended;         /* a claim or a flight has ended */
                 struct list claims;        /* struct flow_claim of own/claim.h, by key */
-                struct list flights;       /* struct flight of own/settle.c, by key */
+                struct list flights;       /* struct flight of single/settle.c, by key */
                 struct list staged;        /* struct staged_put of replica/stage.c, by ticket */
                 struct list layout_writes; /* struct layout_write of layout/write.h, by layout */
                 struct list changes;       /* struct flow_change of changes/record.h, by name; oldest first */

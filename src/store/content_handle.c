@@ -164,11 +164,6 @@ const struct obj_meta *content_meta(const struct content *c)
         return &c->meta;
 }
 
-uint64_t content_identity(const struct content *c)
-{
-        return record_chunks_identity(c->record.chunks);
-}
-
 struct str content_rendered(const struct content *c)
 {
         return buf_str(&c->rendered);

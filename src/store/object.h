@@ -135,9 +135,6 @@ struct put_attrs {
         struct obj_cond cond; /* ERR_PRECONDITION when it does not hold */
         int64_t atime_ns;     /* 0: now */
         uint64_t layout;      /* not 0: the data is stored as these slices, and the bytes here are dropped */
-        /* Not 0: other targets have been sent the data of this upload (its content_identity()) or append
-         * (its size). CONFLICT if a part or piece has changed it since. */
-        uint64_t sent;
         bool rewrites;        /* with COND_STAMP: that version gets these bytes and pairs, and keeps its id, number and times */
         /* A copy that another node sent, whose bytes the caller has verified. What follows is recorded as it is, custom
          * pairs are replaced, same_keeps_version is ignored. Installed only if the stamp is larger than that of the record

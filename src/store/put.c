@@ -56,7 +56,7 @@ struct err *store__put_new(struct store *s, enum put_kind kind, const struct obj
         char kb[RECORD_KEY_MAX];
         struct str k;
         TRY(record_key(key, kb, &k)); /* the name's length */
-        if (kind != PUT_REPLACEMENT)
+        if (kind != PUT_REPLACEMENT && kind != PUT_ADOPTION)
                 TRY(store__space_check(s));
         struct err *e = store__writable(mp);
         if (err_code(e) == ERR_IO && store__is_replicated(s, key->bid)) /* the disk is about to be taken out */
@@ -312,23 +312,30 @@ static void settle(struct mountpath *mp, struct content_id id, const struct err 
                 content_settled(mp->contents, id);
 }
 
+struct err *store__commit_files(struct put *p, const struct put_attrs *a, const struct record *files, struct commit_op *op)
+{
+        struct mp_set *set = store__set_enter(p->store);
+        *op = (struct commit_op){ .kind = COMMIT_PUT, .key = p->key, .attrs = a, .size = p->size, .set = set,
+                                  .where = files->where, .id = files->id, .chunks = files->chunks, .nchunks = files->nchunks,
+                                  .max_chunk_size = files->max_chunk_size, .rows = op->rows, .nrows = op->nrows };
+        struct err *e = store__set_choose(set, obj_key_digest(&p->key)) == p->mp
+                                ? store__commit_versions(set, op, NULL, 0)
+                                : err_new(ERR_CONFLICT, "the mountpaths changed while the parts were joined");
+        store__set_leave(set);
+        if (!e && op->happened)
+                upload_describe(p->store, &p->key, op->result.stamp, record_first_id(files), false);
+        return e;
+}
+
 static struct err *commit_joined(struct put *p, const struct put_attrs *a, struct put_result *ret)
 {
         TRY(joined_sync(&p->joined, p->mp));
-        struct mp_set *set = store__set_enter(p->store);
-        struct content_id first = joined_first(&p->joined);
-        struct commit_op op = { .kind = COMMIT_PUT, .key = p->key, .attrs = a, .size = p->size, .set = set,
-                                .where = RECORD_CHUNKS, .chunks = buf_str(&p->joined.chunks), .nchunks = p->joined.n,
-                                .max_chunk_size = p->joined.max_size };
-        struct err *e = store__set_choose(set, obj_key_digest(&p->key)) == p->mp
-                                ? store__commit_versions(set, &op, NULL, 0)
-                                : err_new(ERR_CONFLICT, "the mountpaths changed while the parts were joined");
-        bool used = e ? store__may_have_happened(e) : !op.result.noop && !op.result.superseded;
-        joined_end(&p->joined, p->mp, used);
-        store__set_leave(set);
+        const struct record files = { .where = RECORD_CHUNKS, .chunks = buf_str(&p->joined.chunks), .nchunks = p->joined.n,
+                                      .max_chunk_size = p->joined.max_size };
+        struct commit_op op = { .nrows = 0 };
+        struct err *e = store__commit_files(p, a, &files, &op);
+        joined_end(&p->joined, p->mp, e ? store__may_have_happened(e) : !op.result.noop && !op.result.superseded);
         TRY(e);
-        if (used)
-                upload_describe(p->store, &p->key, op.result.stamp, first, false);
         *ret = op.result;
         return NULL;
 }
@@ -345,6 +352,8 @@ static struct err *commit_put(struct put *p, const struct put_attrs *a, struct p
                 return err_new(ERR_CONFLICT, "the data was to be stored as slices, but is not");
         if (p->joined.n > 0 && !a->layout)
                 return commit_joined(p, a, ret);
+        if (p->kind == PUT_ADOPTION && !a->layout)
+                return upload_commit_adoption(p, a, ret);
         if (file) {
                 atomic_fetch_add(&mp->syncing, 1);
                 struct err *unfinished = finish_file(p, a, &self, &id);
@@ -366,7 +375,7 @@ static struct err *commit_put(struct put *p, const struct put_attrs *a, struct p
 struct err *store_put_commit(struct put *p, const struct put_attrs *a, struct put_result *ret)
 {
         ASSERT_MAY_BLOCK();
-        ASSERT(p->kind == PUT_OBJECT);
+        ASSERT(p->kind == PUT_OBJECT || p->kind == PUT_ADOPTION);
         struct err *e = commit_put(p, a, ret);
         store__put_free(p);
         return e;

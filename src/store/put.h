@@ -5,7 +5,7 @@
 #include "store/engine.h"
 #include "store/joined.h"
 
-enum put_kind { PUT_OBJECT, PUT_PART, PUT_APPEND, PUT_REPLACEMENT };
+enum put_kind { PUT_OBJECT, PUT_PART, PUT_APPEND, PUT_REPLACEMENT, PUT_ADOPTION };
 /* A content being written. Owned by one worker at a time. */
 struct put {
         struct store *store;
@@ -27,6 +27,10 @@ struct put {
 /* A put on this mountpath; refuses with NO_SPACE above the out-of-space mark. */
 MUST_CHECK struct err *store__put_new(struct store *s, enum put_kind kind, const struct obj_key *key,
                                       struct mountpath *mp, int64_t size_hint, size_t small_max, struct put **ret);
+struct commit_op;
+/* Commits a record durably whose data is in these finished files on p->mp. `op` may bring further rows, and has the outcome.
+ * CONFLICT: the key belongs on another mountpath by now. */
+MUST_CHECK struct err *store__commit_files(struct put *p, const struct put_attrs *a, const struct record *files, struct commit_op *op);
 /* Ends a put and frees it; its writer is aborted if there still is one. */
 void store__put_free(struct put *p);
 

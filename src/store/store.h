@@ -84,8 +84,6 @@ void content_unref(struct content *c);
 void content_release(void *content);
 /* Metadata; lives as long as the content. */
 const struct obj_meta *content_meta(const struct content *c);
-/* A number, never 0, that identifies the files of a content that consists of chunks. */
-uint64_t content_identity(const struct content *c);
 /* What options.render made for it. */
 struct str content_rendered(const struct content *c);
 /* The bytes when they are in memory, else p null. */
@@ -270,17 +268,6 @@ MUST_CHECK struct err *store_upload_parts(struct store *s, const struct obj_key 
 /* The packed pairs that an upload was started with; in the arena. UPLOAD_NOT_FOUND. */
 MUST_CHECK struct err *store_upload_custom(struct store *s, const struct obj_key *key, struct str id, struct arena *a,
                                            struct str *ret);
-/* Makes the listed parts (ascending, all present: else INVALID) the object; others are dropped. a->cksum may be empty
- * with a type other than none: it is then computed by reading the parts (wire: whole-object checksum). On error the
- * upload stays. */
-MUST_CHECK struct err *store_upload_complete(struct store *s, const struct obj_key *key, struct str id,
-                                             const unsigned *parts, unsigned n, const struct put_attrs *a,
-                                             struct put_result *ret);
-/* The listed parts (ascending, all present: else INVALID) as one content, to be read; custom: the upload's packed pairs,
- * in the arena. The upload stays. The caller content_unref()s. */
-MUST_CHECK struct err *store_upload_open(struct store *s, const struct obj_key *key, struct str id,
-                                         const unsigned *parts, unsigned n, struct arena *a, struct str *ret_custom,
-                                         struct content **ret);
 /* Drops an upload. UPLOAD_NOT_FOUND. */
 MUST_CHECK struct err *store_upload_abort(struct store *s, const struct obj_key *key, struct str id);
 struct upload_info {
@@ -302,21 +289,21 @@ MUST_CHECK struct err *store_add_unfinished(struct store *s, uint64_t bid, uint6
 MUST_CHECK struct err *store_count_appends(struct store *s, uint64_t bid, int64_t since_ns, unsigned *ret);
 /* Keeps what was written so far (durable unless fast); the id stays usable, also after a restart. */
 MUST_CHECK struct err *store_append_end(struct put *p, bool fast);
-/* Makes the appended content the object. a->cksum may be empty: computed here. When expect is not empty the content's
- * checksum of expect_type must equal it (BAD_CHECKSUM). */
-MUST_CHECK struct err *store_append_flush(struct store *s, const struct obj_key *key, struct str id,
-                                          const struct put_attrs *a, enum cksum_type expect_type, struct str expect,
-                                          struct put_result *ret);
-struct append_source;
-/* The content of an append whose object is another node's by now, for who writes it there; checked against `expect` as by
- * store_append_flush. The append is worked on until it is closed. */
-MUST_CHECK struct err *store_append_open(struct store *s, const struct obj_key *key, struct str id,
-                                         enum cksum_type expect_type, struct str expect, struct append_source **ret,
-                                         uint64_t *ret_size);
-/* Exactly n bytes. CORRUPT, IO. */
-MUST_CHECK struct err *store_append_source_read(struct append_source *a, uint64_t offset, void *p, size_t n);
-/* Ends it. drop: it has become an object elsewhere, and nothing is left here. */
-MUST_CHECK struct err *store_append_close(struct append_source *a, bool drop);
+
+/* An upload or append that is being finished. It cannot change until it is closed. */
+struct unfinished;
+/* Opens an upload, whose data is the listed parts. INVALID: they do not ascend, or one is missing. */
+MUST_CHECK struct err *store_upload_open(struct store *s, const struct obj_key *key, struct str id,
+                                         const unsigned *parts, unsigned n, struct unfinished **ret);
+/* Opens an append. NOT_FOUND, BUSY. */
+MUST_CHECK struct err *store_append_open(struct store *s, const struct obj_key *key, struct str id, struct unfinished **ret);
+/* Its data, borrowed. */
+struct content *store_unfinished_data(const struct unfinished *u);
+/* Begins a put that takes over its files and needs no space. The put can only be committed or aborted, and its commit is
+ * CONFLICT if the mountpaths have changed. UNSUPPORTED: the data is small or on another mountpath, and must be copied. */
+MUST_CHECK struct err *store_put_adopt(struct unfinished *u, struct put **ret);
+/* Closes it, and with `drop` removes it. Null is fine. */
+MUST_CHECK struct err *store_unfinished_close(struct unfinished *u, bool drop);
 
 /* ---- scanning ---- */
 struct scan;

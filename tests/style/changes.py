@@ -16,17 +16,17 @@ from collections.abc import Iterator
 
 MUTATING = re.compile(r"\bstore_(put_(commit|small_async|marker|tombstone)|copy_tombstone|delete|rename|repack|drop_version"
                       r"|set_custom(_of)?|mark_moved(_all)?|name_replace|bucket_drop|purge(_names)?"
-                      r"|upload_(create|part_commit|complete|abort)|append_(end|flush))\(")
+                      r"|upload_(create|part_commit|abort)|append_end|unfinished_close)\(")
 
 # Paths below src/ that may make such calls, and why.
 ALLOWED = {
     "store/": "the store itself",
-    "flow/object/way.c": "the commit of flow_put_commit(), flow_delete() and flow_set_custom()",
+    "flow/replica/txn.c": "the commit of a record with data",
+    "flow/protocol/table.c": "the commit of flow_delete() and flow_set_custom()",
     "flow/object/put.c": "small writes on the event loop",
     "flow/object/change.c": "renames, and changes that no client sees",
     "flow/object/versions.c": "delete markers and deleted versions",
     "flow/object/upload.c": "multipart uploads that are not replicated",
-    "flow/object/upload_records.c": "replicated uploads and their parts, which are no objects for clients",
     "flow/object/complete.c": "completed multipart uploads",
     "flow/object/append.c": "appends",
     "flow/object/cloud.c": "the way of cloud buckets",
@@ -36,7 +36,7 @@ ALLOWED = {
     "flow/layout/local.c": "slices, which are no objects",
     "flow/layout/convert.c": "the same version in another shape, which no client sees",
     "flow/own/install.c": "changes that an earlier owner has decided",
-    "flow/own/release.c": "copies that another target has taken over",
+    "flow/single/release.c": "copies that another target has taken over",
     "flow/rebalance.c": "copies that another target has taken over",
     "flow/answer.c": "objects that a rebalance brings",
     "flow/on_change.c": "tombstones and removed buckets",
@@ -49,8 +49,9 @@ BRANCHES = {
     "cloud": re.compile(r"\bbck_is_remote\("),
     "coded": re.compile(r"\b(?:flow__|bucket_)is_coded(?:_now)?\(|\bcoding\.id\b|\bec\.enabled\b"),
 }
-OWN_MODULES = ("backend/", "ec/", "meta/", "flow/coded", "flow/object/cloud", "flow/object/way.c", "flow/list/cloud_list.c",
-               "flow/list/coded_list.c", "api/buckets/cloud.c", "api/buckets/ec.c", "jobs/kinds/cloud.c", "jobs/kinds/ec.c",
+OWN_MODULES = ("backend/", "ec/", "meta/", "flow/coded", "flow/object/cloud", "flow/protocol/",
+               "flow/object/commit.c", "flow/list/cloud_list.c",
+               "api/buckets/cloud.c", "api/buckets/ec.c", "jobs/kinds/cloud.c", "jobs/kinds/ec.c",
                "cluster/state/coding_state.c")
 # Let flow decide instead of raising these: flow_fetch(), flow_refresh(), flow_head_for_change() and flow_tags_of() work in
 # every bucket.

@@ -41,7 +41,8 @@ ROOMS = {
     "store": ["records", "content", "commit disks mirror upload .", "fsck"],
     "cluster": ["raft rules", "state", "member", "."],
     "backend": ["common", "aws ais azure gcp hf oci", "."],
-    "flow": ["crypt", "own coded replica layout", "list", "object changes", "site", "hub", "shard", "batch", "."],
+    "flow": ["crypt", "own", "single", "replica layout", "coded", "protocol", "list", "object changes",
+             "site", "hub", "shard", "batch", "."],
 }
 
 # Files in the largest knot of a folder, at most: lower a number when you have made it smaller.

@@ -69,7 +69,7 @@ static struct err *read_stored(struct api_req *r)
                 return err_static(ERR_NO_MEMORY);
         TRY(api__reserve_held(r, OBJECT_STEP));
         TRY(version.n > 0 ? open_version(r, version, &v->object)
-                          : flow_open_stored(r->node, r->bucket, r->object, r->arena, &v->object));
+                          : flow_open(r->node, r->bucket, r->object, FLOW_OPEN(.stored = true), r->arena, &v->object));
         jw_init(&w, &line, false);
         api__backup_record(&w, r->object, &v->object.meta);
         buf_addc(&line, '\n');

@@ -20,7 +20,7 @@ static struct err *read_object(struct api_req *r, const struct bucket *b, struct
         size_t size;
         char *p;
 
-        TRY(flow_open_read(r->node, b, name, r->arena, &o));
+        TRY(flow_open(r->node, b, name, NULL, r->arena, &o));
         size = (size_t)o.meta.size;
         p = size <= MAP_MAX ? arena_alloc(r->arena, size + 1) : NULL;
         e = p ? flow_object_read(&o, 0, p, size) : err_new(ERR_TOO_LARGE, "ekm_file: %zu bytes", size);

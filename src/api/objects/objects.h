@@ -17,7 +17,7 @@ void api__object_headers(const struct obj_meta *m, struct buf *out);
 MUST_CHECK struct err *api__object_body(struct http_req *rq, struct http_resp *rs, struct content *c, uint64_t offset,
                                         uint64_t length);
 /* Makes a byte range of an open object the response's body, verified before it leaves; takes
- * o->content or o->relay, on success only. Worker. */
+ * the object, on success only. Worker. */
 MUST_CHECK struct err *api__object_send(struct api_req *r, struct flow_object *o, uint64_t offset, uint64_t length);
 /* What a client wants of an archive; all empty: the object as it is. */
 struct api_archive_query {

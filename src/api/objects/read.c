@@ -115,7 +115,7 @@ static struct err *add_headers(struct api_req *r, const struct flow_object *o, b
                 http_resp_head_raw(r->rs, content_rendered(o->content));
                 return NULL;
         }
-        if (of_range && (o->content != NULL || o->plain != NULL) && length <= OBJECT_VERIFY_AT_ONCE) {
+        if (of_range && (o->content != NULL || flow_object_decrypts(o)) && length <= OBJECT_VERIFY_AT_ONCE) {
                 TRY(range_checksum(o, offset, length, hex));
                 shown.cksum = str_of(hex);
         } else if (of_range) {
@@ -161,7 +161,7 @@ struct err *api__object_get(struct api_req *r)
         if (from_archive)
                 return api__archive_send(r, &query);
         struct flow_object o;
-        TRY(flow_open_arriving(r->node, r->bucket, r->object, &how, r->arena, &o));
+        TRY(flow_open(r->node, r->bucket, r->object, FLOW_OPEN(.stored = true, .arriving = &how), r->arena, &o));
         if (how.above > 0)
                 log_err(LOG_INFO, "api", job_show_fetch(r->api->jobs, r->bucket, r->object, &o), "a blob download is not shown as a job");
         struct err *e = flow_object_decrypt(r->node, r->bucket, r->object, &o);

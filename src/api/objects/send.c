@@ -122,13 +122,13 @@ static void read_release(void *arg)
 static struct err *send_pieces(struct api_req *r, const struct flow_object *o, uint64_t offset,
                                uint64_t length)
 {
-        TRY(api__reserve_held(r, OBJECT_STEP + (o->plain != NULL ? BULK_SIZE : 0))); /* a reader who stops keeps a piece */
+        TRY(api__reserve_held(r, OBJECT_STEP + (flow_object_decrypts(o) ? BULK_SIZE : 0))); /* a reader who stops keeps a piece */
         struct reading *v = arena_new(r->arena, struct reading);
         if (v == NULL)
                 return err_static(ERR_NO_MEMORY);
         *v = (struct reading){ .object = *o, .at = offset, .end = offset + length, .piece = BUF_INIT };
         /* Many machines read the same large files of a hub, so verifying them once pays. */
-        if (o->arrival != NULL || (o->content != NULL && r->bucket != NULL && bck_is_hub(&r->bucket->bck)))
+        if (flow_object_reader(o).ops->file != NULL || (o->content != NULL && r->bucket != NULL && bck_is_hub(&r->bucket->bck)))
                 http_resp_parts(r->rs, follow_next, (int64_t)length, read_release, v);
         else
                 http_resp_gen(r->rs, read_next, (int64_t)length, read_release, v);
@@ -178,7 +178,7 @@ struct err *api__object_send(struct api_req *r, struct flow_object *o, uint64_t 
                              uint64_t length)
 {
         struct content *c = o->content;
-        if (o->plain != NULL && length <= OBJECT_STEP)
+        if (flow_object_decrypts(o) && length <= OBJECT_STEP)
                 return send_decrypted(r, o, offset, (size_t)length);
         if (c != NULL && !api__on_loop() && send_passing(r, c, offset, length)) {
                 content_touch(c);

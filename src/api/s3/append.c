@@ -201,7 +201,7 @@ struct err *s3__append_object(struct s3_req *q)
                 return err_static(ERR_NO_MEMORY);
         if (q->body.rules.length <= 0)
                 return s3_refuse(q, S3_INVALID_REQUEST, "Request body cannot be empty when 'write offset' is specified.");
-        struct err *e = flow_open_for_change(r->node, r->bucket, r->object, r->arena, &old);
+        struct err *e = flow_open(r->node, r->bucket, r->object, FLOW_OPEN(.stored = true, .latest = true), r->arena, &old);
         if (err_code(e) == ERR_NOT_FOUND && q->t.write_offset == 0 && s3_header(q, "if-match").n == 0) {
                 err_free(e);
                 return s3_put_if(q, &(struct obj_cond){ .kind = COND_ABSENT }, created);

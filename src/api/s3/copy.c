@@ -63,7 +63,7 @@ struct err *s3__source_open(struct s3_req *q, struct s3_source *ret)
         TRY(s3_find_other_bucket(q, bucket, &ret->bucket));
         struct err *e = version.p != NULL
                                 ? open_version(q, version, ret)
-                                : flow_open_stored_anywhere(r->node, ret->bucket, ret->key,
+                                : flow_open(r->node, ret->bucket, ret->key, FLOW_OPEN(.stored = true, .anywhere = true),
                                                             r->arena, &ret->object);
         TRY(e);
         ret->meta = &ret->object.meta;

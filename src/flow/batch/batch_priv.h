@@ -28,8 +28,7 @@ struct batch_entry {
         bool promised;               /* its size was told: it must not change any more */
         struct err *err;
         struct content *content;     /* it lies here; null: let go of, to be opened again when it is due */
-        struct flow_relay *relay;    /* it is on its way here */
-        struct flow_plain *plain;    /* it is encrypted */
+        struct flow_reader reader;   /* in place of `content` */
         struct batch_stream *stream; /* it comes from there */
         bool unpacked;               /* a member that does not lie in its shard as it is: read by `member` when it is due */
         bool passing;                /* it waits for a window */
@@ -49,10 +48,15 @@ struct flow_batch {
         size_t held_bytes;
         unsigned copied;               /* small ranges of files that had not been verified */
         struct arena scratch;          /* until what was taken has left */
+        struct batch_shard {           /* shards that stay open because members will be unpacked from them */
+                struct flow_shard *open;
+                const struct flow_batch_item *item;
+        } kept[64];
+        unsigned nkept;
         struct {                       /* the shard that was used last, and the member that is being unpacked from it */
                 struct flow_shard *open;
-                const struct bucket *bucket;
-                struct str name;
+                const struct flow_batch_item *item;
+                bool kept;
                 struct archive_reader *reader;
                 unsigned reading;      /* the item that it is for, plus one; 0: none */
         } shard;
@@ -98,7 +102,7 @@ void flow__batch_window_end(struct flow_batch *b);
 
 /* ---- member.c ---- */
 
-/* As flow_open_read() for a member of a shard that lies here: *ret_size bytes from *ret_at of the object on; ret->content and relay are null when
+/* As flow_open() for a member of a shard that lies here: *ret_size bytes from *ret_at of the object on; ret->content is null when
  * they must be unpacked. */
 MUST_CHECK struct err *flow__batch_member(struct flow_batch *b, const struct flow_batch_item *it, struct flow_object *ret, uint64_t *ret_at,
                                           uint64_t *ret_size);

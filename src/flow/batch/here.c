@@ -21,7 +21,7 @@
 /* The content that has the object's stored bytes, if it is on this node. */
 static struct content *stored_content(const struct flow_object *o)
 {
-        return o->plain ? o->plain->stored.content : o->content;
+        return flow_object_stored(o)->content;
 }
 
 static size_t bytes_held(const struct flow_object *o)
@@ -40,21 +40,19 @@ static void hold(struct flow_batch *b, struct batch_entry *x, struct flow_object
         b->held++;
         b->held_bytes += bytes;
         x->content = o->content;
-        x->relay = o->relay;
-        x->plain = o->plain;
+        x->reader = o->reader;
 }
 
 void flow__batch_release(struct flow_batch *b, struct batch_entry *x)
 {
-        if (!x->content && !x->relay && !x->plain)
+        if (!x->content && !x->reader.ops)
                 return;
-        struct flow_object o = { .content = x->content, .relay = x->relay, .plain = x->plain };
+        struct flow_object o = { .content = x->content, .reader = x->reader };
         b->held--;
         b->held_bytes -= bytes_held(&o);
         flow_object_close(&o);
         x->content = NULL;
-        x->relay = NULL;
-        x->plain = NULL;
+        x->reader.ops = NULL;
 }
 
 /* Opens an object, or where a member of it lies, and notes what it turned out to be. */
@@ -65,7 +63,7 @@ static struct err *find(struct flow_batch *b, const struct flow_batch_item *it, 
         if (it->member.n > 0) {
                 TRY(flow__batch_member(b, it, ret, &at, &all));
         } else {
-                TRY(flow_open_read(b->node, it->bucket, it->name, &b->scratch, ret));
+                TRY(flow_open(b->node, it->bucket, it->name, NULL, &b->scratch, ret));
                 all = ret->meta.size;
         }
         struct err *e = flow__batch_range(it->start, it->length, all, &offset, &size);
@@ -75,7 +73,7 @@ static struct err *find(struct flow_batch *b, const struct flow_batch_item *it, 
                 flow_object_close(ret);
                 return e;
         }
-        x->unpacked = !ret->content && !ret->relay && !ret->plain;
+        x->unpacked = !ret->content && !ret->reader.ops;
         x->offset = at + offset;
         return NULL;
 }
@@ -105,7 +103,7 @@ void flow__batch_find(struct flow_batch *b, const struct snapshot *s, unsigned i
                 flow__batch_window_expect(b, x, o.content);
         if (o.content && !x->passing)
                 content_will_need(o.content, x->offset, x->size);
-        if (o.plain && stored_content(&o)) /* the ciphertext is at almost the same offsets */
+        if (flow_object_decrypts(&o) && stored_content(&o)) /* the ciphertext is at almost the same offsets */
                 content_will_need(stored_content(&o), x->offset, x->size);
         hold(b, x, &o);
 }
@@ -115,7 +113,7 @@ struct err *flow__batch_reopen(struct flow_batch *b, unsigned i)
         const struct flow_batch_item *it = &b->items[i];
         struct batch_entry *x = &b->entries[i];
         struct flow_object o;
-        TRY(flow_open_read(b->node, it->bucket, it->name, &b->scratch, &o));
+        TRY(flow_open(b->node, it->bucket, it->name, NULL, &b->scratch, &o));
         if (stamp_cmp(o.meta.stamp, x->stamp) != 0) {
                 flow_object_close(&o);
                 return err_new(ERR_CONFLICT, STR_FMT " was replaced while the batch was read", STR_ARG(it->name));
@@ -123,8 +121,7 @@ struct err *flow__batch_reopen(struct flow_batch *b, unsigned i)
         b->held++;
         b->held_bytes += bytes_held(&o);
         x->content = o.content;
-        x->relay = o.relay;
-        x->plain = o.plain;
+        x->reader = o.reader;
         return NULL;
 }
 
@@ -209,12 +206,13 @@ struct err *flow_batch_sum(struct flow_batch *b, enum cksum_type *ret_type, stru
                 b->cur++;
         struct batch_entry *x = &b->entries[b->cur];
         *ret = STR_NONE;
-        if (b->changed || x->stream || x->relay || x->unpacked || b->items[b->cur].member.n > 0)
+        if (b->changed || x->stream || x->unpacked || b->items[b->cur].member.n > 0)
                 return NULL;
-        if (!x->content && !x->plain)
+        if (!x->content && !x->reader.ops)
                 TRY(flow__batch_reopen(b, b->cur));
-        struct obj_meta plain = x->plain ? flow_plain_meta(&x->plain->stored.meta) : (struct obj_meta){ .size = 0 };
-        const struct obj_meta *m = x->content ? content_meta(x->content) : x->plain ? &plain : NULL;
+        const struct flow_object o = { .reader = x->reader };
+        struct obj_meta plain = flow_plain_meta(&flow_object_stored(&o)->meta);
+        const struct obj_meta *m = x->content ? content_meta(x->content) : flow_object_decrypts(&o) ? &plain : NULL;
         if (m && x->size == m->size) {
                 *ret_type = m->cksum_type;
                 *ret = m->cksum;
@@ -228,9 +226,9 @@ struct err *flow__batch_take_here(struct flow_batch *b, struct flow_parts *to, u
         uint64_t at = x->offset + b->at, n = x->size - b->at;
         if (x->unpacked)
                 return flow__batch_unpack(b, to, ret_n);
-        if (!x->content && !x->relay && !x->plain)
+        if (!x->content && !x->reader.ops)
                 TRY(flow__batch_reopen(b, b->cur));
-        struct flow_object away = { .relay = x->relay, .plain = x->plain };
+        struct flow_object away = { .reader = x->reader };
         if (!x->content && b->at == 0)
                 TRY(flow_object_select(&away, at, n));
         if (!x->content)

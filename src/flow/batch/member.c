@@ -5,24 +5,37 @@
  * look-up each. */
 #include "flow/batch/batch_priv.h"
 
-void flow__batch_shard_end(struct flow_batch *b)
+static void leave_shard(struct flow_batch *b)
 {
         archive_reader_free(b->shard.reader);
-        flow_shard_close(b->shard.open);
-        b->shard.reader = NULL;
-        b->shard.open = NULL;
-        b->shard.reading = 0;
+        if (!b->shard.kept)
+                flow_shard_close(b->shard.open);
+        memset(&b->shard, 0, sizeof(b->shard));
+}
+
+void flow__batch_shard_end(struct flow_batch *b)
+{
+        leave_shard(b);
+        while (b->nkept > 0)
+                flow_shard_close(b->kept[--b->nkept].open);
+}
+
+static bool same_shard(const struct flow_batch_item *a, const struct flow_batch_item *b)
+{
+        return a->bucket == b->bucket && str_eq(a->name, b->name);
 }
 
 static struct err *open_shard(struct flow_batch *b, const struct flow_batch_item *it)
 {
-        if (b->shard.open && b->shard.bucket == it->bucket && str_eq(b->shard.name, it->name))
+        if (b->shard.open && same_shard(b->shard.item, it))
                 return NULL;
-        flow__batch_shard_end(b);
-        TRY(flow_shard_open(b->node, it->bucket, it->name, STR_NONE, &b->scratch, &b->shard.open));
-        b->shard.bucket = it->bucket;
-        b->shard.name = it->name;
-        return NULL;
+        leave_shard(b);
+        b->shard.item = it;
+        for (unsigned i = 0; i < b->nkept && !b->shard.open; i++)
+                if (same_shard(b->kept[i].item, it))
+                        b->shard.open = b->kept[i].open;
+        b->shard.kept = b->shard.open != NULL;
+        return b->shard.kept ? NULL : flow_shard_open(b->node, it->bucket, it->name, STR_NONE, &b->scratch, &b->shard.open);
 }
 
 static struct err *explain(const struct flow_batch_item *it, struct err *e)
@@ -43,6 +56,10 @@ struct err *flow__batch_member(struct flow_batch *b, const struct flow_batch_ite
         if (m.plain && (m.offset > o->meta.size || m.size > o->meta.size - m.offset))
                 return err_new(ERR_INTERNAL, "index of another archive");
         bool as_it_is = m.plain && o->content;
+        if (!as_it_is && !b->shard.kept && b->nkept < ARRAY_LEN(b->kept)) {
+                b->kept[b->nkept++] = (struct batch_shard){ b->shard.open, it };
+                b->shard.kept = true;
+        }
         *ret = (struct flow_object){ .content = as_it_is ? content_ref(o->content) : NULL, .meta = o->meta };
         *ret_at = as_it_is ? m.offset : 0;
         *ret_size = m.size;

@@ -31,7 +31,7 @@ static unsigned share_out(struct flow_batch *b)
                 struct batch_entry *x = &b->entries[i];
                 if (!x->passing || x->err || x->stream)
                         continue;
-                if (!x->content && !x->relay && !x->plain)
+                if (!x->content && !x->reader.ops)
                         err_free(flow__batch_reopen(b, i)); /* told when it is due */
                 size_t room = x->content ? content_passing(x->content, x->size) : 0;
                 if (room > b->window.size - used && count > 0)

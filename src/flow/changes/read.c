@@ -136,7 +136,7 @@ static struct stamp stamp_of(struct str prefix, struct str key)
 static struct err *load(struct pass *p, struct str key, struct change_entry *ret, struct stamp *ret_stamp)
 {
         struct flow_object o;
-        TRY(flow_open_stored(p->node, p->log, key, &p->arena, &o));
+        TRY(flow_open(p->node, p->log, key, FLOW_OPEN(.stored = true), &p->arena, &o));
         size_t size = (size_t)MIN(o.meta.size, ENTRY_MAX);
         char *bytes = arena_alloc(&p->arena, size + 1);
         struct err *e = bytes != NULL ? flow_object_read(&o, 0, bytes, size) : err_static(ERR_NO_MEMORY);

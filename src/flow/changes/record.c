@@ -16,7 +16,7 @@
 #include "flow/changes/gap.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/object/etag.h"
-#include "flow/own/txn.h"
+#include "flow/replica/txn.h"
 #include "flow/work.h"
 #include "os/clock.h"
 #include "os/fault.h"
@@ -79,31 +79,14 @@ static struct err *choose_key(const struct snapshot *s, struct str queue, struct
 }
 
 /* A change that has passed its job's fence is logged, whatever has happened since. */
-static struct err *begin_in_log(struct node *n, const struct bucket *log, struct str key, enum flow_use use,
-                                const struct flow_source *data, struct flow_txn *ret)
-{
-        CAUSE_SCOPE((struct change_cause){ .fence = 0 });
-        return flow__txn_begin(n, log, key, use, data, ret);
-}
-
 static struct err *put_bytes(struct node *n, const struct bucket *log, struct str key, struct str bytes)
 {
         char cksum[CKSUM_HEX_MAX];
-        struct flow_source data = { .size = bytes.n, .mem = bytes };
-        struct put_result unused;
-        struct flow_txn txn;
-        struct put *put;
+        CAUSE_SCOPE((struct change_cause){ .fence = 0 });
         cksum_of(CKSUM_XXHASH2, bytes.p, bytes.n, cksum);
-        const struct put_attrs attrs = { .cksum_type = CKSUM_XXHASH2, .cksum = str_of(cksum) };
-        TRY(store_put_begin(n->store, &(struct obj_key){ log->bid, key }, (int64_t)bytes.n, &put));
-        struct err *e = store_put_write(put, bytes.p, bytes.n);
-        if (e == NULL)
-                e = begin_in_log(n, log, key, FLOW_REPLACES, &data, &txn);
-        if (e != NULL) {
-                store_put_abort(put);
-                return e;
-        }
-        return flow__txn_end(&txn, store_put_commit(put, &attrs, &unused));
+        struct flow_write w = { .data = flow__memory_source(bytes), .attrs = { .cksum_type = CKSUM_XXHASH2, .cksum = str_of(cksum) } };
+        TRY(flow__source_to_put(n, &(struct obj_key){ log->bid, key }, &w.data, &w.put));
+        return flow__txn_commit(n, log, key, &w);
 }
 
 /* Writes the entry under *key. It gets a new key if it has none, or if that is another target's by now. */
@@ -133,7 +116,8 @@ static void withdraw(struct node *n, struct str key)
         struct flow_txn txn;
         if (log == NULL)
                 return;
-        struct err *e = begin_in_log(n, log, key, FLOW_DELETES, NULL, &txn);
+        CAUSE_SCOPE((struct change_cause){ .fence = 0 });
+        struct err *e = flow__txn_begin(n, log, key, FLOW_DELETES, NULL, &txn);
         if (e == NULL)
                 e = flow__txn_end(&txn, store_delete(n->store, &(struct obj_key){ log->bid, key }, NULL, true));
         err_free(e);
@@ -421,29 +405,5 @@ struct err *flow__change_end(struct flow_change *c, struct err *e, const struct 
         else if (e == NULL)
                 c->change.sequence = sequence_of_delete(c);
         finish(c, e, e == NULL);
-        return e;
-}
-
-static bool find_written(struct flow_change *c, struct str key, uint64_t born, struct obj_meta *ret)
-{
-        AUTO_ERR struct err *e = store_head(c->node->store, &(struct obj_key){ c->change.bid, key }, &c->arena, ret);
-        return e == NULL && ret->born == born;
-}
-
-struct err *flow__change_end_write(struct flow_change *c, struct err *e, const struct put_result *result)
-{
-        char older[OBJECT_KEY_MAX];
-        struct obj_meta m;
-        if (LIKELY(c->n == 0)) {
-                note_unlogged(c);
-                return e;
-        }
-        bool made = e == NULL && !result->noop;
-        uint64_t born = made ? result->stamp.hlc : 0;
-        if (made && (find_written(c, c->change.name, born, &m) || find_written(c, object_version_key(c->change.name, born, older), born, &m)))
-                flow__change_describe(&c->change, &m, &c->arena);
-        else /* replaced already, so its size and ETag are not known */
-                c->change.sequence = born;
-        finish(c, e, made);
         return e;
 }

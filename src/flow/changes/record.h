@@ -1,6 +1,6 @@
 /* flow/changes/record.h (inside flow): what every change of an object passes through, at the object's owner.
  *
- * flow__change_begin() logs the intention, the caller commits, and one of the two ends logs the outcome. In a bucket
+ * flow__change_begin() logs the intention, the caller commits, and flow__change_end() logs the outcome. In a bucket
  * that nobody watches they do nothing. The caller must hold no transaction. Threads: workers. */
 #ifndef ORLOP_FLOW_CHANGES_RECORD_H
 #define ORLOP_FLOW_CHANGES_RECORD_H
@@ -31,8 +31,6 @@ MUST_CHECK struct err *flow__change_begin(struct node *n, const struct bucket *b
 /* Ends it after the commit returned e, and returns e. `m` is the version that was written or changed; null after a
  * delete. It is read only if c->n > 0 and e is null. */
 MUST_CHECK struct err *flow__change_end(struct flow_change *c, struct err *e, const struct obj_meta *m);
-/* The same for a write of which the caller has only the store's result. */
-MUST_CHECK struct err *flow__change_end_write(struct flow_change *c, struct err *e, const struct put_result *result);
 
 /* Fills in what a version tells about its change. The ETag is in the arena. */
 void flow__change_describe(struct object_change *c, const struct obj_meta *m, struct arena *a);

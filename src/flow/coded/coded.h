@@ -3,7 +3,7 @@
  *
  * The owner of a key keeps the object whole, like any other. Beside it lie slices (store/slices.h) at the targets that come
  * next by HRW: as many as are needed for the object to survive the loss of any `parity_slices` targets. A write
- *   1. sends the slices while the body streams in;
+ *   1. sends the slices of the finished body;
  *   2. under the key's claim decides what the record will be, and its stamp, and has the slices made durable with it;
  *   3. commits the record here, at the gate like any write;
  *   4. lets the older slices go, later.
@@ -17,6 +17,7 @@
 #include "flow/flow.h"
 #include "flow/coded/wire.h"
 #include "flow/own/parcel.h"
+#include "flow/own/protocol.h"
 #include "net/rpc.h"
 
 #define CODED_MAX (2 * EC_PIECES_MAX)
@@ -124,9 +125,8 @@ struct str flow__coded_slices_target(const struct bucket *b, uint64_t again, cha
 
 /* ---- commit.c ---- */
 
-/* Steps 2 to 4 of a write. Ends put and w whatever the outcome. Errors of store_put_commit(), and of flow_own(). */
-MUST_CHECK struct err *flow__coded_commit(struct node *n, const struct bucket *b, struct str name, struct put *put,
-                                          struct coded_write *w, const struct put_attrs *a, struct put_result *ret);
+/* flow_protocol.commit. Errors of store_put_commit(), and of flow_own(). */
+MUST_CHECK struct err *flow__coded_commit(struct node *n, const struct bucket *b, struct str name, struct flow_write *write);
 /* A delete; cond may be null. Bare errors. */
 MUST_CHECK struct err *flow__coded_delete(struct node *n, const struct bucket *b, struct str name,
                                           const struct obj_cond *cond);

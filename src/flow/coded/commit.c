@@ -47,8 +47,8 @@ static struct err *look(struct change *c)
 /* The key is this node's, and settled; what lies here is the truth. */
 static struct err *own(struct change *c, struct flow_ownership *ret)
 {
-        TRY(c->replaces ? flow__own_replace(c->node, c->bucket, c->key.name, c->deadline, ret)
-                        : flow_own(c->node, c->bucket, c->key.name, false, c->deadline, ret, NULL));
+        struct flow_takeover t = { .key = c->key.name, .use = c->replaces ? FLOW_REPLACES : FLOW_CHANGES, .deadline = c->deadline };
+        TRY(flow__own(c->node, c->bucket, &t, ret));
         if (flow__bucket_now(ret->snap, c->bucket)->props.redundancy > 1) /* this commit would reach no other holder */
                 return err_new(ERR_UNAVAILABLE, "the bucket's redundancy changed during the write; retry it");
         return look(c);
@@ -148,7 +148,7 @@ static struct err *enter(struct change *c, struct flow_ownership *o, struct gate
 static const struct bucket *recoded(const struct change *c, const struct snapshot *now)
 {
         const struct bucket *b = snapshot_bucket_by_id(now, c->key.bid);
-        return b != NULL && flow__is_coded(b) && b->coding.id != c->bucket->coding.id ? b : NULL;
+        return b != NULL && bucket_is_coded(b) && b->coding.id != c->bucket->coding.id ? b : NULL;
 }
 
 static struct err *code_anew(const struct change *c)
@@ -253,17 +253,37 @@ static struct err *put_claimed(struct change *c, struct put *put, struct coded_w
         return not_known(code_anew(c));
 }
 
-struct err *flow__coded_commit(struct node *n, const struct bucket *b, struct str name, struct put *put,
-                               struct coded_write *w, const struct put_attrs *a, struct put_result *ret)
+static struct err *to_slices(void *w, const void *p, size_t n)
+{
+        return flow__coded_write_add(w, p, n);
+}
+
+/* The caller ends *ret, also after an error. */
+static struct err *send_slices(struct node *n, const struct bucket *b, struct str name, const struct flow_source *data,
+                               struct coded_write **ret)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        struct coded_place place;
+        TRY(flow__coded_place(s, b, snapshot_digest(b, name), data->size, &place));
+        TRY(flow__coded_write_begin(n, b, name, &place, UINT64_MAX, data->size, 0, NULL, ret));
+        return flow__source_each(data, to_slices, *ret);
+}
+
+struct err *flow__coded_commit(struct node *n, const struct bucket *b, struct str name, struct flow_write *write)
 {
         struct change c;
         struct flow_claim claim;
+        struct coded_write *w = NULL;
+        struct err *e = flow__check_owner(n, b, name);
+        if (e == NULL)
+                e = send_slices(n, b, name, &write->data, &w);
         begin(&c, n, b, name);
-        struct err *e = flow__claim(n, b->bid, name, c.deadline, &claim);
+        if (e == NULL)
+                e = flow__claim(n, b->bid, name, c.deadline, &claim);
         if (e != NULL) {
-                store_put_abort(put);
+                store_put_abort(write->put);
         } else {
-                e = put_claimed(&c, put, w, a, ret);
+                e = put_claimed(&c, write->put, w, &write->attrs, &write->result);
                 flow__unclaim(n, &claim);
         }
         flow__coded_write_end(w);
@@ -328,23 +348,6 @@ struct err *flow__coded_delete(struct node *n, const struct bucket *b, struct st
 /* ---- custom pairs ---- */
 
 /* The same bytes once more, here and in slices, with another record. */
-static struct err *copy_bytes(struct change *c, struct content *from, struct put *put, struct coded_write *w)
-{
-        struct flow_source source = { .size = content_meta(from)->size, .content = from };
-        size_t room = (size_t)MIN(source.size, UINT64_C(1) << 19);
-        AUTO_FREE char *p = malloc(room + 1);
-        if (p == NULL)
-                return err_static(ERR_NO_MEMORY);
-        for (uint64_t at = 0; at < source.size;) {
-                size_t n = (size_t)MIN((uint64_t)room, source.size - at);
-                TRY(flow__source_read(&source, at, p, n));
-                TRY(store_put_write(put, p, n));
-                TRY(flow__coded_write_add(w, p, n));
-                at += n;
-        }
-        return flow__coded_write_prepare(w, &c->record);
-}
-
 static struct err *rewrite(struct change *c, struct flow_ownership *o, struct content *from)
 {
         struct coded_place place;
@@ -357,9 +360,12 @@ static struct err *rewrite(struct change *c, struct flow_ownership *o, struct co
         TRY(flow__coded_write_begin(c->node, c->bucket, c->key.name, &place, UINT64_MAX, c->record.meta.size, 0, NULL, &w));
         uint64_t epoch = o->snap->placement.epoch;
         bool happened = false;
-        struct err *e = store_put_begin(c->node->store, &c->key, (int64_t)c->record.meta.size, &put);
+        struct flow_source data = flow__content_source(from);
+        struct err *e = flow__source_to_put(c->node, &c->key, &data, &put);
         if (e == NULL) {
-                e = copy_bytes(c, from, put, w);
+                e = flow__source_each(&data, to_slices, w);
+                if (e == NULL)
+                        e = flow__coded_write_prepare(w, &c->record);
                 if (e == NULL)
                         e = enter(c, o, &pass);
                 if (e != NULL)

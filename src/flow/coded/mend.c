@@ -72,7 +72,7 @@ static struct err *mend_object(struct node *n, const struct obj_key *key)
         struct coded_object o;
         struct parcel_result result;
         struct stamp stamp = { 0, 0 };
-        if (b == NULL || !flow__is_coded(b))
+        if (b == NULL || !bucket_is_coded(b))
                 return err_static(ERR_UNSUPPORTED);
         arena_init(&a, 4096, 0);
         TRY(wanted_stamp(n, key, &a, &stamp));
@@ -103,7 +103,7 @@ struct err *flow__coded_mend_slice(struct node *n, uint64_t bid, struct str name
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         const struct bucket *b = snapshot_bucket_by_id(s, bid);
         struct coded_bad bad = { target, write };
-        if (b == NULL || !flow__is_coded(b))
+        if (b == NULL || !bucket_is_coded(b))
                 return err_static(ERR_BUCKET_NOT_FOUND);
         TRY(flow_own(n, b, name, false, clock_mono_ns() + FLOW_WAIT_NS, &o, NULL));
         return flow__coded_remake(n, o.snap, b, name, &bad);

@@ -151,7 +151,7 @@ static struct err *send_missing(struct repair *r)
         struct content *c;
         TRY(store_open_object(r->node->store, &key, &c));
         struct parcel record = { .bid = key.bid, .name = key.name, .no_content = true, .meta = *content_meta(c) };
-        struct flow_source source = { .size = record.meta.size, .content = c };
+        struct flow_source source = flow__content_source(c);
         struct err *e = send_slices(r, &record, &source);
         r->bytes += source.size / r->place.data * (unsigned)__builtin_popcountll(r->missing);
         content_unref(c);
@@ -353,7 +353,8 @@ static struct err *mend_one(struct together *t, unsigned i)
                               .marks = &t->marks,
                               .trims = &t->trims,
                               .tidy = true };
-        TRY(flow__own_asked(t->node, t->bucket, r->name, clock_mono_ns() + FLOW_WAIT_NS, &r->all, &o));
+        struct flow_takeover takeover = { .key = r->name, .use = FLOW_CHANGES, .deadline = clock_mono_ns() + FLOW_WAIT_NS, .hint = &r->all };
+        TRY(flow__own(t->node, t->bucket, &takeover, &o));
         if (o.snap->placement.epoch != t->snap->placement.epoch)
                 return err_new(ERR_CONFLICT, "the set of targets has changed");
         return mend(r);

@@ -106,7 +106,7 @@ static struct err *read_stored(struct node *n, const struct bucket *b, struct st
         AUTO_ARENA struct arena a;
         struct flow_object o;
         arena_init(&a, 1024, 0);
-        TRY(flow__open_cached(n, b, name, &a, &o));
+        TRY(flow_open(n, b, name, FLOW_OPEN(.stored = true, .unaliased = true, .cached = true), &a, &o));
         size_t size = (size_t)o.meta.size;
         char *p = buf_reserve(ret, size + 1);
         struct err *e = p == NULL ? buf_err(ret) : size > 0 ? flow_object_read(&o, 0, p, size) : NULL;

@@ -10,6 +10,7 @@
 
 #include <stdio.h>
 
+#include "flow/object/peer_reader.h"
 #include "flow/own/claim.h"
 #include "os/random.h"
 
@@ -99,7 +100,7 @@ static struct err *copy(const struct copying *c)
         if (absent == NULL) /* an earlier task has just finished */
                 return NULL;
         TRY(flow__owner_of(c->snap, c->bucket, c->original, &owner));
-        TRY(flow_relay_open(c->node, owner, c->bucket, c->original, &a, &from.meta, &from.relay));
+        TRY(flow__open_at(c->node, owner, c->bucket, c->original, &a, &from));
         struct err *e = store_copy(c, &from, &a);
         flow_object_close(&from);
         return e;
@@ -251,7 +252,7 @@ struct err *flow_hub_open_place(struct node *n, const struct bucket *b, struct s
         if (how == NULL || suspect) /* nothing is sent before it is verified */
                 e = flow_fetch(n, b, name, &stream);
         if (e == NULL)
-                e = flow__open_unaliased(n, b, name, how == NULL || suspect ? NULL : &stream, a, ret);
+                e = flow_open(n, b, name, FLOW_OPEN(.stored = true, .unaliased = true, .arriving = how == NULL || suspect ? NULL : &stream), a, ret);
         return err_code(e) == ERR_NOT_FOUND ? err_recode(e, ERR_CONFLICT, "the file has just been evicted") : without_name(e, b, name);
 }
 
@@ -381,7 +382,6 @@ static struct err *open_once(const struct hub_repo *r, const struct hub_entry *f
                              struct flow_object *ret, bool *ret_suspect)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(r->node->cluster);
-        struct flow_object o = { .content = NULL };
         struct hub_place place = { .here = false };
         struct file f;
         TRY(file_init(&f, r, s, file, a));
@@ -390,9 +390,7 @@ static struct err *open_once(const struct hub_repo *r, const struct hub_entry *f
                 return flow_hub_open_place(r->node, r->bucket, place.name, how, a, ret, ret_suspect);
         if (!place.cached)
                 TRY(ask(&f, 0, OP_FETCH, NULL, &place));
-        TRY(flow_relay_open(r->node, place.member, r->bucket, place.name, a, &o.meta, &o.relay));
-        *ret = o;
-        return NULL;
+        return flow__open_at(r->node, place.member, r->bucket, place.name, a, ret);
 }
 
 struct err *flow_hub_open_file(const struct hub_repo *r, const struct hub_entry *file, const struct flow_fetch_options *how, struct arena *a,

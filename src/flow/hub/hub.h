@@ -69,7 +69,7 @@ enum hub_choice {
  * that is not cached is told where to fetch it. */
 MUST_CHECK struct err *flow_hub_locate(const struct hub_repo *r, const struct snapshot *s, const struct hub_entry *file, enum hub_choice choice,
                                        struct arena *a, struct hub_place *ret);
-/* Opens a file on any node. how as for flow_open_arriving(), which applies only on its owner; null: it is cached first.
+/* Opens a file on any node. `how` is as flow_open_options.arriving, which applies only on its owner; null: it is cached first.
  * *ret_suspect as below; may be null. */
 MUST_CHECK struct err *flow_hub_open_file(const struct hub_repo *r, const struct hub_entry *file, const struct flow_fetch_options *how,
                                           struct arena *a, struct flow_object *ret, bool *ret_suspect);

@@ -10,11 +10,9 @@
 #include "flow/own/claim.h"
 #include "flow/own/gate.h"
 #include "flow/replica/sync.h"
-#include "os/bulk.h"
 #include "os/clock.h"
 
 #define ROWS_MAX 32u /* of one switch */
-#define STEP ((size_t)128 * 1024) /* fits a bulk buffer */
 #define LOCK_WAIT_NS (10 * NS_PER_SEC)
 #define OTHER_WAIT_NS (3600 * NS_PER_SEC) /* for another thread's conversion of the same name */
 
@@ -36,37 +34,23 @@ struct converting {
 
 static struct err *open_source(struct converting *c, const struct name_row *row, struct flow_source *ret)
 {
-        ret->size = row->meta.size;
+        struct content *content;
         if (row->meta.layout != 0)
-                return flow__slices_source(c->node, c->bucket->bid, &(struct layout_ref){ c->name, row->meta.layout }, ret->size, ret);
-        struct err *e = store_open_object(c->node->store, &(struct obj_key){ c->bucket->bid, row->key }, &ret->content);
-        if (err_code(e) == ERR_NOT_FOUND || (e == NULL && stamp_cmp(content_meta(ret->content)->stamp, row->meta.stamp) != 0))
+                return flow__slices_source(c->node, c->bucket->bid, &(struct layout_ref){ c->name, row->meta.layout }, row->meta.size, ret);
+        struct err *e = store_open_object(c->node->store, &(struct obj_key){ c->bucket->bid, row->key }, &content);
+        if (e == NULL)
+                *ret = flow__content_source(content);
+        if (err_code(e) == ERR_NOT_FOUND || (e == NULL && stamp_cmp(content_meta(content)->stamp, row->meta.stamp) != 0))
                 return err_first(err_new(ERR_CONFLICT, "the object changed during its conversion"), e);
         return e;
-}
-
-static struct err *copy_bytes(const struct flow_source *source, struct put *put, char *step)
-{
-        for (uint64_t at = 0; at < source->size; at += STEP) {
-                size_t n = (size_t)MIN(source->size - at, (uint64_t)STEP);
-                TRY(flow__source_read(source, at, step, n));
-                TRY(store_put_write(put, step, n));
-        }
-        return NULL;
 }
 
 /* The other holders copy it from here after the switch. */
 static struct err *stage_copy(struct converting *c, const struct flow_source *source, struct name_row *row)
 {
         struct put *put;
-        TRY(store_put_begin(c->node->store, &(struct obj_key){ c->bucket->bid, row->key }, (int64_t)source->size, &put));
-        char *step = bulk_take();
-        struct err *e = step != NULL ? copy_bytes(source, put, step) : err_static(ERR_NO_MEMORY);
-        bulk_give(step);
-        if (e == NULL)
-                return store_put_stage(put, &row->meta, true, &row->data);
-        store_put_abort(put);
-        return e;
+        TRY(flow__source_to_put(c->node, &(struct obj_key){ c->bucket->bid, row->key }, source, &put));
+        return store_put_stage(put, &row->meta, true, &row->data);
 }
 
 static struct err *convert_row(struct converting *c, unsigned i)
@@ -80,9 +64,7 @@ static struct err *convert_row(struct converting *c, unsigned i)
         if (e == NULL)
                 e = shape != 0 ? flow__layout_write(c->node, c->snap, c->bucket, c->name, shape, &source, &c->writes[i])
                                : stage_copy(c, &source, row);
-        flow__slices_close(source.arg);
-        if (source.content != NULL)
-                content_unref(source.content);
+        flow_reader_close(source.reader);
         if (err_code(e) == ERR_UNAVAILABLE && old.layout != 0) { /* these tell whether it is lost for good */
                 struct err *lost = flow__layout_repair(c->node, c->snap, c->bucket, &old, NULL, &complete);
                 e = lost != NULL ? err_first(lost, e) : flow__layout_diagnose(c->node, c->snap, c->bucket, &old, e);

@@ -261,29 +261,7 @@ struct str flow__slices_table(const struct slice_reader *r)
         return (struct str){ r->table, r->table != NULL ? flow__table_size(r->ref.layout) : 0 };
 }
 
-struct err *flow__slices_open(struct node *n, uint64_t bid, const struct layout_ref *ref, uint64_t size,
-                              struct slice_reader **ret)
-{
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        const struct bucket *b = snapshot_bucket_by_id(s, bid);
-        unsigned width = layout_width(ref->layout);
-        TRY(flow__layout_ref_check(ref));
-        if (b == NULL)
-                return err_new(ERR_BUCKET_NOT_FOUND, "the bucket was removed");
-        struct slice_reader *r = calloc(1, sizeof(*r) + width * sizeof(struct input) + ref->name.n);
-        if (r == NULL)
-                return err_static(ERR_NO_MEMORY);
-        char *name = memcpy(&r->in[width], ref->name.p, ref->name.n);
-        *r = (struct slice_reader){ .node = n, .bid = bid, .size = size, .ref = { { name, ref->name.n }, ref->layout },
-                                    .data = layout_data(ref->layout), .width = width, .stripe = UINT64_MAX };
-        struct slice_targets t = flow__slice_targets(s, &s->placement, snapshot_digest(b, ref->name), ref->layout);
-        for (unsigned i = 0; i < t.n; i++)
-                assign(&r->in[i], s, t.at[i]);
-        *ret = r;
-        return NULL;
-}
-
-struct err *flow__slices_select(struct slice_reader *r, uint64_t offset, uint64_t length)
+static struct err *select_range(struct slice_reader *r, uint64_t offset, uint64_t length)
 {
         ASSERT(offset <= r->size && length <= r->size - offset);
         TRY(load_segments(r));
@@ -300,8 +278,9 @@ struct err *flow__slices_select(struct slice_reader *r, uint64_t offset, uint64_
         return load_stripe(r, &first);
 }
 
-struct err *flow__slices_read(struct slice_reader *r, uint64_t offset, void *p, size_t length)
+static struct err *read_slices(void *reader, uint64_t offset, void *p, size_t length)
 {
+        struct slice_reader *r = reader;
         ASSERT(offset <= r->size && length <= r->size - offset);
         TRY(load_segments(r));
         if (offset != r->next)
@@ -320,24 +299,14 @@ struct err *flow__slices_read(struct slice_reader *r, uint64_t offset, void *p, 
         return NULL;
 }
 
-static struct err *read_source(void *reader, uint64_t offset, void *p, size_t length)
+static struct err *select_slices(struct flow_object *o, uint64_t offset, uint64_t length)
 {
-        return flow__slices_read(reader, offset, p, length);
+        return select_range(o->reader.arg, offset, length);
 }
 
-struct err *flow__slices_source(struct node *n, uint64_t bid, const struct layout_ref *ref, uint64_t size,
-                                struct flow_source *ret)
+static void close_slices(void *reader)
 {
-        struct slice_reader *r = NULL;
-        struct err *e = flow__slices_open(n, bid, ref, size, &r);
-        *ret = (struct flow_source){ .size = size, .read = read_source, .arg = r };
-        return e != NULL ? e : flow__slices_select(r, 0, size);
-}
-
-void flow__slices_close(struct slice_reader *r)
-{
-        if (r == NULL)
-                return;
+        struct slice_reader *r = reader;
         for (unsigned i = 0; i < r->width; i++) {
                 disconnect(&r->in[i]);
                 if (r->in[i].content != NULL)
@@ -348,4 +317,35 @@ void flow__slices_close(struct slice_reader *r)
         free(r->table);
         free(r->pieces);
         free(r);
+}
+
+struct err *flow__slices_open(struct node *n, uint64_t bid, const struct layout_ref *ref, uint64_t size,
+                              struct flow_reader *ret)
+{
+        static const struct flow_reader_ops ops = { .read = read_slices, .select = select_slices, .close = close_slices };
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        const struct bucket *b = snapshot_bucket_by_id(s, bid);
+        unsigned width = layout_width(ref->layout);
+        TRY(flow__layout_ref_check(ref));
+        if (b == NULL)
+                return err_new(ERR_BUCKET_NOT_FOUND, "the bucket was removed");
+        struct slice_reader *r = calloc(1, sizeof(*r) + width * sizeof(struct input) + ref->name.n);
+        if (r == NULL)
+                return err_static(ERR_NO_MEMORY);
+        char *name = memcpy(&r->in[width], ref->name.p, ref->name.n);
+        *r = (struct slice_reader){ .node = n, .bid = bid, .size = size, .ref = { { name, ref->name.n }, ref->layout },
+                                    .data = layout_data(ref->layout), .width = width, .stripe = UINT64_MAX };
+        struct slice_targets t = flow__slice_targets(s, &s->placement, snapshot_digest(b, ref->name), ref->layout);
+        for (unsigned i = 0; i < t.n; i++)
+                assign(&r->in[i], s, t.at[i]);
+        *ret = (struct flow_reader){ &ops, r };
+        return NULL;
+}
+
+struct err *flow__slices_source(struct node *n, uint64_t bid, const struct layout_ref *ref, uint64_t size,
+                                struct flow_source *ret)
+{
+        *ret = (struct flow_source){ .size = size };
+        TRY(flow__slices_open(n, bid, ref, size, &ret->reader));
+        return select_range(ret->reader.arg, 0, size);
 }

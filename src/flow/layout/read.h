@@ -9,21 +9,14 @@
 #include "flow/own/source.h"
 
 struct slice_reader;
-/* Opens a version of `size` bytes. This makes no call yet. The reference is copied. */
+/* Opens a version of `size` bytes. This makes no call yet. The reference is copied. Outside a selected range, sequential
+ * reads request more and more ahead. Reads are UNAVAILABLE if fewer than D slices can be read. */
 MUST_CHECK struct err *flow__slices_open(struct node *n, uint64_t bid, const struct layout_ref *ref, uint64_t size,
-                                         struct slice_reader **ret);
-/* Says that this range will be read in order, and requests its slices, so that they stay readable even
- * if the version is removed. UNAVAILABLE: fewer than D slices can be read. */
-MUST_CHECK struct err *flow__slices_select(struct slice_reader *r, uint64_t offset, uint64_t length);
-/* Reads exactly `length` bytes. Outside a selected range, sequential reads request ever more ahead,
- * and soon all the rest if they began at the first byte. */
-MUST_CHECK struct err *flow__slices_read(struct slice_reader *r, uint64_t offset, void *p, size_t length);
-/* Opens all of a version as a source. The caller closes ret->arg, also after an error. */
+                                         struct flow_reader *ret);
+/* Opens all of a version as a source. The caller closes its reader, also after an error. */
 MUST_CHECK struct err *flow__slices_source(struct node *n, uint64_t bid, const struct layout_ref *ref, uint64_t size,
                                            struct flow_source *ret);
 /* The layout's table of segments after a read or a selection; empty if it has none. */
 struct str flow__slices_table(const struct slice_reader *r);
-/* Ends it. Null is fine. */
-void flow__slices_close(struct slice_reader *r);
 
 #endif

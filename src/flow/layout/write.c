@@ -87,8 +87,8 @@ static struct err *read_table(void *table, uint64_t offset, void *p, size_t n)
 
 static struct flow_source table_source(uint64_t layout, struct str *table)
 {
-        return (struct flow_source){ .size = (uint64_t)layout_data(layout) * flow__table_size(layout), .read = read_table,
-                                     .arg = table };
+        static const struct flow_reader_ops ops = { .read = read_table };
+        return (struct flow_source){ .size = (uint64_t)layout_data(layout) * flow__table_size(layout), .reader = { &ops, table } };
 }
 
 /* Encodes one segment. `stripe` has room for a whole stripe. */
@@ -232,6 +232,8 @@ static struct err *read_tail(void *arg, uint64_t offset, void *p, size_t n)
         return flow__source_read(t->of, t->offset + offset, p, n);
 }
 
+static const struct flow_reader_ops tail_ops = { .read = read_tail };
+
 /* Slices that exist only for the time of a join. */
 struct extra_part {
         char name[UPLOAD_PART_KEY_SIZE + 1];
@@ -270,7 +272,7 @@ static struct err *join(struct node *n, const struct snapshot *s, const struct b
         parts.n++;
         struct err *e = slice_extra(n, s, &parts, shape, &first, rows, &extra[0]);
         if (e == NULL)
-                e = slice_extra(n, s, &parts, shape, &(struct flow_source){ .size = last->size, .read = read_tail, .arg = &tail },
+                e = slice_extra(n, s, &parts, shape, &(struct flow_source){ .size = last->size, .reader = { &tail_ops, &tail } },
                                 last, &extra[1]);
         if (e == NULL)
                 flow__slices_join(n, s, b, ref, &parts, found);

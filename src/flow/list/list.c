@@ -13,11 +13,11 @@
 #include <stdio.h>
 
 #include "cluster/coding.h"
-#include "flow/coded/coded.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/list/cursors.h"
 #include "flow/own/alias.h"
 #include "flow/own/begin.h"
+#include "flow/protocol/table.h"
 #include "flow/replica/calls.h"
 #include "flow/work.h"
 #include "os/clock.h"
@@ -127,7 +127,8 @@ struct parts {
         unsigned n; /* others */
         const struct cluster_member **members; /* heap; while they are chosen, each has the index that it has in the snapshot */
         const struct snapshot *snap;
-        const struct bucket *coded; /* not null: somebody is down whose names are in slices (coded_list.c) */
+        const struct bucket *bucket;
+        const struct flow_spares *spares; /* not null: they stand in for the targets that are down */
         bool lost;
         bool skips_down; /* the bucket is replicated, and other holders stand in for targets that are down */
         struct list_remotes *cursor; /* left by the listing's previous page, and owned; may be null */
@@ -142,7 +143,7 @@ static struct err *add_target(struct parts *p, const struct snapshot *s, const c
         }
         if ((!m || !m->up) && p->skips_down)
                 return NULL;
-        if (p->coded && (!m || (!m->up && !snapshot_is_encoding(s, p->coded->bid)))) {
+        if (p->spares && (!m || (!m->up && !snapshot_is_encoding(s, p->bucket->bid)))) {
                 p->lost = true;
                 return NULL;
         }
@@ -160,7 +161,7 @@ static struct err *all_targets(struct parts *p, const struct snapshot *s, uint64
                 const struct placement *earlier = &s->earlier[k];
                 for (unsigned i = 0; i < earlier->n && placement_concerns(earlier, bid); i++) {
                         /* The objects of a removed target exist only as slices until their new owners have rebuilt them. */
-                        bool in_slices = p->coded && !snapshot_member(s, str_of(earlier->ids[i]));
+                        bool in_slices = p->spares && !snapshot_member(s, str_of(earlier->ids[i]));
                         if (earlier->pending[i] || in_slices)
                                 TRY(add_target(p, s, earlier->ids[i]));
                 }
@@ -223,8 +224,10 @@ static struct err *choose_parts(struct node *n, const struct snapshot *s, const 
                 return err_static(ERR_NO_MEMORY);
         l->only = NULL;
         p->snap = s;
-        if (flow__is_coded(b) && flow__coded_lost(s, b) <= (unsigned)b->coding.parity)
-                p->coded = b;
+        p->bucket = b;
+        const struct flow_spares *spares = flow__protocol(s, b)->spares;
+        if (spares && spares->cover_targets(s, b))
+                p->spares = spares;
         bool replicated = flow__is_replicated(s, b), doubtful = false;
         l->replicated = NULL;
         if (replicated && !o->local && (unsettled || retry)) {
@@ -324,14 +327,15 @@ static struct err *list_parts(struct node *n, struct lister *l, const struct par
         if (!e && p->local)
                 e = flow__list_local_open(n, &p->part, from, &local);
         if (!e && p->lost)
-                e = flow__coded_check_lost(n, p->snap, p->coded);
+                e = p->spares->check_disks(n, p->snap, p->bucket);
         if (!e && p->lost)
-                e = flow__list_slices_open(n, p->snap, p->coded, l->o->prefix, from, &slices);
+                e = p->spares->list_open(n, p->snap, p->bucket, l->o->prefix, from, &slices);
         if (!e)
                 e = merge_parts(l, p, local, remotes, slices);
         if (p->local)
                 flow__list_count(n, p->part.bid, e, start);
-        flow__list_slices_close(slices);
+        if (slices)
+                p->spares->list_close(slices);
         flow__list_local_close(local);
         if (!e && leaves_cursor(n, l, p))
                 flow__list_cursors_put(cursors_of(n, l), l->o->listing, remotes);

@@ -5,6 +5,7 @@
  * epoch may have given keys away to somebody who is not asked. */
 #include "flow/list/merge.h"
 #include "flow/own/begin.h"
+#include "flow/protocol/table.h"
 #include "flow/replica/placeholder.h"
 #include "flow/work.h"
 #include "store/slices.h"
@@ -47,7 +48,7 @@ static struct err *check_moment(struct local *l)
         if (!cluster_has_lease(l->n->cluster, clock_mono_ns()))
                 return err_new(ERR_UNAVAILABLE, "this node has no lease from the primary");
         const struct bucket *b = snapshot_bucket_by_id(s, l->part.bid);
-        if (b && flow__is_coded(b) && store_losses(l->n->store))
+        if (b && flow__protocol(s, b)->spares && store_losses(l->n->store))
                 return err_new(ERR_UNAVAILABLE,
                                "the listing would be incomplete: the objects of a lost disk of this target are %s",
                                !config_bool(s->config, "rebalance.enabled") ?

@@ -147,11 +147,6 @@ const struct list_part *flow__list_remotes_part(const struct list_remotes *r);
 int64_t flow__list_remotes_begun_ns(const struct list_remotes *r);
 /* Ends all; waits for a call under way. Null is fine. */
 void flow__list_remotes_close(struct list_remotes *r);
-/* What slices say of the names whose owners are lost (coded_list.c); all is borrowed. */
-MUST_CHECK struct err *flow__list_slices_open(struct node *n, const struct snapshot *snap, const struct bucket *b,
-                                              struct str prefix, struct str from, struct list_source **ret);
-/* Ends it. Null is fine. */
-void flow__list_slices_close(struct list_source *src);
 
 /* The other end, GET /data/list: rows for flow_routes(), with the node as context. */
 extern const struct rpc_route flow__list_routes[];

@@ -8,18 +8,13 @@
 #include <stdio.h>
 
 #include "base/log.h"
-#include "flow/changes/record.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/object/append_crypt.h"
+#include "flow/object/commit.h"
 #include "flow/object/parts_crypt.h"
 #include "flow/object/parts_reader.h"
-#include "flow/object/retention.h"
 #include "flow/object/upload_quota.h"
-#include "flow/object/way.h"
 #include "flow/object/write.h"
-#include "flow/own/limits.h"
-#include "flow/own/txn.h"
-#include "os/clock.h"
 
 #define FLUSH_TRIES 8u
 
@@ -158,7 +153,7 @@ static struct err *begin_new(struct node *n, const struct bucket *b, const struc
         arena_init(&a, 1024, 0);
         struct err *e = flow_fetch(n, b, key->name, NULL);
         if (e == NULL)
-                e = flow_open_read(n, b, key->name, &a, &old);
+                e = flow_open(n, b, key->name, NULL, &a, &old);
         if (err_code(e) != ERR_NOT_FOUND)
                 TRY(e);
         err_free(e);
@@ -228,99 +223,55 @@ void flow_append_abort(struct flow_append *a)
         flow_part_abort(&a->piece);
 }
 
-/* Room for what was appended as an object. */
-static struct err *room_of_append(struct node *n, const struct bucket *b, const struct obj_key *key, struct str id, struct flow_room *ret)
+/* ---- the flush ---- */
+
+struct flush {
+        struct node *node;
+        const struct bucket *bucket;
+        struct str name;
+        struct arena arena;
+        struct upload_record upload; /* if the append is replicated, with `pieces` */
+        struct parts_reader pieces;
+        struct unfinished *local; /* otherwise */
+        struct parts_plaintext plaintext;
+        struct flow_source data; /* the plaintext */
+        enum cksum_type cksum_type;
+        char cksum[CKSUM_HEX_MAX];
+};
+
+static struct err *open_file(struct flush *f, struct str handle)
 {
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        struct append_source *a;
-        uint64_t size;
-        *ret = (struct flow_room){ .of = { 0 } };
-        if (!flow_is_limited(n, s, b->bid, STR_NONE, LIMITED_SPACE))
+        struct str id;
+        bool encrypted;
+        TRY(own_append(f->node, handle, &id, &encrypted));
+        if (id.n == 0)
+                return err_new(ERR_INVALID, "failed to flush APPEND: the handle is empty");
+        TRY(store_append_open(f->node->store, &(struct obj_key){ f->bucket->bid, f->name }, id, &f->local));
+        f->data = flow__unfinished_source(f->local);
+        return encrypted ? flow__append_decrypt(f->node, &f->data, &f->plaintext) : NULL;
+}
+
+/* The pieces are numbered without gaps, so a listing that misses one cannot become a shorter object. */
+static struct err *open_pieces(struct flush *f, struct str id, unsigned known)
+{
+        struct upload_parts pieces;
+        TRY(open_replicated(f->node, f->bucket, f->name, id, true, &f->arena, &f->upload));
+        TRY(flow__upload_list_parts(&f->upload, 0, &f->arena, &pieces));
+        if (pieces.n < known || (pieces.n > 0 && pieces.about[pieces.n - 1].part != pieces.n))
+                return err_new(ERR_UNAVAILABLE, "a piece of the append is missing, or its handle is wrong");
+        f->data = flow__parts_source(&f->upload, pieces.rows, pieces.n, &f->pieces);
+        if (flow_object_encryption(f->upload.custom).kind == ENCRYPTION_NONE)
                 return NULL;
-        TRY(store_append_open(n->store, key, id, CKSUM_NONE, STR_NONE, &a, &size));
-        TRY(store_append_close(a, false));
-        return flow__room_take(n, b, key->name, size, ret);
+        return flow__parts_decrypt(f->node, f->upload.custom, pieces.about, pieces.n, &f->data, &f->plaintext);
 }
 
-/* In a replicated bucket the holders get the appended data first. */
-static struct err *begin_flush(struct node *n, const struct bucket *b, const struct obj_key *key, struct str id,
-                               struct put_attrs *attrs, struct flow_txn *ret)
+static struct err *compute_checksum(struct flush *f, enum cksum_type type)
 {
-        struct flow_source data = { .size = 0 };
-        if (!flow__txn_sends_data(n, b))
-                return flow__txn_begin(n, b, key->name, FLOW_CHANGES, NULL, ret);
-        TRY(store_append_open(n->store, key, id, CKSUM_NONE, STR_NONE, &data.append, &data.size));
-        struct err *e = flow__txn_begin(n, b, key->name, FLOW_CHANGES, &data, ret);
-        attrs->sent = data.size;
-        attrs->layout = e == NULL ? flow__txn_layout(ret) : 0;
-        struct err *closed = store_append_close(data.append, false);
-        return e == NULL && closed != NULL ? flow__txn_end(ret, closed) : err_first(e, closed);
-}
-
-static struct err *flush_here(struct node *n, const struct bucket *b, const struct obj_key *key, struct str id,
-                              struct put_attrs *attrs, enum cksum_type expect_type, struct str expect)
-{
-        struct flow_txn txn;
-        struct put_result result;
-        struct flow_room room;
-        TRY(room_of_append(n, b, key, id, &room));
-        struct flow_change change;
-        struct err *e = flow__change_begin(n, b, key->name, CHANGE_WRITE, 0, &change);
-        if (e == NULL)
-                e = begin_flush(n, b, key, id, attrs, &txn);
-        if (e == NULL)
-                e = flow__txn_end(&txn, store_append_flush(n->store, key, id, attrs, expect_type, expect, &result));
-        flow_room_give(n, &room);
-        return flow__change_end_write(&change, e, &result);
-}
-
-static struct err *verify(const struct flow_source *source, enum cksum_type type, struct str expect)
-{
-        char hex[CKSUM_HEX_MAX];
-        if (expect.n == 0)
-                return NULL;
-        TRY(flow__source_cksum(source, type, hex));
-        if (str_eq_nocase(str_of(hex), expect))
-                return NULL;
-        return err_new(ERR_BAD_CHECKSUM, "BAD CHECKSUM: expected %s(" STR_FMT "), got %s", cksum_type_name(type), STR_ARG(expect), hex);
-}
-
-/* An encrypted append makes an encrypted object. It needs a key of its own unless the bucket's default provides one. */
-static struct err *key_of_object(struct node *n, const struct bucket *b, const struct encryption *by, struct data_key *ret)
-{
-        return flow_bucket_encryption(n, b).kind == ENCRYPTION_NONE ? flow_key_new(n, by, NULL, false, ret) : NULL;
-}
-
-/* Makes `source` read the plaintext of an encrypted append, verifies it, and creates the object's key. */
-static struct err *decrypt_append(struct node *n, const struct bucket *b, enum cksum_type expect_type, struct str expect,
-                                  struct flow_source *source, struct append_plaintext *ret, struct data_key *ret_key)
-{
-        TRY(flow__append_decrypt(n, source, ret));
-        TRY(verify(source, expect_type, expect));
-        return key_of_object(n, b, &ret->by, ret_key);
-}
-
-/* The object is another target's by now, or written whole in any case: as an ordinary write. */
-static struct err *flush_away(struct node *n, const struct bucket *b, const struct obj_key *key, struct str id, bool encrypted,
-                              struct flow_put_options o, enum cksum_type expect_type, struct str expect)
-{
-        AUTO_KEY struct data_key data_key = { .parts = false };
-        struct append_plaintext plaintext = { .decryptor = NULL };
-        struct flow_source source = { .size = 0 };
-        TRY(store_append_open(n->store, key, id, encrypted ? CKSUM_NONE : expect_type, encrypted ? STR_NONE : expect, &source.append,
-                              &source.size));
-        struct err *e = encrypted ? decrypt_append(n, b, expect_type, expect, &source, &plaintext, &data_key) : NULL;
-        o.size = (int64_t)source.size;
-        o.key = &data_key;
-        if (e == NULL)
-                e = flow__write_anywhere(n, b, key->name, &o, &source, NULL);
-        flow__append_plaintext_close(&plaintext);
-        struct err *later = store_append_close(source.append, e == NULL);
-        if (e != NULL) {
-                err_free(later);
-                return e;
-        }
-        log_err(LOG_WARN, LOG_FOLDER, later, "a flushed append could not be removed from the list");
+        if (type == CKSUM_NONE)
+                f->cksum[0] = '\0';
+        else if (type != f->cksum_type)
+                TRY(flow__source_cksum(&f->data, type, f->cksum));
+        f->cksum_type = type;
         return NULL;
 }
 
@@ -351,84 +302,60 @@ static struct err *kept_metadata(struct node *n, const struct bucket *b, struct 
         return buf_err(pairs);
 }
 
-/* PRECONDITION: the object has changed meanwhile. */
-static struct err *flush(struct node *n, const struct bucket *b, const struct obj_key *key, struct str id, bool encrypted,
-                         enum cksum_type expect_type, struct str expect)
+/* A plain file becomes the object where it is. Anything else is written like the body of a PUT.
+ * PRECONDITION: the object has changed meanwhile. */
+static struct err *write_object(struct flush *f)
 {
-        AUTO_BUF struct buf pairs = BUF_INIT, locked = BUF_INIT;
-        struct flow_put_options o;
-        struct put_attrs attrs;
-        TRY(kept_metadata(n, b, key->name, &pairs, &o));
-        flow_put_attrs(b, &attrs);
-        attrs.custom_mode = CUSTOM_MERGE;
-        attrs.custom = lock_default_pairs(&b->props, o.custom, clock_wall_ns(), &locked) ? buf_str(&locked) : o.custom;
-        attrs.cond = o.cond;
-        TRY(buf_err(&locked));
-        bool rewritten = encrypted || flow_bucket_encryption(n, b).kind != ENCRYPTION_NONE || flow__writes_whole(n, b);
-        struct err *e = rewritten ? err_static(ERR_NOT_OWNER) : flush_here(n, b, key, id, &attrs, expect_type, expect);
-        if (err_code(e) != ERR_NOT_OWNER)
-                return e;
-        err_free(e);
-        return flush_away(n, b, key, id, encrypted, o, expect_type, expect);
-}
-
-/* The pieces are numbered without gaps, so a listing that misses one cannot become a shorter object. */
-static struct err *list_pieces(const struct upload_record *u, unsigned known, struct arena *a, struct upload_parts *ret)
-{
-        TRY(flow__upload_list_parts(u, 0, a, ret));
-        if (ret->n >= known && (ret->n == 0 || ret->about[ret->n - 1].part == ret->n))
-                return NULL;
-        return err_new(ERR_UNAVAILABLE, "a piece of the append is missing, or its handle is wrong");
-}
-
-static struct err *flush_replicated(struct node *n, const struct bucket *b, struct str name, struct str id, unsigned known,
-                                    enum cksum_type expect_type, struct str expect)
-{
-        AUTO_ARENA struct arena a;
-        AUTO_UPLOAD struct upload_record u = { .node = NULL };
-        AUTO_PARTS struct parts_reader reader = { .upload = NULL };
-        AUTO_PLAINTEXT struct parts_plaintext plaintext = { .decryptor = NULL };
-        AUTO_KEY struct data_key data_key = { .parts = false };
         AUTO_BUF struct buf pairs = BUF_INIT;
+        AUTO_KEY struct data_key key = { .parts = false };
+        bool by_default = flow_bucket_encryption(f->node, f->bucket).kind != ENCRYPTION_NONE;
         struct flow_put_options o;
-        struct upload_parts pieces;
-        arena_init(&a, 4096, 0);
-        TRY(open_replicated(n, b, name, id, true, &a, &u));
-        TRY(list_pieces(&u, known, &a, &pieces));
-        struct flow_source source = flow__parts_source(&u, pieces.rows, pieces.n, &reader);
-        struct encryption by = flow_object_encryption(u.custom);
-        if (by.kind != ENCRYPTION_NONE) {
-                TRY(flow__parts_decrypt(n, u.custom, pieces.about, pieces.n, &source, &plaintext));
-                TRY(key_of_object(n, b, &by, &data_key));
+        TRY(kept_metadata(f->node, f->bucket, f->name, &pairs, &o));
+        o.size = (int64_t)f->data.size;
+        o.key = &key;
+        if (!by_default) /* an encrypted append makes an encrypted object */
+                TRY(flow_key_new(f->node, &f->plaintext.by, NULL, false, &key));
+        if (f->data.unfinished != NULL && !by_default && flow__commits_in_place(f->node, f->bucket)) {
+                TRY(compute_checksum(f, f->bucket->props.checksum.type));
+                struct flow_version v = { .data = f->data, .options = &o, .cksum_type = f->cksum_type, .cksum = f->cksum };
+                struct err *e = flow__commit(f->node, f->bucket, f->name, &v, &f->arena);
+                if (err_code(e) != ERR_NOT_OWNER)
+                        return e;
+                err_free(e);
         }
-        TRY(verify(&source, expect_type, expect));
-        TRY(kept_metadata(n, b, name, &pairs, &o));
-        o.size = (int64_t)source.size;
-        o.key = &data_key;
-        TRY(flow__write_here(n, b, name, &o, &source, NULL));
-        log_err(LOG_WARN, LOG_FOLDER, flow__upload_remove(&u), "a flushed append could not be removed from the list");
-        return NULL;
+        return (f->local != NULL ? flow__write_anywhere : flow__write_here)(f->node, f->bucket, f->name, &o, &f->data, NULL);
 }
 
-struct err *flow_append_flush(struct node *n, const struct bucket *b, struct str name, struct str handle,
-                              enum cksum_type expect_type, struct str expect)
+static struct err *flush(struct flush *f, struct str handle, enum cksum_type expect_type, struct str expect)
 {
-        struct obj_key key = { b->bid, name };
         struct str target, id;
         unsigned pieces = 0;
-        bool encrypted = false;
         TRY(parse_handle(handle, &target, &id));
-        bool replicated = parse_replicated(id, &id, &pieces);
-        if (!replicated)
-                TRY(own_append(n, handle, &id, &encrypted));
-        if (id.n == 0)
-                return err_new(ERR_INVALID, "failed to flush APPEND: the handle is empty");
+        TRY(parse_replicated(id, &id, &pieces) ? open_pieces(f, id, pieces) : open_file(f, handle));
+        TRY(compute_checksum(f, expect.n > 0 ? expect_type : CKSUM_NONE));
+        if (expect.n > 0 && !str_eq_nocase(str_of(f->cksum), expect))
+                return err_new(ERR_BAD_CHECKSUM, "BAD CHECKSUM: expected %s(" STR_FMT "), got %s", cksum_type_name(expect_type),
+                               STR_ARG(expect), f->cksum);
         for (unsigned i = 0; i < FLUSH_TRIES; i++) {
-                struct err *e = replicated ? flush_replicated(n, b, name, id, pieces, expect_type, expect)
-                                           : flush(n, b, &key, id, encrypted, expect_type, expect);
+                struct err *e = write_object(f);
                 if (err_code(e) != ERR_PRECONDITION)
                         return e;
                 err_free(e);
         }
         return err_new(ERR_BUSY, "the object keeps changing while the append is flushed: repeat the flush");
+}
+
+struct err *flow_append_flush(struct node *n, const struct bucket *b, struct str name, struct str handle,
+                              enum cksum_type expect_type, struct str expect)
+{
+        struct flush f = { .node = n, .bucket = b, .name = name };
+        arena_init(&f.arena, 4096, 0);
+        struct err *e = flush(&f, handle, expect_type, expect);
+        flow__parts_plaintext_close(&f.plaintext);
+        flow__parts_close(&f.pieces);
+        struct err *stays = e == NULL && f.local == NULL ? flow__upload_remove(&f.upload) : store_unfinished_close(f.local, e == NULL);
+        log_err(LOG_WARN, LOG_FOLDER, stays, "a flushed append could not be removed from the list");
+        flow__upload_close(&f.upload);
+        arena_fini(&f.arena);
+        return e;
 }

@@ -58,23 +58,13 @@ struct err *flow__append_encrypt_end(struct flow_append *a)
 
 /* ---- reading ---- */
 
-static struct err *read_stored(void *append, uint64_t offset, void *p, size_t n)
-{
-        return store_append_source_read(append, offset, p, n);
-}
-
-static struct err *read_plain(void *decryptor, uint64_t offset, void *p, size_t n)
-{
-        return flow_decryptor_read(decryptor, offset, p, n);
-}
-
 /* Follows the trailers from the end of the file back to its header. */
 static struct err *list_pieces(const struct flow_source *s, struct buf *ret_parts, uint64_t *ret_size)
 {
         AUTO_BUF struct buf sizes = BUF_INIT;
         uint64_t size;
         for (uint64_t end = s->size; end > HEADER; end -= s3_sealed_size(size) + TRAILER) {
-                TRY(store_append_source_read(s->append, end - TRAILER, &size, TRAILER));
+                TRY(flow__source_read(s, end - TRAILER, &size, TRAILER));
                 size = le64toh(size);
                 if (size > end || s3_sealed_size(size) + TRAILER > end - HEADER)
                         return damaged();
@@ -90,27 +80,15 @@ static struct err *list_pieces(const struct flow_source *s, struct buf *ret_part
         return buf_err(ret_parts);
 }
 
-struct err *flow__append_decrypt(struct node *n, struct flow_source *source, struct append_plaintext *ret)
+struct err *flow__append_decrypt(struct node *n, struct flow_source *source, struct parts_plaintext *ret)
 {
         AUTO_KEY struct data_key key;
-        struct ciphertext from = { .read = read_stored, .arg = source->append, .first = HEADER, .gap = TRAILER };
+        struct ciphertext from = { .first = HEADER, .gap = TRAILER };
         char header[HEADER];
         if (source->size < HEADER)
                 return damaged();
-        TRY(store_append_source_read(source->append, 0, header, sizeof(header)));
+        TRY(flow__source_read(source, 0, header, sizeof(header)));
         TRY(open_key(n, header, &key));
-        TRY(list_pieces(source, &ret->parts, &from.size));
-        from.parts = buf_str(&ret->parts);
-        TRY(flow_decryptor_new(key.bytes, &from, &ret->decryptor));
-        ret->by = key.by;
-        source->size = from.size;
-        source->read = read_plain;
-        source->arg = ret->decryptor;
-        return NULL;
-}
-
-void flow__append_plaintext_close(struct append_plaintext *p)
-{
-        flow_decryptor_free(p->decryptor);
-        buf_fini(&p->parts);
+        TRY(list_pieces(source, &ret->sizes, &from.size));
+        return flow__source_decrypt(&key, from, source, ret);
 }

@@ -5,8 +5,7 @@
 #ifndef ORLOP_FLOW_OBJECT_APPEND_CRYPT_H
 #define ORLOP_FLOW_OBJECT_APPEND_CRYPT_H
 
-#include "flow/crypt/data_key.h"
-#include "flow/own/source.h"
+#include "flow/object/parts_crypt.h"
 
 /* Writes the key of a new, empty append, and begins its first piece. */
 MUST_CHECK struct err *flow__append_encrypt_new(struct node *n, struct flow_append *a, const struct encryption *by);
@@ -15,14 +14,7 @@ MUST_CHECK struct err *flow__append_encrypt_next(struct node *n, struct flow_app
 /* Ends the piece. */
 MUST_CHECK struct err *flow__append_encrypt_end(struct flow_append *a);
 
-struct append_plaintext {
-        struct encryption by;
-        struct buf parts;
-        struct decryptor *decryptor;
-};
 /* Makes a source that reads an append's file read its plaintext. *ret is all-zero before, and is closed in any case. */
-MUST_CHECK struct err *flow__append_decrypt(struct node *n, struct flow_source *source, struct append_plaintext *ret);
-/* Frees what it holds. All-zero is fine. */
-void flow__append_plaintext_close(struct append_plaintext *p);
+MUST_CHECK struct err *flow__append_decrypt(struct node *n, struct flow_source *source, struct parts_plaintext *ret);
 
 #endif

@@ -82,8 +82,9 @@ static void free_arrival(struct flow_arrival *v)
         free(v);
 }
 
-void flow__arrival_close(struct flow_arrival *v)
+static void close_arrival(void *arrival)
 {
+        struct flow_arrival *v = arrival;
         if (v == NULL)
                 return;
         struct flow_work *w = v->node->work;
@@ -391,7 +392,7 @@ struct err *flow__arrival_wait(struct node *n, const struct bucket *b, struct st
         if (mine && o != NULL)
                 v->how = *o;
         struct err *e = mine ? do_all(v) : wait_end(v, o);
-        flow__arrival_close(v);
+        close_arrival(v);
         return e;
 }
 
@@ -399,7 +400,7 @@ struct err *flow__arrival_wait(struct node *n, const struct bucket *b, struct st
 
 struct flow_arrival *flow_blob_take(const struct flow_object *o)
 {
-        struct flow_arrival *v = o->arrival;
+        struct flow_arrival *v = o->reader.ops != NULL && o->reader.ops->close == close_arrival ? o->reader.arg : NULL;
         if (v == NULL || v->how.above == 0 || v->meta.size < v->how.above)
                 return NULL;
         mutex_lock(&v->lock);
@@ -436,7 +437,7 @@ struct err *flow_blob_watch(struct flow_arrival *v, bool (*go_on)(void *arg, uin
 
 void flow_blob_release(struct flow_arrival *v)
 {
-        flow__arrival_close(v);
+        close_arrival(v);
 }
 
 /* ---- who reads it ---- */
@@ -448,7 +449,7 @@ static void work(struct pool_task *t)
         struct err *e = bring(v);
         land(v, e);
         err_free(e); /* those who follow are told */
-        flow__arrival_close(v);
+        close_arrival(v);
 }
 
 /* Has a worker do the rest. */
@@ -466,7 +467,7 @@ static bool hand_over(struct flow_arrival *v)
         v->trace = trace_current();
         if (pool_submit(v->node->pool, POOL_CLOUD, &v->task))
                 return true;
-        flow__arrival_close(v);
+        close_arrival(v);
         return false;
 }
 
@@ -495,7 +496,7 @@ static struct err *catch_up(struct flow_arrival *v, bool *ret_coming)
         return *ret_coming ? NULL : outcome(v);
 }
 
-struct err *flow__arrival_follow(struct node *n, const struct bucket *b, struct str name, const struct flow_fetch_options *o, struct flow_arrival **ret)
+static struct err *follow(struct node *n, const struct bucket *b, struct str name, const struct flow_fetch_options *o, struct flow_arrival **ret)
 {
         struct flow_arrival *v;
         bool mine, coming;
@@ -504,29 +505,30 @@ struct err *flow__arrival_follow(struct node *n, const struct bucket *b, struct 
                 v->how = *o;
         struct err *e = mine ? start(v, &coming) : catch_up(v, &coming);
         if (!coming) {
-                flow__arrival_close(v);
+                close_arrival(v);
                 v = NULL;
         }
         *ret = v;
         return e;
 }
 
-const struct obj_meta *flow__arrival_meta(const struct flow_arrival *v)
-{
-        return &v->meta;
-}
-
 /* A range cannot be compared with the cloud's checksum, and a rate limit is not spent on bytes that will arrive anyway. */
-struct err *flow__arrival_bypass(struct flow_arrival *v, uint64_t offset, struct flow_cold_range **ret)
+static struct err *select_arriving(struct flow_object *o, uint64_t offset, uint64_t length)
 {
+        struct flow_arrival *v = o->reader.arg;
+        struct flow_object range;
         const struct bucket_props *props = &v->bucket->props;
         mutex_lock(&v->lock);
         bool far = v->state == COMING && offset > v->arrived + AHEAD;
         mutex_unlock(&v->lock);
-        *ret = NULL;
         if (!far || props->checksum.validate_cold_get || props->rate_limit.backend.enabled)
                 return NULL;
-        return flow__cold_range_new(v->node, v->bucket, v->name, &v->meta, ret);
+        TRY(flow__cold_range_open(v->node, v->bucket, v->name, &v->meta, &range));
+        AUTO_ERR struct err *refused = flow_object_select(&range, offset, length);
+        flow_object_close(refused != NULL ? &range : o); /* after a refusal, the fetch still brings these bytes */
+        if (refused == NULL)
+                *o = range;
+        return NULL;
 }
 
 /* What may be read now. */
@@ -546,8 +548,9 @@ static bool is_near(uint64_t bytes)
         return bytes <= NEAR || bytes <= sysinfo_memory_limit() / NEAR_PART;
 }
 
-int flow__arrival_file(struct flow_arrival *v, uint64_t offset, uint64_t *ret_n)
+static int arriving_file(void *arrival, uint64_t offset, uint64_t *ret_n)
 {
+        struct flow_arrival *v = arrival;
         LOCK_SCOPE(&v->lock);
         wait_for(v, offset);
         uint64_t there = MIN(v->in_file, readable(v));
@@ -559,8 +562,9 @@ int flow__arrival_file(struct flow_arrival *v, uint64_t offset, uint64_t *ret_n)
         return v->file;
 }
 
-struct err *flow__arrival_read(struct flow_arrival *v, uint64_t offset, void *p, size_t n, size_t *ret_n)
+static struct err *read_arriving(void *arrival, uint64_t offset, void *p, size_t n, size_t *ret_n)
 {
+        struct flow_arrival *v = arrival;
         *ret_n = n;
         mutex_lock(&v->lock);
         wait_for(v, offset);
@@ -579,4 +583,15 @@ struct err *flow__arrival_read(struct flow_arrival *v, uint64_t offset, void *p,
         mutex_unlock(&v->lock);
         TRY(outcome(v));
         return v->content != NULL ? content_read(v->content, offset, p, n) : err_new(ERR_CONFLICT, "the object was replaced while it was read");
+}
+
+struct err *flow__arrival_open(struct node *n, const struct bucket *b, struct str name, const struct flow_fetch_options *o, struct flow_object *ret)
+{
+        static const struct flow_reader_ops ops = { .next = read_arriving, .select = select_arriving, .file = arriving_file,
+                                                    .close = close_arrival };
+        struct flow_arrival *v = NULL;
+        TRY(follow(n, b, name, o, &v));
+        if (v != NULL)
+                *ret = (struct flow_object){ .reader = { &ops, v }, .meta = v->meta };
+        return NULL;
 }

@@ -3,15 +3,16 @@
  * A new name may be another target's. Then the content is copied to it under the rules of an ordinary write, and the
  * old name is removed if it still is what was copied; if it is not, whoever changed it did so after the rename. */
 #include "flow/changes/record.h"
-#include "flow/coded/coded.h"
+#include "flow/object/cloud.h"
+#include "flow/object/commit.h"
 #include "flow/object/condition.h"
 #include "flow/object/direct.h"
 #include "flow/object/kept_index.h"
 #include "flow/object/tags.h"
 #include "flow/object/versions.h"
-#include "flow/object/way.h"
 #include "flow/object/write.h"
 #include "flow/own/begin.h"
+#include "flow/protocol/table.h"
 #include "flow/replica/holders.h"
 #include "os/clock.h"
 #include "s3/grants.h"
@@ -27,15 +28,31 @@ static struct err *delete_err(struct err *e, const struct bucket *b, struct str 
         return err_new(ERR_NOT_FOUND, "%s/" STR_FMT " doesn't exist", bck_text(&b->bck, text), STR_ARG(name));
 }
 
+/* In a bucket that keeps versions: what is not there can not be deleted, as elsewhere. */
+static struct err *delete_by_marker(struct node *n, const struct bucket *b, struct str name,
+                                    const struct obj_cond *cond)
+{
+        struct obj_cond present = { .kind = COND_PRESENT };
+        struct put_result unused;
+        struct err *e = flow_put_marker(n, b, name, cond != NULL ? cond : &present, &unused);
+        return cond == NULL && err_code(e) == ERR_PRECONDITION
+                       ? err_recode(e, ERR_NOT_FOUND, "no such object")
+                       : e;
+}
+
 /* cond may be null. Bare errors. */
 static struct err *delete_owned(struct node *n, const struct bucket *b, struct str name, const struct obj_cond *cond)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         const struct bucket *now = flow__bucket_now(s, b);
         struct flow_change change = { .n = 0 };
-        if (bucket_versions(&now->props) == VERSIONS_OFF) /* else flow_put_marker() logs it */
+        if (bucket_versions(&now->props) != VERSIONS_OFF && flow__commits_in_place(n, now)) {
+                TRY(delete_by_marker(n, now, name, cond));
+        } else {
                 TRY(flow__change_begin(n, now, name, CHANGE_DELETE, 0, &change));
-        TRY(flow__change_end(&change, flow__way_of(now)->delete (n, now, name, cond), NULL));
+                struct err *e = (bck_is_remote(&now->bck) ? flow__cloud_delete : flow__protocol(s, now)->remove)(n, now, name, cond);
+                TRY(flow__change_end(&change, e, NULL));
+        }
         flow__index_forget(n, b, name);
         return NULL;
 }
@@ -55,7 +72,7 @@ struct err *flow_evict(struct node *n, const struct bucket *b, struct str name, 
         struct obj_cond same = { .kind = COND_STAMP, .stamp = stamp };
         if (!bck_is_remote(&b->bck))
                 return flow_delete_if(n, b, name, &same);
-        TRY(delete_err(flow__way_copy.delete(n, b, name, &same), b,
+        TRY(delete_err(flow__cache_remove(n, b, name, &same), b,
                        name)); /* the cloud keeps it */
         flow__index_forget(n, b, name);
         return NULL;
@@ -85,7 +102,7 @@ static struct err *set_custom(struct node *n, const struct bucket *b, struct str
                 TRY(flow_head(n, now, name, &a, &m));
                 TRY(flow__change_begin(n, now, object_name_of(name), kind_of_pairs(custom), obj_version_id(&m), &change));
         }
-        struct err *e = flow__way_of(now)->set_custom(n, now, name, only, custom, replace);
+        struct err *e = (bck_is_remote(&now->bck) ? flow__cloud_set_custom : flow__protocol(s, now)->set_custom)(n, now, name, only, custom, replace);
         if (change.n > 0)
                 m.stamp = store_clock_next(n->store);
         return flow__change_end(&change, e, &m);
@@ -103,6 +120,8 @@ struct err *flow_set_custom_of(struct node *n, const struct bucket *b, struct st
 }
 
 /* ---- rename ---- */
+
+#define RENAME_TRIES 4u
 
 /* Both names are this node's under one epoch, and settled; then the gate. NOT_OWNER: one of them is not. */
 static struct err *begin_both(struct node *n, const struct bucket *b, struct str from, struct str to,
@@ -147,25 +166,44 @@ static struct err *write_renamed(struct node *n, const struct bucket *b, struct 
         return flow__write_anywhere(n, b, to, &o, &source, NULL);
 }
 
+/* Deletes the old name, unless a client has replaced or deleted it since the copy. A conversion between copies and
+ * slices also changes the stamp, but leaves the version as it is. */
+static struct err *delete_renamed(struct node *n, const struct bucket *b, struct str name, const struct obj_meta *copied,
+                                  struct arena *a)
+{
+        struct obj_meta now = *copied;
+        for (unsigned i = 0; i < RENAME_TRIES && str_eq(now.custom, copied->custom); i++) {
+                const struct obj_cond same = flow_unchanged(b, &now);
+                struct err *e = delete_owned(n, b, name, &same);
+                if (err_code(e) == ERR_PRECONDITION) {
+                        err_free(e);
+                        e = flow_head_for_change(n, b, name, a, &now);
+                        if (e == NULL && now.born == copied->born)
+                                continue;
+                }
+                if (err_code(e) != ERR_NOT_FOUND)
+                        return e;
+                err_free(e);
+                return NULL;
+        }
+        return err_new(ERR_UNAVAILABLE, "the object's metadata changed during the rename, so both names exist: repeat the rename");
+}
+
 static struct err *rename_away(struct node *n, const struct bucket *b, struct str from, const struct obj_cond *from_is, struct str to,
                                const struct obj_cond *to_is)
 {
         AUTO_ARENA struct arena a;
         arena_init(&a, 512, 0);
         struct flow_object old;
-        TRY(flow_open_for_change(n, b, from, &a, &old));
+        TRY(flow_open(n, b, from, FLOW_OPEN(.stored = true, .latest = true), &a, &old));
         const struct obj_cond same = flow_unchanged(b, &old.meta);
         bool meant = from_is->kind == COND_NONE || (stamp_cmp(from_is->stamp, same.stamp) == 0 && str_eq(from_is->cksum, same.cksum));
         CAUSE_SCOPE(flow_cause_via(VIA_COPY));
         struct err *e = meant ? write_renamed(n, b, from, &old, to, to_is, &a) : err_static(ERR_PRECONDITION);
-        bool written = e == NULL;
-        if (written)
-                e = delete_owned(n, b, from, &same);
+        if (e == NULL)
+                e = delete_renamed(n, b, from, &old.meta, &a);
         flow_object_close(&old);
-        if (!written || (err_code(e) != ERR_PRECONDITION && err_code(e) != ERR_NOT_FOUND))
-                return e;
-        err_free(e);
-        return NULL;
+        return e;
 }
 
 struct err *flow_rename_if(struct node *n, const struct bucket *b, struct str from, const struct obj_cond *from_is, struct str to,
@@ -175,7 +213,8 @@ struct err *flow_rename_if(struct node *n, const struct bucket *b, struct str fr
         /* Else a new version there and a delete marker here, or slices of the new name, as by
          * any write. The change log, too, knows a rename as a copy and a delete. */
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        bool plain = flow__way_of(flow__bucket_now(s, b)) == &flow__way_plain && (!flow__is_watched(n, s, b) || str_eq(from, to));
+        bool plain = bucket_versions(&flow__bucket_now(s, b)->props) == VERSIONS_OFF && flow__commits_in_place(n, b) &&
+                     (!flow__is_watched(n, s, b) || str_eq(from, to));
         bool conditional = from_is->kind != COND_NONE || to_is->kind != COND_NONE;
         struct err *e = plain && !conditional ? rename_here(n, b, from, to) : err_static(ERR_NOT_OWNER);
         if (err_code(e) == ERR_NOT_OWNER) {

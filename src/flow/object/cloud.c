@@ -7,27 +7,26 @@
  * old is left to be served, and the next reader asks the cloud. The step is made inside the gate of the epoch, so that the next owner does not ask too early. */
 #include "flow/object/cloud.h"
 
-#include "flow/coded/coded.h"
+#include "base/log.h"
 #include "flow/object/arrival.h"
 #include "flow/object/condition.h"
 #include "flow/object/kept_index.h"
 #include "flow/object/pieces.h"
 #include "flow/object/tags.h"
-#include "flow/object/way.h"
 #include "flow/object/write.h"
 #include "flow/own/alias.h"
 #include "flow/own/begin.h"
 #include "flow/own/claim.h"
-#include "flow/own/txn.h"
-#include "flow/replica/holders.h"
-#include "flow/layout/later.h"
+#include "flow/protocol/table.h"
+#include "flow/replica/txn.h"
 #include "flow/object/kept_index.h"
-#include "flow/replica/mend.h"
 #include "flow/own/install.h"
 #include "meta/validation.h"
 #include "net/http_client.h"
 #include "os/clock.h"
+#include "s3/read.h"
 #include "s3/when.h"
+#include "store/slices.h"
 
 #define CLAIM_WAIT_NS (300 * NS_PER_SEC) /* others may be moving a large content */
 #define TRIES 3
@@ -73,13 +72,6 @@ struct err *flow_head_for_change(struct node *n, const struct bucket *b, struct 
         return (bck_is_remote(&b->bck) ? flow_cloud_head : flow_head_anywhere)(n, b, name, a, ret);
 }
 
-struct err *flow_open_for_change(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct flow_object *ret)
-{
-        TRY(flow_refresh(n, b, name));
-        TRY(flow_fetch(n, b, name, NULL));
-        return flow_open_stored(n, b, name, a, ret);
-}
-
 struct obj_cond flow_unchanged(const struct bucket *b, const struct obj_meta *m)
 {
         if (bck_is_remote(&b->bck))
@@ -104,10 +96,13 @@ static struct err *drop_copy(struct node *n, const struct flow_ownership *own, c
         return own->partial ? store_put_tombstone(n->store, &key, store_clock_next(n->store), own->snap->placement.epoch) : NULL;
 }
 
-/* Erasure-coded copies go through a gate of their own, since others must hear of it; then nothing is left for drop_copy(). */
-static struct err *drop_coded(struct node *n, const struct bucket *b, struct str name)
+/* Copies with spares go through a gate of their own, since others must hear of it; then nothing is left for drop_copy(). */
+static struct err *drop_spares(struct node *n, const struct bucket *b, struct str name)
 {
-        struct err *e = flow__is_coded(b) ? flow__coded_delete_claimed(n, b, name, NULL) : NULL;
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        b = flow__bucket_now(s, b);
+        const struct flow_spares *spares = flow__protocol(s, b)->spares;
+        struct err *e = spares != NULL ? spares->remove_locked(n, b, name, NULL) : NULL;
         if (err_code(e) != ERR_NOT_FOUND)
                 return e;
         err_free(e);
@@ -148,13 +143,13 @@ static struct err *judge(struct node *n, const struct bucket *b, struct str name
 }
 
 /* Takes put. */
-static struct err *commit_both(struct node *n, const struct bucket *b, struct str name, struct put *put, struct backend_put *there, const struct put_attrs *attrs,
-                               struct arena *a, struct put_result *ret, struct buf *ret_custom)
+static struct err *commit_both(struct node *n, const struct bucket *b, struct str name, struct put *put, struct backend_put *there, struct put_attrs *attrs,
+                               struct arena *a, struct put_result *ret)
 {
         struct put_attrs here = *attrs;
         struct backend_object o;
         struct flow_txn txn;
-        struct err *e = drop_coded(n, b, name);
+        struct err *e = drop_spares(n, b, name);
         if (e == NULL)
                 e = flow__txn_begin(n, b, name, FLOW_REPLACES, NULL, &txn);
         if (e != NULL) {
@@ -174,14 +169,43 @@ static struct err *commit_both(struct node *n, const struct bucket *b, struct st
         here.cond = (struct obj_cond){ .kind = COND_NONE };
         here.same_keeps_version = false;
         here.fast = true; /* the cloud has it */
-        buf_adds(ret_custom, o.custom);
+        attrs->custom = o.custom;
         return flow__txn_end(&txn, store_put_commit(put, &here, ret));
 }
 
-struct err *flow__cloud_commit(struct node *n, const struct bucket *b, struct str name, struct put *put, const struct put_attrs *attrs, struct put_result *ret,
-                               struct buf *ret_custom)
+/* Until a cached copy has its spares, and if that fails, the cloud stands in for this node. */
+static void add_spares(struct node *n, const struct bucket *b, struct str name)
 {
-        AUTO_ARENA struct arena a = { .chunks = NULL };
+        log_err(LOG_INFO, "flow", flow__create_spares(n, b, name), "the slices of a copy were not written; the next repair writes them");
+}
+
+struct err *flow__cache_commit(struct node *n, const struct bucket *b, struct str name, struct flow_write *w)
+{
+        w->attrs.mtime_ns = flow__cloud_mtime(w->attrs.custom);
+        TRY(flow__txn_commit(n, b, name, w));
+        add_spares(n, b, name);
+        return NULL;
+}
+
+struct err *flow__cache_remove(struct node *n, const struct bucket *b, struct str name, const struct obj_cond *cond)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        b = flow__bucket_now(s, b);
+        return flow__protocol(s, b)->remove(n, b, name, cond);
+}
+
+static struct err *set_cached_custom(struct node *n, const struct bucket *b, struct str name, const struct stamp *only,
+                                     struct str custom, bool replace)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        b = flow__bucket_now(s, b);
+        return flow__protocol(s, b)->set_custom(n, b, name, only, custom, replace);
+}
+
+struct err *flow__cloud_commit(struct node *n, const struct bucket *b, struct str name, struct flow_write *w, struct arena *a)
+{
+        struct put *put = w->put;
+        struct put_attrs *attrs = &w->attrs;
         struct backend_source source = { store_put_size(put), read_put, put };
         struct backend_about about = { attrs->custom, attrs->cksum_type, attrs->cksum };
         struct backend_put *there = NULL;
@@ -192,20 +216,19 @@ struct err *flow__cloud_commit(struct node *n, const struct bucket *b, struct st
                 store_put_abort(put);
                 return e;
         }
-        arena_init(&a, 4096, 0);
-        e = judge(n, b, name, &attrs->cond, &a);
+        e = judge(n, b, name, &attrs->cond, a);
         if (e == NULL)
-                e = flow_resolve_tags(n, b, name, &a, &about.custom, NULL);
+                e = flow_resolve_tags(n, b, name, a, &about.custom, NULL);
         if (e == NULL)
                 e = store_put_read(put, 0, NULL, 0); /* what is buffered goes out now: afterwards several may read */
         if (e == NULL)
                 e = backend_put_begin(n->backends, b, name, &source, &about, &there);
         if (e == NULL)
-                e = commit_both(n, b, name, put, there, attrs, &a, ret, ret_custom);
+                e = commit_both(n, b, name, put, there, attrs, a, &w->result);
         else
                 store_put_abort(put);
         if (e == NULL)
-                flow__code_copy(n, b, name);
+                add_spares(n, b, name);
         backend_put_end(there);
         flow__unclaim(n, &claim);
         if (e == NULL)
@@ -230,7 +253,7 @@ static struct err *open_gate(struct flow_cloud_change *c, const struct bucket *b
         arena_init(&a, 4096, 0);
         if (cond != NULL)
                 TRY(judge(n, b, name, cond, &a));
-        TRY(drop_coded(n, b, name));
+        TRY(drop_spares(n, b, name));
         TRY(flow__begin(n, b, name, &c->own, &c->pass));
         struct err *e = drop_copy(n, &c->own, b, name);
         return e != NULL ? flow__end(n, c->pass, e) : NULL;
@@ -308,7 +331,7 @@ static struct content *open_copy(struct node *n, const struct bucket *b, struct 
  * If that can not be done the next reader brings it. */
 static void write_again(struct node *n, const struct bucket *b, struct str name, struct content *c, struct arena *a)
 {
-        struct flow_source source = { .size = content_meta(c)->size, .content = c };
+        struct flow_source source = flow__content_source(c);
         struct flow_put_options o = { .size = (int64_t)source.size, .has_custom = true, .custom_replace = true, .fetched = true, .cond = { .kind = COND_ABSENT } };
         struct backend_object there;
         struct err *e = backend_head(n->backends, b, name, a, &there);
@@ -330,7 +353,7 @@ static struct err *set_both(struct node *n, const struct bucket *b, struct str n
         struct gate_pass pass;
         TRY(backend_head(n->backends, b, name, a, &now));
         struct content *c = open_copy(n, b, name, &now);
-        struct err *e = drop_coded(n, b, name);
+        struct err *e = drop_spares(n, b, name);
         if (e == NULL)
                 e = flow__begin(n, b, name, &own, &pass);
         if (e == NULL) {
@@ -346,7 +369,7 @@ static struct err *set_both(struct node *n, const struct bucket *b, struct str n
         return e;
 }
 
-struct err *flow__cloud_set_custom(struct node *n, const struct bucket *b, struct str name, struct str custom, bool replace)
+static struct err *set_cloud_custom(struct node *n, const struct bucket *b, struct str name, struct str custom, bool replace)
 {
         AUTO_ARENA struct arena a = { .chunks = NULL };
         struct flow_claim claim;
@@ -363,7 +386,8 @@ struct err *flow__cloud_set_custom(struct node *n, const struct bucket *b, struc
         return e;
 }
 
-struct err *flow__cloud_set_tags(struct node *n, const struct bucket *b, struct str name, struct str tags)
+/* Replaces the tags in the cloud, and their number in the cached copy. */
+static struct err *set_tags(struct node *n, const struct bucket *b, struct str name, struct str tags)
 {
         AUTO_BUF struct buf pair = BUF_INIT;
         char count[BACKEND_TAG_COUNT_MAX];
@@ -375,11 +399,21 @@ struct err *flow__cloud_set_tags(struct node *n, const struct bucket *b, struct 
         buf_add_lstr(&pair, STR(BACKEND_PAIR_TAG_COUNT));
         buf_add_lstr(&pair, backend_tag_count(tags, count));
         TRY(buf_err(&pair));
-        e = flow__way_copy.set_custom(n, b, name, NULL, buf_str(&pair), false);
+        e = set_cached_custom(n, b, name, NULL, buf_str(&pair), false);
         if (err_code(e) != ERR_NOT_FOUND)
                 return e;
         err_free(e); /* it is not cached */
         return NULL;
+}
+
+/* A stamp identifies the cached copy, not the cloud's object, so a change of that record stays in the cluster. */
+struct err *flow__cloud_set_custom(struct node *n, const struct bucket *b, struct str name, const struct stamp *only,
+                                   struct str custom, bool replace)
+{
+        struct str tags = store_custom_get(custom, STR(S3_PAIR_TAGS));
+        if (tags.p != NULL)
+                return set_tags(n, b, name, tags);
+        return only != NULL ? set_cached_custom(n, b, name, only, custom, replace) : set_cloud_custom(n, b, name, custom, replace);
 }
 
 /* ---- copies that are bad ---- */
@@ -418,11 +452,7 @@ struct err *flow__mend(void *node, const struct obj_key *key)
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         const struct bucket *b = snapshot_bucket_by_id(s, key->bid);
         struct flow_claim claim;
-        if (key->bid != FLOW_SHARD_BID && (key->bid & BID_LAYOUTS))
-                return flow__slice_mend(n, key);
-        if (b != NULL && n->work != NULL && flow__is_replicated(s, b))
-                return flow__replica_mend(n, s, b, key->name);
-        struct err *e = flow__coded_mend(n, key);
+        struct err *e = key->bid != FLOW_SHARD_BID ? flow__protocol_repair(n, s, key) : err_static(ERR_UNSUPPORTED);
         if (e == NULL || (key->bid & BID_SLICES) || b == NULL || !bck_is_remote(&b->bck) || n->backends == NULL)
                 return e;
         err_free(e);
@@ -445,7 +475,7 @@ struct err *flow_drop_copy(struct node *n, const struct bucket *b, struct str na
 
 struct err *flow__drop_unaliased(struct node *n, const struct bucket *b, struct str name)
 {
-        struct err *e = flow__way_copy.delete(n, b, name, NULL);
+        struct err *e = flow__cache_remove(n, b, name, NULL);
         flow__index_forget(n, b, name);
         flow__pieces_forget(n, b, name);
         if (err_code(e) != ERR_NOT_FOUND)

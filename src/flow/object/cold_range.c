@@ -25,34 +25,6 @@ struct flow_cold_range {
         uint64_t index;           /* of the piece that `piece` holds */
 };
 
-struct err *flow__cold_range_new(struct node *n, const struct bucket *b, struct str name, const struct obj_meta *m, struct flow_cold_range **ret)
-{
-        struct flow_cold_range *r = calloc(1, sizeof(*r));
-        if (r == NULL)
-                return err_static(ERR_NO_MEMORY);
-        arena_init(&r->arena, 2048, 0);
-        r->node = n;
-        r->snap = cluster_pin(n->cluster);
-        r->bucket = snapshot_bucket_by_id(r->snap, b->bid);
-        r->name = str_arena(&r->arena, name);
-        r->meta = *m;
-        r->meta.custom = str_arena(&r->arena, m->custom);
-        r->meta.cksum = str_arena(&r->arena, m->cksum.n > 0 ? m->cksum : STR(""));
-        r->bid = b->bid;
-        bool gone = r->bucket == NULL;
-        if (gone || r->name.p == NULL || r->meta.custom.p == NULL || r->meta.cksum.p == NULL) {
-                flow__cold_range_free(r);
-                return gone ? err_new(ERR_BUCKET_NOT_FOUND, "bucket \"%s\" does not exist", b->bck.name) : err_static(ERR_NO_MEMORY);
-        }
-        *ret = r;
-        return NULL;
-}
-
-const struct obj_meta *flow__cold_range_meta(const struct flow_cold_range *r)
-{
-        return &r->meta;
-}
-
 /* The client set no condition, so a changed object must not reach it as 412. */
 static struct err *changed(struct err *e)
 {
@@ -124,8 +96,9 @@ static struct err *load_piece(struct flow_cold_range *r, uint64_t index)
 
 /* ---- reading ---- */
 
-struct err *flow__cold_range_start(struct flow_cold_range *r, uint64_t offset, uint64_t length)
+static struct err *select_range(struct flow_object *o, uint64_t offset, uint64_t length)
 {
+        struct flow_cold_range *r = o->reader.arg;
         ASSERT(r->wanted_end == 0 && length > 0);
         r->wanted_end = offset + length;
         if (!flow_keeps_pieces(r->bucket))
@@ -135,8 +108,9 @@ struct err *flow__cold_range_start(struct flow_cold_range *r, uint64_t offset, u
         return r->piece != NULL ? load_piece(r, offset / FLOW_PIECE_SIZE) : err_static(ERR_NO_MEMORY);
 }
 
-struct err *flow__cold_range_read(struct flow_cold_range *r, uint64_t offset, void *p, size_t n, size_t *ret_n)
+static struct err *read_range(void *reader, uint64_t offset, void *p, size_t n, size_t *ret_n)
 {
+        struct flow_cold_range *r = reader;
         if (offset >= r->wanted_end || (r->piece == NULL && !is_next(r, offset)))
                 return err_new(ERR_UNSUPPORTED, "a range of an uncached object can only be read in order");
         if (r->piece == NULL)
@@ -149,13 +123,36 @@ struct err *flow__cold_range_read(struct flow_cold_range *r, uint64_t offset, vo
         return NULL;
 }
 
-void flow__cold_range_free(struct flow_cold_range *r)
+static void close_range(void *reader)
 {
-        if (r == NULL)
-                return;
+        struct flow_cold_range *r = reader;
         end_request(r);
         free(r->piece);
         cluster_unpin(r->snap);
         arena_fini(&r->arena);
         free(r);
+}
+
+struct err *flow__cold_range_open(struct node *n, const struct bucket *b, struct str name, const struct obj_meta *m, struct flow_object *ret)
+{
+        static const struct flow_reader_ops ops = { .next = read_range, .select = select_range, .close = close_range };
+        struct flow_cold_range *r = calloc(1, sizeof(*r));
+        if (r == NULL)
+                return err_static(ERR_NO_MEMORY);
+        arena_init(&r->arena, 2048, 0);
+        r->node = n;
+        r->snap = cluster_pin(n->cluster);
+        r->bucket = snapshot_bucket_by_id(r->snap, b->bid);
+        r->name = str_arena(&r->arena, name);
+        r->meta = *m;
+        r->meta.custom = str_arena(&r->arena, m->custom);
+        r->meta.cksum = str_arena(&r->arena, m->cksum.n > 0 ? m->cksum : STR(""));
+        r->bid = b->bid;
+        bool gone = r->bucket == NULL;
+        if (gone || r->name.p == NULL || r->meta.custom.p == NULL || r->meta.cksum.p == NULL) {
+                close_range(r);
+                return gone ? err_new(ERR_BUCKET_NOT_FOUND, "bucket \"%s\" does not exist", b->bck.name) : err_static(ERR_NO_MEMORY);
+        }
+        *ret = (struct flow_object){ .reader = { &ops, r }, .meta = r->meta };
+        return NULL;
 }

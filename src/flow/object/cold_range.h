@@ -7,16 +7,9 @@
 
 #include "flow/flow.h"
 
-/* Creates a reader for the cloud object with this metadata. It copies its arguments and sends no request yet. */
-MUST_CHECK struct err *flow__cold_range_new(struct node *n, const struct bucket *b, struct str name, const struct obj_meta *m,
-                                            struct flow_cold_range **ret);
-/* Returns the reader's copy of the metadata. */
-const struct obj_meta *flow__cold_range_meta(const struct flow_cold_range *r);
-/* Requests the range. Call it only once. It fails with UNAVAILABLE, not PRECONDITION, if the object has changed. */
-MUST_CHECK struct err *flow__cold_range_start(struct flow_cold_range *r, uint64_t offset, uint64_t length);
-/* Reads at least one byte. offset must be where the previous call ended. After an error, the reader can only be freed. */
-MUST_CHECK struct err *flow__cold_range_read(struct flow_cold_range *r, uint64_t offset, void *p, size_t n, size_t *ret_n);
-/* Frees the reader, which may be null. */
-void flow__cold_range_free(struct flow_cold_range *r);
+/* Opens the cloud object with this metadata. It copies its arguments and sends no request yet. Select one range, and read
+ * it in order. A changed object is UNAVAILABLE, not PRECONDITION. After an error the reader can only be closed. */
+MUST_CHECK struct err *flow__cold_range_open(struct node *n, const struct bucket *b, struct str name, const struct obj_meta *m,
+                                             struct flow_object *ret);
 
 #endif

@@ -105,7 +105,7 @@ static struct err *copy(struct node *n, const struct bucket *from, struct str fr
         AUTO_ARENA struct arena a;
         arena_init(&a, 512, 0);
         struct flow_object src;
-        TRY(flow_open_stored(n, from, from_name, &a, &src));
+        TRY(flow_open(n, from, from_name, FLOW_OPEN(.stored = true), &a, &src));
         AUTO_BUF struct buf adapted = BUF_INIT;
         bool encrypted = flow_is_encrypted(&src.meta);
         struct err *e = encrypted ? adapt_encryption(n, from, from_name, to, &src, &adapted) : NULL;
@@ -167,6 +167,14 @@ struct err *flow_restore_version(struct node *n, const struct bucket *b, struct 
         return e;
 }
 
+static struct err *read_file(void *fd, uint64_t offset, void *p, size_t n)
+{
+        struct err *e = file_pread_full(*(const int *)fd, p, n, (int64_t)offset);
+        return err_code(e) == ERR_CORRUPT ? err_recode(e, ERR_PROMOTE_SOURCE, "the file was truncated while it was being read") : e;
+}
+
+static const struct flow_reader_ops file_ops = { .read = read_file };
+
 struct err *flow_promote_file(struct node *n, const struct bucket *b, struct str name, int dirfd, const char *path,
                               bool overwrite, bool *ret_stored, uint64_t *ret_bytes)
 {
@@ -179,7 +187,7 @@ struct err *flow_promote_file(struct node *n, const struct bucket *b, struct str
         struct flow_put_options o = { .size = st.st_size };
         if (!overwrite)
                 o.cond.kind = COND_ABSENT;
-        struct flow_source source = { .size = (uint64_t)st.st_size, .fd = fd };
+        struct flow_source source = { .size = (uint64_t)st.st_size, .reader = { &file_ops, &fd } };
         struct flow_written written = { .size = 0 };
         struct err *e = flow__write_anywhere(n, b, name, &o, &source, &written);
         bool kept = !overwrite && err_code(e) == ERR_PRECONDITION;

@@ -5,10 +5,6 @@
 #include "flow/crypt/data_key.h"
 #include "flow/crypt/plaintext.h"
 
-struct flow_plain {
-        struct flow_object stored;
-        struct decryptor *decryptor;
-};
 /* As flow_object_decrypt(), with a key that the caller has opened. After an error the object is as it was. */
 MUST_CHECK struct err *flow_object_decrypt_with(struct flow_object *o, const struct data_key *key);
 

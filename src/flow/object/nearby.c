@@ -3,10 +3,10 @@
 #include "flow/object/nearby.h"
 
 #include "flow/layout/local.h"
+#include "flow/object/peer_reader.h"
 #include "flow/own/ask.h"
 #include "flow/own/begin.h"
 #include "flow/own/owner.h"
-#include "flow/replica/sources.h"
 #include "store/space.h"
 
 #define VERIFY_AHEAD_MAX (UINT64_C(16) << 20)
@@ -26,7 +26,7 @@ static bool open_described(struct node *n, const struct bucket *b, struct str na
         struct flow_object o = { .meta = *current };
         if (current->layout == 0 && n->store == NULL)
                 return false;
-        AUTO_ERR struct err *e = current->layout != 0 ? flow_relay_open_slices(n, b, name, current, &o.relay)
+        AUTO_ERR struct err *e = current->layout != 0 ? flow__read_from(n, NULL, b, name, &o)
                                                       : store_open_object(n->store, &(struct obj_key){ b->bid, name }, &o.content);
         if (e == NULL && o.content != NULL)
                 e = flow__verify_if_full(n, o.content);
@@ -74,25 +74,6 @@ bool flow_open_nearby(struct node *n, const struct bucket *b, struct str name, s
         return e == NULL && open_described(n, b, name, &current, ret);
 }
 
-struct relaying {
-        struct node *node;
-        const struct bucket *bucket;
-        struct flow_relay **ret;
-};
-
-static struct err *relay_from(void *arg, const struct cluster_member *at, const struct parcel *there)
-{
-        const struct relaying *r = arg;
-        return flow_relay_open_stamp(r->node, at, r->bucket, there->name, &there->meta, r->ret);
-}
-
-struct err *flow__relay_from_any(struct node *n, const struct bucket *b, struct str name, const struct obj_meta *m,
-                                 struct flow_relay **ret)
-{
-        const struct parcel row = { .bid = b->bid, .name = name, .meta = *m };
-        return flow__try_sources(n, &row, relay_from, &(struct relaying){ n, b, ret });
-}
-
 struct err *flow__open_away(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct flow_object *ret)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
@@ -104,10 +85,10 @@ struct err *flow__open_away(struct node *n, const struct bucket *b, struct str n
         TRY(flow__peer_stat(n, owner, b, name, a, &o.meta));
         if (o.meta.layout == 0 && (flow__is_replicated(s, b) || s->earlier_count > 0) && open_described(n, b, name, &o.meta, ret))
                 return NULL;
-        struct err *e = flow_relay_open_stamp(n, owner, b, name, &o.meta, &o.relay);
+        struct err *e = flow__read_from(n, owner, b, name, &o);
         /* A new owner does not copy large data for a read, and any owner's copy may be damaged. */
         if (e != NULL && o.meta.layout == 0 && (flow__is_replicated(s, b) || s->earlier_count > 0)) {
-                AUTO_ERR struct err *nowhere = flow__relay_from_any(n, b, name, &o.meta, &o.relay);
+                AUTO_ERR struct err *nowhere = flow__read_from(n, NULL, b, name, &o);
                 if (nowhere == NULL) {
                         err_free(e);
                         e = NULL;

@@ -15,8 +15,5 @@ MUST_CHECK struct err *flow__open_away(struct node *n, const struct bucket *b, s
 /* A full node may be unable to repair a file in the middle of a response. So it verifies up to 16 MiB now, while
  * the read can still go to another copy. */
 MUST_CHECK struct err *flow__verify_if_full(struct node *n, struct content *c);
-/* Opens the data of the version m at any other target that has it. UNAVAILABLE. */
-MUST_CHECK struct err *flow__relay_from_any(struct node *n, const struct bucket *b, struct str name, const struct obj_meta *m,
-                                            struct flow_relay **ret);
 
 #endif

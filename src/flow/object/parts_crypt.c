@@ -1,8 +1,6 @@
 /* flow/object/parts_crypt.c: see parts_crypt.h. */
 #include "flow/object/parts_crypt.h"
 
-#include "flow/crypt/plaintext.h"
-
 static struct err *to_put(void *put, const void *p, size_t n)
 {
         return store_put_write(put, p, n);
@@ -44,18 +42,28 @@ static struct err *read_plain(void *decryptor, uint64_t offset, void *p, size_t 
         return flow_decryptor_read(decryptor, offset, p, n);
 }
 
+struct err *flow__source_decrypt(const struct data_key *key, struct ciphertext from, struct flow_source *source,
+                                 struct parts_plaintext *ret)
+{
+        static const struct flow_reader_ops ops = { .read = read_plain };
+        ret->stored = *source;
+        ret->by = key->by;
+        from.read = read_stored;
+        from.arg = &ret->stored;
+        from.parts = buf_str(&ret->sizes);
+        TRY(flow_decryptor_new(key->bytes, &from, &ret->decryptor));
+        *source = (struct flow_source){ .size = from.size, .reader = { &ops, ret->decryptor } };
+        return NULL;
+}
+
 struct err *flow__parts_decrypt(struct node *n, struct str custom, const struct upload_part *parts, unsigned count,
                                 struct flow_source *source, struct parts_plaintext *ret)
 {
         AUTO_KEY struct data_key key = { .parts = false };
-        struct ciphertext from = { .read = read_stored, .arg = &ret->stored };
-        ret->stored = *source;
+        struct ciphertext from = { .size = 0 };
         TRY(flow_key_open(n, custom, NULL, &key));
         TRY(flow__parts_text(parts, count, &ret->sizes, &from.size));
-        from.parts = buf_str(&ret->sizes);
-        TRY(flow_decryptor_new(key.bytes, &from, &ret->decryptor));
-        *source = (struct flow_source){ .size = from.size, .read = read_plain, .arg = ret->decryptor };
-        return NULL;
+        return flow__source_decrypt(&key, from, source, ret);
 }
 
 void flow__parts_plaintext_close(struct parts_plaintext *p)

@@ -3,6 +3,7 @@
 #define ORLOP_FLOW_OBJECT_PARTS_CRYPT_H
 
 #include "flow/crypt/data_key.h"
+#include "flow/crypt/plaintext.h"
 #include "flow/own/source.h"
 
 /* Gives a new part its sealer, if there is a key. */
@@ -15,12 +16,16 @@ MUST_CHECK struct err *flow__parts_text(const struct upload_part *parts, unsigne
 /* All zero is closed. It must stay in place while it is open. */
 struct parts_plaintext {
         struct flow_source stored;
+        struct encryption by;
         struct buf sizes;
         struct decryptor *decryptor;
 };
 /* Makes a source of the stored parts read their plaintext. `custom` has the key. *ret is closed in any case. */
 MUST_CHECK struct err *flow__parts_decrypt(struct node *n, struct str custom, const struct upload_part *parts, unsigned count,
                                            struct flow_source *source, struct parts_plaintext *ret);
+/* The same with an open key, after ret->sizes has been filled. Of `from`, only the size and the offsets count. */
+MUST_CHECK struct err *flow__source_decrypt(const struct data_key *key, struct ciphertext from, struct flow_source *source,
+                                            struct parts_plaintext *ret);
 /* Closes it. */
 void flow__parts_plaintext_close(struct parts_plaintext *p);
 #define AUTO_PLAINTEXT __attribute__((cleanup(flow__parts_plaintext_close)))

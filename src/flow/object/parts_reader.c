@@ -13,7 +13,7 @@ static struct err *open_part(struct parts_reader *r)
         const struct flow_part_row *row = &r->parts.rows[r->at];
         char memory[UPLOAD_PART_KEY_SIZE + 1];
         arena_reset(&r->arena);
-        struct err *e = flow_open_stored(r->upload->node, r->upload->uploads, flow__part_name(r->parts.prefix, row->number, memory),
+        struct err *e = flow_open(r->upload->node, r->upload->uploads, flow__part_name(r->parts.prefix, row->number, memory), FLOW_OPEN(.stored = true),
                                          &r->arena, &r->object);
         if (err_code(e) != ERR_NOT_FOUND)
                 TRY(e);
@@ -57,7 +57,8 @@ static struct err *read_parts(void *arg, uint64_t offset, void *p, size_t n)
 struct flow_source flow__parts_source(const struct upload_record *u, const struct flow_part_row *rows, unsigned n,
                                       struct parts_reader *ret)
 {
-        struct flow_source source = { .read = read_parts, .arg = ret };
+        static const struct flow_reader_ops ops = { .read = read_parts };
+        struct flow_source source = { .reader = { &ops, ret } };
         *ret = (struct parts_reader){ .upload = u, .parts = { u->uploads->bid, str_of(u->parts), rows, n } };
         arena_init(&ret->arena, 1024, 0);
         for (unsigned i = 0; i < n; i++)

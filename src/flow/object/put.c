@@ -8,18 +8,13 @@
 #include <stdio.h>
 
 #include "flow/changes/record.h"
-#include "flow/coded/coded.h"
 #include "flow/crypt/data_key.h"
 #include "flow/crypt/plaintext.h"
+#include "flow/object/commit.h"
 #include "flow/object/direct.h"
-#include "flow/object/retention.h"
-#include "flow/object/way.h"
 #include "flow/object/write.h"
 #include "flow/own/begin.h"
 #include "flow/own/limits.h"
-#include "meta/features.h"
-#include "meta/hub.h"
-#include "os/clock.h"
 
 struct flow_put {
         struct node *node;
@@ -31,8 +26,6 @@ struct flow_put {
         char *custom;
         const struct obj_meta *dated; /* null: the write is a new version */
         struct put *put;
-        const struct flow_way *way;
-        struct coded_write *slices; /* null: the bucket is not erasure-coded */
         struct cksum_ctx *stored, *verify; /* verify null: not asked for, or the same as stored */
         /* If this write encrypts: */
         struct s3_sealer *sealer;
@@ -46,19 +39,8 @@ static enum cksum_type same_algorithm(enum cksum_type t)
         return t == CKSUM_XXHASH ? CKSUM_XXHASH2 : t;
 }
 
-void flow_put_attrs(const struct bucket *b, struct put_attrs *ret)
-{
-        *ret = (struct put_attrs){
-                .cksum_type = b->props.checksum.type,
-                .versioned = b->props.versioning.enabled && !bck_is_remote(&b->bck), /* else the cloud numbers them */
-                .fast = b->props.fast && !(b->props.features & FEATURE_FSYNC_PUT),
-                .keep = bucket_versions(&b->props),
-        };
-}
-
 static void put_free(struct flow_put *p)
 {
-        flow__coded_write_end(p->slices);
         cksum_free(p->stored);
         cksum_free(p->verify);
         cksum_free(p->plain);
@@ -83,26 +65,6 @@ void flow__put_date(struct flow_put *p, const struct obj_meta *as)
         p->dated = as;
 }
 
-void flow__date_attrs(struct str key, const struct obj_meta *as, struct put_attrs *attrs)
-{
-        attrs->born = as->born;
-        attrs->has_id = as->has_id;
-        attrs->mtime_ns = as->mtime_ns;
-        attrs->version = as->version;
-        if (object_is_older(key)) /* it replaces nothing */
-                attrs->keep = VERSIONS_OFF;
-        else if (attrs->keep != VERSIONS_OFF)
-                attrs->keep = as->has_id ? VERSIONS_ON : VERSIONS_SUSPENDED;
-}
-
-/* Whether quotas have a say. Nobody writes to a hub's bucket, so there they limit the files that are cached. */
-static bool is_counted(const struct flow_put *p)
-{
-        if (bck_is_hub(&p->bucket->bck))
-                return str_starts((struct str){ p->name, p->name_len }, STR(HUB_FILES));
-        return !p->o.fetched && !p->o.moves;
-}
-
 static struct err *put_prepare(struct flow_put *p, const struct flow_put_options *o)
 {
         if (o->has_custom)
@@ -121,17 +83,12 @@ static struct err *put_prepare(struct flow_put *p, const struct flow_put_options
         return NULL;
 }
 
-static struct err *begin_slices(struct flow_put *p)
+static struct err *write_stored(void *put, const void *data, size_t len)
 {
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(p->node->cluster);
-        struct str name = { p->name, p->name_len };
-        struct coded_place place;
-        uint64_t size = p->o.size >= 0 ? (uint64_t)p->o.size : UINT64_MAX;
-        TRY(flow__coded_place(s, p->bucket, snapshot_digest(p->bucket, name), size, &place));
-        return flow__coded_write_begin(p->node, p->bucket, name, &place, UINT64_MAX, size, 0, NULL, &p->slices);
+        struct flow_put *p = put;
+        cksum_update(p->stored, data, len);
+        return flow__object_err(store_put_write(p->put, data, len), p->bucket, (struct str){ p->name, p->name_len });
 }
-
-static struct err *write_stored(void *put, const void *data, size_t len);
 
 /* The key for this write: the caller's, a new one by the bucket's default, or none. */
 static struct err *choose_key(struct node *n, const struct bucket *b, const struct flow_put_options *o, struct data_key *ret)
@@ -174,17 +131,14 @@ struct err *flow_put_begin(struct node *n, const struct bucket *b, struct str na
         p->o = *o;
         if (flow_key_exists(&data_key) && o->size >= 0)
                 p->o.size = (int64_t)s3_sealed_size((uint64_t)o->size);
-        p->way = o->fetched ? &flow__way_copy : flow__way_of(b);
         ASSERT(str_copy(p->name, sizeof(p->name), name));
         p->name_len = name.n;
         struct obj_key key = { b->bid, { p->name, p->name_len } };
         struct err *e = put_prepare(p, o);
-        if (e == NULL && o->size > 0 && is_counted(p)) /* else a client sends much for nothing */
+        if (e == NULL && o->size > 0 && flow__is_counted(b, name, o)) /* else a client sends much for nothing */
                 e = flow__room_check(n, b, name, (uint64_t)p->o.size);
         if (e == NULL)
                 e = flow__object_err(store_put_begin(n->store, &key, p->o.size, &p->put), b, name);
-        if (e == NULL && flow__is_coded(b) && !bck_is_remote(&b->bck)) /* a copy gets them when it lies here */
-                e = begin_slices(p);
         if (e == NULL && flow_key_exists(&data_key))
                 e = begin_encryption(p, &data_key);
         if (e != NULL) {
@@ -194,31 +148,6 @@ struct err *flow_put_begin(struct node *n, const struct bucket *b, struct str na
         }
         *ret = p;
         return NULL;
-}
-
-/* Erasure coding was switched off or converted while the bytes came in: they are enough, and what slices met does not matter. Takes e. If it is on again
- * already, the plain way makes others. */
-static struct err *without_slices(struct flow_put *p, struct err *e)
-{
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(p->node->cluster);
-        const struct bucket *now = flow__bucket_now(s, p->bucket);
-        if (p->slices == NULL || (flow__is_coded(now) && now->coding.id == p->bucket->coding.id))
-                return e;
-        err_free(e);
-        flow__coded_write_end(p->slices);
-        p->slices = NULL;
-        p->way = &flow__way_plain;
-        return NULL;
-}
-
-static struct err *write_stored(void *put, const void *data, size_t len)
-{
-        struct flow_put *p = put;
-        cksum_update(p->stored, data, len);
-        struct err *e = store_put_write(p->put, data, len);
-        if (e == NULL && p->slices != NULL)
-                e = without_slices(p, flow__coded_write_add(p->slices, data, len));
-        return flow__object_err(e, p->bucket, (struct str){ p->name, p->name_len });
 }
 
 struct err *flow_put_write(struct flow_put *p, const void *data, size_t len)
@@ -277,115 +206,27 @@ static struct err *end_encryption(struct flow_put *p)
         return flow_put_set_custom(p, buf_str(&all));
 }
 
-/* A bucket that was removed and is kept takes nothing more. */
-static struct err *check_bucket(struct flow_put *p)
-{
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(p->node->cluster);
-        char text[192];
-        if (!bck_is_removed(&flow__bucket_now(s, p->bucket)->bck) || bck_is_removed(&p->bucket->bck))
-                return NULL;
-        return err_new(ERR_BUCKET_NOT_FOUND, "bucket \"%s\" does not exist",
-                       bck_text(&p->bucket->bck, text));
-}
-
-static void give_up(struct flow_commit *c)
-{
-        store_put_abort(c->put);
-        flow__coded_write_end(c->slices);
-}
-
-/* Ends p->put whatever the outcome. */
-static struct err *put_owned(struct flow_put *p, const struct put_attrs *attrs, struct put_result *ret)
-{
-        TRY(without_slices(p, NULL));
-        struct flow_commit c = {
-                .put = p->put, .slices = p->slices, .attrs = attrs, .custom = BUF_INIT
-        };
-        p->put = NULL;
-        p->slices = NULL;
-        struct str name = { p->name, p->name_len };
-        struct flow_room room = { .of = { 0 } };
-        struct err *e = is_counted(p) ? flow__room_take(p->node, p->bucket, name, store_put_size(c.put), &room) : NULL;
-        if (e != NULL)
-                give_up(&c);
-        else
-                e = p->way->commit(p->node, p->bucket, name, &c);
-        flow_room_give(p->node, &room);
-        if (e == NULL)
-                e = buf_err(&c.custom);
-        if (e == NULL && c.others)
-                e = flow_put_set_custom(p, buf_str(&c.custom));
-        buf_fini(&c.custom);
-        *ret = c.result;
-        return e;
-}
-
 struct err *flow_put_commit(struct flow_put *p, struct arena *a, struct obj_meta *ret_meta, bool *ret_noop)
 {
-        AUTO_BUF struct buf locked = BUF_INIT;
-        struct put_attrs attrs;
-        struct put_result result;
+        struct str name = { p->name, p->name_len };
         char hex[CKSUM_HEX_MAX];
         struct err *e = p->sealer != NULL ? end_encryption(p) : NULL;
-        uint64_t size = store_put_size(p->put);
         cksum_final(p->stored, hex);
         if (e == NULL && p->sealer == NULL)
                 e = put_verify(p, hex);
-        if (e == NULL)
-                e = check_bucket(p);
         if (e != NULL) {
                 flow_put_abort(p);
                 return e;
         }
-        /* Versioning or a default retention may have been enabled while the body was arriving. */
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(p->node->cluster);
-        const struct bucket_props *now = &flow__bucket_now(s, p->bucket)->props;
-        flow_put_attrs(p->bucket, &attrs);
-        attrs.keep = bucket_versions(now);
-        attrs.fast |= p->o.fetched; /* what a power cut takes comes again */
-        attrs.cksum = str_of(hex);
-        attrs.rewrites = p->o.rewrites;
-        if (p->dated != NULL)
-                flow__date_attrs((struct str){ p->name, p->name_len }, p->dated, &attrs);
-        bool is_new = !p->o.rewrites && p->dated == NULL;
-        attrs.custom = is_new && lock_default_pairs(now, p->o.custom, clock_wall_ns(), &locked) ? buf_str(&locked) : p->o.custom;
-        attrs.custom_mode = p->o.custom_replace ? CUSTOM_REPLACE : CUSTOM_MERGE;
-        attrs.cond = p->o.cond;
-        struct flow_change change = { .n = 0 };
-        e = buf_err(&locked);
-        if (e == NULL && !p->o.fetched)
-                e = flow__change_begin(p->node, p->bucket, object_name_of((struct str){ p->name, p->name_len }), CHANGE_WRITE, 0, &change);
-        if (e != NULL) {
-                flow_put_abort(p);
-                return e;
+        struct flow_version v = { .data = flow__put_source(p->put), .put = p->put, .options = &p->o, .dated = p->dated,
+                                  .cksum_type = p->bucket->props.checksum.type, .cksum = hex };
+        e = flow__commit(p->node, p->bucket, name, &v, a);
+        if (e == NULL) {
+                *ret_meta = p->sealer != NULL ? flow_plain_meta(&v.meta) : v.meta;
+                *ret_noop = v.same;
+        } else if (e->code != ERR_BUCKET_NOT_FOUND) { /* clients parse that text */
+                e = flow__object_err(e, p->bucket, name);
         }
-        /* In the AIStore API, equal data keeps its version only if the client sent a checksum and did not ask to skip
-         * the comparison. */
-        attrs.same_keeps_version = p->o.verify && !p->o.skip_vc &&
-                             !(p->bucket->props.features & FEATURE_SKIP_VC) && attrs.cksum_type != CKSUM_NONE && p->o.custom.n == 0;
-        e = put_owned(p, &attrs, &result);
-        if (e != NULL) {
-                e = flow__object_err(flow__change_end(&change, e, NULL), p->bucket, (struct str){ p->name, p->name_len });
-                put_free(p);
-                return e;
-        }
-        *ret_meta = (struct obj_meta){
-                .stamp = result.stamp,
-                .version = result.version,
-                .has_id = p->dated != NULL ? attrs.has_id : attrs.keep == VERSIONS_ON,
-                .born = p->dated != NULL ? attrs.born : result.stamp.hlc,
-                .size = size,
-                .mtime_ns = result.mtime_ns,
-                .atime_ns = result.atime_ns,
-                .cksum_type = attrs.cksum_type,
-                .cksum = str_arena(a, str_of(hex)),
-                .custom = p->o.custom.n ? str_arena(a, p->o.custom) : STR_NONE,
-                .copies = 1,
-        };
-        if (p->sealer != NULL)
-                *ret_meta = flow_plain_meta(ret_meta);
-        *ret_noop = result.same;
-        e = flow__change_end(&change, NULL, ret_meta);
         put_free(p);
         return e;
 }

@@ -4,78 +4,16 @@
  * exist`. */
 #include "flow/object/arrival.h"
 #include "flow/object/cold_range.h"
-#include "flow/object/decrypt.h"
 #include "flow/object/nearby.h"
+#include "flow/object/peer_reader.h"
 #include "flow/object/pieces.h"
 #include "flow/own/alias.h"
 #include "flow/own/ask.h"
-#include "flow/own/txn.h"
+#include "flow/replica/txn.h"
 #include "flow/replica/holders.h"
 #include "meta/features.h"
 #include "meta/validation.h"
 #include "os/clock.h"
-#include "os/file.h"
-#include "os/random.h"
-
-#define VERIFY_EACH 4u /* reads; verifying a range reads up to 1 MiB around it, which a single pass would not gain back */
-
-static struct err *read_verified(struct content *c, uint64_t offset, char *p, size_t n)
-{
-        AUTO_ARENA struct arena a;
-        const struct content_part *parts;
-        unsigned count;
-        arena_init(&a, 256, 0);
-        TRY(content_parts(c, offset, n, &a, &parts, &count));
-        for (unsigned i = 0; i < count; p += parts[i++].length)
-                TRY(file_pread_full(parts[i].fd, p, (size_t)parts[i].length, parts[i].offset));
-        return NULL;
-}
-
-/* Segments straddle the store's checksum blocks, so content_read() reads and checks up to twice as much. A local file that
- * is read often is therefore verified once, as for sendfile, and then read directly. */
-static struct err *read_stored(void *object, uint64_t offset, void *p, size_t n)
-{
-        const struct flow_object *o = object;
-        struct content *c = o->content;
-        if (c == NULL || content_mem(c).p != NULL)
-                return flow_object_read(o, offset, p, n);
-        if (!content_range_ready(c, offset, n) && random_u64() % VERIFY_EACH == 0)
-                TRY(content_verify(c, offset, n));
-        AUTO_ERR struct err *e = content_range_ready(c, offset, n) ? read_verified(c, offset, p, n) : err_static(ERR_CORRUPT);
-        return e != NULL ? content_read(c, offset, p, n) : NULL;
-}
-
-struct err *flow_object_decrypt_with(struct flow_object *o, const struct data_key *key)
-{
-        if (!flow_key_exists(key))
-                return NULL;
-        struct flow_plain *p = malloc(sizeof(*p));
-        if (p == NULL)
-                return err_static(ERR_NO_MEMORY);
-        struct obj_meta meta = flow_plain_meta(&o->meta);
-        struct ciphertext from = { .read = read_stored, .arg = &p->stored, .size = meta.size,
-                                   .parts = key->parts ? store_custom_get(meta.custom, STR(CUSTOM_PARTS)) : STR_NONE };
-        struct err *e = flow_decryptor_new(key->bytes, &from, &p->decryptor);
-        if (e != NULL) {
-                free(p);
-                return e;
-        }
-        if (o->content != NULL) /* readers cannot reach it any more */
-                content_touch(o->content);
-        p->stored = *o;
-        *o = (struct flow_object){ .plain = p, .meta = meta };
-        return NULL;
-}
-
-struct err *flow_object_decrypt(struct node *n, const struct bucket *b, struct str name, struct flow_object *o)
-{
-        if (LIKELY(!flow_is_encrypted(&o->meta)))
-                return NULL;
-        AUTO_KEY struct data_key key;
-        char text[192];
-        TRY_WRAP(flow_key_open(n, o->meta.custom, NULL, &key), "%s/" STR_FMT, bck_text(&b->bck, text), STR_ARG(object_name_of(name)));
-        return flow_object_decrypt_with(o, &key);
-}
 
 #define FETCHES_MAX 5u /* of one read: each time somebody else has dropped it again */
 
@@ -84,16 +22,6 @@ static bool may_bring(const struct bucket *b, unsigned *times, const struct err 
 {
         return err_code(e) == ERR_NOT_FOUND && bck_is_remote(&b->bck) && ++*times <= FETCHES_MAX &&
                !(b->props.features & FEATURE_DISABLE_COLD_GET);
-}
-
-/* Brings it, and takes e. True: to be read again. */
-static bool brought(struct node *n, const struct bucket *b, struct str name, unsigned *times, struct err **e)
-{
-        if (!may_bring(b, times, *e))
-                return false;
-        err_free(*e);
-        *e = flow_fetch(n, b, name, NULL);
-        return *e == NULL;
 }
 
 /* Whether a read must compare a cached copy with the cloud's object first. A copy that this read has just fetched is current. */
@@ -136,7 +64,7 @@ static struct err *open_slices(struct node *n, const struct bucket *b, struct st
         o->content = NULL;
         if (o->meta.cksum.p == NULL || o->meta.custom.p == NULL)
                 return err_static(ERR_NO_MEMORY);
-        return flow_relay_open_slices(n, b, name, &o->meta, &o->relay);
+        return flow__read_from(n, NULL, b, name, o);
 }
 
 /* Takes `local`, the failure to open the data here. Data that is deferred or damaged is read from another target. */
@@ -144,7 +72,6 @@ static struct err *fail_over(struct node *n, const struct flow_ownership *own, c
                              struct arena *a, struct err *local, struct flow_object *ret)
 {
         struct obj_key key = { b->bid, name };
-        struct flow_relay *relay;
         struct obj_meta m, after;
         bool damaged = local->code == ERR_CORRUPT || local->code == ERR_IO;
         if ((!damaged && local->code != ERR_CONFLICT) || !flow__is_replicated(own->snap, flow__bucket_now(own->snap, b)))
@@ -152,10 +79,11 @@ static struct err *fail_over(struct node *n, const struct flow_ownership *own, c
         struct err *e = flow__confirm_read(n, own, b, name, &m, store_head(n->store, &key, a, &m));
         if (e != NULL || (!damaged && !m.deferred))
                 return err_first(e, local);
-        e = flow__relay_from_any(n, b, name, &m, &relay);
+        struct flow_object o = { .meta = m };
+        e = flow__read_from(n, NULL, b, name, &o);
         if (e == NULL) {
                 err_free(local);
-                *ret = (struct flow_object){ .relay = relay, .meta = m };
+                *ret = o;
                 return NULL;
         }
         if (damaged)
@@ -170,7 +98,7 @@ static struct err *open_read(struct node *n, const struct flow_ownership *own, c
 {
         struct flow_object o = { .content = NULL };
         if (source != NULL) {
-                struct err *e = flow__confirm_relayed(n, own, b, name, flow_relay_open(n, source, b, name, a, &o.meta, &o.relay));
+                struct err *e = flow__confirm_relayed(n, own, b, name, flow__open_at(n, source, b, name, a, &o));
                 if (e != NULL) {
                         flow_object_close(&o);
                         return e;
@@ -204,112 +132,45 @@ static struct err *open_stored(struct node *n, const struct bucket *b, struct st
         }
 }
 
-struct err *flow__open_cached(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct flow_object *ret)
+/* Opens an object that is not cached. If *ret has no reader afterwards, the object is cached now. */
+static struct err *open_cold(struct node *n, const struct bucket *b, struct str name, const struct flow_fetch_options *how,
+                             struct arena *a, struct flow_object *ret)
 {
-        return open_stored(n, b, name, false, a, ret);
-}
-
-static struct err *open_whole(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct flow_object *ret)
-{
-        struct err *e;
-        unsigned times = 0;
-        do
-                e = open_stored(n, b, name, validates(b, times), a, ret);
-        while (brought(n, b, name, &times, &e));
-        return e;
-}
-
-struct err *flow_open_stored(struct node *n, const struct bucket *b, struct str name, struct arena *a,
-                             struct flow_object *ret)
-{
-        return bck_is_hub(&b->bck) ? flow__aliases(n)->open(n, b, name, NULL, a, ret) : open_whole(n, b, name, a, ret);
-}
-
-static struct err *open_uncached(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct flow_object *ret)
-{
-        struct flow_cold_range *range;
         struct obj_meta m;
+        *ret = (struct flow_object){ .content = NULL };
+        if (how == NULL)
+                return flow_fetch(n, b, name, NULL);
+        if (!how->partial || (!flow_keeps_pieces(b) && strcmp(b->props.extra.cold_range, "none") != 0))
+                return flow__object_err(flow__arrival_open(n, b, name, how, ret), b, name);
         TRY(flow_cloud_head(n, b, name, a, &m));
-        TRY(flow__cold_range_new(n, b, name, &m, &range));
-        *ret = (struct flow_object){ .range = range, .meta = *flow__cold_range_meta(range) };
-        return NULL;
+        return flow__cold_range_open(n, b, name, &m, ret);
 }
 
-/* A short range is read at once, often from the segment that the decryptor has retained. */
-static struct err *select_ciphertext(struct flow_plain *p, uint64_t offset, uint64_t length)
+static struct err *open_owned(struct node *n, const struct bucket *b, struct str name, const struct flow_open_options *o,
+                              struct arena *a, struct flow_object *ret)
 {
-        if (length <= S3_SEAL_SEGMENT)
-                return NULL;
-        TRY(flow_decryptor_select(p->decryptor, offset, length, &offset, &length));
-        if (offset > p->stored.meta.size || length > p->stored.meta.size - offset)
-                return err_new(ERR_CORRUPT, "the encrypted object is shorter than its parts");
-        return flow_relay_select(p->stored.relay, offset, length);
-}
-
-struct err *flow_object_select(struct flow_object *o, uint64_t offset, uint64_t length)
-{
-        struct flow_cold_range *range = NULL;
-        if (length == 0)
-                return NULL;
-        if (o->plain != NULL && o->plain->stored.relay != NULL)
-                return select_ciphertext(o->plain, offset, length);
-        if (o->relay != NULL)
-                return flow_relay_select(o->relay, offset, length);
-        if (o->range != NULL)
-                return flow__cold_range_start(o->range, offset, length);
-        if (o->arrival != NULL)
-                TRY(flow__arrival_bypass(o->arrival, offset, &range));
-        if (range == NULL)
-                return NULL;
-        AUTO_ERR struct err *refused = flow__cold_range_start(range, offset, length);
-        if (refused != NULL) { /* the flight still brings these bytes */
-                flow__cold_range_free(range);
-                return NULL;
+        if (o->latest) {
+                TRY(flow_refresh(n, b, name));
+                TRY(flow_fetch(n, b, name, NULL));
         }
-        flow__arrival_close(o->arrival);
-        *o = (struct flow_object){ .range = range, .meta = *flow__cold_range_meta(range) };
-        return NULL;
-}
-
-static struct err *open_arriving(struct node *n, const struct bucket *b, struct str name, const struct flow_fetch_options *how,
-                                 struct arena *a, struct flow_object *ret)
-{
-        unsigned times = 0;
-        for (;;) {
-                struct flow_arrival *coming;
-                struct err *e = open_stored(n, b, name, validates(b, times), a, ret);
-                if (!may_bring(b, &times, e))
+        if (bck_is_hub(&b->bck) && !o->unaliased)
+                return flow__aliases(n)->open(n, b, name, o->arriving, a, ret);
+        for (unsigned times = 0;;) {
+                struct err *e = open_stored(n, b, name, !o->cached && validates(b, times), a, ret);
+                if (o->cached || !may_bring(b, &times, e))
                         return e;
                 err_free(e);
-                if (how != NULL && how->partial && (flow_keeps_pieces(b) || strcmp(b->props.extra.cold_range, "none") == 0))
-                        return open_uncached(n, b, name, a, ret);
-                TRY(flow__object_err(flow__arrival_follow(n, b, name, how, &coming), b, name));
-                if (coming == NULL)
-                        continue;
-                *ret = (struct flow_object){ .arrival = coming, .meta = *flow__arrival_meta(coming) };
-                return NULL;
+                TRY(open_cold(n, b, name, o->arriving, a, ret));
+                if (ret->reader.ops != NULL)
+                        return NULL;
         }
 }
 
-struct err *flow_open_arriving(struct node *n, const struct bucket *b, struct str name, const struct flow_fetch_options *how,
-                               struct arena *a, struct flow_object *ret)
-{
-        if (bck_is_hub(&b->bck))
-                return flow__aliases(n)->open(n, b, name, how != NULL ? how : &(struct flow_fetch_options){ .workers = 0 }, a, ret);
-        return open_arriving(n, b, name, how, a, ret);
-}
-
-struct err *flow__open_unaliased(struct node *n, const struct bucket *b, struct str name, const struct flow_fetch_options *how,
+static struct err *open_anywhere(struct node *n, const struct bucket *b, struct str name, const struct flow_open_options *o,
                                  struct arena *a, struct flow_object *ret)
 {
-        return how != NULL ? open_arriving(n, b, name, how, a, ret) : open_whole(n, b, name, a, ret);
-}
-
-struct err *flow_open_stored_anywhere(struct node *n, const struct bucket *b, struct str name,
-                                      struct arena *a, struct flow_object *ret)
-{
         for (int64_t deadline = 0;;) {
-                struct err *e = flow_open_stored(n, b, name, a, ret);
+                struct err *e = open_owned(n, b, name, o, a, ret);
                 if (err_code(e) != ERR_NOT_OWNER)
                         return e;
                 err_free(e);
@@ -319,71 +180,17 @@ struct err *flow_open_stored_anywhere(struct node *n, const struct bucket *b, st
         }
 }
 
-/* Takes e, the result of opening o. */
-static struct err *decrypted(struct err *e, struct node *n, const struct bucket *b, struct str name, struct flow_object *o)
+struct err *flow_open(struct node *n, const struct bucket *b, struct str name, const struct flow_open_options *o,
+                      struct arena *a, struct flow_object *ret)
 {
-        TRY(e);
-        e = flow_object_decrypt(n, b, name, o);
+        static const struct flow_open_options defaults;
+        if (o == NULL)
+                o = &defaults;
+        TRY((o->anywhere ? open_anywhere : open_owned)(n, b, name, o, a, ret));
+        struct err *e = o->stored ? NULL : flow_object_decrypt(n, b, name, ret);
         if (e != NULL)
-                flow_object_close(o);
+                flow_object_close(ret);
         return e;
-}
-
-struct err *flow_open_read(struct node *n, const struct bucket *b, struct str name, struct arena *a,
-                           struct flow_object *ret)
-{
-        return decrypted(flow_open_stored(n, b, name, a, ret), n, b, name, ret);
-}
-
-struct err *flow_open_anywhere(struct node *n, const struct bucket *b, struct str name,
-                               struct arena *a, struct flow_object *ret)
-{
-        return decrypted(flow_open_stored_anywhere(n, b, name, a, ret), n, b, name, ret);
-}
-
-int flow_object_file(const struct flow_object *o, uint64_t offset, uint64_t *ret_n)
-{
-        return o->arrival != NULL ? flow__arrival_file(o->arrival, offset, ret_n) : -1;
-}
-
-struct err *flow_object_next(const struct flow_object *o, uint64_t offset, void *p, size_t n, size_t *ret_n)
-{
-        if (o->arrival != NULL)
-                return flow__arrival_read(o->arrival, offset, p, n, ret_n);
-        if (o->range != NULL)
-                return flow__cold_range_read(o->range, offset, p, n, ret_n);
-        *ret_n = n;
-        if (o->plain != NULL)
-                return flow_decryptor_read(o->plain->decryptor, offset, p, n);
-        return o->content != NULL ? content_read(o->content, offset, p, n) : flow_relay_read(o->relay, offset, p, n);
-}
-
-struct err *flow_object_read(const struct flow_object *o, uint64_t offset, void *p, size_t n)
-{
-        size_t got;
-        do {
-                TRY(flow_object_next(o, offset, p, n, &got));
-                offset += got;
-                p = (char *)p + got;
-                n -= got;
-        } while (n > 0);
-        return NULL;
-}
-
-void flow_object_close(struct flow_object *o)
-{
-        if (o->plain != NULL) {
-                struct flow_plain *p = o->plain;
-                *o = p->stored;
-                flow_decryptor_free(p->decryptor);
-                free(p);
-        }
-        if (o->content != NULL)
-                content_unref(o->content);
-        flow_relay_close(o->relay);
-        flow__arrival_close(o->arrival);
-        flow__cold_range_free(o->range);
-        *o = (struct flow_object){ .content = NULL };
 }
 
 struct err *flow_head_present(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct obj_meta *ret)

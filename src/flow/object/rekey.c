@@ -58,7 +58,7 @@ struct err *flow_rekey(struct node *n, const struct bucket *b, struct str key, c
         if (flow_is_encrypted(&m)) {
                 TRY(rewrap(n, b, key, to, &m));
         } else {
-                TRY(flow_open_stored(n, b, key, &a, &o));
+                TRY(flow_open(n, b, key, FLOW_OPEN(.stored = true), &a, &o));
                 struct err *e = stamp_cmp(o.meta.stamp, m.stamp) == 0 ? encrypt(n, b, key, to, &o) : err_static(ERR_PRECONDITION);
                 flow_object_close(&o);
                 TRY(e);

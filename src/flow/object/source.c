@@ -7,54 +7,6 @@
 #include "flow/own/begin.h"
 #include "os/clock.h"
 
-#define STEP (512u * 1024u) /* bytes per read */
-
-static struct err *read_object(void *object, uint64_t offset, void *p, size_t n)
-{
-        return flow_object_read(object, offset, p, n);
-}
-
-struct flow_source flow__source_of(struct flow_object *o)
-{
-        if (o->content != NULL)
-                return (struct flow_source){ .size = o->meta.size, .content = o->content };
-        return (struct flow_source){ .size = o->meta.size, .read = read_object, .arg = o };
-}
-
-struct err *flow__source_each(const struct flow_source *s, sink_fn *sink, void *arg)
-{
-        struct str mem = s->content != NULL ? content_mem(s->content) : s->mem;
-        if (mem.p != NULL)
-                return sink(arg, mem.p, s->size);
-        size_t step = (size_t)MIN(s->size, (uint64_t)STEP);
-        AUTO_FREE char *p = malloc(step + 1);
-        if (p == NULL)
-                return err_static(ERR_NO_MEMORY);
-        for (uint64_t at = 0; at < s->size;) {
-                size_t n = (size_t)MIN((uint64_t)step, s->size - at);
-                TRY(flow__source_read(s, at, p, n));
-                TRY(sink(arg, p, n));
-                at += n;
-        }
-        return NULL;
-}
-
-static struct err *to_cksum(void *sum, const void *p, size_t n)
-{
-        cksum_update(sum, p, n);
-        return NULL;
-}
-
-struct err *flow__source_cksum(const struct flow_source *s, enum cksum_type type, char ret[static CKSUM_HEX_MAX])
-{
-        struct cksum_ctx *sum = cksum_new(type);
-        struct err *e = sum != NULL ? flow__source_each(s, to_cksum, sum) : err_static(ERR_NO_MEMORY);
-        if (e == NULL)
-                cksum_final(sum, ret);
-        cksum_free(sum);
-        return e;
-}
-
 static struct err *to_put(void *put, const void *p, size_t n)
 {
         return flow_put_write(put, p, n);

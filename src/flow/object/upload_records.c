@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "flow/object/upload_sweep.h"
-#include "flow/own/txn.h"
+#include "flow/replica/txn.h"
 #include "flow/replica/holders.h"
 #include "flow/replica/local.h"
 #include "os/clock.h"
@@ -148,16 +148,7 @@ static struct err *locate(struct node *n, const struct bucket *b, struct str nam
 /* Ends the put whatever the outcome. */
 static struct err *commit(struct node *n, const struct bucket *uploads, struct str name, struct put *put, struct put_attrs attrs)
 {
-        struct flow_source data = { .size = store_put_size(put), .put = put };
-        struct put_result unused;
-        struct flow_txn txn;
-        struct err *e = flow__txn_begin(n, uploads, name, attrs.cond.kind == COND_NONE ? FLOW_REPLACES : FLOW_CHANGES, &data, &txn);
-        if (e != NULL) {
-                store_put_abort(put);
-                return e;
-        }
-        attrs.layout = flow__txn_layout(&txn);
-        return flow__txn_end(&txn, store_put_commit(put, &attrs, &unused));
+        return flow__txn_commit(n, uploads, name, &(struct flow_write){ .put = put, .data = flow__put_source(put), .attrs = attrs });
 }
 
 static void add_pair(struct buf *b, const char *name, struct str value)

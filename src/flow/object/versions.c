@@ -6,7 +6,7 @@
 #include "flow/object/versions.h"
 
 #include "flow/changes/record.h"
-#include "flow/own/txn.h"
+#include "flow/replica/txn.h"
 #include "flow/replica/holders.h"
 #include "os/clock.h"
 
@@ -163,7 +163,7 @@ struct err *flow_open_version(struct node *n, const struct bucket *b, struct str
                 TRY(flow_find_version(n, b, name, id, a, ret_key, &m));
                 if (m.marker)
                         return err_static(ERR_NOT_FOUND);
-                struct err *e = flow_open_stored_anywhere(n, b, *ret_key, a, ret);
+                struct err *e = flow_open(n, b, *ret_key, FLOW_OPEN(.stored = true, .anywhere = true), a, ret);
                 if (e == NULL && ret->meta.born == m.born)
                         return NULL;
                 if (e == NULL)

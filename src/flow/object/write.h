@@ -22,11 +22,5 @@ void flow__date_attrs(struct str key, const struct obj_meta *as, struct put_attr
 /* Appends to `ret` the tags and the ACL among the pairs `old`. A write that merges pairs drops them, but an append
  * keeps them. */
 void flow__add_tags_and_acl(struct str old, struct buf *ret);
-/* The source that reads an open object, which must outlive it. */
-struct flow_source flow__source_of(struct flow_object *o);
-/* Passes all bytes of a source to a sink. */
-MUST_CHECK struct err *flow__source_each(const struct flow_source *s, sink_fn *sink, void *arg);
-/* The checksum of a source. */
-MUST_CHECK struct err *flow__source_cksum(const struct flow_source *s, enum cksum_type type, char ret[static CKSUM_HEX_MAX]);
 
 #endif

@@ -16,7 +16,7 @@ enum alias_head {
 };
 /* As the functions of flow.h with these names. A stored name is NOT_FOUND, except for `drop`. */
 struct flow_aliases {
-        /* how null: the whole file is cached first, as by flow_open_stored(). */
+        /* how null: the whole file is cached first. */
         struct err *(*open)(struct node *n, const struct bucket *b, struct str name, const struct flow_fetch_options *how, struct arena *a,
                             struct flow_object *ret);
         struct err *(*head)(struct node *n, const struct bucket *b, struct str name, enum alias_head what, struct arena *a, struct obj_meta *ret);
@@ -37,11 +37,6 @@ static inline const struct flow_aliases *flow__aliases(const struct node *n)
 
 /* ---- the same operations by stored names, at their owners ---- */
 
-/* flow_open_arriving(); with how null, flow_open_stored(). */
-MUST_CHECK struct err *flow__open_unaliased(struct node *n, const struct bucket *b, struct str name, const struct flow_fetch_options *how,
-                                            struct arena *a, struct flow_object *ret);
-/* Opens only what is cached. */
-MUST_CHECK struct err *flow__open_cached(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct flow_object *ret);
 /* flow_drop_copy(). */
 MUST_CHECK struct err *flow__drop_unaliased(struct node *n, const struct bucket *b, struct str name);
 /* flow_list() of what is stored, on any node. */

@@ -20,15 +20,15 @@ enum flow_use { FLOW_READS, FLOW_CHANGES, FLOW_REPLACES, FLOW_DELETES };
 /* flow_own() for a write. */
 MUST_CHECK struct err *flow__own_for(struct node *n, const struct bucket *b, struct str name, enum flow_use use,
                                      struct flow_ownership *ret);
-struct coded_answer;
-/* flow_own() for a change by who has just asked for the key's slices (flow/coded/coded.h): that
- * counts, if it was under the same epoch. */
-MUST_CHECK struct err *flow__own_asked(struct node *n, const struct bucket *b, struct str name,
-                                       int64_t deadline_mono_ns, const struct coded_answer *asked,
-                                       struct flow_ownership *ret);
-/* flow_own() for a write that replaces the object whatever it is: see flow__begin_replace(). */
-MUST_CHECK struct err *flow__own_replace(struct node *n, const struct bucket *b, struct str name,
-                                         int64_t deadline_mono_ns, struct flow_ownership *ret);
+struct flow_takeover {
+        struct str key;
+        enum flow_use use;
+        int64_t deadline;                    /* clock_mono */
+        const void *hint;                    /* what the bucket's protocol has found out already, or null */
+        const struct cluster_member *source; /* out: as in flow_own() */
+};
+/* flow_own() in its general form. */
+MUST_CHECK struct err *flow__own(struct node *n, const struct bucket *b, struct flow_takeover *t, struct flow_ownership *ret);
 /* flow_own() for a write, and into the gate, as often as the epoch changes in between. Ends with
  * flow__end() and flow_own_end(). */
 MUST_CHECK struct err *flow__begin(struct node *n, const struct bucket *b, struct str name,
@@ -40,14 +40,8 @@ bool flow__is_current(struct node *n, const struct flow_ownership *o);
 /* The member that owns a key now. UNAVAILABLE: there is none. */
 MUST_CHECK struct err *flow__owner_of(const struct snapshot *s, const struct bucket *b,
                                       struct str name, const struct cluster_member **ret);
-static inline bool flow__is_coded(const struct bucket *b)
-{
-        return bucket_is_coded(b);
-}
 /* The bucket as it is now: what a long request saw at its begin may be old. Of s, or b itself. */
 const struct bucket *flow__bucket_now(const struct snapshot *s, const struct bucket *b);
-/* Whether it is coded by now. */
-bool flow__is_coded_now(struct node *n, const struct bucket *b);
 
 /* Gives a NOT_FOUND of the store the wire's text (`ais://b/o does not exist`); other errors are
  * wrapped with the object's name, but for NOT_OWNER. Takes e; null stays null. */

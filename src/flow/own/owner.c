@@ -3,12 +3,9 @@
  * A read is good when the key was owned, open, settled and leased at one moment within the request, and the record is
  * looked at after it: what a later owner writes by then is concurrent with the read. A write is good when all of that
  * still holds inside the gate of the same epoch. A new snapshot in between starts it all over, until the deadline. */
-#include "flow/coded/coded.h"
 #include "flow/own/gate.h"
-#include "flow/own/settle.h"
-#include "flow/replica/calls.h"
-#include "flow/replica/sync.h"
-#include "store/slices.h"
+#include "flow/own/protocol.h"
+#include "flow/replica/holders.h"
 #include "meta/hub.h"
 #include "os/clock.h"
 
@@ -43,15 +40,6 @@ static bool is_open(struct node *n, const struct snapshot *s, uint64_t digest)
         return false;
 }
 
-/* Rule 2. Slices may have something of a target that was removed for good, too, and of a disk that
- * was lost here. */
-static bool is_unsettled(struct node *n, const struct snapshot *s, const struct bucket *b,
-                         uint64_t digest)
-{
-        return snapshot_is_unsettled(s, b->bid, digest) ||
-               (flow__is_coded(b) && (s->earlier_count > 0 || store_losses(n->store) != 0));
-}
-
 static struct err *no_lease(void)
 {
         return err_new(ERR_UNAVAILABLE, "this target has no contact with the cluster's majority");
@@ -73,55 +61,46 @@ static struct err *await_lease(struct node *n, int64_t deadline)
 }
 
 /* CONFLICT: the world has changed meanwhile, look again. */
-static struct err *own_under(struct node *n, struct flow_ownership *o, const struct bucket *b, struct str name,
-                             enum flow_use use, int64_t deadline, const struct coded_answer *asked,
-                             const struct cluster_member **ret_source)
+static struct err *own_under(struct node *n, struct flow_ownership *o, const struct bucket *b, struct flow_takeover *t)
 {
         const struct snapshot *s = o->snap;
         bool all = alone(s);
         if (!all) {
-                o->digest = snapshot_digest(b, name);
+                o->digest = snapshot_digest(b, t->key);
                 if (!snapshot_owns(s, o->digest))
                         return err_static(ERR_NOT_OWNER);
         }
         if (!cluster_has_lease(n->cluster, clock_mono_ns()))
-                return await_lease(n, deadline);
-        if (use != FLOW_READS && !bck_is_remote(&b->bck)) /* a cache must follow what the cloud has accepted */
+                return await_lease(n, t->deadline);
+        if (t->use != FLOW_READS && !bck_is_remote(&b->bck)) /* a cache must follow what the cloud has accepted */
                 TRY(flow__check_fence(n, s));
         if (all)
                 return NULL;
         if (!is_open(n, s, o->digest)) {
-                TRY(cluster_wait_open(n->cluster, s->placement.epoch, deadline));
+                TRY(cluster_wait_open(n->cluster, s->placement.epoch, t->deadline));
                 return err_static(ERR_CONFLICT);
         }
-        const struct bucket *now = flow__bucket_now(s, b);
-        if (flow__is_replicated(s, now))
-                return flow__await_disk(n, flow__replica_take_over(n, s, now, name, deadline, use == FLOW_READS ? ret_source : NULL));
-        return is_unsettled(n, s, b, o->digest)
-                       ? flow__settle(n, o, b->bid, name, use, deadline, asked, ret_source)
-                       : NULL;
+        b = flow__bucket_now(s, b);
+        const struct flow_protocol *protocol = n->work->protocol_of(s, b);
+        return protocol->is_current(n, s, b, o->digest, NULL) ? NULL : protocol->take_over(n, o, b, t);
 }
 
-static struct err *own_for(struct node *n, const struct bucket *b, struct str name, enum flow_use use,
-                           int64_t deadline_mono_ns, const struct coded_answer *asked, struct flow_ownership *ret,
-                           const struct cluster_member **ret_source)
+struct err *flow__own(struct node *n, const struct bucket *b, struct flow_takeover *t, struct flow_ownership *ret)
 {
         if (n->store == NULL)
                 return err_static(ERR_NOT_OWNER);
         for (;;) {
                 struct flow_ownership o = { cluster_pin(n->cluster), 0, false };
-                const struct cluster_member *source = NULL;
-                struct err *e = own_under(n, &o, b, name, use, deadline_mono_ns, asked, &source);
+                t->source = NULL;
+                struct err *e = own_under(n, &o, b, t);
                 if (e == NULL) {
                         *ret = o;
-                        if (ret_source != NULL)
-                                *ret_source = source;
                         return NULL;
                 }
                 flow_own_end(&o);
                 if (err_code(e) != ERR_CONFLICT)
                         return e;
-                if (clock_mono_ns() >= deadline_mono_ns)
+                if (clock_mono_ns() >= t->deadline)
                         return err_recode(e, ERR_UNAVAILABLE, "the cluster's targets are changing");
                 err_free(e);
         }
@@ -130,19 +109,11 @@ static struct err *own_for(struct node *n, const struct bucket *b, struct str na
 struct err *flow_own(struct node *n, const struct bucket *b, struct str name, bool for_read, int64_t deadline_mono_ns,
                      struct flow_ownership *ret, const struct cluster_member **ret_source)
 {
-        return own_for(n, b, name, for_read ? FLOW_READS : FLOW_CHANGES, deadline_mono_ns, NULL, ret, ret_source);
-}
-
-struct err *flow__own_asked(struct node *n, const struct bucket *b, struct str name, int64_t deadline_mono_ns,
-                            const struct coded_answer *asked, struct flow_ownership *ret)
-{
-        return own_for(n, b, name, FLOW_CHANGES, deadline_mono_ns, asked, ret, NULL);
-}
-
-struct err *flow__own_replace(struct node *n, const struct bucket *b, struct str name, int64_t deadline_mono_ns,
-                              struct flow_ownership *ret)
-{
-        return own_for(n, b, name, FLOW_REPLACES, deadline_mono_ns, NULL, ret, NULL);
+        struct flow_takeover t = { .key = name, .use = for_read ? FLOW_READS : FLOW_CHANGES, .deadline = deadline_mono_ns };
+        TRY(flow__own(n, b, &t, ret));
+        if (ret_source != NULL)
+                *ret_source = t.source;
+        return NULL;
 }
 
 void flow_own_end(struct flow_ownership *o)
@@ -159,8 +130,7 @@ bool flow_owns_now(struct node *n, const struct snapshot *s, const struct bucket
         if (LIKELY(alone(s)))
                 return true;
         uint64_t digest = snapshot_digest(b, name);
-        return snapshot_owns(s, digest) && is_open(n, s, digest) &&
-               (flow__is_replicated(s, b) ? flow__replica_is_checked(n, s, b, digest, NULL) : !is_unsettled(n, s, b, digest));
+        return snapshot_owns(s, digest) && is_open(n, s, digest) && n->work->protocol_of(s, b)->is_current(n, s, b, digest, NULL);
 }
 
 struct content *flow_cached_now(struct node *n, const struct snapshot *s, const struct bucket *b, struct str name,
@@ -176,7 +146,7 @@ struct content *flow_cached_now(struct node *n, const struct snapshot *s, const 
             !is_open(n, s, digest))
                 return NULL;
         struct content *c = store_cached(n->store, &key);
-        if (c == NULL || (!content_meta(c)->unconfirmed && flow__replica_is_checked(n, s, b, digest, content_meta(c))))
+        if (c == NULL || (!content_meta(c)->unconfirmed && n->work->protocol_of(s, b)->is_current(n, s, b, digest, content_meta(c))))
                 return c;
         content_unref(c);
         return NULL;
@@ -211,7 +181,7 @@ struct err *flow__check_owner(struct node *n, const struct bucket *b, struct str
 struct err *flow__own_for(struct node *n, const struct bucket *b, struct str name, enum flow_use use,
                           struct flow_ownership *ret)
 {
-        return own_for(n, b, name, use, clock_mono_ns() + FLOW_WAIT_NS, NULL, ret, NULL);
+        return flow__own(n, b, &(struct flow_takeover){ .key = name, .use = use, .deadline = clock_mono_ns() + FLOW_WAIT_NS }, ret);
 }
 
 struct err *flow__begin(struct node *n, const struct bucket *b, struct str name, struct flow_ownership *ret,
@@ -220,7 +190,7 @@ struct err *flow__begin(struct node *n, const struct bucket *b, struct str name,
         int64_t deadline = clock_mono_ns() + FLOW_WAIT_NS;
         for (;;) {
                 struct flow_ownership o;
-                TRY(own_for(n, b, name, FLOW_CHANGES, deadline, NULL, &o, NULL));
+                TRY(flow_own(n, b, name, false, deadline, &o, NULL));
                 struct err *e = flow_enter(n, &o, ret_pass);
                 if (e == NULL) {
                         *ret = o;
@@ -253,12 +223,6 @@ const struct bucket *flow__bucket_now(const struct snapshot *s, const struct buc
 {
         const struct bucket *now = snapshot_bucket_by_id(s, b->bid);
         return now != NULL ? now : b;
-}
-
-bool flow__is_coded_now(struct node *n, const struct bucket *b)
-{
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        return flow__is_coded(flow__bucket_now(s, b));
 }
 
 struct err *flow__object_err(struct err *e, const struct bucket *b, struct str name)

@@ -30,7 +30,7 @@ struct flow_ownership {
 /* Makes this node ready to act on a key: waits until an epoch that gives it the key is open (bounded by
  * deadline_mono_ns), checks the lease, takes over what an earlier owner may hold (rule 2). for_read: a large content
  * stays where it is; then *ret_source (may be null if !for_read) names the target it must be read from
- * (flow_relay_open), else null; it lives as long as ret->snap.
+ * (flow__open_at), else null; it lives as long as ret->snap.
  * NOT_OWNER: the caller redirects (snapshot_owner_of); UNAVAILABLE: no lease, not open in time, or an earlier owner is
  * down or does not answer. */
 MUST_CHECK struct err *flow_own(struct node *n, const struct bucket *b, struct str name, bool for_read,
@@ -57,26 +57,6 @@ MUST_CHECK struct err *flow_leave(struct node *n, struct gate_pass pass);
  * False in a replicated bucket. */
 bool flow_enter_now(struct node *n, const struct snapshot *s, const struct bucket *b, struct str name,
                     int64_t now_mono_ns, struct gate_pass *ret) MUST_CHECK;
-
-struct flow_relay;
-/* Reads a content that lies at another member, as a stream of bytes [offset, offset + length): for readers, while a
- * large object moves. Should it arrive here meanwhile, it is read here. CONFLICT: it does not lie there any more. */
-MUST_CHECK struct err *flow_relay_open(struct node *n, const struct cluster_member *from, const struct bucket *b,
-                                       struct str name, struct arena *a, struct obj_meta *ret_meta,
-                                       struct flow_relay **ret);
-/* The same for exactly the version m. CONFLICT: the member does not have it. */
-MUST_CHECK struct err *flow_relay_open_stamp(struct node *n, const struct cluster_member *from, const struct bucket *b,
-                                             struct str name, const struct obj_meta *m, struct flow_relay **ret);
-/* The same for a version whose data is stored as slices (m->layout). `name` may be a version's key. */
-MUST_CHECK struct err *flow_relay_open_slices(struct node *n, const struct bucket *b, struct str name,
-                                              const struct obj_meta *m, struct flow_relay **ret);
-/* Says that this range will be read in order, so that no more is transferred. UNAVAILABLE. */
-MUST_CHECK struct err *flow_relay_select(struct flow_relay *r, uint64_t offset, uint64_t length);
-/* The next len bytes from offset on, exactly; offsets that go on where the last read ended are one stream. Verified
- * block by block as far as the source does, and against the stamp. */
-MUST_CHECK struct err *flow_relay_read(struct flow_relay *r, uint64_t offset, void *p, size_t len);
-/* Ends it. Null is fine. */
-void flow_relay_close(struct flow_relay *r);
 
 /* Sends this node's record of a key (live or tombstone) to its owner, waits for the acknowledgement, leaves a moved
  * marker. *ret_bytes: content sent. Nothing to send, or it is this node's own: no error. CONFLICT: the epoch changed

@@ -605,10 +605,10 @@ static void do_put(unsigned k, struct str name)
 
 static void read_object(struct flow_object *o, size_t size, char *p)
 {
-        if (o->relay != NULL) {
+        if (o->content == NULL) {
                 size_t half = size / 2;
-                assert_ok(flow_relay_read(o->relay, 0, p, half));
-                assert_ok(flow_relay_read(o->relay, half, p + half, size - half));
+                assert_ok(flow_object_read(o, 0, p, half));
+                assert_ok(flow_object_read(o, half, p + half, size - half));
                 return;
         }
         if (content_mem(o->content).p != NULL)
@@ -622,7 +622,7 @@ static void do_get(unsigned k, struct str name)
         AUTO_ARENA struct arena a;
         struct flow_object o;
         arena_init(&a, 1024, 0);
-        struct err *e = flow_open_read(owner(name), &w.bucket, name, &a, &o);
+        struct err *e = flow_open(owner(name), &w.bucket, name, NULL, &a, &o);
         if (is_unavailable(e))
                 return;
         if (!truth[k].exists) {
@@ -1149,7 +1149,7 @@ static void test_elsewhere(void **state)
         assert_err(flow_append_flush(first, &w.bucket, appended[1], str_of(large.handle), CKSUM_NONE, STR_NONE), ERR_NOT_FOUND);
         for (unsigned i = 0; i < 2; i++) {
                 struct flow_object o;
-                assert_ok(flow_open_read(&w.peer[1].node, &w.bucket, appended[i], &a, &o));
+                assert_ok(flow_open(&w.peer[1].node, &w.bucket, appended[i], NULL, &a, &o));
                 assert_int_equal(o.meta.size, i ? 2000000 : 100);
                 AUTO_FREE char *got = malloc(100);
                 read_object(&o, 100, got);

@@ -2,22 +2,75 @@
  * they are. */
 #include "flow/own/source.h"
 
-struct err *flow__source_read(const struct flow_source *s, uint64_t offset, void *p, size_t len)
+#define STEP (512u * 1024u) /* bytes per read */
+
+static struct err *read_put(void *put, uint64_t offset, void *p, size_t n)
 {
-        if (s->read != NULL)
-                return s->read(s->arg, offset, p, len);
-        if (s->content != NULL)
-                return content_read(s->content, offset, p, len);
-        if (s->append != NULL)
-                return store_append_source_read(s->append, offset, p, len);
-        if (s->put != NULL)
-                return store_put_read(s->put, offset, p, len);
-        if (s->mem.p != NULL) {
-                memcpy(p, s->mem.p + offset, len);
-                return NULL;
+        return store_put_read(put, offset, p, n);
+}
+
+struct flow_source flow__put_source(struct put *put)
+{
+        static const struct flow_reader_ops ops = { .read = read_put };
+        return (struct flow_source){ .size = store_put_size(put), .reader = { &ops, put } };
+}
+
+static struct err *read_memory(void *bytes, uint64_t offset, void *p, size_t n)
+{
+        memcpy(p, (const char *)bytes + offset, n);
+        return NULL;
+}
+
+struct flow_source flow__memory_source(struct str bytes)
+{
+        static const struct flow_reader_ops ops = { .read = read_memory };
+        return (struct flow_source){ .size = bytes.n, .reader = { &ops, (void *)bytes.p } };
+}
+
+struct err *flow__source_each(const struct flow_source *s, sink_fn *sink, void *arg)
+{
+        size_t step = (size_t)MIN(s->size, (uint64_t)STEP);
+        AUTO_FREE char *p = malloc(step + 1);
+        if (p == NULL)
+                return err_static(ERR_NO_MEMORY);
+        for (uint64_t at = 0; at < s->size;) {
+                size_t n = (size_t)MIN((uint64_t)step, s->size - at);
+                TRY(flow__source_read(s, at, p, n));
+                TRY(sink(arg, p, n));
+                at += n;
         }
-        struct err *e = file_pread_full(s->fd, p, len, (int64_t)offset);
-        return err_code(e) == ERR_CORRUPT
-                       ? err_recode(e, ERR_PROMOTE_SOURCE, "the file was truncated while it was being read")
-                       : e;
+        return NULL;
+}
+
+static struct err *to_cksum(void *sum, const void *p, size_t n)
+{
+        cksum_update(sum, p, n);
+        return NULL;
+}
+
+struct err *flow__source_cksum(const struct flow_source *s, enum cksum_type type, char ret[static CKSUM_HEX_MAX])
+{
+        struct cksum_ctx *sum = cksum_new(type);
+        struct err *e = sum != NULL ? flow__source_each(s, to_cksum, sum) : err_static(ERR_NO_MEMORY);
+        if (e == NULL)
+                cksum_final(sum, ret);
+        cksum_free(sum);
+        return e;
+}
+
+static struct err *to_put(void *put, const void *p, size_t n)
+{
+        return store_put_write(put, p, n);
+}
+
+struct err *flow__source_to_put(struct node *n, const struct obj_key *key, const struct flow_source *s, struct put **ret)
+{
+        struct put *put;
+        TRY(store_put_begin(n->store, key, (int64_t)s->size, &put));
+        struct err *e = flow__source_each(s, to_put, put);
+        if (e != NULL)
+                store_put_abort(put);
+        else
+                *ret = put;
+        return e;
 }

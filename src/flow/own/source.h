@@ -2,23 +2,47 @@
 #ifndef ORLOP_FLOW_OWN_SOURCE_H
 #define ORLOP_FLOW_OWN_SOURCE_H
 
+#include "base/stream.h"
 #include "flow/flow.h"
 
 struct part_list;
 struct flow_source {
         uint64_t size;
-        const struct part_list *parts; /* parts.h: the same bytes as objects that other targets may have; or null */
-        /* One of these; `read` takes precedence: */
-        struct err *(*read)(void *arg, uint64_t offset, void *p, size_t n);
-        void *arg;
-        struct content *content;
-        struct append_source *append;
-        struct put *put; /* before its commit */
-        struct str mem; /* p not null */
-        int fd;         /* a file, from its begin on; only if the others are null */
+        struct flow_reader reader;
+        /* If one of these is set, the same bytes are stored already and need not be copied: */
+        const struct part_list *parts; /* of a replicated upload (parts.h) */
+        struct unfinished *unfinished; /* an upload or append on this target */
 };
-/* Exactly len bytes. */
-MUST_CHECK struct err *flow__source_read(const struct flow_source *s, uint64_t offset, void *p,
-                                         size_t len);
+/* Reads exactly len bytes. */
+MUST_CHECK static inline struct err *flow__source_read(const struct flow_source *s, uint64_t offset, void *p, size_t len)
+{
+        return len > 0 ? flow_reader_read(s->reader, offset, p, len) : NULL;
+}
+/* The source that reads an open object. Like the following ones, it borrows its argument. */
+static inline struct flow_source flow__source_of(const struct flow_object *o)
+{
+        return (struct flow_source){ .size = o->meta.size, .reader = flow_object_reader(o) };
+}
+static inline struct flow_source flow__content_source(struct content *c)
+{
+        return (struct flow_source){ .size = content_meta(c)->size, .reader = flow_content_reader(c) };
+}
+static inline struct flow_source flow__unfinished_source(struct unfinished *u)
+{
+        struct flow_source source = flow__content_source(store_unfinished_data(u));
+        source.unfinished = u;
+        return source;
+}
+/* The source that reads a put before its commit. */
+struct flow_source flow__put_source(struct put *put);
+/* The source that reads memory. */
+struct flow_source flow__memory_source(struct str bytes);
+
+/* Passes all bytes of a source to a sink. */
+MUST_CHECK struct err *flow__source_each(const struct flow_source *s, sink_fn *sink, void *arg);
+/* The checksum of a source. */
+MUST_CHECK struct err *flow__source_cksum(const struct flow_source *s, enum cksum_type type, char ret[static CKSUM_HEX_MAX]);
+/* Begins a put, and copies a source into it. */
+MUST_CHECK struct err *flow__source_to_put(struct node *n, const struct obj_key *key, const struct flow_source *s, struct put **ret);
 
 #endif

@@ -15,7 +15,7 @@ struct err *cluster_doc_each(struct cluster *c, struct str prefix, struct err *(
         return (void)c, (void)prefix, (void)fn, (void)arg, NULL;
 }
 
-#ifndef ORLOP_FLOW_REPLICA_TEST_WORLD_H /* the simulation has crashes */
+#ifndef ORLOP_FLOW_SIM_TEST_WORLD_H /* the simulation has crashes */
 bool cluster_has_unrecorded_crash(struct cluster *c)
 {
         return (void)c, false;

@@ -235,3 +235,20 @@ bool flow_awaits_replicas(struct node *n, const struct snapshot *s)
                         return true;
         return false;
 }
+
+static void add_replicated(void *arg, struct str name, unsigned copies)
+{
+        const struct census_walk *w = arg;
+        unsigned wanted = flow_replicas_wanted(w->snap, w->bucket);
+        enum census_class class = copies == 0        ? CENSUS_UNAVAILABLE
+                                  : wanted <= 1      ? CENSUS_UNPROTECTED
+                                  : copies >= wanted ? CENSUS_HEALTHY
+                                  : copies == 1      ? CENSUS_AT_RISK
+                                                     : CENSUS_DEGRADED;
+        flow__census_add(w->sum, name, class);
+}
+
+struct err *flow__replica_census(const struct census_walk *w)
+{
+        return flow_replica_count(w->node, w->snap, w->bucket, w->options->without, w->options->deadline_ns, add_replicated, (void *)w);
+}

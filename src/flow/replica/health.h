@@ -4,16 +4,9 @@
 #ifndef ORLOP_FLOW_REPLICA_HEALTH_H
 #define ORLOP_FLOW_REPLICA_HEALTH_H
 
+#include "flow/census.h"
 #include "flow/replica/roll_call.h"
 
-/* Whether a list of IDs, separated by commas, has this one. Null is an empty list. */
-static inline bool flow_is_listed(const char *ids, const char *id)
-{
-        for (struct str rest = str_of(ids != NULL ? ids : ""); rest.n > 0;)
-                if (str_eq(str_cut(&rest, ','), str_of(id)))
-                        return true;
-        return false;
-}
 /* Called for each object, with all of its versions, and the number of targets that have its latest state. */
 typedef void replica_count_fn(void *arg, struct str name, unsigned copies);
 /* Visits this target's share of a bucket: together, the targets that are up visit each object once. It
@@ -22,6 +15,8 @@ typedef void replica_count_fn(void *arg, struct str name, unsigned copies);
  * are not visited: see flow_replica_missing(). */
 MUST_CHECK struct err *flow_replica_count(struct node *n, const struct snapshot *s, const struct bucket *b,
                                           const char *without, int64_t deadline, replica_count_fn *fn, void *arg);
+/* flow_protocol.count. */
+MUST_CHECK struct err *flow__replica_census(const struct census_walk *w);
 /* How many copies a healthy object has: what the bucket asks for, or one on each target. */
 unsigned flow_replicas_wanted(const struct snapshot *s, const struct bucket *b);
 /* Sets ret_target to a target without which some objects of the bucket may be unavailable, or to "" if

@@ -1,11 +1,11 @@
 /* flow/replica/mend.c: see mend.h. */
 #include "flow/replica/mend.h"
 
-#include "flow/coded/convert.h"
 #include "flow/own/claim.h"
 #include "flow/replica/calls.h"
 #include "flow/replica/install.h"
 #include "flow/replica/pass.h"
+#include "flow/replica/predecessor.h"
 #include "flow/replica/sync.h"
 
 #define MEND_WAIT_NS (60 * NS_PER_SEC) /* for another thread's repair of the same row */
@@ -56,7 +56,7 @@ static struct err *mend(struct node *n, const struct snapshot *s, const struct b
         if (e == NULL || b->coding.id == 0 || object_is_older(key))
                 return e;
         err_free(e);
-        return flow__coded_restore_data(n, s, b, key, &head);
+        return n->work->predecessor->restore_data(n, s, b, key, &head);
 }
 
 struct err *flow__replica_mend(struct node *n, const struct snapshot *s, const struct bucket *b, struct str key)

@@ -8,7 +8,6 @@
 #include <stdatomic.h>
 
 #include "base/log.h"
-#include "flow/coded/convert.h"
 #include "flow/layout/calls.h"
 #include "flow/layout/sweep.h"
 #include "flow/own/claim.h"
@@ -17,6 +16,7 @@
 #include "flow/replica/health.h"
 #include "flow/replica/install.h"
 #include "flow/replica/placeholder.h"
+#include "flow/replica/predecessor.h"
 #include "flow/replica/sync.h"
 #include "flow/replica/walk.h"
 #include "flow/work.h"
@@ -227,7 +227,7 @@ struct err *flow__replica_pass(struct node *n, const struct snapshot *s, const s
         TRY(flow__replica_walk(n, s, b, run_batch, &p));
         p.old_slices = flow__needs_old_slices(s, b);
         if (p.old_slices)
-                TRY(flow__coded_walk(n, s, b, run_batch, &p));
+                TRY(n->work->predecessor->walk(n, s, b, run_batch, &p));
         *ret = so_far(&p);
         TRY(flow__slices_pass(n, s, b, workers, go_on, arg, ret));
         note_left(n, s, b, ret->left);

@@ -8,11 +8,11 @@
 #include "flow/replica/sync.h"
 
 #include "base/log.h"
-#include "flow/coded/convert.h"
 #include "flow/own/claim.h"
 #include "flow/own/gate.h"
 #include "flow/replica/calls.h"
 #include "flow/replica/install.h"
+#include "flow/replica/predecessor.h"
 #include "flow/replica/stage.h"
 #include "os/random.h"
 #include "store/disks/trust.h"
@@ -242,7 +242,7 @@ static struct err *consult_slices(struct syncing *y, const char *also)
         const struct replica_report *best = y->verdict.best;
         const char *unheard = flow__report_from(&y->survey, 0, y->verdict.old_owner) == NULL ? y->verdict.old_owner : NULL;
         bool restored;
-        TRY(flow__coded_restore(y->node, y->snap, y->bucket, y->name, unheard, y->survey.reports[0].revision,
+        TRY(y->node->work->predecessor->restore(y->node, y->snap, y->bucket, y->name, unheard, y->survey.reports[0].revision,
                                 (best != NULL ? best->revision : REVISION_NONE).stamp, &restored));
         if (restored)
                 TRY(judge(y, also));
@@ -421,6 +421,11 @@ struct err *flow__replica_take_over(struct node *n, const struct snapshot *s, co
         err_free(e);
         *ret_source = source;
         return NULL;
+}
+
+struct err *flow__replica_own(struct node *n, struct flow_ownership *o, const struct bucket *b, struct flow_takeover *t)
+{
+        return flow__await_disk(n, flow__replica_take_over(n, o->snap, b, t->key, t->deadline, t->use == FLOW_READS ? &t->source : NULL));
 }
 
 /* A writer confirms the revision that it finds before it makes the next one. So any later stamp says

@@ -9,6 +9,7 @@
 #ifndef ORLOP_FLOW_REPLICA_SYNC_H
 #define ORLOP_FLOW_REPLICA_SYNC_H
 
+#include "flow/own/begin.h"
 #include "flow/replica/local.h"
 
 /* Whether the copy here, with this head, is known to be the highest revision. `head` may be null; the
@@ -20,6 +21,8 @@ bool flow__replica_is_checked(struct node *n, const struct snapshot *s, const st
 MUST_CHECK struct err *flow__replica_take_over(struct node *n, const struct snapshot *s, const struct bucket *b,
                                                struct str key, int64_t deadline,
                                                const struct cluster_member **ret_source);
+/* The same as flow_protocol.take_over. */
+MUST_CHECK struct err *flow__replica_own(struct node *n, struct flow_ownership *o, const struct bucket *b, struct flow_takeover *t);
 /* Waits until what was just read of a name is confirmed. */
 MUST_CHECK struct err *flow__replica_await(struct node *n, const struct snapshot *s, const struct bucket *b,
                                            struct str key, int64_t deadline);

@@ -214,7 +214,7 @@ struct err *flow__shard_load(struct node *n, const struct bucket *b, struct str 
 /* From disk, or from the archive itself; then it is kept. Of a shard that lies elsewhere for the moment nothing is kept. */
 static struct err *make(struct node *n, const struct bucket *b, struct str name, struct flow_shard *s, struct archive_index **ret)
 {
-        const struct flow_object *stored = s->object.plain != NULL ? &s->object.plain->stored : &s->object;
+        const struct flow_object *stored = flow_object_stored(&s->object);
         bool here = stored->content != NULL || stored->meta.layout != 0;
         enum flow_index_state state;
         *ret = NULL;

@@ -41,7 +41,7 @@ static struct err *source_read(void *arg, uint64_t offset, void *p, size_t n)
                 memcpy(p, mem.p + offset, n);
                 return NULL;
         }
-        if (s->object.plain != NULL) /* the decrypting reader has its own buffer */
+        if (flow_object_decrypts(&s->object)) /* the decrypting reader has its own buffer */
                 return read_object(s, offset, p, n);
         while (n > 0) {
                 if (offset % BLOCK == 0 && n >= BLOCK) {
@@ -91,7 +91,7 @@ struct err *flow_shard_open_plain(struct node *n, const struct bucket *b, struct
         struct flow_shard *s = calloc(1, sizeof(*s));
         if (s == NULL)
                 return err_static(ERR_NO_MEMORY);
-        struct err *e = flow_open_read(n, b, name, a, &s->object);
+        struct err *e = flow_open(n, b, name, NULL, a, &s->object);
         if (e == NULL) {
                 s->source = (struct archive_source){ source_read, s, s->object.meta.size };
                 e = find_format(s, name, mime);

@@ -21,7 +21,7 @@ struct flow_shard {
         size_t block_n;
 };
 /* Opens an object that this node owns as an archive. mime: what the client says it is, or empty: then its name tells, or its first bytes. INVALID: no archive. Errors of
- * flow_open_read, and CORRUPT, TOO_LARGE, UNSUPPORTED of the archive. The strings of object.meta as there. */
+ * flow_open, and CORRUPT, TOO_LARGE, UNSUPPORTED of the archive. The strings of object.meta as there. */
 MUST_CHECK struct err *flow_shard_open(struct node *n, const struct bucket *b, struct str name, struct str mime, struct arena *a, struct flow_shard **ret);
 /* As flow_shard_open, without an index: to read all of it in order. */
 MUST_CHECK struct err *flow_shard_open_plain(struct node *n, const struct bucket *b, struct str name, struct str mime, struct arena *a, struct flow_shard **ret);

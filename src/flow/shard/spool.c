@@ -135,9 +135,9 @@ static struct err *read_spool(void *spool, uint64_t offset, void *p, size_t n)
 struct err *flow_spool_store(struct node *n, const struct flow_spool *s, const struct bucket *b, struct str name,
                              struct str custom, uint64_t *ret_bytes)
 {
-        struct flow_source source = { .size = s->few.n, .mem = flow_spool_mem(s) };
-        if (s->content != NULL)
-                source = (struct flow_source){ .size = content_meta(s->content)->size, .read = read_spool, .arg = (void *)(uintptr_t)s };
+        static const struct flow_reader_ops ops = { .read = read_spool };
+        struct flow_source source = { .size = s->content != NULL ? content_meta(s->content)->size : s->few.n,
+                                      .reader = { &ops, (void *)(uintptr_t)s } };
         struct flow_put_options o = { .size = (int64_t)source.size, .custom = custom, .has_custom = custom.n > 0 };
         AUTO_KEY struct data_key key;
         if (flow_can_encrypt(b) && flow_bucket_encryption(n, b).kind == ENCRYPTION_NONE) {

@@ -195,7 +195,7 @@ static struct err *become_replica(struct node *n, const struct bucket *b, struct
 {
         AUTO_BUF struct buf doc = BUF_INIT;
         char text[192];
-        if (flow__is_coded(b))
+        if (bucket_is_coded(b))
                 return err_new(ERR_UNSUPPORTED, "%s cannot be a replica until its erasure coding is converted", bck_text(&b->bck, text));
         buf_adds(&doc, STR("{\"source\":"));
         json_quote(&doc, source);

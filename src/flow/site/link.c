@@ -158,7 +158,7 @@ struct err *flow__link_open(const struct site_link *l, struct str name, const st
         struct str keys[] = { name, str_arena(a, object_version_key(name, version->born, buf)) };
         size_t count = bucket_versions(&l->bucket->props) != VERSIONS_OFF ? 2 : 1;
         for (size_t i = 0; i < count && keys[i].p != NULL; i++) {
-                struct err *e = flow_open_stored_anywhere(l->node, l->bucket, keys[i], a, ret);
+                struct err *e = flow_open(l->node, l->bucket, keys[i], FLOW_OPEN(.stored = true, .anywhere = true), a, ret);
                 if (e != NULL && e->code != ERR_NOT_FOUND)
                         return e;
                 bool opened = e == NULL, right = opened && ret->meta.born == version->born;

@@ -12,9 +12,9 @@
 #include "flow/object/etag.h"
 #include "flow/object/retention.h"
 #include "flow/object/versions.h"
-#include "flow/object/way.h"
 #include "flow/object/write.h"
 #include "flow/own/begin.h"
+#include "flow/replica/txn.h"
 #include "os/bulk.h"
 #include "os/clock.h"
 
@@ -240,14 +240,14 @@ static void return_checksum(struct applying *v, const struct obj_meta *stored)
 
 static struct err *write_marker(struct applying *v, struct str key, const struct obj_meta *as)
 {
-        struct put_attrs attrs = { .keep = VERSIONS_ON, .marker = true, .custom = v->t->pairs, .fast = v->bucket->props.fast };
-        struct flow_commit c = { .attrs = &attrs };
+        struct flow_write w = { .attrs = { .keep = VERSIONS_ON, .marker = true, .custom = v->t->pairs, .fast = v->bucket->props.fast } };
         struct flow_change change;
-        flow__date_attrs(key, as, &attrs);
+        flow__date_attrs(key, as, &w.attrs);
+        TRY(flow__gather_null(v->node, v->bucket, key));
         TRY(flow__change_begin(v->node, v->bucket, v->t->name, CHANGE_MARKER, 0, &change));
-        struct err *e = store_put_begin(v->node->store, &(struct obj_key){ v->bucket->bid, key }, 0, &c.put);
+        struct err *e = store_put_begin(v->node->store, &(struct obj_key){ v->bucket->bid, key }, 0, &w.put);
         if (e == NULL)
-                e = flow__way_plain.commit(v->node, v->bucket, key, &c);
+                e = flow__txn_commit(v->node, v->bucket, key, &w);
         return flow__change_end(&change, e, as);
 }
 
@@ -330,7 +330,7 @@ static struct err *check_change(struct applying *v)
         const struct bucket *b = v->bucket;
         bool locked = store_custom_get(t->pairs, STR(LOCK_RETENTION)).n > 0 || store_custom_get(t->pairs, STR(LOCK_HOLD)).n > 0;
         char text[192];
-        if (flow__is_coded(b))
+        if (bucket_is_coded(b))
                 return err_new(ERR_UNSUPPORTED, "%s cannot keep given dates until its erasure coding is converted", bck_text(&b->bck, text));
         if (t->born == 0 && (t->has_id || t->op == TRANSFER_WRITE))
                 return err_new(ERR_INVALID, "the version has no timestamp");

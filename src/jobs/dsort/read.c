@@ -308,7 +308,7 @@ struct err *dsort__read_shard(struct job *j, const struct bucket *b, struct str 
         if (archive_format_of_name(name) == ARCHIVE_NONE && d->spec.in_format == ARCHIVE_NONE)
                 return NULL; /* a prefix means more than archives */
         atomic_fetch_add(&d->info->shards, 1);
-        e = flow_open_read(job_node(j), b, name, &a, &o);
+        e = flow_open(job_node(j), b, name, NULL, &a, &o);
         if (err_code(e) == ERR_NOT_FOUND) {
                 err_free(e);
                 snprintf(text, sizeof(text), "shard \"%.*s\" is missing (does not exist)", (int)MIN(name.n, 400), name.p);

@@ -34,7 +34,7 @@ static struct err *read_small(struct job_ahead_object *o)
 static void open_one(struct job_ahead *a, struct str name, struct job_ahead_object *o)
 {
         arena_init(&o->arena, 1024, 0);
-        o->err = flow_open_anywhere(a->node, a->bucket, name, &o->arena, &o->object);
+        o->err = flow_open(a->node, a->bucket, name, FLOW_OPEN(.anywhere = true), &o->arena, &o->object);
         if (!o->err)
                 o->err = read_small(o);
 }

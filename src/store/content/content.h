@@ -41,10 +41,6 @@ struct content_id content_writer_id(const struct content_writer *w);
 /* Keeps the unfinished file for content_writer_resume at exactly this size (data and checksums synced unless fast) and
  * ends the writer whatever the outcome; after an error the sizes kept before are still good. */
 MUST_CHECK struct err *content_writer_suspend(struct content_writer *w, bool fast);
-/* Reads back and checks what was written so far, in pieces, in order: for checksums of an append before it is finished.
- * CORRUPT, IO, or what fn returns. */
-MUST_CHECK struct err *content_writer_read_back(struct content_writer *w,
-                                                sink_fn *fn, void *arg);
 /* Reads exactly n bytes of what was written so far, checked: for who must pass them on before it is finished. CORRUPT, IO. */
 MUST_CHECK struct err *content_writer_read(struct content_writer *w, uint64_t offset, void *p, size_t n);
 /* The file, and how much of the data it has by now, from its first byte on: less than was written while some is buffered. */

@@ -320,26 +320,13 @@ static void spoil_tail(struct content_id id, uint64_t size)
         assert_ok(file_pwrite_full(log, "ORLOPcl\n and then nothing", 25, st.st_size));
 }
 
-struct compare {
-        const char *p;
-        size_t at;
-};
-
-static struct err *compare_piece(void *arg, const void *p, size_t n)
-{
-        struct compare *c = arg;
-
-        assert_memory_equal(c->p + c->at, p, n);
-        c->at += n;
-        return NULL;
-}
-
 static void check_back(struct content_writer *w, const char *p, size_t n)
 {
-        struct compare c = { p, 0 };
+        AUTO_FREE char *all = malloc(n + 1);
 
-        assert_ok(content_writer_read_back(w, compare_piece, &c));
-        assert_int_equal(c.at, n);
+        assert_ok(content_writer_read(w, 0, all, n));
+        assert_memory_equal(all, p, n);
+        assert_int_equal(content_writer_size(w), n);
         for (size_t at = n / 3; at < n; at += n / 3 + 1) { /* across blocks, and within one */
                 size_t want = MIN(n - at, at % 2 ? (size_t)100 : (size_t)CONTENT_BLOCK + 7);
                 AUTO_FREE char *got = malloc(want + 1);
@@ -424,7 +411,7 @@ static void test_resume_damaged(void **state)
         assert_ok(file_pwrite_full(fd, &byte, 1, 5));
         assert_ok(content_writer_resume(dir, id, N, &w));
         assert_ok(content_writer_write(w, p, 100));
-        assert_err(content_writer_read_back(w, compare_piece, &(struct compare){ p, 0 }), ERR_CORRUPT);
+        assert_err(content_writer_read(w, 0, &byte, 1), ERR_CORRUPT);
         assert_ok(content_writer_finish(w, STR_NONE, true));
         assert_err(read_whole(id, N + 100), ERR_CORRUPT); /* full blocks are judged by what they were when they came */
 

@@ -166,22 +166,6 @@ static struct err *begin_reading(struct content_writer *w)
         return content__writer_flush(w);
 }
 
-struct err *content_writer_read_back(struct content_writer *w, sink_fn *fn,
-                                     void *arg)
-{
-        AUTO_FREE char *p = malloc(CONTENT_BLOCK);
-        size_t n;
-
-        if (!p)
-                return err_static(ERR_NO_MEMORY);
-        TRY(begin_reading(w));
-        for (uint64_t block = 0; block < content__blocks(w->written); block++) {
-                TRY(read_block(w, block, p, &n));
-                TRY(fn(arg, p, n));
-        }
-        return NULL;
-}
-
 struct err *content_writer_read(struct content_writer *w, uint64_t offset, void *p, size_t n)
 {
         AUTO_FREE char *piece = NULL;

@@ -7,6 +7,7 @@
 #include "store/test_store.h"
 
 #include "store/disks/mountpath.h"
+#include "store/upload/test_finish.h"
 
 #define N 60
 
@@ -716,7 +717,7 @@ static void test_uploads_in_progress(void **state)
         assert_err(store_mountpath_detach(t.s, t.path[1], false, &changed), ERR_CONFLICT);
         struct put_attrs a = { .versioned = true };
         struct put_result r;
-        assert_ok(store_append_flush(t.s, &key, str_of(handle), &a, CKSUM_NONE, STR_NONE, &r));
+        assert_ok(test_flush(t.s, &key, str_of(handle), &a, &r));
         assert_ok(store_mountpath_detach(t.s, t.path[1], false, &changed));
         assert_content(t.s, name, STR("some"));
         test_store_end(&t);

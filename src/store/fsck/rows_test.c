@@ -273,12 +273,12 @@ static void test_finished_append(void **state)
         assert_ok(store_append_begin(store, &key, STR_NONE, id, &w));
         assert_ok(store_put_write(w, bytes, LARGE));
         assert_ok(store_append_end(w, false));
-        assert_err(store_append_flush(store, &key, str_of(id), &a, CKSUM_NONE, STR_NONE, &r), ERR_PRECONDITION);
+        assert_err(test_flush(store, &key, str_of(id), &a, &r), ERR_PRECONDITION);
         close_store();
         assert_clean();
         assert_int_equal(check(FSCK_REPAIR).repaired, 0);
         open_store();
-        assert_ok(store_append_flush(store, &key, str_of(id), &attrs, CKSUM_NONE, STR_NONE, &r));
+        assert_ok(test_flush(store, &key, str_of(id), &attrs, &r));
         assert_ok(store_open_object(store, &key, &c));
         assert_int_equal(content_meta(c)->size, LARGE);
         content_unref(c);

@@ -14,6 +14,7 @@
 #include "os/fault.h"
 #include "os/random.h"
 #include "store/fsck/fsck.h"
+#include "store/upload/test_finish.h"
 #include "store/upload/upload.h"
 
 enum { BUCKET = 7, SMALL = 3000, LARGE = 150000 };
@@ -147,7 +148,7 @@ static inline void put_chunks(const char *name, size_t n, unsigned chunks)
                 assert_ok(store_put_write(w, p + from, len));
                 assert_ok(store_upload_part_commit(w, CKSUM_NONE, STR_NONE));
         }
-        assert_ok(store_upload_complete(store, &key, str_of(id), parts, chunks, &attrs, &r));
+        assert_ok(test_complete(store, &key, str_of(id), parts, chunks, &attrs, &r));
 }
 
 static bool custom_lost; /* a rebuilt small content has none */

@@ -75,12 +75,6 @@ void record_chunk_add(struct buf *chunks, const struct record_chunk *c);
 /* Cuts the next chunk off *chunks. False at the end. */
 bool record_chunk_next(struct str *chunks, struct record_chunk *ret);
 
-/* See content_identity(). */
-static inline uint64_t record_chunks_identity(struct str chunks)
-{
-        return hash_xxh64(chunks.p, chunks.n, 0) | 1;
-}
-
 #define RECORD_SMALL_HEAD 21 /* bytes before the data of a small content */
 /* Writes the head of a small content: format, id, checksum over key, id and data. */
 void record_small_head(struct str k, struct content_id id, struct str data, char out[static RECORD_SMALL_HEAD]);

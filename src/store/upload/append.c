@@ -4,7 +4,7 @@
  * of each request: what that request brought is acknowledged then. A request works under the append's lock; another one
  * meanwhile gets BUSY.
  *
- * Flush: the content is read back and checked while the checksums are computed; then it is finished, and one batch
+ * Flush: the content is finished and read back (finish.c), and then one batch
  * makes the record and removes the row. A crash between the two leaves the row, and the finished content in content/,
  * where the next flush finds it, and the next append copies it from. It is never taken back into work/: after an I/O
  * error of that batch a record may name it. */

@@ -1,4 +1,4 @@
-/* Multipart uploads: beginning, parts, abort. Completing is in complete.c, listing in list.c.
+/* Multipart uploads: beginning and parts. Their end is in finish.c, listing in list.c.
  *
  * An upload is one row, each of its parts another one, written through the mountpath's commit thread like any change,
  * so that an upload survives a restart as far as it was acknowledged. A part's bytes are a finished content file from
@@ -308,72 +308,6 @@ struct err *store_upload_part_commit(struct put *p, enum cksum_type type, struct
         }
         store__put_free(p);
         return e;
-}
-
-/* ---- the end without an object ---- */
-
-struct doomed {
-        struct arena *arena;
-        struct commit_row *row;
-        struct content_id *id;
-        unsigned n, cap;
-};
-
-static struct err *doom(struct doomed *d, struct str key, struct content_id id)
-{
-        if (d->n == d->cap) {
-                unsigned cap = MAX(2 * d->cap, 64u);
-                struct commit_row *rows = arena_alloc(d->arena, cap * sizeof(*rows));
-                struct content_id *ids = arena_alloc(d->arena, cap * sizeof(*ids));
-
-                if (!rows || !ids)
-                        return err_static(ERR_NO_MEMORY);
-                if (d->n) {
-                        memcpy(rows, d->row, d->n * sizeof(*rows));
-                        memcpy(ids, d->id, d->n * sizeof(*ids));
-                }
-                d->row = rows;
-                d->id = ids;
-                d->cap = cap;
-        }
-        d->row[d->n] = (struct commit_row){ .family = RECORDS_UPLOADS,
-                                            .key = str_arena(d->arena, key),
-                                            .remove = true };
-        d->id[d->n] = id;
-        if (!d->row[d->n].key.p)
-                return err_static(ERR_NO_MEMORY);
-        d->n++;
-        return NULL;
-}
-
-static struct err *doom_part(void *arg, unsigned part, struct str key, const struct part_row *row)
-{
-        (void)part;
-        return doom(arg, key, row->id);
-}
-
-struct err *store_upload_abort(struct store *s, const struct obj_key *key, struct str id)
-{
-        AUTO_MOUNTPATH struct mountpath *mp = NULL;
-        AUTO_UPLOAD_LOCK struct upload_lock lock = { .in = NULL };
-        AUTO_BUF struct buf b = BUF_INIT;
-        AUTO_ARENA struct arena a;
-        struct upload_row row;
-        struct doomed d = { .arena = &a };
-        struct upload_key k = { .bid = key->bid, .kind = UPLOAD_ROW };
-        char raw[UPLOAD_KEY_MAX];
-
-        arena_init(&a, 0, 0);
-        if (upload_id_valid(id))
-                upload_lock(s->uploads, key->bid, id, 0, false, &lock);
-        TRY(upload_open(s, key, id, &b, &row, &mp));
-        TRY(upload_each_part(mp, key->bid, id, doom_part, &d));
-        memcpy(k.id, id.p, UPLOAD_ID);
-        TRY(doom(&d, upload_row_key(&k, raw), (struct content_id){ 0, 0 }));
-        TRY(store__commit_rows(mp, d.row, d.n, false));
-        for (unsigned i = 0; i + 1 < d.n; i++)
-                store__discard(mp, d.id[i]);
-        return NULL;
 }
 
 /* ---- buckets and start ---- */

@@ -123,7 +123,12 @@ MUST_CHECK struct err *upload_each_part(struct mountpath *mp, uint64_t bid, stru
 MUST_CHECK struct err *append_find(struct store *s, const struct obj_key *key, struct str id, struct buf *b,
                                    struct append_row *ret, struct str *ret_key, struct mountpath **ret_mp);
 
-/* ---- complete.c ---- */
+/* ---- finish.c ---- */
+
+/* The commit of a put from store_put_adopt(). */
+MUST_CHECK struct err *upload_commit_adoption(struct put *p, const struct put_attrs *a, struct put_result *ret);
+
+/* ---- describe.c ---- */
 
 /* After a commit: describes a content file by the record that now names it, so that fsck can rebuild it. Failure is
  * logged only. */

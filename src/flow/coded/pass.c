@@ -1,4 +1,4 @@
-/* flow/coded_pass.c: the slices of a whole bucket, as they should be: after a loss, a join, or when a bucket becomes erasure-coded.
+/* flow/coded/pass.c: the slices of a whole bucket, as they should be: after a loss, a join, or when a bucket becomes erasure-coded.
  *
  * Each target sees to the keys that it owns. It reads its own records and what all targets keep of those keys, in order of names,
  * side by side: so no question is asked for an object that is well. What is not goes to some workers, small ones many at a time, which
@@ -9,10 +9,8 @@
 
 #include "base/log.h"
 #include "ec/slice.h"
-#include "flow/coded/coded.h"
+#include "flow/coded/protocol.h"
 #include "flow/own/begin.h"
-#include "flow/replica/holders.h"
-#include "flow/replica/pass.h"
 #include "os/clock.h"
 #include "os/crew.h"
 
@@ -350,16 +348,10 @@ static struct err *count_left(struct node *n, const struct bucket *b, struct flo
         return store_slices_close(it);
 }
 
-struct err *flow_code_bucket(struct node *n, const struct snapshot *s, const struct bucket *b, struct roll_call *roll,
+struct err *flow__coded_pass(struct node *n, const struct snapshot *s, const struct bucket *b, struct roll_call *roll,
                              unsigned workers, flow_go_on_fn *go_on, void *arg, struct flow_moved *ret)
 {
-        *ret = (struct flow_moved){ 0, 0, 0 };
-        if (n->store == NULL || s->target == NULL)
-                return NULL;
-        if (flow__is_replicated(s, b))
-                return flow__replica_pass(n, s, b, roll, workers, go_on, arg, ret);
-        if (!flow__is_coded(b))
-                return NULL;
+        (void)roll;
         if (!takes_part(s))
                 return count_left(n, b, ret);
         AUTO_FREE struct pass *p = calloc(1, sizeof(*p));

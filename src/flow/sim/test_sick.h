@@ -1,7 +1,7 @@
-/* flow/replica/test_sick.h: written-out schedules with storage faults, in the manner of
+/* flow/sim/test_sick.h: written-out schedules with storage faults, in the manner of
  * test_schedules.h. */
-#ifndef ORLOP_FLOW_REPLICA_TEST_SICK_H
-#define ORLOP_FLOW_REPLICA_TEST_SICK_H
+#ifndef ORLOP_FLOW_SIM_TEST_SICK_H
+#define ORLOP_FLOW_SIM_TEST_SICK_H
 
 static void start_with_versions(unsigned members, unsigned copies)
 {

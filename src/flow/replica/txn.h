@@ -1,14 +1,15 @@
-/* flow/own/txn.h (inside flow): one change of an object by its owner, in any bucket that is not
+/* flow/replica/txn.h (inside flow): one change of an object by its owner, in any bucket that is not
  * erasure-coded. Between begin and end the caller makes exactly one changing call of the store.
  *
  * The begin makes this node the key's owner and enters the gate. In a replicated bucket the end also
  * waits until all holders have the result. Threads: workers. */
-#ifndef ORLOP_FLOW_OWN_TXN_H
-#define ORLOP_FLOW_OWN_TXN_H
+#ifndef ORLOP_FLOW_REPLICA_TXN_H
+#define ORLOP_FLOW_REPLICA_TXN_H
 
 #include "flow/layout/write.h"
 #include "flow/own/begin.h"
 #include "flow/own/claim.h"
+#include "flow/own/protocol.h"
 #include "flow/replica/stage.h"
 #include "store/names.h"
 
@@ -39,8 +40,8 @@ static inline uint64_t flow__txn_layout(const struct flow_txn *t)
 }
 /* Ends it after the store returned e (taken). UNAVAILABLE: whether the change counts is not known. */
 MUST_CHECK struct err *flow__txn_end(struct flow_txn *t, struct err *e);
-/* Whether flow__txn_begin() would read the data of a change in this bucket now. */
-bool flow__txn_sends_data(struct node *n, const struct bucket *b);
+/* A whole transaction that commits a record with data. */
+MUST_CHECK struct err *flow__txn_commit(struct node *n, const struct bucket *b, struct str key, struct flow_write *w);
 
 /* After reading `key` as its owner with the result e (taken) and, on success, the metadata m: waits
  * until a client may see that result. CONFLICT: read again. */

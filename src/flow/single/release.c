@@ -1,5 +1,5 @@
-/* flow/own/release.c: see release.h. */
-#include "flow/own/release.h"
+/* flow/single/release.c: see release.h. */
+#include "flow/single/release.h"
 
 #include "os/clock.h"
 

@@ -1,10 +1,10 @@
-/* flow/replica/test_faults.h: storage faults for sim_test.c, which includes this before its steps.
+/* flow/sim/test_faults.h: storage faults for replica_test.c, which includes this before its steps.
  *
  * Any number of targets may be full. One target at a time may have a disk that fails reads, fails
  * writes, is slow or hangs. A damaged file, records that fsck removed, and a disk that has lost its
  * recent writes each count as the one loss that the bucket has to survive. */
-#ifndef ORLOP_FLOW_REPLICA_TEST_FAULTS_H
-#define ORLOP_FLOW_REPLICA_TEST_FAULTS_H
+#ifndef ORLOP_FLOW_SIM_TEST_FAULTS_H
+#define ORLOP_FLOW_SIM_TEST_FAULTS_H
 
 /* What one target had of all names at an earlier moment. */
 static struct {

@@ -1,9 +1,9 @@
-/* flow/replica/test_schedules.h: written-out schedules for sim_test.c, which includes this after its steps.
+/* flow/sim/test_schedules.h: written-out schedules for replica_test.c, which includes this after its steps.
  *
  * Each is a way to lose data if one rule is missing, and would take thousands of random schedules to
- * find. The checks are those of sim_test.c; tests/cluster/mutations removes the rules. */
-#ifndef ORLOP_FLOW_REPLICA_TEST_SCHEDULES_H
-#define ORLOP_FLOW_REPLICA_TEST_SCHEDULES_H
+ * find. The checks are those of replica_test.c; tests/cluster/mutations removes the rules. */
+#ifndef ORLOP_FLOW_SIM_TEST_SCHEDULES_H
+#define ORLOP_FLOW_SIM_TEST_SCHEDULES_H
 
 /* The targets, in the order in which they hold the first name. */
 static struct cluster *A, *B, *C, *D, *E;

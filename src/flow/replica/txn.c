@@ -1,10 +1,10 @@
-/* flow/own/txn.c: see txn.h and docs/adr/0039-replication.md.
+/* flow/replica/txn.c: see txn.h and docs/adr/0039-replication.md.
  *
  * A replicated write stages its data at the holders, takes the name's write lock, and commits here with
  * an unconfirmed revision. Every refusal comes before that commit. After it, the rows that changed are
  * sent to the holders. If one does not take them, the whole name is sent, under the next epoch if need
  * be, until the holders have it or the time is up. */
-#include "flow/own/txn.h"
+#include "flow/replica/txn.h"
 
 #include "flow/layout/later.h"
 #include "flow/replica/admit.h"
@@ -12,12 +12,6 @@
 #include "flow/replica/sync.h"
 
 #define RETRY_NS (20 * NS_PER_MS)
-
-bool flow__txn_sends_data(struct node *n, const struct bucket *b)
-{
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        return flow__is_replicated(s, flow__bucket_now(s, b));
-}
 
 /* A cluster of three or more targets acknowledges no write that is on one target only. */
 static struct err *check_minimum(const struct snapshot *s)
@@ -255,6 +249,19 @@ struct err *flow__txn_end(struct flow_txn *t, struct err *e)
         (t->change.revised ? flow__layout_keep : flow__layout_abandon)(t->node, &t->slices);
         flow_own_end(&t->own);
         return e;
+}
+
+struct err *flow__txn_commit(struct node *n, const struct bucket *b, struct str key, struct flow_write *w)
+{
+        struct flow_txn txn;
+        struct err *e = flow__txn_begin(n, b, key, w->attrs.cond.kind == COND_NONE ? FLOW_REPLACES : FLOW_CHANGES, &w->data, &txn);
+        if (e != NULL) {
+                store_put_abort(w->put);
+                return e;
+        }
+        w->attrs.layout = flow__txn_layout(&txn);
+        w->attrs.same_keeps_version &= !txn.own.partial;
+        return flow__txn_end(&txn, store_put_commit(w->put, &w->attrs, &w->result));
 }
 
 /* ---- reads ---- */

@@ -1,10 +1,10 @@
-/* flow/own/release.h (inside flow): the new owner of a key makes a previous owner give up its copy.
+/* flow/single/release.h (inside flow): the new owner of a key makes a previous owner give up its copy.
  *
  * An owner that replaces or deletes an object with one copy leaves the older object at the previous owner until the
  * rebalance gets there. If the new owner were lost before that, the older object would be served again. So before a
  * change, the previous owner marks its copy as moved, as the rebalance would. Threads: workers. */
-#ifndef ORLOP_FLOW_OWN_RELEASE_H
-#define ORLOP_FLOW_OWN_RELEASE_H
+#ifndef ORLOP_FLOW_SINGLE_RELEASE_H
+#define ORLOP_FLOW_SINGLE_RELEASE_H
 
 #include "flow/flow.h"
 #include "net/rpc.h"

@@ -1,4 +1,4 @@
-/* flow/own/settle.c: rule 2 of docs/adr/0008-many-nodes.md: before the owner of a key acts, it takes over what an earlier
+/* flow/single/settle.c: rule 2 of docs/adr/0008-many-nodes.md: before the owner of a key acts, it takes over what an earlier
  * owner may have.
  *
  * A record that was confirmed under an epoch is the newest of all that were written up to its begin, and of what this
@@ -12,21 +12,15 @@
  * the version's number and custom pairs go on from what could be reached. A write to a versioned bucket must keep its
  * predecessor, so it never skips a target.
  *
- * Of an erasure-coded bucket the slices know what a target that is lost had: all others are asked for those (coded/read.c), and
- * the object is made anew here. The same holds for what is not here while this node misses a disk. While a bucket is
- * still being encoded, a key without slices is treated as one of an ordinary bucket.
- *
  * Operations on one key that need the same answer share one flight. Fails: UNAVAILABLE when one of those who must be
  * asked is down or does not answer; CONFLICT when what was seen has changed meanwhile: look again. */
-#include "flow/own/settle.h"
+#include "flow/single/settle.h"
 
-#include "cluster/coding.h"
-#include "flow/coded/coded.h"
 #include "flow/own/ask.h"
 #include "flow/own/begin.h"
 #include "flow/own/install.h"
 #include "flow/own/owner.h"
-#include "flow/own/release.h"
+#include "flow/single/release.h"
 #include "flow/work.h"
 #include "os/clock.h"
 
@@ -58,30 +52,6 @@ bool flow__others_pending(const struct snapshot *s, uint64_t bid, uint64_t diges
 
 /* ---- one settling ---- */
 
-struct settling {
-        struct node *node;
-        const struct snapshot *snap;
-        uint64_t digest, epoch;
-        struct obj_key key;
-        enum flow_use use;
-        int64_t deadline;
-        struct arena arena;
-        bool here;                  /* a record lies here: */
-        struct obj_meta local;
-        const struct cluster_member *asked[CLUSTER_EARLIER_MAX];
-        unsigned nasked;
-        bool cloud;                 /* the bucket lives in a cloud, which has the truth: who is down need not be asked */
-        bool partial;               /* somebody was passed by */
-        const struct cluster_member *from; /* who has the newest, null: nobody */
-        struct parcel newest;
-        const struct bucket *coded; /* null: an ordinary one */
-        const struct coded_answer *slices; /* if who settles has asked for them already */
-        const struct cluster_member *down; /* the one that went down last, of those whose slices are asked for */
-        bool lost;                  /* somebody who is asked for his slices instead, */
-        struct coded_object object; /* which make this, if it is the newest: */
-        bool from_slices;
-};
-
 static struct err *look_here(struct settling *s)
 {
         struct err *e = store_record_head(s->node->store, &s->key, &s->arena, &s->local);
@@ -106,8 +76,7 @@ static struct err *ask(struct settling *s, const struct cluster_member *m, struc
         }
 }
 
-/* UNAVAILABLE, unless the operation is right whatever this target holds. */
-static struct err *skip_down(struct settling *s, const struct cluster_member *m)
+struct err *flow__settle_without(struct settling *s, const struct cluster_member *m)
 {
         if ((s->use != FLOW_REPLACES && !s->cloud) || cluster_time_ns(s->node->cluster) <= m->down_ns + PAST_NS)
                 return err_new(ERR_UNAVAILABLE, "target %s is down and may hold a newer version", m->target);
@@ -123,14 +92,14 @@ static struct err *ask_one(struct settling *s, const struct cluster_member *m)
                         return NULL;
         if (s->nasked < ARRAY_LEN(s->asked))
                 s->asked[s->nasked++] = m;
-        if (!m->up && s->coded != NULL) {
+        if (!m->up && s->stand_in != NULL) {
                 s->lost = true;
                 if (s->down == NULL || m->down_ns > s->down->down_ns)
                         s->down = m;
                 return NULL;
         }
         if (!m->up)
-                return skip_down(s, m);
+                return flow__settle_without(s, m);
         TRY(ask(s, m, &p));
         if (p.absent || p.meta.moved) /* what was moved is at its later owner, who is asked too, or is this node */
                 return NULL;
@@ -138,38 +107,6 @@ static struct err *ask_one(struct settling *s, const struct cluster_member *m)
                 s->from = m;
                 s->newest = p;
         }
-        return NULL;
-}
-
-/* A target that was removed for good answers no more than one that is down. */
-static bool was_removed(const struct settling *s, const struct placement *p, uint64_t since)
-{
-        int i = p->epoch >= since ? placement_owner(p, s->digest) : -1;
-        return i >= 0 && snapshot_member(s->snap, str_of(p->ids[i])) == NULL;
-}
-
-static struct err *ask_slices(struct settling *s)
-{
-        for (unsigned i = 0; i < s->snap->earlier_count && s->coded != NULL; i++)
-                s->lost = s->lost || was_removed(s, &s->snap->earlier[i], s->here && !s->local.moved ? s->local.epoch : 0);
-        bool disk_lost = s->coded != NULL && !s->here && store_losses(s->node->store) != 0;
-        s->lost = s->lost || disk_lost;
-        if (!s->lost)
-                return NULL;
-        struct coded_answer all;
-        if (s->slices != NULL)
-                all = *s->slices;
-        else
-                TRY(flow__coded_ask(s->node, s->snap, s->coded, &s->key.name, 1, &s->arena, &all));
-        all.silent += disk_lost; /* this node may have had it */
-        TRY(flow__coded_find(s->snap, s->coded, s->key.name, &all, &s->object));
-        const struct parcel *p = &s->object.record;
-        if (p->absent && s->down != NULL && snapshot_is_encoding(s->snap, s->key.bid))
-                return skip_down(s, s->down);
-        if (p->absent || (s->from != NULL && stamp_cmp(p->meta.stamp, s->newest.meta.stamp) <= 0))
-                return NULL;
-        s->from_slices = true;
-        s->newest = *p;
         return NULL;
 }
 
@@ -183,7 +120,7 @@ static struct err *ask_all(struct settling *s)
                 if (m != NULL)
                         TRY(ask_one(s, m));
         }
-        return ask_slices(s);
+        return NULL;
 }
 
 static struct err *read_reply(void *arg, void *p, size_t n, size_t *ret_n)
@@ -194,19 +131,6 @@ static struct err *read_reply(void *arg, void *p, size_t n, size_t *ret_n)
         }
         struct err *e = http_reply_read(arg, p, n, ret_n);
         return e == NULL ? NULL : err_recode(e, ERR_UNAVAILABLE, "the transfer of object data was cut off");
-}
-
-/* What another loss could make undone is made whole first: nobody may see it before. */
-static struct err *join_slices(struct settling *s)
-{
-        struct parcel_result result;
-        struct coded_repaired repaired;
-        TRY(flow__coded_install(s->node, &s->object, s->epoch, s->epoch, &result));
-        if (result.superseded)
-                return err_static(ERR_CONFLICT);
-        if (s->object.whole)
-                return NULL;
-        return flow__coded_repair(s->node, s->snap, s->coded, s->key.name, false, &repaired);
 }
 
 static struct err *fetch(struct settling *s)
@@ -229,12 +153,9 @@ static struct err *confirm(struct settling *s)
         return err_code(e) == ERR_PRECONDITION ? err_recode(e, ERR_CONFLICT, "the metadata record changed meanwhile") : e;
 }
 
-/* Whether the newest of the others replaces what lies here. */
-static bool is_newer(const struct settling *s)
+bool flow__settle_is_newer(const struct settling *s, struct stamp stamp)
 {
-        if (s->from == NULL && !s->from_slices)
-                return false;
-        int order = s->here ? stamp_cmp(s->newest.meta.stamp, s->local.stamp) : 1;
+        int order = s->here ? stamp_cmp(stamp, s->local.stamp) : 1;
         return order > 0 || (order == 0 && s->local.moved);
 }
 
@@ -243,10 +164,13 @@ static struct err *settle_key(struct settling *s, const struct cluster_member **
 {
         TRY(look_here(s));
         TRY(ask_all(s));
-        if (!is_newer(s))
+        bool done = false;
+        if (s->stand_in != NULL)
+                TRY(s->stand_in(s, &done));
+        if (done)
+                return NULL;
+        if (s->from == NULL || !flow__settle_is_newer(s, s->newest.meta.stamp))
                 return confirm(s);
-        if (s->from_slices)
-                return join_slices(s);
         if (s->use != FLOW_READS || s->partial || s->newest.meta.tombstone || s->newest.meta.size <= FLOW_FETCH_MAX)
                 return fetch(s);
         *ret_source = s->from;
@@ -257,7 +181,7 @@ static struct err *settle_key(struct settling *s, const struct cluster_member **
  * buckets keep theirs too: it is a version that the client still has. */
 static struct err *release_older(struct settling *s, const struct bucket *b)
 {
-        if (s->use == FLOW_READS || b == NULL || s->coded != NULL || s->cloud || bucket_versions(&b->props) != VERSIONS_OFF)
+        if (s->use == FLOW_READS || s->stand_in != NULL || s->cloud || bucket_versions(&b->props) != VERSIONS_OFF)
                 return NULL;
         TRY(look_here(s));
         for (unsigned i = 0; s->here && !s->local.moved && i < s->snap->earlier_count; i++) {
@@ -268,28 +192,26 @@ static struct err *release_older(struct settling *s, const struct bucket *b)
         return NULL;
 }
 
-static struct err *settle_alone(struct node *n, struct flow_ownership *o, uint64_t bid, struct str name,
-                                enum flow_use use, int64_t deadline, const struct coded_answer *asked,
-                                const struct cluster_member **ret_source)
+static struct err *settle_alone(struct node *n, struct flow_ownership *o, const struct bucket *b, struct flow_takeover *t,
+                                stand_in_fn *stand_in)
 {
         struct settling s = { .node = n,
                               .snap = o->snap,
+                              .bucket = b,
                               .digest = o->digest,
                               .epoch = o->snap->placement.epoch,
-                              .key = { bid, name },
-                              .use = use,
-                              .deadline = deadline,
-                              .slices = asked != NULL && asked->epoch == o->snap->placement.epoch ? asked : NULL };
+                              .key = { b->bid, t->key },
+                              .use = t->use,
+                              .deadline = t->deadline,
+                              .cloud = bck_is_remote(&b->bck),
+                              .stand_in = stand_in,
+                              .hint = t->hint };
         arena_init(&s.arena, 2048, 0);
-        s.coded = snapshot_bucket_by_id(o->snap, bid);
-        s.cloud = s.coded != NULL && bck_is_remote(&s.coded->bck);
-        if (use == FLOW_REPLACES && s.coded != NULL && bucket_versions(&s.coded->props) != VERSIONS_OFF)
+        if (s.use == FLOW_REPLACES && bucket_versions(&b->props) != VERSIONS_OFF)
                 s.use = FLOW_CHANGES;
-        if (s.coded != NULL && !flow__is_coded(s.coded))
-                s.coded = NULL;
-        struct err *e = settle_key(&s, ret_source);
+        struct err *e = settle_key(&s, &t->source);
         if (e == NULL)
-                e = release_older(&s, snapshot_bucket_by_id(o->snap, bid));
+                e = release_older(&s, b);
         o->partial = s.partial;
         arena_fini(&s.arena);
         return e;
@@ -375,32 +297,40 @@ static void land(struct flow_stripe *w, struct flight *f, const struct err *e, b
         unuse(w, f);
 }
 
-struct err *flow__settle(struct node *n, struct flow_ownership *o, uint64_t bid, struct str name, enum flow_use use,
-                         int64_t deadline, const struct coded_answer *asked,
-                         const struct cluster_member **ret_source)
+struct err *flow__settle(struct node *n, struct flow_ownership *o, const struct bucket *b, struct flow_takeover *t,
+                         stand_in_fn *stand_in)
 {
-        if (n->work == NULL || asked != NULL)
-                return settle_alone(n, o, bid, name, use, deadline, asked, ret_source);
-        struct flow_stripe *w = flow__stripe(n->work, obj_key_digest(&(struct obj_key){ bid, name }));
+        if (t->hint != NULL)
+                return settle_alone(n, o, b, t, stand_in);
+        struct flow_stripe *w = flow__stripe(n->work, obj_key_digest(&(struct obj_key){ b->bid, t->key }));
         mutex_lock(&w->lock);
-        struct flight *f = find_locked(w, bid, name, o->snap->placement.epoch, use);
+        struct flight *f = find_locked(w, b->bid, t->key, o->snap->placement.epoch, t->use);
         if (f != NULL) {
                 f->users++;
                 mutex_unlock(&w->lock);
-                return join(w, f, o, deadline, ret_source);
+                return join(w, f, o, t->deadline, &t->source);
         }
         f = calloc(1, sizeof(*f));
         if (f != NULL) {
-                *f = (struct flight){ .bid = bid, .epoch = o->snap->placement.epoch, .name = name,
-                                      .use = use, .users = 1, .snap = snapshot_ref(o->snap) };
+                *f = (struct flight){ .bid = b->bid, .epoch = o->snap->placement.epoch, .name = t->key,
+                                      .use = t->use, .users = 1, .snap = snapshot_ref(o->snap) };
                 list_append(&w->flights, &f->link);
         }
         mutex_unlock(&w->lock);
         if (f == NULL)
                 return err_static(ERR_NO_MEMORY);
-        const struct cluster_member *source = NULL;
-        struct err *e = settle_alone(n, o, bid, name, use, deadline, NULL, &source);
-        land(w, f, e, o->partial, source);
-        *ret_source = source;
+        struct err *e = settle_alone(n, o, b, t, stand_in);
+        land(w, f, e, o->partial, t->source);
         return e;
+}
+
+struct err *flow__single_take_over(struct node *n, struct flow_ownership *o, const struct bucket *b, struct flow_takeover *t)
+{
+        return flow__settle(n, o, b, t, NULL);
+}
+
+bool flow__is_settled(struct node *n, const struct snapshot *s, const struct bucket *b, uint64_t digest, const struct obj_meta *head)
+{
+        (void)n, (void)head;
+        return !snapshot_is_unsettled(s, b->bid, digest);
 }

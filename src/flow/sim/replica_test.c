@@ -24,13 +24,14 @@
 #include "flow/layout/repair.h"
 #include "flow/layout/sweep.h"
 #include "flow/object/nearby.h"
+#include "flow/object/peer_reader.h"
 #include "flow/object/versions.h"
 #include "flow/object/write.h"
 #include "flow/replica/health.h"
 #include "flow/replica/local.h"
 #include "flow/replica/mend.h"
 #include "flow/replica/pass.h"
-#include "flow/replica/test_world.h"
+#include "flow/sim/test_world.h"
 
 enum { NAMES = 3, STATES_MAX = 1024, STEPS = 70, DEPTH_MAX = 2, NO_PARENT = -1, SLICED_SIZE = 9 * SMALL_MAX, RELEASES_MAX = 16,
        CALLS_MAX = 500, STALL_STEPS = 12 };
@@ -331,7 +332,7 @@ static struct err *put(struct node *n, const struct bucket *b, struct str name, 
         size_t size = kind == PUT_SMALL ? rnd(SMALL_MAX) : kind == PUT_FILE ? 2 * SMALL_MAX : sizeof(data);
         for (size_t i = 0, first = rnd(256); i < sizeof(data); i++)
                 data[i] = (char)(first + i + i / 7);
-        struct flow_source source = { .size = size, .mem = { data, size } };
+        struct flow_source source = flow__memory_source((struct str){ data, size });
         return flow__write_here(n, b, name, &(struct flow_put_options){ .size = (int64_t)size }, &source, NULL);
 }
 
@@ -386,7 +387,7 @@ static struct err *read_name(struct cluster *c, const struct bucket *b, struct h
         arena_init(&a, 4096, 0);
         if (o.content != NULL)
                 o.meta = *content_meta(o.content);
-        struct err *e = o.content != NULL ? NULL : (anywhere ? flow_open_stored_anywhere : flow_open_stored)(&c->node, b, h->name, &a, &o);
+        struct err *e = o.content != NULL ? NULL : flow_open(&c->node, b, h->name, FLOW_OPEN(.anywhere = anywhere), &a, &o);
         if (e == NULL) {
                 tell(h, state_with(h, o.meta.stamp), told_before);
                 e = check_data(&o);
@@ -487,7 +488,7 @@ static void send_releases(struct cluster *c, const struct snapshot *s)
         }
 }
 
-#include "flow/replica/test_faults.h"
+#include "flow/sim/test_faults.h"
 
 enum request { WRITE, READ, LIST, REBALANCE, SWEEP, RELEASE, NEARBY, ANYWHERE, SCRUB };
 
@@ -542,7 +543,7 @@ static bool request(enum request kind, struct cluster *c, struct history *h)
 
 /* ---- failures and operators ---- */
 
-#include "flow/replica/test_disks.h"
+#include "flow/sim/test_disks.h"
 
 static unsigned count_members(void)
 {
@@ -1008,7 +1009,7 @@ static unsigned check_layout(struct history *h, const struct obj_meta *m)
         struct slice_targets t = flow__slice_targets(s, &s->placement, snapshot_digest(&w.bucket, h->name), m->layout);
         assert_ok(flow__slice_survey(&owner->node, s, &w.bucket, &ref, 1, SURVEY_ALL, &a, &survey));
         require(flow__slices_distinct(s, survey.has, &t) == t.n, "a slice is missing in the end");
-        assert_ok(flow_relay_open_slices(&owner->node, &w.bucket, h->name, m, &o.relay));
+        assert_ok(flow__read_from(&owner->node, NULL, &w.bucket, h->name, &o));
         require(check_data(&o) == NULL, "a version is unavailable although all targets are up");
         flow_object_close(&o);
         h->copies = MIN(h->copies, t.n - layout_data(m->layout) + 1);
@@ -1136,8 +1137,8 @@ static void test_schedules(void **state)
         assert_true(seeds < 20 || (sim.acknowledged > seeds && sim.reads > seeds && sim.losses > 0 && sim.conversions > 0));
 }
 
-#include "flow/replica/test_schedules.h"
-#include "flow/replica/test_sick.h"
+#include "flow/sim/test_schedules.h"
+#include "flow/sim/test_sick.h"
 
 int main(void)
 {

@@ -1,12 +1,12 @@
-/* flow/replica/test_world.h: a simulated cluster for sim_test.c.
+/* flow/sim/test_world.h: a simulated cluster for replica_test.c.
  *
  * Five targets run the real flow and store in one process. The control plane is a model around the real
  * rules of epochs: each target has its own, possibly old, snapshot, and acts only with a lease. Only one
  * thread runs product code at a time, so a seed repeats a run. Calls between targets are the points at
  * which other things happen (world_interleave); they can be lost, lose their response, or arrive again
  * much later. Time is virtual, and the targets' clocks differ by seconds. */
-#ifndef ORLOP_FLOW_REPLICA_TEST_WORLD_H
-#define ORLOP_FLOW_REPLICA_TEST_WORLD_H
+#ifndef ORLOP_FLOW_SIM_TEST_WORLD_H
+#define ORLOP_FLOW_SIM_TEST_WORLD_H
 
 #include <stdatomic.h>
 #include <stdio.h>

@@ -1,10 +1,10 @@
-/* flow/list/coded_list.c: names of an erasure-coded bucket whose owner is lost, for a listing: what their slices say.
+/* flow/coded/list.c: names of an erasure-coded bucket whose owner is lost, for a listing: what their slices say.
  *
  * One more source of the merge (merge.h). It speaks only of keys that a lost target owned, and has a row for each whose newest
  * generation is whole enough, or deleted; should the next owner know better by now, its stamp is the larger one. */
 #include "ec/choose.h"
 #include "ec/slice.h"
-#include "flow/coded/coded.h"
+#include "flow/coded/protocol.h"
 #include "flow/list/merge.h"
 
 struct source {

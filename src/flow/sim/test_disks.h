@@ -1,9 +1,9 @@
-/* flow/replica/test_disks.h: disks that fail and return, for sim_test.c, which includes this before its steps.
+/* flow/sim/test_disks.h: disks that fail and return, for replica_test.c, which includes this before its steps.
  *
  * In some seeds one target has a store with two real mountpaths. One of them fails, may be given up, and
  * returns with what it had then. The store is made for that seed alone, because it remembers absent disks. */
-#ifndef ORLOP_FLOW_REPLICA_TEST_DISKS_H
-#define ORLOP_FLOW_REPLICA_TEST_DISKS_H
+#ifndef ORLOP_FLOW_SIM_TEST_DISKS_H
+#define ORLOP_FLOW_SIM_TEST_DISKS_H
 
 #include "store/disks/background.h"
 

@@ -1,0 +1,176 @@
+/* flow/object/commit.c: see commit.h. */
+#include "flow/object/commit.h"
+
+#include "flow/changes/record.h"
+#include "flow/layout/layout.h"
+#include "flow/object/cloud.h"
+#include "flow/object/retention.h"
+#include "flow/object/versions.h"
+#include "flow/object/write.h"
+#include "flow/own/limits.h"
+#include "flow/own/parts.h"
+#include "flow/protocol/table.h"
+#include "meta/features.h"
+#include "meta/hub.h"
+#include "os/clock.h"
+
+#define IN_PLACE_TRIES 3u
+
+/* ---- the attributes ---- */
+
+void flow_put_attrs(const struct bucket *b, struct put_attrs *ret)
+{
+        *ret = (struct put_attrs){
+                .cksum_type = b->props.checksum.type,
+                .versioned = b->props.versioning.enabled && !bck_is_remote(&b->bck), /* else the cloud numbers them */
+                .fast = b->props.fast && !(b->props.features & FEATURE_FSYNC_PUT),
+                .keep = bucket_versions(&b->props),
+        };
+}
+
+void flow__date_attrs(struct str key, const struct obj_meta *as, struct put_attrs *attrs)
+{
+        attrs->born = as->born;
+        attrs->has_id = as->has_id;
+        attrs->mtime_ns = as->mtime_ns;
+        attrs->version = as->version;
+        if (object_is_older(key)) /* it replaces nothing */
+                attrs->keep = VERSIONS_OFF;
+        else if (attrs->keep != VERSIONS_OFF)
+                attrs->keep = as->has_id ? VERSIONS_ON : VERSIONS_SUSPENDED;
+}
+
+/* The result may borrow `locked`. */
+static struct put_attrs attributes(const struct bucket *b, struct str key, const struct flow_version *v, struct buf *locked)
+{
+        const struct flow_put_options *o = v->options;
+        bool is_new = !o->rewrites && v->dated == NULL;
+        struct put_attrs attrs;
+        flow_put_attrs(b, &attrs);
+        /* A cached copy can be fetched again. An upload cannot, and is removed after the commit. */
+        attrs.fast = o->fetched || (attrs.fast && v->put != NULL);
+        attrs.cksum_type = v->cksum_type;
+        attrs.cksum = str_of(v->cksum);
+        attrs.rewrites = o->rewrites;
+        attrs.cond = o->cond;
+        attrs.custom = is_new && lock_default_pairs(&b->props, o->custom, clock_wall_ns(), locked) ? buf_str(locked) : o->custom;
+        attrs.custom_mode = o->custom_replace ? CUSTOM_REPLACE : CUSTOM_MERGE;
+        /* In the AIStore API, equal data keeps its version only if the client sent a checksum and did not ask to skip
+         * the comparison. */
+        attrs.same_keeps_version = o->verify && !o->skip_vc && !(b->props.features & FEATURE_SKIP_VC) &&
+                                   v->cksum_type != CKSUM_NONE && o->custom.n == 0;
+        if (v->dated != NULL)
+                flow__date_attrs(key, v->dated, &attrs);
+        return attrs;
+}
+
+/* Nobody writes to a hub's bucket, so there quotas limit the files that are cached. */
+bool flow__is_counted(const struct bucket *b, struct str key, const struct flow_put_options *o)
+{
+        return bck_is_hub(&b->bck) ? str_starts(key, STR(HUB_FILES)) : !o->fetched && !o->moves;
+}
+
+/* ---- data that is stored already ---- */
+
+bool flow__commits_in_place(struct node *n, const struct bucket *b)
+{
+        return !bck_is_remote(&b->bck) && flow__spares_now(n, b) == NULL;
+}
+
+/* This target's share of an upload or append. It is empty if the object gets slices. Otherwise the files are adopted
+ * or linked, and copied only if they are small, on another disk, or missing here after a failover. */
+static struct err *put_in_place(struct node *n, const struct bucket *b, struct str name, const struct flow_source *data,
+                                struct put **ret)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        const struct obj_key key = { b->bid, name };
+        size_t small_max = store_small_max(n->store);
+        TRY(flow__check_owner(n, b, name));
+        if (flow__shape_for_write(s, flow__bucket_now(s, b), data->size, small_max) != 0) {
+                TRY(store_put_begin(n->store, &key, 0, ret));
+                store_put_elsewhere(*ret, data->size);
+                return NULL;
+        }
+        AUTO_ERR struct err *must_copy = err_static(ERR_UNSUPPORTED);
+        if (data->unfinished != NULL)
+                must_copy = store_put_adopt(data->unfinished, ret);
+        else if (data->parts != NULL && data->size > small_max)
+                must_copy = flow__parts_join(n, data->parts, &key, ret);
+        return must_copy != NULL ? flow__source_to_put(n, &key, data, ret) : NULL;
+}
+
+/* ---- the commit ---- */
+
+static struct obj_meta describe(const struct flow_version *v, const struct flow_write *w, struct arena *a)
+{
+        return (struct obj_meta){
+                .stamp = w->result.stamp,
+                .version = w->result.version,
+                .has_id = v->dated != NULL ? w->attrs.has_id : w->attrs.keep == VERSIONS_ON,
+                .born = v->dated != NULL ? w->attrs.born : w->result.stamp.hlc,
+                .size = v->data.size,
+                .mtime_ns = w->result.mtime_ns,
+                .atime_ns = w->result.atime_ns,
+                .cksum_type = v->cksum_type,
+                .cksum = str_arena(a, w->attrs.cksum),
+                .custom = w->attrs.custom.n > 0 ? str_arena(a, w->attrs.custom) : STR_NONE,
+                .copies = 1,
+        };
+}
+
+/* Everything that can refuse the version before its protocol is asked. */
+static struct err *admit(struct node *n, const struct bucket *b, struct str key, const struct flow_version *v,
+                         struct flow_change *change, struct flow_room *room)
+{
+        if (!v->options->fetched)
+                TRY(flow__change_begin(n, b, object_name_of(key), CHANGE_WRITE, 0, change));
+        if (flow__is_counted(b, key, v->options))
+                TRY(flow__room_take(n, b, key, v->data.size, room));
+        return bucket_versions(&b->props) == VERSIONS_SUSPENDED ? flow__gather_null(n, b, key) : NULL;
+}
+
+/* Ends the put. */
+static struct err *commit(struct node *n, const struct bucket *before, struct str key, struct flow_version *v, struct put *put,
+                          struct arena *a)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        AUTO_BUF struct buf locked = BUF_INIT;
+        const struct bucket *b = flow__bucket_now(s, before);
+        struct flow_write w = { .put = put, .data = v->data, .attrs = attributes(b, key, v, &locked) };
+        struct flow_change change = { .n = 0 };
+        struct flow_room room = { .of = { 0 } };
+        char text[192];
+        struct err *e = buf_err(&locked);
+        if (e == NULL && bck_is_removed(&b->bck) && !bck_is_removed(&before->bck))
+                e = err_new(ERR_BUCKET_NOT_FOUND, "bucket \"%s\" does not exist", bck_text(&before->bck, text));
+        if (e == NULL)
+                e = admit(n, b, key, v, &change, &room);
+        if (e != NULL)
+                store_put_abort(put);
+        else if (v->options->fetched)
+                e = flow__cache_commit(n, b, key, &w);
+        else if (bck_is_remote(&b->bck))
+                e = flow__cloud_commit(n, b, key, &w, a);
+        else
+                e = flow__protocol(s, b)->commit(n, b, key, &w);
+        flow_room_give(n, &room);
+        if (e == NULL) {
+                v->meta = describe(v, &w, a);
+                v->same = w.result.same;
+        }
+        return flow__change_end(&change, e, &v->meta);
+}
+
+struct err *flow__commit(struct node *n, const struct bucket *b, struct str key, struct flow_version *v, struct arena *a)
+{
+        if (v->put != NULL)
+                return commit(n, b, key, v, v->put, a);
+        for (unsigned i = 1;; i++) {
+                struct put *put = NULL;
+                TRY(put_in_place(n, b, key, &v->data, &put));
+                struct err *e = commit(n, b, key, v, put, a);
+                if (err_code(e) != ERR_CONFLICT || i == IN_PLACE_TRIES)
+                        return e;
+                err_free(e); /* the targets or the disks changed in between, and nothing was done */
+        }
+}

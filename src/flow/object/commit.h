@@ -1,0 +1,29 @@
+/* flow/object/commit.h (inside flow): the only place that creates a client's version.
+ *
+ * PUT, copy, multipart completion and the flush of an append only provide the data. The commit reads the bucket's
+ * settings after the data has arrived, and applies versioning, retention, quotas and the change log. A small PUT on
+ * the event loop shares only flow_put_attrs(). Threads: workers. */
+#ifndef ORLOP_FLOW_OBJECT_COMMIT_H
+#define ORLOP_FLOW_OBJECT_COMMIT_H
+
+#include "flow/own/source.h"
+
+struct flow_version {
+        struct flow_source data; /* the stored bytes */
+        struct put *put;         /* has those bytes, and is ended in any case; null: `data` is an upload or an append */
+        const struct flow_put_options *options;
+        enum cksum_type cksum_type;
+        const char *cksum;
+        const struct obj_meta *dated; /* see flow__put_date(); null: a new version */
+        /* The result: */
+        struct obj_meta meta; /* its strings are in the arena */
+        bool same;            /* the data was unchanged, so the version number stayed */
+};
+/* Commits it at the owner. Errors are bare. NOT_OWNER: nothing was done. */
+MUST_CHECK struct err *flow__commit(struct node *n, const struct bucket *b, struct str key, struct flow_version *v, struct arena *a);
+/* Whether quotas apply to a write. */
+bool flow__is_counted(const struct bucket *b, struct str key, const struct flow_put_options *o);
+/* Whether an upload or append can be committed without a put. Otherwise it is written like the body of a PUT. */
+bool flow__commits_in_place(struct node *n, const struct bucket *b);
+
+#endif

@@ -1,0 +1,105 @@
+/* flow/object/decrypt.c: the reader that decrypts another reader. */
+#include "flow/object/decrypt.h"
+
+#include "os/file.h"
+#include "os/random.h"
+
+#define VERIFY_EACH 4u /* reads; verifying a range reads up to 1 MiB around it, which a single pass would not gain back */
+
+static struct err *read_verified(struct content *c, uint64_t offset, char *p, size_t n)
+{
+        AUTO_ARENA struct arena a;
+        const struct content_part *parts;
+        unsigned count;
+        arena_init(&a, 256, 0);
+        TRY(content_parts(c, offset, n, &a, &parts, &count));
+        for (unsigned i = 0; i < count; p += parts[i++].length)
+                TRY(file_pread_full(parts[i].fd, p, (size_t)parts[i].length, parts[i].offset));
+        return NULL;
+}
+
+/* Segments straddle the store's checksum blocks, so content_read() reads and checks up to twice as much. A local file that
+ * is read often is therefore verified once, as for sendfile, and then read directly. */
+static struct err *read_stored(void *object, uint64_t offset, void *p, size_t n)
+{
+        const struct flow_object *o = object;
+        struct content *c = o->content;
+        if (c == NULL || content_mem(c).p != NULL)
+                return flow_object_read(o, offset, p, n);
+        if (!content_range_ready(c, offset, n) && random_u64() % VERIFY_EACH == 0)
+                TRY(content_verify(c, offset, n));
+        AUTO_ERR struct err *e = content_range_ready(c, offset, n) ? read_verified(c, offset, p, n) : err_static(ERR_CORRUPT);
+        return e != NULL ? content_read(c, offset, p, n) : NULL;
+}
+
+struct plain_reader {
+        struct flow_object stored;
+        struct decryptor *decryptor;
+        char custom[]; /* a batch keeps the reader longer than the arena of its open */
+};
+
+static struct err *read_plain(void *reader, uint64_t offset, void *p, size_t n)
+{
+        return flow_decryptor_read(((struct plain_reader *)reader)->decryptor, offset, p, n);
+}
+
+/* A short range is read at once, often from the segment that the decryptor has retained. */
+static struct err *select_plain(struct flow_object *o, uint64_t offset, uint64_t length)
+{
+        struct plain_reader *p = o->reader.arg;
+        if (length <= S3_SEAL_SEGMENT || p->stored.content != NULL)
+                return NULL;
+        TRY(flow_decryptor_select(p->decryptor, offset, length, &offset, &length));
+        if (offset > p->stored.meta.size || length > p->stored.meta.size - offset)
+                return err_new(ERR_CORRUPT, "the encrypted object is shorter than its parts");
+        return flow_object_select(&p->stored, offset, length);
+}
+
+static void close_plain(void *reader)
+{
+        struct plain_reader *p = reader;
+        flow_decryptor_free(p->decryptor);
+        flow_object_close(&p->stored);
+        free(p);
+}
+
+static const struct flow_reader_ops ops = { .read = read_plain, .select = select_plain, .close = close_plain };
+
+const struct flow_object *flow_object_stored(const struct flow_object *o)
+{
+        return o->reader.ops == &ops ? &((const struct plain_reader *)o->reader.arg)->stored : o;
+}
+
+struct err *flow_object_decrypt_with(struct flow_object *o, const struct data_key *key)
+{
+        if (!flow_key_exists(key))
+                return NULL;
+        struct plain_reader *p = malloc(sizeof(*p) + o->meta.custom.n);
+        if (p == NULL)
+                return err_static(ERR_NO_MEMORY);
+        p->stored = *o;
+        p->stored.meta.custom.p = memcpy(p->custom, o->meta.custom.p, o->meta.custom.n);
+        struct obj_meta meta = flow_plain_meta(&o->meta);
+        struct ciphertext from = { .read = read_stored, .arg = &p->stored, .size = meta.size };
+        if (key->parts)
+                from.parts = store_custom_get(p->stored.meta.custom, STR(CUSTOM_PARTS));
+        struct err *e = flow_decryptor_new(key->bytes, &from, &p->decryptor);
+        if (e != NULL) {
+                free(p);
+                return e;
+        }
+        if (o->content != NULL) /* readers cannot reach it any more */
+                content_touch(o->content);
+        *o = (struct flow_object){ .reader = { &ops, p }, .meta = meta };
+        return NULL;
+}
+
+struct err *flow_object_decrypt(struct node *n, const struct bucket *b, struct str name, struct flow_object *o)
+{
+        if (LIKELY(!flow_is_encrypted(&o->meta)))
+                return NULL;
+        AUTO_KEY struct data_key key;
+        char text[192];
+        TRY_WRAP(flow_key_open(n, o->meta.custom, NULL, &key), "%s/" STR_FMT, bck_text(&b->bck, text), STR_ARG(object_name_of(name)));
+        return flow_object_decrypt_with(o, &key);
+}

@@ -1,0 +1,128 @@
+/* flow/object/peer_reader.c: see peer_reader.h.
+ *
+ * Consecutive reads share one stream. If the target fails or has handed the version over, the read
+ * continues from this node's disk or from any other target that has the same data. */
+#include "flow/object/peer_reader.h"
+
+#include "flow/layout/read.h"
+#include "flow/own/ask.h"
+#include "flow/replica/sources.h"
+
+struct peer_reader {
+        struct node *node;
+        struct rpc_peer peer;
+        struct parcel row;        /* as the peer has it, without strings except the name */
+        struct http_reply *reply; /* open at `at`, or null */
+        uint64_t at;
+        struct content *local;
+        char key[OBJECT_KEY_MAX];
+};
+
+static void disconnect(struct peer_reader *r)
+{
+        http_reply_close(r->reply);
+        r->reply = NULL;
+}
+
+static struct err *request(struct peer_reader *r)
+{
+        return flow__peer_open(r->node, &r->peer, r->row.bid, r->row.name, r->row.meta.stamp, r->at, &r->reply);
+}
+
+static struct err *use_target(void *reader, const struct cluster_member *at, const struct parcel *there)
+{
+        struct peer_reader *r = reader;
+        ASSERT(there->name.n <= sizeof(r->key));
+        r->peer = cluster_peer_of(at);
+        r->row = *there;
+        r->row.name.p = memcpy(r->key, there->name.p, there->name.n);
+        r->row.meta.custom = r->row.meta.cksum = STR_NONE;
+        return request(r);
+}
+
+static bool use_local(struct peer_reader *r)
+{
+        struct content *c;
+        if (r->node->store == NULL)
+                return false;
+        AUTO_ERR struct err *e = store_open_object(r->node->store, &(struct obj_key){ r->row.bid, r->row.name }, &c);
+        if (e == NULL && stamp_cmp(content_meta(c)->stamp, r->row.meta.stamp) == 0)
+                r->local = c;
+        else if (e == NULL)
+                content_unref(c);
+        return r->local != NULL;
+}
+
+static struct err *seek(struct peer_reader *r, uint64_t offset)
+{
+        if (r->local != NULL || (r->reply != NULL && r->at == offset))
+                return NULL;
+        disconnect(r);
+        r->at = offset;
+        AUTO_ERR struct err *e = request(r);
+        const struct parcel wanted = r->row;
+        return e == NULL || use_local(r) ? NULL : flow__try_sources(r->node, &wanted, use_target, r);
+}
+
+static struct err *receive(struct peer_reader *r, uint64_t offset, char *p, size_t n)
+{
+        if (r->local != NULL)
+                return content_read(r->local, offset, p, n);
+        for (size_t done = 0, got; done < n; done += got, r->at += got) {
+                TRY(http_reply_read(r->reply, p + done, n - done, &got));
+                if (got == 0)
+                        return err_new(ERR_CLOSED, "%s sent too little", r->peer.id);
+        }
+        return NULL;
+}
+
+static struct err *read_peer(void *reader, uint64_t offset, void *p, size_t n)
+{
+        struct peer_reader *r = reader;
+        ASSERT(offset <= r->row.meta.size && n <= r->row.meta.size - offset);
+        if (n == 0)
+                return NULL;
+        TRY(seek(r, offset));
+        AUTO_ERR struct err *e = receive(r, offset, p, n);
+        if (e == NULL)
+                return NULL;
+        disconnect(r);
+        TRY(seek(r, offset));
+        return receive(r, offset, p, n);
+}
+
+static void close_peer(void *reader)
+{
+        struct peer_reader *r = reader;
+        disconnect(r);
+        if (r->local != NULL)
+                content_unref(r->local);
+        free(r);
+}
+
+struct err *flow__read_from(struct node *n, const struct cluster_member *from, const struct bucket *b, struct str key,
+                            struct flow_object *o)
+{
+        static const struct flow_reader_ops ops = { .read = read_peer, .close = close_peer };
+        const struct parcel row = { .bid = b->bid, .name = key, .meta = o->meta };
+        if (o->meta.layout != 0)
+                return flow__slices_open(n, b->bid, &(struct layout_ref){ object_name_of(key), o->meta.layout }, o->meta.size, &o->reader);
+        struct peer_reader *r = calloc(1, sizeof(*r));
+        if (r == NULL)
+                return err_static(ERR_NO_MEMORY);
+        r->node = n;
+        struct err *e = from != NULL ? use_target(r, from, &row) : flow__try_sources(n, &row, use_target, r);
+        if (e != NULL)
+                close_peer(r);
+        else
+                o->reader = (struct flow_reader){ &ops, r };
+        return e;
+}
+
+struct err *flow__open_at(struct node *n, const struct cluster_member *from, const struct bucket *b, struct str key,
+                          struct arena *a, struct flow_object *ret)
+{
+        *ret = (struct flow_object){ .content = NULL };
+        TRY(flow__peer_head(n, from, b, key, a, &ret->meta));
+        return flow__read_from(n, from, b, key, ret);
+}

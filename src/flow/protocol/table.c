@@ -1,0 +1,128 @@
+/* flow/protocol/table.c: see table.h. This is the only file outside coded/ that calls the old erasure coding. */
+#include "flow/protocol/table.h"
+
+#include "flow/coded/protocol.h"
+#include "flow/layout/join.h"
+#include "flow/layout/later.h"
+#include "flow/layout/routes.h"
+#include "flow/replica/health.h"
+#include "flow/replica/mend.h"
+#include "flow/replica/pass.h"
+#include "flow/replica/routes.h"
+#include "flow/replica/sync.h"
+#include "flow/replica/txn.h"
+#include "flow/single/count.h"
+#include "flow/single/release.h"
+#include "flow/single/settle.h"
+
+/* ---- changes with one or more copies; a transaction decides under its epoch whether there are other holders ---- */
+
+static struct err *commit(struct node *n, const struct bucket *b, struct str key, struct flow_write *w)
+{
+        TRY(flow__txn_commit(n, b, key, w));
+        return flow__create_spares(n, b, key);
+}
+
+static struct err *remove_record(struct node *n, const struct bucket *b, struct str key, const struct obj_cond *cond)
+{
+        struct flow_txn txn;
+        TRY(flow__txn_begin(n, b, key, FLOW_DELETES, NULL, &txn));
+        return flow__txn_end(&txn, store_delete(n->store, &(struct obj_key){ b->bid, key }, cond, b->props.fast));
+}
+
+static struct err *set_custom(struct node *n, const struct bucket *b, struct str name, const struct stamp *only,
+                              struct str custom, bool replace)
+{
+        struct obj_key key = { b->bid, name };
+        struct flow_txn txn;
+        TRY(flow__txn_begin(n, b, name, FLOW_CHANGES, NULL, &txn));
+        struct err *e = only != NULL ? store_set_custom_of(n->store, &key, *only, custom, replace, b->props.fast)
+                                     : store_set_custom(n->store, &key, custom, replace, b->props.fast);
+        TRY(flow__txn_end(&txn, e));
+        return flow__create_spares(n, b, name);
+}
+
+/* ---- the table ---- */
+
+static const struct flow_protocol single = {
+        .is_current = flow__is_settled,
+        .take_over = flow__single_take_over,
+        .commit = commit,
+        .remove = remove_record,
+        .set_custom = set_custom,
+        .count = flow__single_count,
+};
+static const struct flow_protocol replicated = {
+        .is_current = flow__replica_is_checked,
+        .take_over = flow__replica_own,
+        .commit = commit,
+        .remove = remove_record,
+        .set_custom = set_custom,
+        .count = flow__replica_census,
+        .repair = flow__replica_mend,
+        .rebalance = flow__replica_pass,
+};
+
+const struct flow_protocol *flow__protocol(const struct snapshot *s, const struct bucket *b)
+{
+        return flow__is_replicated(s, b) ? &replicated : bucket_is_coded(b) ? &flow__coded_protocol : &single;
+}
+
+const struct flow_protocol *flow__counting_protocol(const struct snapshot *s, const struct bucket *b)
+{
+        return b->props.data_slices > 0 ? &replicated : flow__protocol(s, b);
+}
+
+struct err *flow__protocols_start(struct node *n)
+{
+        n->work->protocol_of = flow__protocol;
+        n->work->predecessor = &flow__coded_predecessor;
+        TRY(flow__coded_trims_start(n));
+        return flow__layouts_start(n);
+}
+
+void flow__protocols_stop(struct node *n)
+{
+        flow__coded_trims_stop(n);
+        flow__layouts_stop(n);
+}
+
+struct err *flow__protocols_routes(struct node *n, struct rpc_server *s)
+{
+        const struct rpc_route *const tables[] = { flow__release_routes, flow__replica_routes, flow__stage_routes,
+                                                   flow__layout_routes, flow__join_routes, flow__coded_routes };
+        for (size_t i = 0; i < ARRAY_LEN(tables); i++)
+                TRY(rpc_server_add(s, tables[i], n));
+        return NULL;
+}
+
+/* ---- calls that choose the row themselves ---- */
+
+const struct flow_spares *flow__spares_now(struct node *n, const struct bucket *b)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        return flow__protocol(s, flow__bucket_now(s, b))->spares;
+}
+
+struct err *flow__create_spares(struct node *n, const struct bucket *b, struct str key)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        bool complete;
+        b = snapshot_bucket_by_id(s, b->bid);
+        const struct flow_spares *spares = b != NULL ? flow__protocol(s, b)->spares : NULL;
+        return spares != NULL ? spares->create(n, s, b, key, &complete) : NULL;
+}
+
+struct err *flow__protocol_repair(struct node *n, const struct snapshot *s, const struct obj_key *key)
+{
+        const struct bucket *b = snapshot_bucket_by_id(s, key->bid);
+        if (n->work == NULL)
+                return err_static(ERR_UNSUPPORTED);
+        if (key->bid & BID_LAYOUTS)
+                return flow__slice_mend(n, key);
+        if (key->bid & BID_SLICES)
+                return flow__coded_mend(n, key);
+        if (b == NULL || flow__protocol(s, b)->repair == NULL)
+                return err_static(ERR_UNSUPPORTED);
+        return flow__protocol(s, b)->repair(n, s, b, key->name);
+}
