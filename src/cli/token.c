@@ -16,8 +16,8 @@ static struct err *read_key(const struct cli_args *a, struct signing_key **ret)
         const char *path = cli_opt(a, "key");
         if (!path)
                 return err_new(ERR_INVALID, "--key is missing");
-        TRY_WRAP(file_read_secret(path, SIGNING_KEY_MAX, &b), "--key %s", path);
-        struct err *e = signing_key_new(text_value(buf_str(&b)), str_of(cli_opt(a, "method")), ret);
+        TRY_WRAP(secret_read_shared(path, SIGNING_KEY_MAX, &b), "--key %s", path);
+        struct err *e = signing_key_new(buf_str(&b), str_of(cli_opt(a, "method")), ret);
         if (b.p)
                 explicit_bzero(b.p, b.n);
         return err_wrap(e, "--key %s", path);

@@ -14,6 +14,7 @@
 #include "daemon/left.h"
 #include "os/clock.h"
 #include "os/file.h"
+#include "os/secret.h"
 
 #define SECRET_TEXT "ORLOP_JOIN_SECRET_TEXT" /* for who can give no file */
 #define SECRET_MAX 4096
@@ -24,14 +25,12 @@ static struct err *read_secret(struct settings *s)
         AUTO_BUF struct buf text = BUF_INIT;
         const char *given = getenv(SECRET_TEXT);
         if (s->join_secret.n > 0)
-                TRY_WRAP(file_read_secret(s->join_secret.p, SECRET_MAX, &text), "--join-secret %s", s->join_secret.p);
+                TRY_WRAP(secret_read_shared(s->join_secret.p, SECRET_MAX, &text), "--join-secret %s", s->join_secret.p);
         else if (given != NULL)
                 buf_adds(&text, str_of(given));
         s->join_secret_text = str_arena(&s->arena, text_value(buf_str(&text)));
         if (text.p != NULL)
                 explicit_bzero(text.p, text.n);
-        if (s->join_secret.n > 0 && s->join_secret_text.n == 0)
-                return err_new(ERR_INVALID, "--join-secret: %s is empty", s->join_secret.p);
         return buf_err(&text);
 }
 

@@ -37,6 +37,7 @@
 #include "os/clock.h"
 #include "os/file.h"
 #include "os/lane.h"
+#include "os/secret.h"
 
 #define SHARDS 16u
 #define PER_SHARD 64u
@@ -111,8 +112,8 @@ static struct rules *rules_take(struct tokens *t)
 static struct err *file_key(const char *path, struct signing_key **ret)
 {
         AUTO_BUF struct buf b = BUF_INIT;
-        TRY_WRAP(file_read_secret(path, SIGNING_KEY_MAX, &b), "--token-key %s", path);
-        struct err *e = signing_key_new(text_value(buf_str(&b)), STR_NONE, ret);
+        TRY_WRAP(secret_read_shared(path, SIGNING_KEY_MAX, &b), "--token-key %s", path);
+        struct err *e = signing_key_new(buf_str(&b), STR_NONE, ret);
         if (b.p != NULL)
                 explicit_bzero(b.p, b.n);
         return err_wrap(e, "--token-key %s", path);

@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "os/clock.h"
 #include "os/file.h"
+#include "os/secret.h"
 #include "s3/sig.h"
 
 #define FILE_MAX ((size_t)1 << 20)
@@ -83,7 +84,7 @@ static struct err *add_file(struct s3_keys *k, const char *path)
 {
         AUTO_BUF struct buf b = BUF_INIT;
         AUTO_JSON json_t *doc = NULL;
-        struct err *e = file_read_secret(path, FILE_MAX, &b);
+        struct err *e = secret_read_private(path, FILE_MAX, &b);
         if (e == NULL)
                 e = json_parse_file(buf_str(&b), FILE_MAX, &doc);
         wipe(&b);

@@ -5,6 +5,7 @@
 #include "os/file.h"
 #include "os/lane_lock.h"
 #include "os/pki.h"
+#include "os/secret.h"
 #include "s3/seal.h"
 
 #define FILE_MAX 65536
@@ -42,17 +43,12 @@ static struct err *read_keys(struct str text, struct master_keys *k)
 
 static struct err *load(const char *path, struct master_keys *k)
 {
-        AUTO_BUF struct buf b = BUF_INIT, room = BUF_INIT;
-        struct str text;
-        struct err *e = file_read_secret(path, FILE_MAX, &b);
+        AUTO_BUF struct buf b = BUF_INIT;
+        struct err *e = secret_read_private(path, FILE_MAX, &b);
         if (e == NULL)
-                e = text_plain(buf_str(&b), &room, &text);
-        if (e == NULL)
-                e = read_keys(text, k);
+                e = read_keys(buf_str(&b), k);
         if (b.p != NULL)
                 explicit_bzero(b.p, b.n);
-        if (room.p != NULL)
-                explicit_bzero(room.p, room.n);
         return e;
 }
 
