@@ -1,4 +1,4 @@
-/* api/machines.h (inside api): what `orlop doctor` needs to know about each node. docs/repair/doctor.md describes the
+/* api/machines.h (inside api): what `orlop doctor` needs to know about each node. docs/reference/report-formats.md describes the
  * response. Threads: workers. */
 #ifndef ORLOP_API_ADMIN_MACHINES_H
 #define ORLOP_API_ADMIN_MACHINES_H

@@ -34,6 +34,7 @@ struct cli_command {
         enum cli_complete complete; /* of positional arguments */
         bool offline;               /* needs no server */
         int (*run)(struct cli *c, const struct cli_args *a);
+        int (*preview)(struct cli *c, const struct cli_args *a); /* replaces `run` with --dry-run; null: `run` handles it */
 };
 /* Says which commands there are, before anything else here: who parses need not know them. */
 void cli_commands_set(const struct cli_command *all, unsigned n);

@@ -44,7 +44,7 @@ static int run_with_role(struct cli *c, const struct cli_args *a)
                         resolved.set[i].value = role;
                 break;
         }
-        return a->command->run(c, &resolved);
+        return (c->dry && a->command->preview ? a->command->preview : a->command->run)(c, &resolved);
 }
 
 static int run(struct cli *c, const struct cli_args *a)

@@ -2,6 +2,7 @@
 #include "cli/doctor/doctor.h"
 #include "cli/identity.h"
 #include "cli/keys.h"
+#include "cli/preview.h"
 #include "cli/priv.h"
 #include "cli/profile.h"
 #include "cli/replication.h"
@@ -108,7 +109,8 @@ static const struct cli_option sync_options[] = {
 #define VERSION_ID_OPTION { 0, "version-id", "ID", "a version of the object instead of the current one", CLI_NOTHING }
 #define BYPASS_OPTION { 0, "bypass-governance", NULL, "override retention in governance mode", CLI_NOTHING }
 static const struct cli_option version_id_options[] = { VERSION_ID_OPTION, { 0 } };
-static const struct cli_option retention_options[] = { VERSION_ID_OPTION, BYPASS_OPTION, { 0 } };
+static const struct cli_option version_change_options[] = { VERSION_ID_OPTION, OPT_DRY_RUN, { 0 } };
+static const struct cli_option retention_options[] = { VERSION_ID_OPTION, BYPASS_OPTION, OPT_DRY_RUN, { 0 } };
 static const struct cli_option versions_rm_options[] = { BYPASS_OPTION, OPT_DRY_RUN, { 0 } };
 static const struct cli_option dry_run_options[] = { OPT_DRY_RUN, { 0 } };
 static const struct cli_option quota_options[] = {
@@ -134,6 +136,7 @@ static const struct cli_option promote_options[] = {
         { 0, "overwrite", NULL, "replace existing objects", CLI_NOTHING },
         { 0, "delete-source", NULL, "delete each file after it is stored", CLI_NOTHING },
         OPT_WAIT,
+        OPT_DRY_RUN,
         { 0 },
 };
 static const struct cli_option create_options[] = {
@@ -162,6 +165,7 @@ static const struct cli_option purge_options[] = {
         { 0 },
 };
 static const struct cli_option wait_options[] = { OPT_WAIT, { 0 } };
+static const struct cli_option wait_dry_run_options[] = { OPT_WAIT, OPT_DRY_RUN, { 0 } };
 static const struct cli_option bucket_cp_options[] = {
         { 0, "prefix", "TEXT", "only names with this prefix", CLI_NOTHING },
         { 0, "prepend", "TEXT", "add this prefix to each name at the destination", CLI_NOTHING },
@@ -187,6 +191,7 @@ static const struct cli_option attach_options[] = {
 static const struct cli_option detach_options[] = {
         OPT_NODE,
         { 0, "give-up", NULL, "declare the disk lost without moving its objects; the log names those stored only there", CLI_NOTHING },
+        OPT_DRY_RUN,
         { 0 },
 };
 #define OPT_ALL_KEYS { 0, "all", NULL, "include the keys that have no effect", CLI_NOTHING }
@@ -328,11 +333,13 @@ static const struct cli_option decommission_options[] = {
         { 'f', "force", NULL, "do not ask for confirmation", CLI_NOTHING },
         { 'w', "wait", NULL, "wait until the rebalance is complete", CLI_NOTHING },
         OPT_PROGRESS,
+        OPT_DRY_RUN,
         { 0 },
 };
 static const struct cli_option cluster_remove_options[] = {
         { 0, "lost", NULL, "declare the node's disks lost: objects stored only there are lost permanently", CLI_NOTHING },
         { 'f', "force", NULL, "do not ask for confirmation", CLI_NOTHING },
+        OPT_DRY_RUN,
         { 0 },
 };
 static const struct cli_option shutdown_options[] = {
@@ -506,7 +513,7 @@ static const struct cli_command commands[] = {
         { .name = "sync", .synopsis = "SOURCE DESTINATION", .summary = "copy new and changed files between directories and buckets",
           .details = "Each side is a directory or a URI with its scheme. Copies whatever is new or differs in size or\n"
                      "checksum. If an object has no checksum, a newer copy of the same size counts as up to date.\n"
-                     "A cloud bucket is read through the cache: if it was changed outside Orlop, evict it first.",
+                     "A cloud bucket is always compared with the cloud, so changes made outside Orlop are noticed.",
           .examples = "  orlop sync ./train ais://data/train\n"
                       "  orlop sync ais://data/train ./train --delete --dry-run\n"
                       "  orlop sync ais://data s3://backup",
@@ -547,14 +554,17 @@ static const struct cli_command commands[] = {
         { .name = "promote", .synopsis = "PATH URI", .summary = "import files from a target's local file system",
           .details = "PATH is an absolute path on the target. Only files under /var/lib/ais/promote are accepted.",
           .examples = "  orlop promote -r --wait /var/lib/ais/promote/train ais://data/train/",
-          .options = promote_options, .min_args = 2, .max_args = 2, .complete = CLI_FILE, .run = cli__run_promote },
+          .options = promote_options, .min_args = 2, .max_args = 2, .complete = CLI_FILE, .run = cli__run_promote,
+          .preview = cli__preview_promote },
         { .name = "fetch", .synopsis = "LINK URI", .summary = "have the cluster download URLs into a bucket",
           .details = "LINK is an http or https URL and can contain ranges in braces. It must point to the public internet,\n"
                      "or to a network allowed by orlopd --download-from. If the URI names a bucket or ends in \"/\", the\n"
-                     "last part of each link is appended. Objects that are already up to date are skipped.",
+                     "last part of each link is appended. Objects that are already up to date are skipped.\n"
+                     "A dry run does not contact the links, so it lists those objects too.",
           .examples = "  orlop fetch https://example.org/model.bin ais://models/\n"
                       "  orlop fetch --wait 'https://example.org/train-{000..146}.tar' ais://train/shards/",
-          .options = wait_options, .min_args = 2, .max_args = 2, .complete = CLI_URI, .run = cli__run_fetch },
+          .options = wait_dry_run_options, .min_args = 2, .max_args = 2, .complete = CLI_URI, .run = cli__run_fetch,
+          .preview = cli__preview_fetch },
         { .name = "mount", .synopsis = "URI DIR", .summary = "mount a bucket as a directory",
           .details = "Requires the orlop-mount package. A \"/\" in an object name separates directories. A written file is\n"
                      "uploaded when it is closed, and close() reports a failed upload. Unmount with \"fusermount3 -u DIR\".",
@@ -569,7 +579,8 @@ static const struct cli_command commands[] = {
           .details = "Evicts all objects whose names begin with the URI. They remain in the cloud, and the next read\n"
                      "fetches them again.",
           .examples = "  orlop evict s3://data/train/ --wait",
-          .options = wait_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_evict },
+          .options = wait_dry_run_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_evict,
+          .preview = cli__preview_evict },
         { .name = "versions ls", .synopsis = "BUCKET[/PREFIX]", .summary = "list the versions and delete markers of objects",
           .section = "Versions, tags and locks",
           .details = "The columns are the version ID, the time, the size, whether it is current, its locks, and the name.\n"
@@ -592,10 +603,10 @@ static const struct cli_command commands[] = {
           .options = version_id_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_tags_show },
         { .name = "tags set", .synopsis = "OBJECT|BUCKET KEY=VALUE...", .summary = "replace all tags of an object or a bucket",
           .examples = "  orlop tags set ais://data/a.jpg split=train source=web",
-          .options = version_id_options, .min_args = 2, .max_args = 100, .complete = CLI_URI, .run = cli__run_tags_set },
+          .options = version_change_options, .min_args = 2, .max_args = 100, .complete = CLI_URI, .run = cli__run_tags_set },
         { .name = "tags rm", .synopsis = "OBJECT|BUCKET", .summary = "remove all tags of an object or a bucket",
           .examples = "  orlop tags rm ais://data/a.jpg",
-          .options = version_id_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_tags_rm },
+          .options = version_change_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_tags_rm },
         { .name = "acl show", .synopsis = "OBJECT", .summary = "show the access control list of an object",
           .examples = "  orlop acl show ais://data/logo.png",
           .options = version_id_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_acl_show },
@@ -605,10 +616,10 @@ static const struct cli_command commands[] = {
                      "The user @all is everybody, even without credentials; @authenticated is everybody who has some.",
           .examples = "  orlop acl set ais://data/logo.png public-read\n"
                       "  orlop acl set ais://data/report.pdf read=ann full-control=bob",
-          .options = version_id_options, .min_args = 2, .max_args = 101, .complete = CLI_URI, .run = cli__run_acl_set },
+          .options = version_change_options, .min_args = 2, .max_args = 101, .complete = CLI_URI, .run = cli__run_acl_set },
         { .name = "acl rm", .synopsis = "OBJECT", .summary = "remove all grants of an object, which makes it private",
           .examples = "  orlop acl rm ais://data/logo.png",
-          .options = version_id_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_acl_rm },
+          .options = version_change_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_acl_rm },
         { .name = "retention show", .synopsis = "OBJECT", .summary = "show the retention of an object",
           .examples = "  orlop retention show ais://audit/2026.log",
           .options = version_id_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_retention_show },
@@ -626,10 +637,10 @@ static const struct cli_command commands[] = {
           .options = version_id_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_hold_show },
         { .name = "hold set", .synopsis = "OBJECT", .summary = "protect a version from deletion until the legal hold is removed",
           .examples = "  orlop hold set ais://audit/2026.log",
-          .options = version_id_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_hold_set },
+          .options = version_change_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_hold_set },
         { .name = "hold rm", .synopsis = "OBJECT", .summary = "remove the legal hold of an object",
           .examples = "  orlop hold rm ais://audit/2026.log",
-          .options = version_id_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_hold_rm },
+          .options = version_change_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_hold_rm },
         { .name = "bucket create", .alias = "mb", .synopsis = "BUCKET...", .summary = "create buckets",
           .section = "Buckets",
           .details = "\"orlop bucket props keys\" lists the properties.",
@@ -691,13 +702,13 @@ static const struct cli_command commands[] = {
                      "  versioning           short forms: on, suspended\n"
                      "  object-lock          short forms: on, governance:30d, compliance:1y; it cannot be turned off\n"
                      "  encryption           short forms: on, kms:KEY\n"
-                     "  lifecycle, notifications, cors, policy, public-access-block, tags",
+                     "NAME can also be lifecycle, notifications, cors, policy, public-access-block or tags.",
           .examples = "  orlop bucket settings set ais://data encryption on\n"
                       "  orlop bucket settings set ais://data lifecycle @lifecycle.json",
-          .min_args = 3, .max_args = 3, .complete = CLI_BUCKET, .run = cli__run_settings_set },
+          .options = dry_run_options, .min_args = 3, .max_args = 3, .complete = CLI_BUCKET, .run = cli__run_settings_set },
         { .name = "bucket settings rm", .synopsis = "BUCKET NAME", .summary = "remove one of a bucket's S3 settings",
           .examples = "  orlop bucket settings rm ais://data cors",
-          .min_args = 2, .max_args = 2, .complete = CLI_BUCKET, .run = cli__run_settings_rm },
+          .options = dry_run_options, .min_args = 2, .max_args = 2, .complete = CLI_BUCKET, .run = cli__run_settings_rm },
         { .name = "quota ls", .synopsis = "", .summary = "show the quotas and usage of buckets and users",
           .examples = "  orlop quota ls",
           .run = cli__run_quota_ls },
@@ -757,12 +768,14 @@ static const struct cli_command commands[] = {
           .options = maintenance_options, .min_args = 1, .max_args = 100, .run = cli__run_maintenance },
         { .name = "cluster decommission", .synopsis = "NODE...", .summary = "drain nodes and remove them permanently",
           .examples = "  orlop cluster decommission NODE --wait",
-          .options = decommission_options, .min_args = 1, .max_args = 100, .run = cli__run_decommission },
+          .options = decommission_options, .min_args = 1, .max_args = 100, .run = cli__run_decommission,
+          .preview = cli__preview_node_rm },
         { .name = "cluster remove", .synopsis = "NODE", .summary = "remove a node that will not come back",
           .details = "Refused if the node may hold the only copy of some objects. With --lost, those objects are declared\n"
                      "lost.",
           .examples = "  orlop cluster remove NODE --lost",
-          .options = cluster_remove_options, .min_args = 1, .max_args = 1, .run = cli__run_cluster_remove },
+          .options = cluster_remove_options, .min_args = 1, .max_args = 1, .run = cli__run_cluster_remove,
+          .preview = cli__preview_node_rm },
         { .name = "cluster shutdown", .synopsis = "[NODE...]", .summary = "stop the whole cluster, or drain and stop some nodes",
           .examples = "  orlop cluster shutdown\n"
                       "  orlop cluster shutdown NODE --wait",
@@ -833,7 +846,8 @@ static const struct cli_command commands[] = {
           .options = attach_options, .min_args = 1, .max_args = 1, .complete = CLI_DIR, .run = cli__run_mountpath_change },
         { .name = "mountpath detach", .synopsis = "PATH", .summary = "move a disk's objects to the other disks and remove it",
           .examples = "  orlop mountpath detach /data/disk3 --node NODE",
-          .options = detach_options, .min_args = 1, .max_args = 1, .complete = CLI_DIR, .run = cli__run_mountpath_change },
+          .options = detach_options, .min_args = 1, .max_args = 1, .complete = CLI_DIR, .run = cli__run_mountpath_change,
+          .preview = cli__preview_detach },
         { .name = "mountpath enable", .synopsis = "PATH", .summary = "return a disabled disk to service",
           .examples = "  orlop mountpath enable /data/disk3 --node NODE",
           .options = enable_options, .min_args = 1, .max_args = 1, .complete = CLI_DIR, .run = cli__run_mountpath_change },
@@ -1033,7 +1047,8 @@ static const struct cli_command commands[] = {
         { .name = "user rm", .synopsis = "NAME...", .summary = "delete users and their S3 keys",
           .details = "Their tokens and temporary keys stop working at once.",
           .examples = "  orlop user rm alice",
-          .min_args = 1, .max_args = 1000, .run = cli__run_user_rm },
+          .options = dry_run_options, .min_args = 1, .max_args = 1000, .run = cli__run_user_rm,
+          .preview = cli__preview_user_rm },
         { .name = "role add", .synopsis = "NAME", .summary = "create a role: a named set of permissions",
           .details = "Every role also allows viewing the cluster and listing bucket names. A change to a role applies to\n"
                      "tokens and keys immediately.",
@@ -1050,7 +1065,8 @@ static const struct cli_command commands[] = {
           .run = cli__run_role_ls },
         { .name = "role rm", .synopsis = "NAME...", .summary = "delete roles and remove them from their users",
           .examples = "  orlop role rm readers",
-          .min_args = 1, .max_args = 1000, .run = cli__run_role_rm },
+          .options = dry_run_options, .min_args = 1, .max_args = 1000, .run = cli__run_role_rm,
+          .preview = cli__preview_role_rm },
         { .name = "issuer add", .synopsis = "NAME URL", .summary = "accept the tokens of an OpenID Connect issuer",
           .details = "URL is the claim iss of its tokens. --audience is required. The issuer's users and groups are called\n"
                      "NAME:USER and NAME:GROUP. The command fails if the primary cannot fetch the issuer's keys.",
@@ -1066,7 +1082,8 @@ static const struct cli_command commands[] = {
         { .name = "issuer rm", .synopsis = "NAME", .summary = "remove an issuer and the access keys of its users",
           .details = "Its tokens and temporary keys stop working at once, and its groups are removed from all roles.",
           .examples = "  orlop issuer rm corp",
-          .min_args = 1, .max_args = 1, .run = cli__run_issuer_rm },
+          .options = dry_run_options, .min_args = 1, .max_args = 1, .run = cli__run_issuer_rm,
+          .preview = cli__preview_issuer_rm },
         { .name = "token explain", .synopsis = "FILE", .summary = "show why a token is refused, or its user, groups and roles",
           .details = "FILE contains the token; - reads stdin. No other credentials are required. Exit code 1: it is refused.",
           .examples = "  orlop token explain alice.token",
@@ -1110,7 +1127,8 @@ static const struct cli_command commands[] = {
         { .name = "s3 key rm", .synopsis = "ACCESS-KEY...", .summary = "delete S3 access keys on all nodes",
           .details = "Temporary keys that were obtained with a deleted key end with it.",
           .examples = "  orlop s3 key rm ACCESS-KEY",
-          .min_args = 1, .max_args = 1000, .run = cli__run_s3_key_rm },
+          .options = dry_run_options, .min_args = 1, .max_args = 1000, .run = cli__run_s3_key_rm,
+          .preview = cli__preview_key_rm },
         { .name = "s3 kms add", .synopsis = "NAME...", .summary = "create named encryption keys for SSE-KMS",
           .details = "Clients select a key with x-amz-server-side-encryption-aws-kms-key-id. Keys cannot be deleted,\n"
                      "because objects may still depend on them.",
@@ -1146,7 +1164,8 @@ static const struct cli_command commands[] = {
           .min_args = 1, .max_args = 1, .run = cli__run_etl_start },
         { .name = "etl remove", .alias = "etl rm", .synopsis = "NAME", .summary = "stop and delete an ETL",
           .examples = "  orlop etl remove thumb",
-          .min_args = 1, .max_args = 1, .run = cli__run_etl_remove },
+          .options = dry_run_options, .min_args = 1, .max_args = 1, .run = cli__run_etl_remove,
+          .preview = cli__preview_etl_rm },
         { .name = "fsck", .synopsis = "DIR...", .summary = "check the disks of a stopped node",
           .section = "Offline repair",
           .details = "Requires orlopd on this machine. Nothing is changed without --repair or --rebuild.\n"

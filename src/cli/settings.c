@@ -60,6 +60,17 @@ static int fetch(struct cli *c, const struct cli_args *a, uri_fn *parse, const c
         return e ? cli__fail_err(err_wrap(e, "response of the server")) : code;
 }
 
+/* The dry run of store(). It shows the value that would be lost. */
+static int preview_store(struct cli *c, const struct cli_args *a, uri_fn *parse, const char *name, const char *text)
+{
+        AUTO_JSON json_t *all = NULL;
+        int code = fetch(c, a, parse, name, &all);
+        AUTO_FREE char *old = json_dumps(json_object_get(all, name), JSON_COMPACT | JSON_ENCODE_ANY);
+        if (!code)
+                cli__would(c, "change", old != NULL ? old : "null", text != NULL ? text : "null");
+        return code;
+}
+
 /* A null value removes the setting. */
 static int store(struct cli *c, const struct cli_args *a, uri_fn *parse, const char *name, const json_t *value)
 {
@@ -68,6 +79,8 @@ static int store(struct cli *c, const struct cli_args *a, uri_fn *parse, const c
         char done[80];
         if (value != NULL && text == NULL)
                 return cli__fail_err(err_static(ERR_NO_MEMORY));
+        if (c->dry)
+                return preview_store(c, a, parse, name, text);
         int code = find_target(a, parse, &t);
         if (code)
                 return code;

@@ -1,6 +1,7 @@
 /* client/list.c: listing objects page by page. A page is asked for as JSON and handed out entry by entry; memory is one page. */
 #include "client/priv.h"
 
+#define LIST_CACHED 1u
 #define LIST_NO_RECURSION 2048u
 #define LIST_NAME_SIZE 32u
 #define ENTRY_DIRECTORY 256u
@@ -27,7 +28,7 @@ static void write_message(struct json_w *w, const struct list_state *s)
         if (s->start_after && !s->token)
                 jw_cstr(w, "start_after", s->start_after);
         jw_cstr(w, "continuation_token", s->token);
-        jw_u64s(w, "flags", flags);
+        jw_u64s(w, "flags", flags | (s->flags & ORLOP_LIST_CACHED ? LIST_CACHED : 0));
         jw_uint(w, "pagesize", s->flags & ORLOP_LIST_FEW ? ORLOP_FEW : 0);
         jw_object_end(w);
 }

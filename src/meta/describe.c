@@ -3,6 +3,8 @@
  * A key that is in both tables has one row. The first matching row wins, so exact names come before prefixes. */
 #include "meta/describe.h"
 
+#include <string.h>
+
 #include "meta/bucket_priv.h"
 
 struct row {
@@ -78,7 +80,7 @@ static const struct row rows[] = {
         USED("get_batch.max_gfn", "How often a get-batch retries a target whose transfer breaks off."),
         UNUSED_KEY("get_batch.", TUNING),
         USED("lastupdate_time", "When the configuration was last changed."),
-        USED("lifecycle", "Whether the bucket has S3 lifecycle rules."),
+        USED("lifecycle", "Whether the bucket has S3 lifecycle rules. Change them with `orlop bucket settings` or through S3."),
         USED("log.level", "debug, info, warn or error, also per module (info,store=debug). AIStore's numbers 4 and 5 mean debug."),
         USED("log.requests", "Which requests get a log line."),
         USED("log.slow_requests", "Log requests that take longer than this; 0 turns it off."),
@@ -88,7 +90,7 @@ static const struct row rows[] = {
         USED("lru.capacity_upd_time", "Minimum time between automatic eviction runs."),
         UNUSED_KEY("lru.batch_size", TUNING),
         USED("mirror.enabled", "Keep copies on several disks of the same node. Does not protect against the loss of the node."),
-        USED("mirror.copies", "Number of copies when mirror.enabled is true."),
+        USED("mirror.copies", "Number of copies when mirror.enabled is true. For a bucket, 1 turns mirroring off."),
         UNUSED_KEY("mirror.burst_buffer", TUNING),
         USED("net.http.use_https", "Serve only HTTPS to clients." AT_START),
         USED("net.http.server_crt", "File on every node with its PEM certificate chain, for use_https." AT_START),
@@ -99,8 +101,8 @@ static const struct row rows[] = {
         USED("net.http.client_auth_tls", "Client certificates with HTTPS: 0 none, 1 requested, 2 required but not verified, 3 verified if sent, 4 required and verified." AT_START),
         UNUSED_KEY("net.http.skip_verify", "Nodes always verify each other's certificates."),
         UNUSED_KEY("net.", "Addresses are options of orlopd."),
-        USED("object_lock", "S3 Object Lock state and default retention. Set it through the S3 API."),
-        USED("provider", "Where the bucket is stored: ais (this cluster), aws, gcp, azure or oci."),
+        USED("object_lock", "S3 Object Lock state and default retention. Change it with `orlop bucket settings` or through S3."),
+        USED("provider", "Where the bucket is stored: ais (this cluster), aws, gcp, azure, oci or hf."),
         USED("proxy.primary_url", "URL of the primary."),
         USED("proxy.original_url", "URL of the cluster's first primary."),
         UNUSED_KEY("proxy.", "Use --discover and --non-electable of orlopd."),
@@ -146,7 +148,7 @@ static const struct row rows[] = {
         USED("versioning.enabled", "Count overwrites in each object's version number. Old versions are NOT kept; enable S3 versioning for that."),
         USED("versioning.validate_warm_get", "On every read of a cached object, ask the cloud whether it has changed."),
         USED("versioning.synchronize", "The same as versioning.validate_warm_get. Both drop a cached object that the cloud no longer has."),
-        USED("versions", "S3 versioning state: enabled or suspended. Set it through the S3 API."),
+        USED("versions", "S3 versioning state: enabled or suspended. Change it with `orlop bucket settings` or through S3."),
         UNUSED_KEY("write_policy.", "Data and metadata are always written immediately. See the durability property."),
         UNUSED_KEY("keepalivetracker.", "Failure detection uses fixed times."),
         UNUSED_KEY("timeout.", "Timeouts between nodes are fixed."),
@@ -195,6 +197,10 @@ bool describe_at(enum describe_table table, size_t i, struct description *ret)
                 .inherited = bucket && bucket__prop(i)->inherits >= 0,
         };
         option__range_text(o, ret->range, sizeof(ret->range));
+        if (o->flags & F_OFF) {
+                size_t n = strlen(ret->range);
+                str_copy(ret->range + n, sizeof(ret->range) - n, STR(" or 0"));
+        }
         return true;
 }
 

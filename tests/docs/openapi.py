@@ -67,6 +67,7 @@ def schemas(properties: list[Json]) -> Json:
         "ArchiveOptions": record({}, selection | fields("api/buckets/shard_jobs.c", "archive_msg")),
         "ShardOptions": record({}, fields("api/buckets/shard_jobs.c", "shard_msg")),
         "PrefetchOptions": record({}, selection | fields("api/buckets/cloud.c", "prefetch_msg")),
+        "PromotePreviewOptions": record({}, fields("api/objects/promote.c", "preview")),
         "PromoteOptions": record({}, fields("api/objects/promote.c", "message")),
         "KeyOptions": record({}, fields("api/s3/key_routes.c", "wanted")),
         "RemovedBucket": record({}, fields("api/buckets/removed.c", "wish")),
@@ -94,6 +95,7 @@ VALUES = {
     "copy-listrange": "CopyOptions", "etl-bck": "CopyOptions", "etl-listrange": "CopyOptions", "delete-listrange": "Selection",
     "evict-listrange": "Selection", "prefetch-listrange": "PrefetchOptions", "rechunk": "RechunkOptions", "archive": "ArchiveOptions",
     "index-shard": "ShardOptions", "summary-shard": "ShardOptions", "promote": "PromoteOptions", "add-s3-key": "KeyOptions",
+    "promote-preview": "PromotePreviewOptions",
     "restore-bucket": "RemovedBucket", "purge-bucket": "RemovedBucket"}
 BYTES: Json = {"application/octet-stream": {"schema": {"type": "string", "contentMediaType": "application/octet-stream"}}}
 ID: Json = {"text/plain": {"schema": STRING | {"description": "The ID of the job or upload, if the action starts one."}}}

@@ -2,7 +2,7 @@
  *
  * report_share.c: what one node says of itself. report.c: the report, from the shares of all nodes. report_counts.c: what
  * targets last reported. report_monitor.c: the thread that keeps those counts and the metrics current.
- * docs/repair/health.md describes the report's members. Threads: workers. */
+ * docs/reference/report-formats.md describes the report's members. Threads: workers. */
 #ifndef ORLOP_API_ADMIN_REPORT_H
 #define ORLOP_API_ADMIN_REPORT_H
 

@@ -115,6 +115,8 @@ const struct api_route api_routes_objects[] = {
         { HTTP_POST, "objects", "check-lock", NEED_BUCKET | NEED_OBJECT, ACCESS_HEAD_OBJ, check_lock, DOES_READ },
         { HTTP_POST, "objects", "promote", NEED_BUCKET | NEED_PRIMARY, ACCESS_PROMOTE, api__object_promote,
           DOES_WRITE },
+        { HTTP_POST, "objects", "promote-preview", NEED_BUCKET | NEED_PRIMARY, ACCESS_PROMOTE, api__object_promote_preview,
+          DOES_WRITE },
         { HTTP_POST, "objects", "blob-download", NEED_BUCKET | NEED_PRIMARY, ACCESS_GET, api__cloud_download,
           DOES_READ },
         { HTTP_DELETE, "objects", "mpt-abort", NEED_BUCKET | NEED_OBJECT, ACCESS_PUT, api__upload_abort,

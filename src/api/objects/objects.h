@@ -61,6 +61,7 @@ api_handler_fn api__object_put_permit;
 api_handler_fn api__object_rename_permit;
 api_handler_fn api__object_rename, api__object_get, api__object_head, api__object_put_any, api__object_append, api__archive_put, api__upload_create,
         api__upload_part, api__upload_complete, api__upload_abort, api__object_patch, api__object_promote,
+        api__object_promote_preview,
         api__object_restore; /* backup/content.c */
 /* The status of a native GET, and the headers of a range. Loops too. */
 void api__object_status(struct http_resp *rs, bool partial, uint64_t offset, uint64_t length, uint64_t size);

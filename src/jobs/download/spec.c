@@ -7,6 +7,7 @@
 
 #include <stdlib.h>
 
+#include "meta/link.h"
 #include "meta/selection.h"
 
 struct raw {
@@ -35,31 +36,13 @@ static const struct json_field fields[] = {
 
 /* ---- links ---- */
 
-/* The last part of the path, as a name. */
-static struct err *name_of(struct arena *a, struct str url, struct str *ret)
-{
-        struct str path = url;
-        for (size_t i = 0; i < path.n; i++)
-                if (path.p[i] == '?' || path.p[i] == '#')
-                        path.n = i;
-        ptrdiff_t scheme = str_find_str(path, STR("://"));
-        if (scheme >= 0)
-                path = str_skip(path, (size_t)scheme + 3);
-        size_t last = path.n;
-        while (last > 0 && path.p[last - 1] != '/')
-                last--;
-        if (last == 0 || last == path.n)
-                return err_new(ERR_INVALID, "download: \"" STR_FMT "\" has no file name: expecting object_name", STR_ARG(url));
-        return str_percent_decode(a, str_skip(path, last), false, ret);
-}
-
 static struct err *add(struct download_spec *s, struct str name, struct str url)
 {
         url = text_value(url); /* out of a list that somebody typed */
         if (url.n == 0)
                 return err_new(ERR_INVALID, "download: missing 'link'");
         if (name.n == 0)
-                TRY(name_of(&s->arena, url, &name));
+                TRY(link_file_name(&s->arena, url, &name));
         TRY(object_name_check(name));
         s->links[s->n++] = (struct download_link){ name, url };
         return NULL;
@@ -93,7 +76,7 @@ static struct err *read_template(struct download_spec *s, const struct raw *r)
                 whole = str_arena(&s->arena, buf_str(&url));
                 if (!whole.p)
                         return err_static(ERR_NO_MEMORY);
-                TRY(name_of(&s->arena, whole, &name));
+                TRY(link_file_name(&s->arena, whole, &name));
                 if (r->subdir.n > 0)
                         name = str_printf(&s->arena, STR_FMT "%s" STR_FMT, STR_ARG(r->subdir), str_ends(r->subdir, STR("/")) ? "" : "/", STR_ARG(name));
                 TRY(add(s, name, whole));

@@ -293,6 +293,49 @@ static struct err *stat_source(const char *path, struct stat *ret)
         return !e || err_code(e) == ERR_NOT_FOUND ? e : err_recode(e, ERR_PROMOTE_SOURCE, "promote source");
 }
 
+struct listing {
+        struct walk walk; /* first, so that visit_list() finds the rest */
+        struct buf *out;
+        size_t max;
+};
+
+static struct err *visit_list(struct walk *w, const char *path, struct str below)
+{
+        const struct listing *l = (const struct listing *)w;
+
+        (void)below;
+        if (l->out->n > l->max)
+                return err_new(ERR_TOO_LARGE, "%s has too many files for a dry run: name a subdirectory", w->p->source);
+        buf_adds(l->out, w->count++ > 0 ? STR(",\"") : STR("\""));
+        buf_add_percent(l->out, str_of(path), true);
+        buf_addc(l->out, '"');
+        return buf_err(l->out);
+}
+
+struct err *job__promote_list(struct str source, bool recursive, size_t max, struct buf *out)
+{
+        struct promote p = { .recursive = recursive };
+        struct listing l = { .walk = { .p = &p, .visit = visit_list }, .out = out, .max = max };
+        struct stat st;
+
+        TRY(check_text(source));
+        if (!texts(&p, source, STR("")))
+                return err_new(ERR_PROMOTE_SOURCE, "promote source is too long");
+        struct err *e = stat_source(p.source, &st);
+        if (err_code(e) == ERR_NOT_FOUND) {
+                err_free(e);
+                buf_adds(out, STR("null"));
+                return buf_err(out);
+        }
+        TRY(e);
+        if (!S_ISDIR(st.st_mode) && !S_ISREG(st.st_mode))
+                return err_new(ERR_PROMOTE_SOURCE, "promote source %s is neither a file nor a directory", p.source);
+        buf_addc(out, '[');
+        TRY(S_ISDIR(st.st_mode) ? walk(&l.walk) : visit_list(&l.walk, p.source, STR("")));
+        buf_addc(out, ']');
+        return buf_err(out);
+}
+
 /* A directory with few files at once, else by a job. Takes the plan. */
 static struct err *start_dir(struct jobs *js, struct promote *p, struct job_plan *plan, char ret_id[static 40])
 {

@@ -151,5 +151,6 @@ static struct err *answer(struct jobs *js, struct str message, struct buf *out)
 
 const struct job_route job__promote_routes[] = {
         { .path = "/jobs/promote", .answer = answer, .max = (size_t)2 << 20 },
+        { .path = JOB_PROMOTE_FILES, .answer = job__promote_files },
         { .path = NULL },
 };

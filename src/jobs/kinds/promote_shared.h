@@ -24,5 +24,11 @@ void job__ask_owners(struct job *j, const struct snapshot *snap, struct job_foun
 extern const struct job_route job__promote_routes[];
 /* promote.c: a file below the promote directory, no symbolic link followed on the way. Errors of a promote's source, NOT_FOUND. */
 MUST_CHECK struct err *job__promote_stat(const char *path, size_t n, struct stat *ret);
+/* promote.c: appends this target's member of job_promote_preview(). TOO_LARGE beyond `max` bytes. */
+MUST_CHECK struct err *job__promote_list(struct str source, bool recursive, size_t max, struct buf *out);
+
+#define JOB_PROMOTE_FILES "/jobs/promote-files"
+/* promote_preview.c: handles a message on that path. */
+MUST_CHECK struct err *job__promote_files(struct jobs *js, struct str message, struct buf *out);
 
 #endif
