@@ -184,8 +184,7 @@ void api_stop(struct api *a)
         flow_sites_stop(a->node);
         api__s3_logs_stop(a->s3_logs);
         a->s3_logs = NULL;
-        job_rights_stop(a->job_rights);
-        a->job_rights = NULL;
+        task_stop(&a->job_rights);
         removed_care_stop(a->removed);
         a->removed = NULL;
         report_monitor_stop(a->monitor);
@@ -238,7 +237,7 @@ struct err *api_ready(struct api *a, struct jobs *jobs, const char *url, struct 
         TRY(flow_sites_start(a->node));
         TRY(api__s3_logs_start(a, &a->s3_logs));
         TRY(removed_care_start(a->node, &a->removed));
-        TRY(job_rights_start(a, &a->job_rights));
+        TRY(job_rights_start(a));
         TRY(report_counts_new(a->node->cluster, &a->counts));
         TRY(report_monitor_start(a));
         AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(a->node->cluster);

@@ -13,6 +13,7 @@
 #include "api/users/rights.h"
 #include "base/log.h"
 #include "cluster/document.h"
+#include "os/background.h"
 #include "os/clock.h"
 #include "os/file.h"
 #include "os/random.h"
@@ -29,7 +30,7 @@ struct progress {
         bool ended;
 };
 struct provision {
-        /* owned by whoever applies: first the starting thread, then `thread` */
+        /* owned by whoever applies: first the starting thread, then `task` */
         struct api *api;
         struct arena arena;
         json_t *doc;
@@ -37,10 +38,7 @@ struct provision {
         struct progress *progress;
         unsigned n;
 
-        struct thread *thread;
-        struct mutex lock; /* with `wake` */
-        struct cond wake;
-        atomic_bool stop;
+        struct task task;
 };
 
 /* ---- the file ---- */
@@ -78,8 +76,6 @@ struct err *provision_open(const char *path, struct provision **ret)
         if (p == NULL)
                 return err_static(ERR_NO_MEMORY);
         arena_init(&p->arena, 4096, 0);
-        mutex_init(&p->lock, "provision", RANK_LEAF);
-        cond_init(&p->wake);
         struct err *e = load(p, path);
         if (e != NULL) {
                 provision_free(p);
@@ -255,7 +251,7 @@ static struct err *apply_item(struct api *api, const struct provision_item *item
 /* Whether all items have ended. Later items wait for earlier ones, because users need their roles. */
 static bool apply(struct provision *p)
 {
-        for (unsigned i = 0; i < p->n && !atomic_load(&p->stop); i++) {
+        for (unsigned i = 0; i < p->n && !task_is_stopping(&p->task); i++) {
                 struct progress *at = &p->progress[i];
                 struct err *e = at->ended ? NULL : apply_item(p->api, &p->items[i], at);
                 if (err_code(e) == ERR_NOT_PRIMARY || (e != NULL && err_code_retry(err_code(e)) && ++at->tries < TRIES)) {
@@ -269,14 +265,12 @@ static bool apply(struct provision *p)
         return true;
 }
 
-static void run(void *arg)
+static struct err *apply_rest(void *arg)
 {
         struct provision *p = arg;
-        do {
-                LOCK_SCOPE(&p->lock);
-                if (!atomic_load(&p->stop))
-                        (void)cond_wait_until(&p->wake, &p->lock, clock_mono_ns() + POLL_NS);
-        } while (!apply(p));
+        if (apply(p))
+                task_cancel(&p->task);
+        return NULL;
 }
 
 struct err *provision_start(struct provision *p, struct api *a)
@@ -284,21 +278,15 @@ struct err *provision_start(struct provision *p, struct api *a)
         if (p == NULL)
                 return NULL;
         p->api = a;
-        return apply(p) ? NULL : thread_start(&p->thread, "provision", THREAD_WORKER, run, p);
+        return apply(p) ? NULL : task_start(&p->task, "provision", POLL_NS, apply_rest, p);
 }
 
 void provision_free(struct provision *p)
 {
         if (p == NULL)
                 return;
-        mutex_lock(&p->lock);
-        atomic_store(&p->stop, true);
-        cond_signal(&p->wake);
-        mutex_unlock(&p->lock);
-        thread_join(p->thread);
+        task_stop(&p->task);
         json_decref(p->doc);
         arena_fini(&p->arena);
-        cond_fini(&p->wake);
-        mutex_fini(&p->lock);
         free(p);
 }

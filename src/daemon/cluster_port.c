@@ -1,7 +1,7 @@
 /* daemon/cluster_port.c: see cluster_port.h.
  *
  * What was destroyed while this node was away: its old state may lack buckets that hold objects, so nothing is dropped
- * before the leader has said how far the state has come. A thread asks until a leader answers; the node serves
+ * before the leader has said how far the state has come. A task asks until a leader answers; the node serves
  * meanwhile, since objects of buckets that do not exist are out of reach anyway. */
 #define LOG_FOLDER "daemon"
 #include "daemon/cluster_port.h"
@@ -17,9 +17,9 @@
 #include "daemon/settling.h"
 #include "flow/own/owner.h"
 #include "net/server.h"
+#include "os/background.h"
 #include "os/clock.h"
 #include "os/sock.h"
-#include "os/thread.h"
 #include "os/tls.h"
 
 #define LEASE_WAIT_NS (10 * NS_PER_SEC)
@@ -37,10 +37,8 @@ struct cluster_port {
         struct node *node;
         const char *state_dir;
 
-        struct thread *returner; /* drops what was destroyed meanwhile, and ends a node that was taken out */
-        struct mutex lock;
-        struct cond wake;
-        bool stopping; /* guarded by lock */
+        struct task returner; /* drops what was destroyed meanwhile, and ends a node that was taken out */
+        bool caught_up;       /* the task's own */
 };
 
 /* ---- flags and addresses ---- */
@@ -137,8 +135,6 @@ struct err *cluster_port_new(const struct settings *s, const char *state_dir, bo
                 return err_static(ERR_NO_MEMORY);
         p->set = s;
         p->state_dir = state_dir;
-        mutex_init(&p->lock, "daemon.cluster_port", RANK_LEAF);
-        cond_init(&p->wake);
         struct err *e = cluster_port_address(s, p->host, &p->port);
         if (e == NULL)
                 e = rpc_server_new(&p->rpc);
@@ -210,15 +206,6 @@ void cluster_port_options(struct cluster_port *p, struct pool *pool, struct clus
 
 /* ---- coming back ---- */
 
-static bool wait_again(struct cluster_port *p)
-{
-        int64_t until = clock_mono_ns() + SYNC_AGAIN_NS;
-        LOCK_SCOPE(&p->lock);
-        while (!p->stopping && cond_wait_until(&p->wake, &p->lock, until))
-                ;
-        return !p->stopping;
-}
-
 /* Nobody tells who is cut off that it was taken out. Its next start is that of one that has left. */
 static bool ends_taken_out(struct cluster_port *p)
 {
@@ -230,33 +217,25 @@ static bool ends_taken_out(struct cluster_port *p)
         return true;
 }
 
-static bool catch_up(struct cluster_port *p)
+static struct err *catch_up(struct cluster_port *p)
 {
-        bool told = false;
-        for (;;) {
-                struct err *e = rested_end(p->node->cluster, p->state_dir);
-                if (e == NULL)
-                        e = flow_keep_buckets(p->node, clock_mono_ns() + SYNC_WAIT_NS);
-                if (e == NULL)
-                        return true;
-                bool tell = !told && err_code(e) != ERR_UNAVAILABLE; /* no leader: others speak of it */
-                log_err(tell ? LOG_WARN : LOG_DEBUG, LOG_FOLDER, e,
-                        "apply the changes made while this node was down");
-                told = told || tell;
-                if (ends_taken_out(p) || !wait_again(p))
-                        return false;
-        }
+        TRY(rested_end(p->node->cluster, p->state_dir));
+        TRY_WRAP(flow_keep_buckets(p->node, clock_mono_ns() + SYNC_WAIT_NS), "apply the changes made while this node was down");
+        p->caught_up = true;
+        return NULL;
 }
 
-static void come_back(void *arg)
+static struct err *come_back(void *arg)
 {
         struct cluster_port *p = arg;
-        bool going = catch_up(p);
-        while (going && !settling_is_over(p->node->cluster, p->node->stats.start_mono_ns))
-                going = wait_again(p) && !ends_taken_out(p);
-        atomic_store(&p->node->settling, false);
-        while (going && wait_again(p))
-                going = !ends_taken_out(p);
+        struct node *n = p->node;
+        struct err *e = p->caught_up ? NULL : catch_up(p);
+        if (p->caught_up && atomic_load(&n->settling) && settling_is_over(n->cluster, n->stats.start_mono_ns))
+                atomic_store(&n->settling, false);
+        if (ends_taken_out(p))
+                task_cancel(&p->returner);
+        p->returner.quiet = err_code(e) == ERR_UNAVAILABLE; /* others log that there is no primary */
+        return e;
 }
 
 struct err *cluster_port_start(struct cluster_port *p, struct node *n, struct pool *pool, unsigned loops)
@@ -273,19 +252,15 @@ struct err *cluster_port_start(struct cluster_port *p, struct node *n, struct po
         TRY(http_server_new(&o, &p->server));
         TRY(http_server_start(p->server));
         TRY(cluster_start(n->cluster, clock_mono_ns() + LEASE_WAIT_NS));
-        return thread_start(&p->returner, "returner", THREAD_WORKER, come_back, p);
+        task_wake(&p->returner);
+        return task_start(&p->returner, "rejoin", SYNC_AGAIN_NS, come_back, p);
 }
 
 void cluster_port_stop(struct cluster_port *p)
 {
         if (p == NULL)
                 return;
-        mutex_lock(&p->lock);
-        p->stopping = true;
-        cond_signal(&p->wake);
-        mutex_unlock(&p->lock);
-        thread_join(p->returner);
-        p->returner = NULL;
+        task_stop(&p->returner);
         if (p->server != NULL)
                 http_server_stop(p->server, clock_mono_ns() + DRAIN_NS);
 }
@@ -298,7 +273,5 @@ void cluster_port_free(struct cluster_port *p)
                 http_server_free(p->server);
         rpc_server_free(p->rpc);
         tls_ctx_free(p->tls);
-        cond_fini(&p->wake);
-        mutex_fini(&p->lock);
         free(p);
 }

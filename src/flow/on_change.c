@@ -38,16 +38,39 @@
 #define SWEEP_EVERY_NS (6 * NS_PER_SEC * 3600)
 _Static_assert(SETTLED_DELAY_NS > UPDATE_AGE_MAX_NS, "a tombstone outlives the updates that it must reject");
 
-/* ---- the thread ---- */
+/* ---- the tasks ---- */
+
+/* The members after each task are its own. Times are clock_mono. */
+struct flow_upkeep {
+        struct task expiry;
+        struct task tombstones;
+        struct name_purge { /* what the last purge of replicated buckets covered */
+                int64_t next_ns;
+                uint64_t tombstones; /* store_name_tombstones() */
+                int64_t youngest_ns; /* no tombstone is younger */
+                bool again;          /* the youngest tombstones were left */
+        } names;
+        struct task repair;
+        int64_t repair_ns;
+        struct task sweep;
+        struct slice_sweep {
+                int64_t next_ns, settled_ns;
+        } slices;
+};
 
 static bool go_on(void *arg)
 {
         struct node *n = arg;
-        LOCK_SCOPE(&n->work->lock);
-        return !n->work->stopping;
+        return !task_is_stopping(&n->work->upkeep->expiry); /* which stops first */
 }
 
-static void purge(struct node *n, uint64_t hlc)
+static int64_t settled_since(struct node *n)
+{
+        LOCK_SCOPE(&n->work->lock);
+        return n->work->settled_ns;
+}
+
+static struct err *purge(struct node *n, uint64_t hlc)
 {
         struct flow_work *w = n->work;
         uint64_t removed = 0;
@@ -62,29 +85,18 @@ static void purge(struct node *n, uint64_t hlc)
         mutex_unlock(&w->lock);
         if (e == NULL && removed > 0)
                 log_info("%lu tombstones and markers of moved objects removed", (unsigned long)removed);
-        if (e != NULL && err_code(e) != ERR_CANCELLED)
-                log_err(LOG_WARN, LOG_FOLDER, e, "tombstones could not be removed");
-        else
-                err_free(e);
+        return e;
 }
-
-/* The keeper's own: what the last purge of replicated buckets covered. */
-struct name_purge {
-        int64_t next_ns;
-        uint64_t tombstones; /* store_name_tombstones() */
-        int64_t youngest_ns; /* clock_mono; no tombstone is younger */
-        bool again;          /* the youngest tombstones were left */
-};
 
 /* In a replicated bucket every delete leaves a tombstone, so these are purged regularly. None goes while
  * a target may still have an older copy of its object. */
-static void purge_names(struct node *n, struct name_purge *p, int64_t settled_ns)
+static struct err *purge_names(struct node *n, struct name_purge *p, int64_t settled_ns)
 {
         int64_t began = clock_mono_ns();
         uint64_t tombstones = store_name_tombstones(n->store), removed;
         bool idle = tombstones == p->tombstones && !p->again;
         if (began < p->next_ns + (idle ? NAME_PURGE_IDLE_NS : 0) || began - SETTLED_DELAY_NS < settled_ns)
-                return;
+                return TASK_SKIPPED;
         uint64_t before = (uint64_t)(cluster_time_ns(n->cluster) - TOMBSTONE_AGE_NS);
         struct err *e = store_purge_names(n->store, before, go_on, n, &removed);
         if (tombstones != p->tombstones)
@@ -92,16 +104,8 @@ static void purge_names(struct node *n, struct name_purge *p, int64_t settled_ns
         p->again = e != NULL || began - TOMBSTONE_AGE_NS < p->youngest_ns;
         p->tombstones = tombstones;
         p->next_ns = clock_mono_ns() + MAX(NAME_PURGE_EVERY_NS, 100 * (clock_mono_ns() - began));
-        if (err_code(e) != ERR_CANCELLED)
-                log_err(LOG_WARN, LOG_FOLDER, e, "tombstones could not be removed");
-        else
-                err_free(e);
+        return e;
 }
-
-/* The keeper's own: when slices were last swept. */
-struct slice_sweep {
-        int64_t next_ns, settled_ns;
-};
 
 static bool go_on_sweeping(void *arg, const struct flow_moved *so_far)
 {
@@ -110,11 +114,13 @@ static bool go_on_sweeping(void *arg, const struct flow_moved *so_far)
 }
 
 /* Most garbage comes from a target's absence, so a sweep follows each rebalance. */
-static void sweep_slices(struct node *n, struct slice_sweep *p, int64_t settled_ns)
+static struct err *sweep_slices(void *arg)
 {
-        int64_t began = clock_mono_ns();
-        if (settled_ns == INT64_MAX || (settled_ns == p->settled_ns && began < p->next_ns))
-                return;
+        struct node *n = arg;
+        struct slice_sweep *p = &n->work->upkeep->slices;
+        int64_t settled_ns = settled_since(n);
+        if (n->store == NULL || settled_ns == INT64_MAX || (settled_ns == p->settled_ns && clock_mono_ns() < p->next_ns))
+                return TASK_SKIPPED;
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         struct flow_moved removed = { 0, 0, 0 };
         struct err *e = NULL;
@@ -123,99 +129,89 @@ static void sweep_slices(struct node *n, struct slice_sweep *p, int64_t settled_
         *p = (struct slice_sweep){ clock_mono_ns() + (e != NULL ? NAME_PURGE_EVERY_NS : SWEEP_EVERY_NS), settled_ns };
         if (removed.objects > 0)
                 log_info("removed %lu slices that no object uses", (unsigned long)removed.objects);
-        log_err(LOG_DEBUG, LOG_FOLDER, e, "unused slices stay until the next sweep");
+        return e;
 }
 
 /* A repair that keeps failing takes at most a tenth of the time. */
-static void repair_copies(struct node *n, int64_t *next_ns)
-{
-        int64_t began = clock_mono_ns();
-        if (began < *next_ns)
-                return;
-        struct err *e = flow__repair_due(n, go_on_sweeping, n);
-        *next_ns = e != NULL ? began + 10 * (clock_mono_ns() - began) : 0;
-        log_err(err_code(e) == ERR_CANCELLED ? LOG_DEBUG : LOG_WARN, LOG_FOLDER, e, "repair copies that differ");
-}
-
-struct due {
-        bool tombstones_off, tend;
-        int64_t settled_ns;
-        uint64_t purge;
-        struct buf codings;
-};
-
-/* Waits until something is due. False at the end. */
-static bool next_due(struct flow_work *w, struct due *ret)
-{
-        LOCK_SCOPE(&w->lock);
-        for (;;) {
-                int64_t now = clock_mono_ns(), until = w->tend_ns;
-                if (w->stopping)
-                        return false;
-                *ret = (struct due){ .tombstones_off = w->tombstones_off_ns != 0 && now >= w->tombstones_off_ns };
-                if (ret->tombstones_off)
-                        w->tombstones_off_ns = 0;
-                ret->purge = w->purge_ns != 0 && now >= w->purge_ns ? w->purge_hlc : 0;
-                if (ret->purge != 0)
-                        w->purge_ns = 0;
-                if (w->codings.n > 0 && now >= w->codings_ns) {
-                        ret->codings = w->codings;
-                        w->codings = (struct buf)BUF_INIT;
-                }
-                ret->tend = now >= w->tend_ns;
-                ret->settled_ns = w->settled_ns;
-                if (ret->tend)
-                        w->tend_ns = now + TEND_EVERY_NS;
-                if (ret->tombstones_off || ret->purge != 0 || ret->codings.n > 0 || ret->tend)
-                        return true;
-                if (w->tombstones_off_ns != 0)
-                        until = MIN(until, w->tombstones_off_ns);
-                if (w->codings.n > 0)
-                        until = MIN(until, w->codings_ns);
-                if (w->purge_ns != 0)
-                        until = MIN(until, w->purge_ns);
-                cond_wait_until(&w->changed, &w->lock, until);
-        }
-}
-
-static void drop_slices(struct node *n, struct buf *codings)
-{
-        for (size_t at = 0; at < codings->n; at += sizeof(uint64_t)) {
-                uint64_t id;
-                memcpy(&id, codings->p + at, sizeof(id));
-                log_err(LOG_ERROR, LOG_FOLDER, store_slices_drop(n->store, id), "drop of the slices of %016lx", (unsigned long)id);
-        }
-        buf_fini(codings);
-}
-
-static void keep(void *arg)
+static struct err *repair_copies(void *arg)
 {
         struct node *n = arg;
-        struct name_purge names = { .youngest_ns = clock_mono_ns(), .again = true };
-        struct slice_sweep slices = { 0, 0 };
-        int64_t repair_ns = 0;
-        struct due due;
-        while (next_due(n->work, &due)) {
-                drop_slices(n, &due.codings);
-                if (due.tombstones_off) {
-                        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-                        if (!s->tombstones)
-                                store_set_tombstones(n->store, false);
-                        /* A snapshot that wants them again may have come just now: it must not be the one that loses. */
-                        AUTO_SNAPSHOT const struct snapshot *again = cluster_pin(n->cluster);
-                        if (again->tombstones)
-                                store_set_tombstones(n->store, true);
-                }
-                if (due.purge != 0)
-                        purge(n, due.purge);
-                flow__list_cursors_expire(n->work->cursors, clock_mono_ns());
-                if (due.tend && n->store != NULL) {
-                        flow__staged_expire(n, clock_mono_ns());
-                        repair_copies(n, &repair_ns);
-                        purge_names(n, &names, due.settled_ns);
-                        sweep_slices(n, &slices, due.settled_ns);
-                }
+        int64_t began = clock_mono_ns(), *next_ns = &n->work->upkeep->repair_ns;
+        if (n->store == NULL || began < *next_ns)
+                return TASK_SKIPPED;
+        struct err *e = flow__repair_due(n, go_on_sweeping, n);
+        *next_ns = e != NULL ? began + 10 * (clock_mono_ns() - began) : 0;
+        return e;
+}
+
+/* Whether the time has come; it is cleared then. A later time wakes the task. */
+static bool take_due_locked(struct task *t, int64_t *due_ns)
+{
+        bool due = *due_ns != 0 && clock_mono_ns() >= *due_ns;
+        if (due)
+                *due_ns = 0;
+        else if (*due_ns != 0)
+                task_wake_at(t, *due_ns);
+        return due;
+}
+
+static struct err *expire(void *arg)
+{
+        struct node *n = arg;
+        struct flow_work *w = n->work;
+        AUTO_BUF struct buf codings = BUF_INIT;
+        struct err *e = NULL;
+        mutex_lock(&w->lock);
+        if (take_due_locked(&w->upkeep->expiry, &w->codings_ns)) {
+                codings = w->codings;
+                w->codings = (struct buf)BUF_INIT;
         }
+        mutex_unlock(&w->lock);
+        for (size_t at = 0; at < codings.n; at += sizeof(uint64_t)) {
+                uint64_t id;
+                memcpy(&id, codings.p + at, sizeof(id));
+                e = err_first(e, store_slices_drop(n->store, id));
+        }
+        flow__list_cursors_expire(w->cursors, clock_mono_ns());
+        flow__staged_expire(n, clock_mono_ns());
+        return e;
+}
+
+static struct err *purge_tombstones(void *arg)
+{
+        struct node *n = arg;
+        struct flow_work *w = n->work;
+        mutex_lock(&w->lock);
+        bool off = take_due_locked(&w->upkeep->tombstones, &w->tombstones_off_ns);
+        uint64_t hlc = take_due_locked(&w->upkeep->tombstones, &w->purge_ns) ? w->purge_hlc : 0;
+        mutex_unlock(&w->lock);
+        if (off) {
+                AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+                if (!s->tombstones)
+                        store_set_tombstones(n->store, false);
+                /* A snapshot that wants them again may have come just now: it must not be the one that loses. */
+                AUTO_SNAPSHOT const struct snapshot *again = cluster_pin(n->cluster);
+                if (again->tombstones)
+                        store_set_tombstones(n->store, true);
+        }
+        if (hlc != 0)
+                return purge(n, hlc);
+        return n->store != NULL ? purge_names(n, &w->upkeep->names, settled_since(n)) : TASK_SKIPPED;
+}
+
+static struct err *start_tasks(struct node *n)
+{
+        struct flow_upkeep *u = n->work->upkeep = calloc(1, sizeof(*u));
+        if (u == NULL)
+                return err_static(ERR_NO_MEMORY);
+        u->names = (struct name_purge){ .youngest_ns = clock_mono_ns(), .again = true };
+        u->sweep.quiet = true;
+        TRY(flow__protocols_start(n));
+        TRY(flow__upload_sweep_start(n));
+        TRY(task_start(&u->expiry, "expiry", TEND_EVERY_NS, expire, n));
+        TRY(task_start(&u->tombstones, "tombstones", TEND_EVERY_NS, purge_tombstones, n));
+        TRY(task_start(&u->repair, "copy-repair", TEND_EVERY_NS, repair_copies, n));
+        return task_start(&u->sweep, "slice-sweep", TEND_EVERY_NS, sweep_slices, n);
 }
 
 static void stripe_init(struct flow_stripe *s)
@@ -241,9 +237,7 @@ struct err *flow_start(struct node *n)
         if (w == NULL)
                 return err_static(ERR_NO_MEMORY);
         mutex_init(&w->lock, "flow", RANK_FLOW);
-        cond_init(&w->changed);
         w->started_ns = clock_mono_ns();
-        w->tend_ns = w->started_ns + TEND_EVERY_NS;
         w->settled_ns = INT64_MAX;
         flow__shard_cache_init(&w->shards);
         for (unsigned i = 0; i < FLOW_KEY_LISTS; i++) {
@@ -258,11 +252,7 @@ struct err *flow_start(struct node *n)
         if (e == NULL)
                 e = flow__list_cursors_new(cursor_bytes(), &w->cursors);
         if (e == NULL)
-                e = thread_start(&w->keeper, "flow", THREAD_OTHER, keep, n);
-        if (e == NULL)
-                e = flow__protocols_start(n);
-        if (e == NULL)
-                e = flow__upload_sweep_start(n);
+                e = start_tasks(n);
         if (e != NULL)
                 flow_stop(n);
         return e;
@@ -271,14 +261,12 @@ struct err *flow_start(struct node *n)
 void flow_release_store(struct node *n)
 {
         struct flow_work *w = n->work;
-        if (w == NULL)
+        if (w == NULL || w->upkeep == NULL)
                 return;
-        mutex_lock(&w->lock);
-        w->stopping = true;
-        cond_broadcast(&w->changed);
-        mutex_unlock(&w->lock);
-        thread_join(w->keeper);
-        w->keeper = NULL;
+        task_stop(&w->upkeep->expiry);
+        task_stop(&w->upkeep->tombstones);
+        task_stop(&w->upkeep->repair);
+        task_stop(&w->upkeep->sweep);
         flow__upload_sweep_stop(n);
         flow__protocols_stop(n);
         flow__staged_expire(n, INT64_MAX);
@@ -302,7 +290,7 @@ static void end_work(struct node *n, struct flow_work *w)
         flow__limits_free(w->limits);
         flow__hub_free(w->hub);
         flow__list_cursors_free(w->cursors);
-        cond_fini(&w->changed);
+        free(w->upkeep);
         mutex_fini(&w->lock);
         free(w);
 }
@@ -334,7 +322,7 @@ static void follow_tombstones(struct node *n, const struct snapshot *after)
                 w->purge_hlc = after->settled_hlc;
                 w->purge_ns = due;
         }
-        cond_signal(&w->changed);
+        task_wake_at(&w->upkeep->tombstones, due);
 }
 
 /* Slices that count no more go after a while: writes that began before may still bring some, and must not fail for that. What a restart
@@ -347,7 +335,7 @@ static void drop_later(struct node *n, uint64_t coding)
         LOCK_SCOPE(&w->lock);
         buf_add(&w->codings, &coding, sizeof(coding));
         w->codings_ns = clock_mono_ns() + SETTLED_DELAY_NS;
-        cond_signal(&w->changed);
+        task_wake_at(&w->upkeep->expiry, w->codings_ns);
 }
 
 struct following {

@@ -10,7 +10,7 @@
 #include "base/list.h"
 #include "flow/replica/link.h"
 #include "flow/shard/cache.h"
-#include "os/thread.h"
+#include "os/background.h"
 
 /* What own/pace.c knows of the clients; times are clock_mono. */
 struct flow_pace {
@@ -55,6 +55,7 @@ struct flow_work {
         struct list_cursors *cursors;  /* list/cursors.h */
         struct layout_queues *layouts; /* layout/later.c */
         struct upload_sweep *uploads;  /* object/upload_sweep.c */
+        struct flow_upkeep *upkeep;    /* on_change.c */
         atomic_bool disks_missing; /* at more targets than an erasure-coded bucket can stand */
         _Atomic int64_t lacked_key_ns;           /* clock_mono of the last failure to unwrap an object's key, or 0 */
         _Atomic uint64_t repair_bid;             /* flow__repair_soon(); 0: none */
@@ -84,14 +85,10 @@ struct flow_work {
                 uint64_t epoch; /* in which they have failed */
         } failing; /* replica/failing.c */
 
-        struct cond changed;     /* for the thread */
-        struct thread *keeper;
-        bool stopping;
         int64_t tombstones_off_ns; /* clock_mono when deletes need no tombstones any more; 0: nothing is due */
         int64_t purge_ns;          /* clock_mono of the next purge; 0: none */
         uint64_t purge_hlc;        /* what it removes */
         uint64_t purged_hlc;       /* what the last one removed */
-        int64_t tend_ns;           /* clock_mono when replicated buckets are tended next */
         int64_t settled_ns;        /* clock_mono when the cluster last became settled; INT64_MAX: it is not */
         struct buf codings;        /* ids (u64) of slices that are to go */
         int64_t codings_ns;        /* clock_mono when they do */

@@ -7,8 +7,8 @@
 
 #include "base/log.h"
 #include "cluster/removed.h"
+#include "os/background.h"
 #include "os/clock.h"
-#include "os/thread.h"
 
 #define LOOK_NS NS_PER_SEC
 #define FREED_NS (10 * NS_PER_SEC) /* for the space of a bucket to come back */
@@ -22,36 +22,35 @@ struct counted {
 };
 struct removed_care {
         struct node *node;
-        struct thread *thread;
-        struct mutex lock; /* rank LEAF; guards stop, counted, ncounted */
-        struct cond wake;
-        bool stop;
+        struct task task;
+        struct mutex lock; /* rank LEAF; guards counted, ncounted */
         struct counted counted[COUNTED_MAX];
         unsigned ncounted;
-        /* of the thread alone */
+        /* of the task alone */
         int64_t looked_ns, rest_until_ns;
         uint64_t avail;
 };
 
 /* ---- at the leader: what has come to its end ---- */
 
-static void purge(struct removed_care *c, const struct cluster_removed *r, const char *why)
+static struct err *purge(struct removed_care *c, const struct cluster_removed *r, const char *why)
 {
         char text[192];
         struct err *e = cluster_bucket_purge(c->node->cluster, r->bid);
         if (e == NULL)
                 log_info("removed bucket %s is permanently deleted: %s", bck_text(&r->bck, text), why);
-        else if (err_code(e) == ERR_BUCKET_NOT_FOUND || err_code(e) == ERR_NOT_PRIMARY)
-                err_free(e);
-        else
-                log_err(LOG_WARN, LOG_FOLDER, e, "removed bucket %s", bck_text(&r->bck, text));
+        else if (e->code != ERR_BUCKET_NOT_FOUND && e->code != ERR_NOT_PRIMARY)
+                return err_wrap(e, "purge %s", bck_text(&r->bck, text));
+        err_free(e);
+        return NULL;
 }
 
-static void end_some(struct removed_care *c, const struct cluster_removed *list, unsigned n)
+static struct err *end_some(struct removed_care *c, const struct cluster_removed *list, unsigned n)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c->node->cluster);
         int64_t keep = config_int_at(s->config, CONFIG_O_SPACE_KEEP_REMOVED);
         char why[160], time[32];
+        struct err *e = NULL;
         for (unsigned i = 0; i < n; i++) {
                 if (list[i].full[0] != '\0')
                         snprintf(why, sizeof(why), "a disk of %s is full", list[i].full);
@@ -62,8 +61,9 @@ static void end_some(struct removed_care *c, const struct cluster_removed *list,
                                  str_duration_text(keep, time));
                 else
                         continue;
-                purge(c, &list[i], why);
+                e = err_first(e, purge(c, &list[i], why));
         }
+        return e;
 }
 
 /* ---- at a target: full disks ---- */
@@ -173,16 +173,15 @@ static void note(struct removed_care *c, const struct counted *new)
         c->ncounted = MAX(c->ncounted, i + 1);
 }
 
-static void look(struct removed_care *c, bool count_too);
+static struct err *look(struct removed_care *c, bool count_too);
 
 static bool go_on(void *arg, const struct flow_summary *so_far)
 {
         struct removed_care *c = arg;
         (void)so_far;
         if (clock_mono_ns() - c->looked_ns >= LOOK_NS)
-                look(c, false);
-        LOCK_SCOPE(&c->lock);
-        return !c->stop;
+                err_free(look(c, false)); /* the next step reports it */
+        return !task_is_stopping(&c->task);
 }
 
 static void count(struct removed_care *c, uint64_t bid)
@@ -211,41 +210,29 @@ static void count(struct removed_care *c, uint64_t bid)
         note(c, &new);
 }
 
-/* ---- the thread ---- */
+/* ---- the task ---- */
 
-static void look(struct removed_care *c, bool count_too)
+static struct err *look(struct removed_care *c, bool count_too)
 {
         struct cluster_removed *list = NULL;
         unsigned n = 0;
         c->looked_ns = clock_mono_ns();
-        struct err *e = cluster_removed_list(c->node->cluster, &list, &n);
-        if (e != NULL) {
-                log_err(LOG_WARN, LOG_FOLDER, e, "removed buckets");
-                return;
-        }
+        TRY(cluster_removed_list(c->node->cluster, &list, &n));
+        struct err *e = NULL;
         forget_others(c, list, n);
         if (cluster_is_leader(c->node->cluster))
-                end_some(c, list, n);
+                e = end_some(c, list, n);
         if (c->node->store != NULL)
                 make_room(c, list, n);
         for (unsigned i = 0; i < n && count_too && c->node->store != NULL; i++)
                 count(c, list[i].bid);
         free(list);
+        return e;
 }
 
-static void run(void *arg)
+static struct err *step(void *arg)
 {
-        struct removed_care *c = arg;
-        mutex_lock(&c->lock);
-        while (!c->stop) {
-                mutex_unlock(&c->lock);
-                look(c, true);
-                mutex_lock(&c->lock);
-                int64_t until = clock_mono_ns() + LOOK_NS;
-                while (!c->stop && cond_wait_until(&c->wake, &c->lock, until))
-                        ;
-        }
-        mutex_unlock(&c->lock);
+        return look(arg, true);
 }
 
 struct err *removed_care_start(struct node *n, struct removed_care **ret)
@@ -255,8 +242,8 @@ struct err *removed_care_start(struct node *n, struct removed_care **ret)
                 return err_static(ERR_NO_MEMORY);
         c->node = n;
         mutex_init(&c->lock, "removed buckets", RANK_LEAF);
-        cond_init(&c->wake);
-        struct err *e = thread_start(&c->thread, "removed", THREAD_OTHER, run, c);
+        task_wake(&c->task);
+        struct err *e = task_start(&c->task, "removed-buckets", LOOK_NS, step, c);
         if (e != NULL) {
                 removed_care_stop(c);
                 return e;
@@ -269,12 +256,7 @@ void removed_care_stop(struct removed_care *c)
 {
         if (c == NULL)
                 return;
-        mutex_lock(&c->lock);
-        c->stop = true;
-        cond_signal(&c->wake);
-        mutex_unlock(&c->lock);
-        thread_join(c->thread);
-        cond_fini(&c->wake);
+        task_stop(&c->task);
         mutex_fini(&c->lock);
         free(c);
 }

@@ -7,10 +7,10 @@
 
 #include "base/log.h"
 #include "net/http_client.h"
+#include "os/background.h"
 #include "os/clock.h"
 #include "os/file.h"
 #include "os/secret.h"
-#include "os/thread.h"
 #include "os/tls.h"
 #include "os/trace.h"
 
@@ -33,15 +33,15 @@ struct receiver {
 };
 
 struct otlp {
-        /* owned by the thread */
+        /* owned by the task */
         struct receiver *to;
         struct tls_ctx *tls;
         struct http_client *client;
+        struct buf spans;
 
+        struct task task;
         _Atomic int64_t stop_ns; /* 0: running; else the deadline for the last batch */
         struct mutex lock;       /* guards the rest */
-        struct cond wake;
-        struct thread *thread;
         struct receiver *_Atomic next; /* replaces `to`; also read without the lock */
         char failure[256];
 };
@@ -193,49 +193,27 @@ static struct err *post(struct otlp *x, const struct buf *body, int64_t retry_ns
         return judge(reply, o);
 }
 
-/* Logs only the first failure and the recovery. Takes e. */
-static void report(struct otlp *x, struct err *e)
-{
-        char text[sizeof(x->failure)] = "";
-        if (e != NULL)
-                err_text(e, text, sizeof(text));
-        mutex_lock(&x->lock);
-        bool changed = (x->failure[0] != '\0') != (e != NULL);
-        memcpy(x->failure, text, sizeof(text));
-        mutex_unlock(&x->lock);
-        if (changed && e != NULL)
-                log_warn("cannot export spans to %s: %s", x->to->url.p, text);
-        else if (changed)
-                log_info("exporting spans to %s again", x->to->url.p);
-        err_free(e);
-}
-
-/* False: the exporter is stopping, or has new settings. */
-static bool pause_for(struct otlp *x, int64_t ns)
-{
-        int64_t until = clock_mono_ns() + ns;
-        LOCK_SCOPE(&x->lock);
-        while (x->stop_ns == 0 && x->next == NULL)
-                if (!cond_wait_until(&x->wake, &x->lock, until))
-                        return true;
-        return false;
-}
-
-static void export(struct otlp *x, struct str spans, size_t count)
+static struct err *export(struct otlp *x, struct str spans, size_t count)
 {
         AUTO_BUF struct buf body = BUF_INIT;
-        struct outcome o;
         trace_encode_request(x->to->resource, x->to->nresource, spans, &body);
         for (unsigned attempt = 1;; attempt++) {
-                o = (struct outcome){ .lost = count };
-                report(x, post(x, &body, attempt * NS_PER_SEC, &o));
-                if (o.retry_ns == 0 || attempt == TRIES || !pause_for(x, o.retry_ns))
-                        break;
+                struct outcome o = { .lost = count };
+                struct err *e = post(x, &body, attempt * NS_PER_SEC, &o);
+                mutex_lock(&x->lock);
+                x->failure[0] = '\0';
+                if (e != NULL)
+                        err_text(e, x->failure, sizeof(x->failure));
+                mutex_unlock(&x->lock);
+                if (o.retry_ns == 0 || attempt == TRIES || !task_sleep(&x->task, o.retry_ns)) {
+                        trace_count(count - o.lost, o.lost);
+                        return e != NULL ? err_wrap(e, "cannot export spans to %s", x->to->url.p) : NULL;
+                }
+                err_free(e);
         }
-        trace_count(count - o.lost, o.lost);
 }
 
-/* ---- the thread ---- */
+/* ---- the task ---- */
 
 static void take_settings(struct otlp *x)
 {
@@ -249,18 +227,14 @@ static void take_settings(struct otlp *x)
         x->failure[0] = '\0';
 }
 
-static void run(void *arg)
+static struct err *step(void *arg)
 {
         struct otlp *x = arg;
-        AUTO_BUF struct buf spans = BUF_INIT;
-        for (bool last = false; !last;) {
-                (void)pause_for(x, x->to == NULL || x->to->url.n > 0 ? EVERY_NS : 60 * NS_PER_SEC);
-                last = atomic_load(&x->stop_ns) != 0;
-                take_settings(x);
-                size_t count = trace_take(&spans);
-                if (count > 0 && x->to != NULL && x->to->url.n > 0)
-                        export(x, buf_str(&spans), count);
-        }
+        take_settings(x);
+        size_t count = trace_take(&x->spans);
+        if (x->to == NULL || x->to->url.n == 0)
+                return NULL;
+        return count > 0 ? export(x, buf_str(&x->spans), count) : TASK_SKIPPED;
 }
 
 struct err *otlp_new(struct otlp **ret)
@@ -269,7 +243,7 @@ struct err *otlp_new(struct otlp **ret)
         if (x == NULL)
                 return err_static(ERR_NO_MEMORY);
         mutex_init(&x->lock, "otlp", RANK_LEAF);
-        cond_init(&x->wake);
+        x->task.retry.first_ns = EVERY_NS;
         *ret = x;
         return NULL;
 }
@@ -277,14 +251,14 @@ struct err *otlp_new(struct otlp **ret)
 struct err *otlp_configure(struct otlp *x, const struct otlp_settings *s)
 {
         LOCK_SCOPE(&x->lock);
-        if (x->thread == NULL && s->url[0] == '\0')
+        if (x->task.thread == NULL && s->url[0] == '\0')
                 return NULL;
         struct receiver *r = receiver_new(s);
         if (r == NULL)
                 return err_static(ERR_NO_MEMORY);
         receiver_free(atomic_exchange(&x->next, r));
-        cond_signal(&x->wake);
-        return x->thread != NULL ? NULL : thread_start(&x->thread, "traces", THREAD_WORKER, run, x);
+        task_wake(&x->task);
+        return task_start(&x->task, "traces", EVERY_NS, step, x);
 }
 
 const char *otlp_failure(struct otlp *x, char buf[static 256])
@@ -297,15 +271,13 @@ void otlp_free(struct otlp *x)
 {
         if (x == NULL)
                 return;
-        mutex_lock(&x->lock);
         x->stop_ns = clock_mono_ns() + LAST_BATCH_NS;
-        cond_signal(&x->wake);
-        mutex_unlock(&x->lock);
-        thread_join(x->thread);
+        task_stop(&x->task);
+        log_err(LOG_WARN, LOG_FOLDER, step(x), "shutdown");
+        buf_fini(&x->spans);
         disconnect(x);
         receiver_free(x->to);
         receiver_free(x->next);
-        cond_fini(&x->wake);
         mutex_fini(&x->lock);
         free(x);
 }

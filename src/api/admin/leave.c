@@ -273,10 +273,8 @@ struct err *api__leave_end(struct rpc_req *rq)
 
 struct api_leave {
         struct api *api;
-        struct thread *thread;
-        struct mutex lock;
-        struct cond wake;
-        bool stop; /* guarded by lock */
+        struct task task;
+        struct unused_uploads unused; /* the task's own */
 };
 struct wish {
         char id[NODE_ID_MAX + 1];
@@ -361,33 +359,25 @@ static struct err *look(struct api *a)
         if (ws == NULL)
                 return err_static(ERR_NO_MEMORY);
         TRY(cluster_doc_each(a->node->cluster, STR(KEY_PREFIX), collect, ws));
+        struct err *first = NULL;
         for (unsigned i = 0; i < ws->n && cluster_is_leader(a->node->cluster); i++) {
                 AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(a->node->cluster);
-                if (ws->list[i].what.at_once || api__leave_is_clean(s, ws->list[i].id))
-                        log_err(LOG_WARN, LOG_FOLDER, finish(a, s, &ws->list[i]), "removal of node %s", ws->list[i].id);
+                const struct wish *w = &ws->list[i];
+                struct err *e = w->what.at_once || api__leave_is_clean(s, w->id) ? finish(a, s, w) : NULL;
+                if (e != NULL)
+                        first = err_first(first, err_wrap(e, "removal of node %s", w->id));
         }
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(a->node->cluster);
-        return a->orchestrated ? api__replaced_remove(a, s) : NULL;
+        return a->orchestrated ? err_first(first, api__replaced_remove(a, s)) : first;
 }
 
-static void run(void *arg)
+static struct err *step(void *arg)
 {
         struct api_leave *l = arg;
-        struct unused_uploads unused = { .empty_bid = 0 };
-        for (;;) {
-                {
-                        LOCK_SCOPE(&l->lock);
-                        int64_t until = clock_mono_ns() + LOOK_NS;
-                        while (!l->stop && cond_wait_until(&l->wake, &l->lock, until))
-                                ;
-                        if (l->stop)
-                                return;
-                }
-                if (!cluster_is_leader(l->api->node->cluster))
-                        continue;
-                log_err(LOG_WARN, LOG_FOLDER, look(l->api), "removal of departing nodes");
-                log_err(LOG_WARN, LOG_FOLDER, api__unused_uploads_remove(l->api, &unused), "removal of an unused bucket of uploads");
-        }
+        if (!cluster_is_leader(l->api->node->cluster))
+                return NULL;
+        struct err *e = look(l->api);
+        return err_first(e, api__unused_uploads_remove(l->api, &l->unused));
 }
 
 struct err *api__leave_start(struct api *a, struct api_leave **ret)
@@ -396,29 +386,14 @@ struct err *api__leave_start(struct api *a, struct api_leave **ret)
         if (l == NULL)
                 return err_static(ERR_NO_MEMORY);
         l->api = a;
-        mutex_init(&l->lock, "api.leave", RANK_LEAF);
-        cond_init(&l->wake);
-        struct err *e = thread_start(&l->thread, "leave", THREAD_WORKER, run, l);
-        if (e != NULL) {
-                cond_fini(&l->wake);
-                mutex_fini(&l->lock);
-                free(l);
-                return e;
-        }
         *ret = l;
-        return NULL;
+        return task_start(&l->task, "leave", LOOK_NS, step, l);
 }
 
 void api__leave_stop(struct api_leave *l)
 {
         if (l == NULL)
                 return;
-        mutex_lock(&l->lock);
-        l->stop = true;
-        cond_signal(&l->wake);
-        mutex_unlock(&l->lock);
-        thread_join(l->thread);
-        cond_fini(&l->wake);
-        mutex_fini(&l->lock);
+        task_stop(&l->task);
         free(l);
 }

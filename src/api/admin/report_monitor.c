@@ -1,9 +1,10 @@
-/* api/admin/report_monitor.c: the thread that asks all targets for their counts regularly, on proxies, and that builds a
+/* api/admin/report_monitor.c: the task that asks all targets for their counts regularly, on proxies, and that builds a
  * report for the metrics, on the primary. */
 #define LOG_FOLDER "api"
 #include "api/admin/report.h"
 #include "api/state.h"
 #include "base/log.h"
+#include "os/background.h"
 #include "os/clock.h"
 
 #define POLL_NS (5 * NS_PER_SEC)
@@ -15,11 +16,9 @@
 
 struct report_monitor {
         struct api *api;
-        struct thread *thread;
-        int64_t report_due_ns; /* the thread's; clock_mono */
+        struct task task;
+        int64_t report_due_ns; /* the task's; clock_mono */
         struct mutex lock;     /* guards the rest */
-        struct cond wake;
-        bool stop;
         json_t *report; /* null: this node is not the primary */
 };
 
@@ -61,7 +60,7 @@ void report_metrics(struct report_monitor *m, struct buf *b)
               json_is_integer(seconds), json_integer_value(seconds));
 }
 
-/* ---- the thread ---- */
+/* ---- the task ---- */
 
 static void publish(struct report_monitor *m, json_t *report)
 {
@@ -70,8 +69,9 @@ static void publish(struct report_monitor *m, json_t *report)
         m->report = report;
 }
 
-static struct err *poll_once(struct report_monitor *m)
+static struct err *poll_once(void *arg)
 {
+        struct report_monitor *m = arg;
         struct cluster *c = m->api->node->cluster;
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
         AUTO_JSON json_t *shares = NULL;
@@ -95,22 +95,6 @@ static struct err *poll_once(struct report_monitor *m)
         return leads ? report_counts_save(m->api->counts, s) : NULL;
 }
 
-static void run(void *arg)
-{
-        struct report_monitor *m = arg;
-        for (;;) {
-                {
-                        LOCK_SCOPE(&m->lock);
-                        int64_t until = clock_mono_ns() + POLL_NS;
-                        while (!m->stop && cond_wait_until(&m->wake, &m->lock, until))
-                                ;
-                        if (m->stop)
-                                return;
-                }
-                log_err(LOG_INFO, LOG_FOLDER, poll_once(m), "health check");
-        }
-}
-
 struct err *report_monitor_start(struct api *a)
 {
         struct report_monitor *m = calloc(1, sizeof(*m));
@@ -118,24 +102,18 @@ struct err *report_monitor_start(struct api *a)
                 return err_static(ERR_NO_MEMORY);
         m->api = a;
         mutex_init(&m->lock, "api.health", RANK_LEAF);
-        cond_init(&m->wake);
+        m->task.quiet = true;
         a->monitor = m;
         /* A node without peers has nothing to wait for, so its metrics are complete from the start. */
         if (cluster_rpc(a->node->cluster) == NULL)
                 log_err(LOG_INFO, LOG_FOLDER, poll_once(m), "health check");
-        return thread_start(&m->thread, "health", THREAD_WORKER, run, m);
+        return task_start(&m->task, "health", POLL_NS, poll_once, m);
 }
 
 void report_monitor_stop(struct report_monitor *m)
 {
-        if (m == NULL || m->thread == NULL)
-                return;
-        mutex_lock(&m->lock);
-        m->stop = true;
-        cond_signal(&m->wake);
-        mutex_unlock(&m->lock);
-        thread_join(m->thread);
-        m->thread = NULL;
+        if (m != NULL)
+                task_stop(&m->task);
 }
 
 void report_monitor_free(struct report_monitor *m)
@@ -143,7 +121,6 @@ void report_monitor_free(struct report_monitor *m)
         if (m == NULL)
                 return;
         json_decref(m->report);
-        cond_fini(&m->wake);
         mutex_fini(&m->lock);
         free(m);
 }

@@ -16,14 +16,6 @@
 #define LOOK_NS NS_PER_SEC
 #define WHY_MAX 256
 
-struct job_rights {
-        struct api *api;
-        struct thread *thread;
-        struct mutex lock;
-        struct cond wake;
-        bool stop; /* guarded by lock */
-};
-
 /* What conditions of policies can know about the request that started the job. */
 static const struct {
         enum s3_condition key;
@@ -164,7 +156,7 @@ void job_rights_record(struct api_req *r, const char *id)
                 log_err(LOG_WARN, LOG_FOLDER, record(r, id), "job %s will not stop if its user loses a permission", id);
 }
 
-/* ---- the thread ---- */
+/* ---- the task ---- */
 
 static struct err *collect(void *all, struct str key, struct str body)
 {
@@ -187,62 +179,22 @@ static struct err *look_at(struct api *a, const char *key, const json_t *doc)
         return cluster_doc_put(a->node->cluster, str_of(key), STR_NONE);
 }
 
-static void look(struct api *a)
+static struct err *look(void *arg)
 {
+        struct api *a = arg;
         const char *key;
         json_t *doc;
         if (!cluster_is_leader(a->node->cluster))
-                return;
+                return NULL;
         AUTO_JSON json_t *all = json_object();
-        log_err(LOG_WARN, LOG_FOLDER, cluster_doc_each(a->node->cluster, STR(DOC), collect, all), "the permissions of jobs");
+        struct err *e = cluster_doc_each(a->node->cluster, STR(DOC), collect, all);
+        a->job_rights.quiet = e == NULL;
         json_object_foreach(all, key, doc)
-                log_err(LOG_DEBUG, LOG_FOLDER, look_at(a, key, doc), "%s", key); /* it is tried again */
+                e = err_first(e, look_at(a, key, doc));
+        return e;
 }
 
-static void run(void *arg)
+struct err *job_rights_start(struct api *a)
 {
-        struct job_rights *w = arg;
-        mutex_lock(&w->lock);
-        while (!w->stop) {
-                int64_t until = clock_mono_ns() + LOOK_NS;
-                while (!w->stop && cond_wait_until(&w->wake, &w->lock, until))
-                        ;
-                if (w->stop)
-                        break;
-                mutex_unlock(&w->lock);
-                look(w->api);
-                mutex_lock(&w->lock);
-        }
-        mutex_unlock(&w->lock);
-}
-
-struct err *job_rights_start(struct api *a, struct job_rights **ret)
-{
-        struct job_rights *w = calloc(1, sizeof(*w));
-        if (w == NULL)
-                return err_static(ERR_NO_MEMORY);
-        w->api = a;
-        mutex_init(&w->lock, "job rights", RANK_LEAF);
-        cond_init(&w->wake);
-        struct err *e = thread_start(&w->thread, "job-rights", THREAD_OTHER, run, w);
-        if (e != NULL) {
-                job_rights_stop(w);
-                return e;
-        }
-        *ret = w;
-        return NULL;
-}
-
-void job_rights_stop(struct job_rights *w)
-{
-        if (w == NULL)
-                return;
-        mutex_lock(&w->lock);
-        w->stop = true;
-        cond_signal(&w->wake);
-        mutex_unlock(&w->lock);
-        thread_join(w->thread);
-        cond_fini(&w->wake);
-        mutex_fini(&w->lock);
-        free(w);
+        return task_start(&a->job_rights, "job-rights", LOOK_NS, look, a);
 }

@@ -1,17 +1,14 @@
 /* api/buckets/job_rights.h (inside api): stops a job when the user who started it loses a permission that it required.
  *
  * The request that starts a job stores who asked and what they were allowed, as the document "job-rights/<id>"
- * (docs/adr/0059-rights-of-running-jobs.md). Once a second, a thread of the primary asks those questions again. */
+ * (docs/adr/0059-rights-of-running-jobs.md). Once a second, a task of the primary asks those questions again. */
 #ifndef ORLOP_API_BUCKETS_JOB_RIGHTS_H
 #define ORLOP_API_BUCKETS_JOB_RIGHTS_H
 
 #include "api/request/request.h"
 
-struct job_rights;
-/* Starts the thread. */
-MUST_CHECK struct err *job_rights_start(struct api *a, struct job_rights **ret);
-/* Stops and frees it. Null is fine. */
-void job_rights_stop(struct job_rights *w);
+/* Starts the task a->job_rights. */
+MUST_CHECK struct err *job_rights_start(struct api *a);
 /* Stores the document of the job that this request has started. A failure is logged, because the job runs already. Workers. */
 void job_rights_record(struct api_req *r, const char *id);
 

@@ -1,14 +1,12 @@
 /* api/request/audit_hook.c: see audit_hook.h. */
-#define LOG_FOLDER "audit"
 #include "api/request/audit_hook.h"
 
 #include <stdlib.h>
 
 #include "base/buf.h"
-#include "base/log.h"
 #include "net/http_client.h"
+#include "os/background.h"
 #include "os/clock.h"
-#include "os/thread.h"
 
 #define BODY_MOST ((size_t)1 << 20)
 #define CALL_NS (10 * NS_PER_SEC)
@@ -19,14 +17,13 @@
 struct audit_hook {
         char *url;
         struct http_client *client;
-        struct thread *thread;
+        struct task task;
+        struct buf taken;  /* the task's own */
+        struct str unsent; /* the end of `taken` */
         struct mutex lock; /* guards the rest */
-        struct cond changed;
         struct buf waiting;
         uint64_t count;    /* of lines in it and on their way */
         size_t sending;    /* bytes on their way */
-        bool ending;
-        int64_t end_ns;
         char failure[200]; /* of the last try; "": it went well */
 };
 
@@ -55,82 +52,37 @@ static size_t portion(struct str all, uint64_t *ret_lines)
         return n;
 }
 
-/* False: there is no time for another try. */
-static bool rest(struct audit_hook *h, int64_t ns)
+static void take(struct audit_hook *h)
 {
-        int64_t until = clock_mono_ns() + ns, end_ns;
-        mutex_lock(&h->lock);
-        while (!h->ending && cond_wait_until(&h->changed, &h->lock, until))
-                ;
-        end_ns = h->ending ? h->end_ns : INT64_MAX;
-        mutex_unlock(&h->lock);
-        if (end_ns != INT64_MAX)
-                clock_sleep_ns(AGAIN_NS / 5);
-        return clock_mono_ns() < end_ns;
-}
-
-static void note(struct audit_hook *h, struct err *e)
-{
-        char text[sizeof(h->failure)] = "";
-        if (e != NULL)
-                err_text(e, text, sizeof(text));
-        mutex_lock(&h->lock);
-        bool news = (h->failure[0] != '\0') != (e != NULL);
-        str_copy(h->failure, sizeof(h->failure), str_of(text));
-        mutex_unlock(&h->lock);
-        if (news && e != NULL)
-                log_warn("the server of --audit does not accept audit records; they are queued: %s",
-                         text);
-        else if (news)
-                log_info("the server of --audit accepts audit records again");
-        err_free(e);
-}
-
-/* Until it is taken. False: the end came first. */
-static bool deliver(struct audit_hook *h, struct str lines)
-{
-        for (int64_t again = AGAIN_NS;; again = MIN(2 * again, AGAIN_MOST_NS)) {
-                struct err *e = post(h, lines);
-                bool done = e == NULL;
-                note(h, e);
-                if (done)
-                        return true;
-                if (!rest(h, again))
-                        return false;
-        }
-}
-
-/* Takes what waits; false: it ends, and nothing does. */
-static bool take(struct audit_hook *h, struct buf *ret)
-{
+        buf_clear(&h->taken);
+        struct buf empty = h->taken;
         LOCK_SCOPE(&h->lock);
-        h->sending = 0;
-        while (!h->ending && h->waiting.n == 0)
-                cond_wait(&h->changed, &h->lock);
-        struct buf empty = *ret;
-        *ret = h->waiting;
+        h->taken = h->waiting;
         h->waiting = empty;
-        h->sending = ret->n;
-        return ret->n > 0;
+        h->sending = h->taken.n;
+        h->unsent = buf_str(&h->taken);
 }
 
-static void run(void *arg)
+static struct err *send_portion(void *arg)
 {
         struct audit_hook *h = arg;
-        AUTO_BUF struct buf lines = BUF_INIT;
-        bool going = true;
-        while (going && take(h, &lines)) {
-                struct str left = buf_str(&lines);
-                while (going && left.n > 0) {
-                        uint64_t count;
-                        size_t n = portion(left, &count);
-                        going = deliver(h, (struct str){ left.p, n });
-                        left = str_skip(left, n);
-                        LOCK_SCOPE(&h->lock);
-                        h->count -= going ? count : 0;
-                }
-                buf_clear(&lines);
+        uint64_t count;
+        if (h->unsent.n == 0)
+                take(h);
+        if (h->unsent.n == 0)
+                return TASK_SKIPPED;
+        size_t n = portion(h->unsent, &count);
+        struct err *e = post(h, (struct str){ h->unsent.p, n });
+        task_wake(&h->task);
+        LOCK_SCOPE(&h->lock);
+        if (e != NULL) {
+                err_text(e, h->failure, sizeof(h->failure));
+                return err_wrap(e, "the server of --audit does not accept audit records; they are queued");
         }
+        h->failure[0] = '\0';
+        h->unsent = str_skip(h->unsent, n);
+        h->count -= count;
+        return NULL;
 }
 
 struct err *audit_hook_start(const char *url, struct audit_hook **ret)
@@ -142,11 +94,11 @@ struct err *audit_hook_start(const char *url, struct audit_hook **ret)
         if (h == NULL)
                 return err_static(ERR_NO_MEMORY);
         mutex_init(&h->lock, "api.audit_hook", RANK_LEAF);
-        cond_init(&h->changed);
+        h->task.retry = (struct backoff){ .first_ns = AGAIN_NS, .max_ns = AGAIN_MOST_NS };
         h->url = str_dup(str_of(url));
         struct err *e = h->url != NULL ? http_client_new(&o, &h->client) : err_static(ERR_NO_MEMORY);
         if (e == NULL)
-                e = thread_start(&h->thread, "audit", THREAD_WORKER, run, h);
+                e = task_start(&h->task, "audit", 0, send_portion, h);
         if (e != NULL) {
                 (void)audit_hook_stop(h);
                 return e;
@@ -159,16 +111,14 @@ uint64_t audit_hook_stop(struct audit_hook *h)
 {
         if (h == NULL)
                 return 0;
-        mutex_lock(&h->lock);
-        h->ending = true;
-        h->end_ns = clock_mono_ns() + END_NS;
-        cond_broadcast(&h->changed);
-        mutex_unlock(&h->lock);
-        thread_join(h->thread);
+        struct backoff last = { .first_ns = AGAIN_NS / 5, .deadline_ns = clock_mono_ns() + END_NS };
+        task_stop(&h->task);
+        while (h->waiting.n + h->unsent.n > 0 && (h->failure[0] == '\0' || backoff_wait(&last)))
+                err_free(send_portion(h));
+        buf_fini(&h->taken);
         uint64_t lost = h->count;
         http_client_free(h->client);
         buf_fini(&h->waiting);
-        cond_fini(&h->changed);
         mutex_fini(&h->lock);
         free(h->url);
         free(h);
@@ -191,6 +141,6 @@ struct err *audit_hook_add(struct audit_hook *h, struct str lines, unsigned coun
                 return e;
         }
         h->count += count;
-        cond_signal(&h->changed);
+        task_wake(&h->task);
         return NULL;
 }

@@ -8,9 +8,9 @@
 #include "api/request/author.h"
 #include "api/state.h"
 #include "base/log.h"
+#include "os/background.h"
 #include "os/clock.h"
 #include "os/random.h"
-#include "os/thread.h"
 
 #define RING ((size_t)2 * 1024 * 1024) /* what a loop may log between two writes */
 #define LINE_MAX 3072u
@@ -29,14 +29,11 @@ struct traffic {
         _Atomic int mode;
         _Atomic int64_t slow_ns; /* 0: none is slow */
         struct audit *audit;     /* null: none */
-        struct mutex lock;       /* rank LEAF; guards stop, idle; loops only grow */
-        struct cond wake;
-        struct thread *thread;
-        bool stop;
-        struct traffic_loop *_Atomic loops;
+        struct task task;
+        struct traffic_loop *_Atomic loops; /* it only grows */
 };
 
-/* ---- the thread ---- */
+/* ---- the task ---- */
 
 static void write_line(void *unused, struct str line)
 {
@@ -68,20 +65,13 @@ static bool is_on(struct traffic *t)
                atomic_load(&t->slow_ns) > 0;
 }
 
-static void run(void *arg)
+static struct err *step(void *arg)
 {
         struct traffic *t = arg;
-        mutex_lock(&t->lock);
-        while (!t->stop) {
-                if (is_on(t))
-                        (void)cond_wait_until(&t->wake, &t->lock, clock_mono_ns() + WRITE_EVERY_NS);
-                else
-                        cond_wait(&t->wake, &t->lock);
-                mutex_unlock(&t->lock);
-                write_all(t);
-                mutex_lock(&t->lock);
-        }
-        mutex_unlock(&t->lock);
+        write_all(t);
+        if (is_on(t))
+                task_wake_at(&t->task, clock_mono_ns() + WRITE_EVERY_NS);
+        return NULL;
 }
 
 struct err *traffic_start(struct audit *audit, struct traffic **ret)
@@ -90,9 +80,8 @@ struct err *traffic_start(struct audit *audit, struct traffic **ret)
         if (t == NULL)
                 return err_static(ERR_NO_MEMORY);
         t->audit = audit;
-        mutex_init(&t->lock, "requests", RANK_LEAF);
-        cond_init(&t->wake);
-        struct err *e = thread_start(&t->thread, "requests", THREAD_OTHER, run, t);
+        task_wake(&t->task);
+        struct err *e = task_start(&t->task, "request-log", 0, step, t);
         if (e != NULL) {
                 traffic_stop(t);
                 return e;
@@ -105,11 +94,7 @@ void traffic_stop(struct traffic *t)
 {
         if (t == NULL)
                 return;
-        mutex_lock(&t->lock);
-        t->stop = true;
-        cond_signal(&t->wake);
-        mutex_unlock(&t->lock);
-        thread_join(t->thread);
+        task_stop(&t->task);
         write_all(t);
         for (struct traffic_loop *l = atomic_load(&t->loops), *next; l != NULL; l = next) {
                 next = l->next;
@@ -117,8 +102,6 @@ void traffic_stop(struct traffic *t)
                 free(l->audit.p);
                 free(l);
         }
-        cond_fini(&t->wake);
-        mutex_fini(&t->lock);
         free(t);
 }
 
@@ -129,8 +112,7 @@ void traffic_follow(struct traffic *t, const struct config *c)
                                : strcmp(mode, "errors") == 0 ? LOG_ERRORS
                                                              : LOG_NONE);
         atomic_store(&t->slow_ns, config_int_at(c, CONFIG_O_LOG_SLOW_REQUESTS));
-        LOCK_SCOPE(&t->lock);
-        cond_signal(&t->wake);
+        task_wake(&t->task);
 }
 
 struct traffic_loop *traffic_loop_new(struct traffic *t)

@@ -3,6 +3,7 @@
 
 #include "api/s3/cors.h"
 #include "base/list.h"
+#include "os/background.h"
 #include "os/clock.h"
 #include "s3/read.h"
 
@@ -11,11 +12,9 @@
 #define DECLARATION "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
 
 struct s3_keep_alive {
+        struct task task;
         struct mutex lock; /* guards the rest, and all waiters */
-        struct cond stopped;
         struct list waiters;
-        bool stopping;
-        struct thread *thread;
 };
 
 struct waiter {
@@ -26,21 +25,19 @@ struct waiter {
         bool begun;
 };
 
-static void run(void *arg)
+static struct err *send_spaces(void *arg)
 {
         struct s3_keep_alive *k = arg;
         LOCK_SCOPE(&k->lock);
-        while (!k->stopping) {
-                int64_t now = clock_mono_ns();
-                LIST_FOREACH(at, &k->waiters) {
-                        struct waiter *w = LIST_ENTRY(at, struct waiter, link);
-                        if (now < w->due_ns)
-                                continue;
-                        w->begun = http_req_keep_alive(w->rq, buf_str(&w->lines), STR(DECLARATION), STR(" "));
-                        w->due_ns = now + EVERY_NS;
-                }
-                (void)cond_wait_until(&k->stopped, &k->lock, now + NS_PER_SEC);
+        int64_t now = clock_mono_ns();
+        LIST_FOREACH(at, &k->waiters) {
+                struct waiter *w = LIST_ENTRY(at, struct waiter, link);
+                if (now < w->due_ns)
+                        continue;
+                w->begun = http_req_keep_alive(w->rq, buf_str(&w->lines), STR(DECLARATION), STR(" "));
+                w->due_ns = now + EVERY_NS;
         }
+        return NULL;
 }
 
 struct err *s3_keep_alive_new(struct s3_keep_alive **ret)
@@ -49,9 +46,8 @@ struct err *s3_keep_alive_new(struct s3_keep_alive **ret)
         if (k == NULL)
                 return err_static(ERR_NO_MEMORY);
         mutex_init(&k->lock, "api.keep-alive", RANK_LEAF);
-        cond_init(&k->stopped);
         list_init(&k->waiters);
-        struct err *e = thread_start(&k->thread, "s3-keep-alive", THREAD_OTHER, run, k);
+        struct err *e = task_start(&k->task, "s3-keep-alive", NS_PER_SEC, send_spaces, k);
         if (e != NULL) {
                 s3_keep_alive_free(k);
                 return e;
@@ -64,13 +60,7 @@ void s3_keep_alive_free(struct s3_keep_alive *k)
 {
         if (k == NULL)
                 return;
-        mutex_lock(&k->lock);
-        k->stopping = true;
-        cond_signal(&k->stopped);
-        mutex_unlock(&k->lock);
-        if (k->thread != NULL)
-                thread_join(k->thread);
-        cond_fini(&k->stopped);
+        task_stop(&k->task);
         mutex_fini(&k->lock);
         free(k);
 }

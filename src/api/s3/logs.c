@@ -9,9 +9,9 @@
 #include "base/log.h"
 #include "flow/flow.h"
 #include "net/rpc.h"
+#include "os/background.h"
 #include "os/clock.h"
 #include "os/random.h"
-#include "os/thread.h"
 #include "s3/log.h"
 #include "s3/when.h"
 
@@ -30,14 +30,12 @@ struct batch {
 };
 struct s3_logs {
         struct api *api;
+        struct task task;
         struct mutex lock;
-        struct cond changed;
         struct batch *batches[BATCHES_MAX]; /* guarded by lock, as all below */
         unsigned n;
         size_t bytes;
         uint64_t dropped, misdirected;
-        bool ending;
-        struct thread *thread;
 };
 
 /* ---- gathering ---- */
@@ -228,35 +226,27 @@ static struct err *store(struct s3_logs *l, const struct batch *b)
         return put_away(n, m, to, key, buf_str(&b->lines), &a);
 }
 
-/* Takes the batches out and stores them; false: it is the end. */
-static bool turn(struct s3_logs *l)
+static struct err *store_batches(void *arg)
 {
+        struct s3_logs *l = arg;
         struct batch *batches[BATCHES_MAX];
-        unsigned n;
-        bool ending;
-        {
-                LOCK_SCOPE(&l->lock);
-                int64_t until = clock_mono_ns() + EVERY_NS;
-                while (!l->ending && clock_mono_ns() < until)
-                        (void)cond_wait_until(&l->changed, &l->lock, until);
-                memcpy(batches, l->batches, sizeof(batches));
-                n = l->n;
-                ending = l->ending;
-                l->n = 0;
-                l->bytes = 0;
-        }
+        struct err *first = NULL;
+        mutex_lock(&l->lock);
+        unsigned n = l->n;
+        memcpy(batches, l->batches, sizeof(batches));
+        l->n = 0;
+        l->bytes = 0;
+        mutex_unlock(&l->lock);
         for (unsigned i = 0; i < n; i++) {
-                log_err(LOG_WARN, LOG_FOLDER, store(l, batches[i]), "an access log for %s",
-                        batches[i]->bucket);
+                struct err *e = store(l, batches[i]);
+                if (e != NULL && first == NULL)
+                        first = err_wrap(e, "an access log for %s", batches[i]->bucket);
+                else
+                        log_err(LOG_WARN, LOG_FOLDER, e, "an access log for %s", batches[i]->bucket);
                 buf_fini(&batches[i]->lines);
                 free(batches[i]);
         }
-        return !ending;
-}
-
-static void run(void *arg)
-{
-        while (turn(arg)) {}
+        return first;
 }
 
 struct err *api__s3_logs_start(struct api *a, struct s3_logs **ret)
@@ -266,8 +256,7 @@ struct err *api__s3_logs_start(struct api *a, struct s3_logs **ret)
                 return err_static(ERR_NO_MEMORY);
         l->api = a;
         mutex_init(&l->lock, "s3.logs", RANK_OS); /* warnings are logged while it is held */
-        cond_init(&l->changed);
-        struct err *e = thread_start(&l->thread, "s3-logs", THREAD_OTHER, run, l);
+        struct err *e = task_start(&l->task, "s3-logs", EVERY_NS, store_batches, l);
         if (e != NULL) {
                 api__s3_logs_stop(l);
                 return e;
@@ -280,13 +269,8 @@ void api__s3_logs_stop(struct s3_logs *l)
 {
         if (l == NULL)
                 return;
-        mutex_lock(&l->lock);
-        l->ending = true;
-        cond_broadcast(&l->changed);
-        mutex_unlock(&l->lock);
-        if (l->thread != NULL)
-                thread_join(l->thread);
-        cond_fini(&l->changed);
+        task_stop(&l->task);
+        log_err(LOG_WARN, LOG_FOLDER, store_batches(l), "shutdown");
         mutex_fini(&l->lock);
         free(l);
 }

@@ -119,10 +119,7 @@ void webhook_logged(const struct change_subscription *to, const struct object_ch
                 e = event_queue_add(&h->own, c->when_ns, buf_str(&message));
         if (e != NULL)
                 count_dropped(h, e);
-        if (atomic_load(&h->has_news) || atomic_exchange(&h->has_news, true))
-                return;
-        LOCK_SCOPE(&h->lock);
-        cond_signal(&h->woken);
+        task_wake(&h->task);
 }
 
 /* ---- sending ---- */
@@ -163,7 +160,7 @@ static struct err *post(struct webhook *h, struct str message)
 /* Null: the event is done with. */
 static struct err *send_event(struct webhook *h, int64_t when_ns, struct str message)
 {
-        if (atomic_load(&h->stopping))
+        if (task_is_stopping(&h->task))
                 return err_static(ERR_CANCELLED);
         if (clock_wall_ns() - when_ns > AGE_MAX_NS) {
                 count_dropped(h, err_new(ERR_TIMEOUT, "an event is a day old"));
@@ -200,7 +197,7 @@ static struct err *send_all(struct webhook *h, struct change_cursor *cursor)
 static void move_to_log(struct webhook *h)
 {
         struct queued_event event;
-        while (!atomic_load(&h->stopping) && event_queue_peek(&h->own, &event)) {
+        while (!task_is_stopping(&h->task) && event_queue_peek(&h->own, &event)) {
                 AUTO_ARENA struct arena a;
                 struct change_subscription to;
                 arena_init(&a, 0, 0);
@@ -213,40 +210,21 @@ static void move_to_log(struct webhook *h)
         }
 }
 
-/* False: the webhook is stopped. */
-static bool wait_for(struct webhook *h, bool news)
-{
-        int64_t until = clock_mono_ns() + LOOK_EVERY_NS;
-        LOCK_SCOPE(&h->lock);
-        while (!atomic_load(&h->stopping) && !(news && atomic_load(&h->has_news)) && clock_mono_ns() < until)
-                (void)cond_wait_until(&h->woken, &h->lock, until);
-        atomic_store(&h->has_news, false);
-        return !atomic_load(&h->stopping);
-}
-
-static void run(void *arg)
+/* While the webhook fails, this still runs every second to move events to the log. */
+static struct err *step(void *arg)
 {
         struct webhook *h = arg;
-        struct change_cursor cursor = { .from = 0 };
-        int64_t pause = 0, retry_ns = 0;
-        while (wait_for(h, pause == 0)) {
-                log_err(LOG_DEBUG, LOG_FOLDER, webhook_prepare_log(h->node), "cannot create the change log");
-                if (pause > 0)
-                        move_to_log(h);
-                if (clock_mono_ns() < retry_ns)
-                        continue;
-                uint64_t before = atomic_load(&h->counts->delivered);
-                AUTO_ERR struct err *e = send_all(h, &cursor);
-                if (e == NULL || e->code == ERR_CANCELLED) {
-                        pause = 0;
-                        continue;
-                }
-                bool was_working = pause == 0 || atomic_load(&h->counts->delivered) != before || atomic_load(&h->counts->failing_ns) == 0;
-                pause = was_working ? RETRY_FIRST_NS : MIN(2 * pause, RETRY_LAST_NS);
-                retry_ns = clock_mono_ns() + pause;
-                char text[256];
-                log_warn("webhook %s: retrying in %ld s: %s", h->name, (long)(pause / NS_PER_SEC), err_text(e, text, sizeof(text)));
-        }
+        log_err(LOG_DEBUG, LOG_FOLDER, webhook_prepare_log(h->node), "cannot create the change log");
+        if (h->retry_ns != 0)
+                move_to_log(h);
+        if (clock_mono_ns() < h->retry_ns)
+                return TASK_SKIPPED;
+        uint64_t before = atomic_load(&h->counts->delivered);
+        struct err *e = send_all(h, &h->cursor);
+        if (atomic_load(&h->counts->delivered) != before || atomic_load(&h->counts->failing_ns) == 0)
+                h->retry.failures = 0;
+        h->retry_ns = e != NULL ? clock_mono_ns() + backoff_next(&h->retry) : 0;
+        return e;
 }
 
 /* ---- life ---- */
@@ -268,8 +246,6 @@ struct err *webhook_init(struct webhook *h, struct str text)
                 return err_new(ERR_INVALID, "--s3-webhook: expected NAME=URL[,NAME=URL…], with names of a-z, 0-9, - and _");
         TRY_WRAP(http_endpoint_parse(str_of(h->url), &unused), "--s3-webhook %s", h->name);
         snprintf(h->queue, sizeof(h->queue), "webhook/%s", h->name);
-        mutex_init(&h->lock, "api.webhook", RANK_LEAF);
-        cond_init(&h->woken);
         return NULL;
 }
 
@@ -287,18 +263,15 @@ struct err *webhook_start(struct webhook *h, struct node *n, const char *state_d
         h->node = n;
         TRY(event_queue_open(&h->own, h->name, state_dir, n->store));
         TRY(http_client_new(&o, &h->client));
-        return thread_start(&h->thread, "s3-events", THREAD_OTHER, run, h);
+        h->retry = (struct backoff){ .first_ns = RETRY_FIRST_NS, .max_ns = RETRY_LAST_NS };
+        h->task.retry.first_ns = LOOK_EVERY_NS;
+        h->task.status.subject = h->name;
+        return task_start(&h->task, "webhook", LOOK_EVERY_NS, step, h);
 }
 
 void webhook_stop(struct webhook *h)
 {
-        mutex_lock(&h->lock);
-        atomic_store(&h->stopping, true);
-        cond_broadcast(&h->woken);
-        mutex_unlock(&h->lock);
-        if (h->thread != NULL)
-                thread_join(h->thread);
-        h->thread = NULL;
+        task_stop(&h->task);
         http_client_free(h->client);
         h->client = NULL;
 }
@@ -307,6 +280,4 @@ void webhook_fini(struct webhook *h)
 {
         webhook_stop(h);
         event_queue_close(&h->own);
-        cond_fini(&h->woken);
-        mutex_fini(&h->lock);
 }

@@ -1,6 +1,6 @@
-/* api/s3/webhook.h (inside api): one webhook, and the thread that sends its events.
+/* api/s3/webhook.h (inside api): one webhook, and the task that sends its events.
  *
- * The thread takes events from the change log and from this node's own queue, and repeats each until the response is
+ * The task takes events from the change log and from this node's own queue, and repeats each until the response is
  * 2xx. An event is dropped when it is a day old. */
 #ifndef ORLOP_API_S3_WEBHOOK_H
 #define ORLOP_API_S3_WEBHOOK_H
@@ -8,6 +8,7 @@
 #include "api/s3/event_queue.h"
 #include "api/state.h"
 #include "flow/changes/log.h"
+#include "os/background.h"
 
 struct webhook {
         char name[64], url[512];
@@ -16,12 +17,11 @@ struct webhook {
         struct node *node;
         struct event_queue own;
         struct webhook_counts *counts;        /* set before the start */
-        atomic_bool stopping;
-        struct mutex lock;
-        struct cond woken;
-        atomic_bool has_news;                 /* whoever sets it signals `woken` */
-        struct thread *thread;
-        struct http_client *client;           /* the thread's */
+        struct task task;                     /* owns the rest */
+        struct http_client *client;
+        struct change_cursor cursor;
+        struct backoff retry;
+        int64_t retry_ns;                     /* clock_mono of the next attempt; 0: the last one succeeded */
 };
 /* From "NAME=URL". Nothing is opened yet. INVALID; then there is nothing to end. */
 MUST_CHECK struct err *webhook_init(struct webhook *h, struct str text);
@@ -29,7 +29,7 @@ MUST_CHECK struct err *webhook_init(struct webhook *h, struct str text);
 void webhook_fini(struct webhook *h);
 /* Sets the file of its token, which is read again for each event. Errors: the file has none. */
 MUST_CHECK struct err *webhook_set_token_file(struct webhook *h, struct str path);
-/* Opens its queue and starts the thread. */
+/* Opens its queue and starts the task. */
 MUST_CHECK struct err *webhook_start(struct webhook *h, struct node *n, const char *state_dir);
 /* Stops sending. Events can still be added. */
 void webhook_stop(struct webhook *h);

@@ -94,7 +94,6 @@ uint64_t cluster__places_round(int dir)
 void cluster__places_init(struct places *p, int control)
 {
         mutex_init(&p->lock, "cluster.places", RANK_OS); /* the log is written under it */
-        cond_init(&p->work);
         cond_init(&p->copied);
         p->list[0] = (struct place){ .dir = control };
         p->n = 1;
@@ -112,15 +111,10 @@ void cluster__places_fini(struct places *p)
 {
         if (!p->n)
                 return;
-        mutex_lock(&p->lock);
-        p->stop = true;
-        cond_signal(&p->work);
-        mutex_unlock(&p->lock);
-        thread_join(p->copier);
+        task_stop(&p->copier);
         while (p->n > 1)
                 drop_place(p, p->n - 1);
         p->n = 0;
-        cond_fini(&p->work);
         cond_fini(&p->copied);
         mutex_fini(&p->lock);
 }
@@ -166,32 +160,25 @@ static void copy_to(struct places *p, int from, int dir, unsigned names)
         err_free(e);
 }
 
-static void copier_main(void *arg)
+static struct err *copy_changes(void *arg)
 {
         struct places *p = arg;
+        int dirs[PLACES_MAX];
         mutex_lock(&p->lock);
-        while (!p->stop) {
-                if (p->done == p->wanted) {
-                        (void)cond_wait_until(&p->work, &p->lock, clock_mono_ns() + NS_PER_SEC);
-                        continue;
-                }
-                int dirs[PLACES_MAX], from = dup(p->list[0].dir);
-                unsigned n = p->n, names = p->names;
-                uint64_t wanted = p->wanted;
-                for (unsigned i = 1; i < n; i++)
-                        dirs[i] = p->list[i].dir;
-                p->names = 0;
-                mutex_unlock(&p->lock);
-                for (unsigned i = 1; i < n && from >= 0; i++)
-                        copy_to(p, from, dirs[i], names);
-                if (from >= 0)
-                        close(from);
-                mutex_lock(&p->lock);
-                p->done = wanted;
-                p->late = false;
-                cond_broadcast(&p->copied);
-        }
+        AUTO_FD int from = p->done != p->wanted ? dup(p->list[0].dir) : -1;
+        unsigned n = p->n, names = p->names;
+        uint64_t wanted = p->wanted;
+        for (unsigned i = 1; i < n; i++)
+                dirs[i] = p->list[i].dir;
+        p->names = 0;
         mutex_unlock(&p->lock);
+        for (unsigned i = 1; i < n && from >= 0; i++)
+                copy_to(p, from, dirs[i], names);
+        LOCK_SCOPE(&p->lock);
+        p->done = wanted;
+        p->late = false;
+        cond_broadcast(&p->copied);
+        return NULL;
 }
 
 /* Has the other places get this file, and waits for that, but not for a disk that hangs. */
@@ -199,14 +186,12 @@ static void spread_locked(struct places *p, unsigned names)
 {
         if (p->n == 1)
                 return;
-        if (!p->copier)
-                log_err(LOG_WARN, LOG_FOLDER, thread_start(&p->copier, "cl-copy", THREAD_OTHER, copier_main, p),
-                        "the node's state has no copies");
+        log_err(LOG_WARN, LOG_FOLDER, task_start(&p->copier, "state-copies", 0, copy_changes, p), "the node's state has no copies");
         uint64_t mine = ++p->wanted;
         int64_t until = clock_mono_ns() + NS_PER_SEC;
         p->names |= names;
-        cond_signal(&p->work);
-        while (p->copier && !p->late && p->done < mine)
+        task_wake(&p->copier);
+        while (p->copier.thread && !p->late && p->done < mine)
                 if (!cond_wait_until(&p->copied, &p->lock, until) && p->done < mine) {
                         p->late = true;
                         log_warn("copies of the node's state are delayed: a disk does not respond");

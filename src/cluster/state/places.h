@@ -7,7 +7,7 @@
 #define ORLOP_CLUSTER_STATE_PLACES_H
 
 #include "cluster/control.h"
-#include "os/thread.h"
+#include "os/background.h"
 
 #define PLACES_MAX 80u
 #define PLACES_COPY "copy" /* in "orlop/control" of a node with one disk */
@@ -22,11 +22,11 @@ struct places {
         struct place list[PLACES_MAX]; /* the first is the state directory's */
         unsigned n;
         uint64_t round; /* grows when the state directory fails: the disks that go on have the larger one */
-        struct thread *copier; /* brings what was written to the other places; null: not needed yet */
-        struct cond work, copied;
+        struct task copier; /* brings what was written to the other places; started on demand */
+        struct cond copied;
         unsigned names;        /* files to be copied, a bit for each */
         uint64_t wanted, done; /* writes, and how many of them are everywhere */
-        bool late, stop;       /* late: a disk hangs, and is not waited for */
+        bool late;             /* a disk hangs, and is not waited for */
 };
 /* Begins with the directory `control` alone, which stays the caller's. */
 void cluster__places_init(struct places *p, int control);

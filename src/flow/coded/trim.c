@@ -7,8 +7,8 @@
 #include "base/log.h"
 #include "flow/coded/coded.h"
 #include "flow/work.h"
+#include "os/background.h"
 #include "os/clock.h"
-#include "os/thread.h"
 
 #define WAIT_NS (10 * NS_PER_SEC)
 #define GATHER_NS (50 * NS_PER_MS)
@@ -21,13 +21,11 @@ struct waiting {
 };
 struct coded_trims {
         struct node *node;
-        struct thread *thread;
+        struct task task;
         struct mutex lock; /* RANK_FLOW; guards the rest */
-        struct cond changed;
         struct waiting *list;
         unsigned n;
         struct buf mends; /* {u64 bid, lstr name, u64 write, lstr target}* */
-        bool any, stopping;
 };
 
 struct err *flow__coded_trim_now(struct node *n, const struct cluster_member *const *at, unsigned count,
@@ -85,9 +83,7 @@ void flow__coded_trim_later(struct node *n, const struct cluster_member *const *
                 if (b != NULL && b->n < QUEUE_BYTES)
                         flow__coded_trim_encode(t, b);
         }
-        if (!q->any)
-                cond_signal(&q->changed);
-        q->any = true;
+        task_wake_at(&q->task, clock_mono_ns() + GATHER_NS);
 }
 
 static void send(struct node *n, const struct waiting *w)
@@ -115,13 +111,12 @@ void flow__coded_mend_later(struct node *n, uint64_t bid, struct str name, uint6
         buf_add_lstr(&q->mends, name);
         buf_add_u64(&q->mends, write);
         buf_add_lstr(&q->mends, str_of(target));
-        if (!q->any)
-                cond_signal(&q->changed);
-        q->any = true;
+        task_wake_at(&q->task, clock_mono_ns() + GATHER_NS);
 }
 
-static void mend(struct coded_trims *q, const struct buf *mends)
+static struct err *mend(struct coded_trims *q, const struct buf *mends)
 {
+        struct err *first = NULL;
         struct buf_reader r = buf_reader_of(buf_str(mends));
         while (r.p != r.end && !mends->bad) {
                 char target[NODE_ID_MAX + 1];
@@ -131,38 +126,27 @@ static void mend(struct coded_trims *q, const struct buf *mends)
                 ASSERT(str_copy(target, sizeof(target), buf_get_lstr(&r)));
                 struct err *e = flow__coded_mend_slice(q->node, bid, name, write, target);
                 if (e != NULL)
-                        log_err(LOG_WARN, LOG_FOLDER, e, "a corrupt slice of " STR_FMT " could not be deleted on %s", STR_ARG(name), target);
+                        first = err_first(first, err_wrap(e, "a corrupt slice of " STR_FMT " could not be deleted on %s", STR_ARG(name), target));
         }
+        return first;
 }
 
-static void run(void *arg)
+static struct err *send_queued(void *arg)
 {
         struct coded_trims *q = arg;
         mutex_lock(&q->lock);
-        while (!q->stopping) {
-                if (!q->any) {
-                        cond_wait(&q->changed, &q->lock);
-                        continue;
-                }
-                cond_wait_until(&q->changed, &q->lock, clock_mono_ns() + GATHER_NS);
-                struct waiting *list = q->list;
-                unsigned n = q->n;
-                struct buf mends = q->mends;
-                q->mends = (struct buf)BUF_INIT;
-                q->list = NULL;
-                q->n = 0;
-                q->any = false;
-                mutex_unlock(&q->lock);
-                for (unsigned i = 0; i < n; i++) {
-                        send(q->node, &list[i]);
-                        buf_fini(&list[i].trims);
-                }
-                free(list);
-                mend(q, &mends);
-                buf_fini(&mends);
-                mutex_lock(&q->lock);
-        }
+        AUTO_FREE struct waiting *list = q->list;
+        AUTO_BUF struct buf mends = q->mends;
+        unsigned n = q->n;
+        q->mends = (struct buf)BUF_INIT;
+        q->list = NULL;
+        q->n = 0;
         mutex_unlock(&q->lock);
+        for (unsigned i = 0; i < n; i++) {
+                send(q->node, &list[i]);
+                buf_fini(&list[i].trims);
+        }
+        return mend(q, &mends);
 }
 
 struct err *flow__coded_trims_start(struct node *n)
@@ -172,9 +156,8 @@ struct err *flow__coded_trims_start(struct node *n)
                 return err_static(ERR_NO_MEMORY);
         q->node = n;
         mutex_init(&q->lock, "slices", RANK_FLOW);
-        cond_init(&q->changed);
         n->work->trims = q;
-        return thread_start(&q->thread, "slices", THREAD_OTHER, run, q);
+        return task_start(&q->task, "old-slices", 0, send_queued, q);
 }
 
 void flow__coded_trims_stop(struct node *n)
@@ -182,16 +165,11 @@ void flow__coded_trims_stop(struct node *n)
         struct coded_trims *q = n->work->trims;
         if (q == NULL)
                 return;
-        mutex_lock(&q->lock);
-        q->stopping = true;
-        cond_broadcast(&q->changed);
-        mutex_unlock(&q->lock);
-        thread_join(q->thread);
+        task_stop(&q->task);
         for (unsigned i = 0; i < q->n; i++)
                 buf_fini(&q->list[i].trims);
         buf_fini(&q->mends);
         free(q->list);
-        cond_fini(&q->changed);
         mutex_fini(&q->lock);
         free(q);
         n->work->trims = NULL;

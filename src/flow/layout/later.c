@@ -1,8 +1,6 @@
 /* flow/layout/later.c: see later.h. */
-#define LOG_FOLDER "flow"
 #include "flow/layout/later.h"
 
-#include "base/log.h"
 #include "flow/layout/calls.h"
 #include "flow/own/gate.h"
 #include "flow/work.h"
@@ -15,7 +13,7 @@
 #define MEND_AGAIN_NS (60 * NS_PER_SEC)
 #define TRIED_MAX (4 * MENDS_MAX)
 
-struct task {
+struct item {
         struct list link;
         int64_t due_ns;
         uint64_t bid;
@@ -23,12 +21,12 @@ struct task {
         char name[];
 };
 struct queue {
-        struct list tasks;
+        struct list items;
         unsigned n;
+        struct task task;
 };
 struct layout_queues {
         struct mutex lock; /* guards the members below it */
-        struct cond changed;
         struct queue releases, mends;
         /* A mend reads the damaged slices, which asks for the next mend. These are the running one and those that failed last. */
         struct {
@@ -36,20 +34,18 @@ struct layout_queues {
                 int64_t again_ns;
         } tried[TRIED_MAX];
         unsigned next_tried;
-        bool stopping;
-        struct thread *thread;
 };
 
-static void add(struct layout_queues *q, struct queue *to, uint64_t bid, const struct layout_ref *ref, int64_t due_ns)
+static void add(struct queue *to, uint64_t bid, const struct layout_ref *ref, int64_t due_ns)
 {
-        struct task *t = malloc(sizeof(*t) + ref->name.n);
+        struct item *t = malloc(sizeof(*t) + ref->name.n);
         if (t == NULL)
                 return;
-        *t = (struct task){ .due_ns = due_ns, .bid = bid, .ref = { { t->name, ref->name.n }, ref->layout } };
+        *t = (struct item){ .due_ns = due_ns, .bid = bid, .ref = { { t->name, ref->name.n }, ref->layout } };
         memcpy(t->name, ref->name.p, ref->name.n);
-        list_append(&to->tasks, &t->link);
+        list_append(&to->items, &t->link);
         if (to->n++ == 0)
-                cond_signal(&q->changed);
+                task_wake_at(&to->task, due_ns + GATHER_NS);
 }
 
 void flow__release_later(struct node *n, uint64_t bid, const struct layout_ref *ref)
@@ -57,22 +53,22 @@ void flow__release_later(struct node *n, uint64_t bid, const struct layout_ref *
         struct layout_queues *q = n->work->layouts;
         LOCK_SCOPE(&q->lock);
         if (q->releases.n < RELEASES_MAX)
-                add(q, &q->releases, bid, ref, clock_mono_ns() + RELEASE_DELAY_NS);
+                add(&q->releases, bid, ref, clock_mono_ns() + RELEASE_DELAY_NS);
 }
 
 void flow__mend_later(struct node *n, uint64_t bid, const struct layout_ref *ref)
 {
         struct layout_queues *q = n->work->layouts;
         LOCK_SCOPE(&q->lock);
-        LIST_FOREACH(at, &q->mends.tasks)
-                if (LIST_ENTRY(at, struct task, link)->ref.layout == ref->layout)
+        LIST_FOREACH(at, &q->mends.items)
+                if (LIST_ENTRY(at, struct item, link)->ref.layout == ref->layout)
                         return;
         int64_t now = clock_mono_ns();
         for (unsigned i = 0; i < TRIED_MAX; i++)
                 if (q->tried[i].layout == ref->layout && now < q->tried[i].again_ns)
                         return;
         if (q->mends.n < MENDS_MAX)
-                add(q, &q->mends, bid, ref, 0);
+                add(&q->mends, bid, ref, 0);
 }
 
 /* The slice of a deleted object is not rebuilt, and its damage is no loss. Otherwise the result is `damage`, which is taken. */
@@ -117,55 +113,51 @@ struct err *flow__slice_mend(struct node *n, const struct obj_key *key)
         return mend(n, key->bid & ~(BID_SLICES | BID_LAYOUTS), &ref);
 }
 
-/* ---- the thread ---- */
+/* ---- the tasks ---- */
 
-static struct task *first(struct queue *from)
+static struct item *first(struct queue *from)
 {
-        return from->n > 0 ? LIST_ENTRY(from->tasks.next, struct task, link) : NULL;
+        return from->n > 0 ? LIST_ENTRY(from->items.next, struct item, link) : NULL;
 }
 
-static struct task *take(struct queue *from)
+static struct item *take(struct queue *from)
 {
-        struct task *t = first(from);
+        struct item *t = first(from);
         list_remove(&t->link);
         from->n--;
         return t;
 }
 
-/* Waits for due releases of one bucket, or for one repair. Returns their number, or 0 at the end. */
-static unsigned next_tasks(struct layout_queues *q, struct task *ret[static LAYOUT_REFS_MAX], bool *ret_mend)
+/* Takes up to `max` due items of one bucket, and schedules the step for the rest. */
+static unsigned take_due(struct layout_queues *q, struct queue *from, unsigned max, struct item **ret)
 {
         LOCK_SCOPE(&q->lock);
-        while (!q->stopping) {
-                int64_t now = clock_mono_ns();
-                const struct task *t = first(&q->releases);
-                bool due = t != NULL && t->due_ns + GATHER_NS <= now;
-                unsigned count = 0;
-                while (due && count < LAYOUT_REFS_MAX && q->releases.n > 0 && first(&q->releases)->due_ns <= now &&
-                       first(&q->releases)->bid == t->bid)
-                        ret[count++] = take(&q->releases);
-                *ret_mend = count == 0 && q->mends.n > 0;
-                if (*ret_mend)
-                        ret[count++] = take(&q->mends);
-                if (count > 0)
-                        return count;
-                if (t != NULL)
-                        cond_wait_until(&q->changed, &q->lock, t->due_ns + GATHER_NS);
-                else
-                        cond_wait(&q->changed, &q->lock);
-        }
-        return 0;
+        int64_t now = clock_mono_ns();
+        unsigned count = 0;
+        while (count < max && from->n > 0 && first(from)->due_ns <= now && (count == 0 || first(from)->bid == ret[0]->bid))
+                ret[count++] = take(from);
+        if (from->n > 0)
+                task_wake_at(&from->task, first(from)->due_ns + GATHER_NS);
+        return count;
 }
 
-static void release(struct node *n, struct task *const *tasks, unsigned count)
+static struct err *release_due(void *arg)
 {
+        struct node *n = arg;
+        struct item *items[LAYOUT_REFS_MAX];
+        unsigned count = take_due(n->work->layouts, &n->work->layouts->releases, LAYOUT_REFS_MAX, items);
+        if (count == 0)
+                return TASK_SKIPPED;
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        const struct bucket *b = snapshot_bucket_by_id(s, tasks[0]->bid);
+        const struct bucket *b = snapshot_bucket_by_id(s, items[0]->bid);
         struct layout_ref refs[LAYOUT_REFS_MAX];
         for (unsigned i = 0; i < count; i++)
-                refs[i] = tasks[i]->ref;
+                refs[i] = items[i]->ref;
         if (b != NULL)
                 flow__slices_release(n, s, b, refs, count);
+        for (unsigned i = 0; i < count; i++)
+                free(items[i]);
+        return NULL;
 }
 
 /* Unless `keep` is set, the next call overwrites the entry. */
@@ -177,27 +169,16 @@ static void note_tried(struct layout_queues *q, uint64_t layout, int64_t again_n
         q->next_tried = (q->next_tried + keep) % TRIED_MAX;
 }
 
-static void run_mend(struct node *n, const struct task *t)
+static struct err *mend_next(void *arg)
 {
+        struct node *n = arg;
+        AUTO_FREE struct item *t = NULL;
+        if (take_due(n->work->layouts, &n->work->layouts->mends, 1, &t) == 0)
+                return TASK_SKIPPED;
         note_tried(n->work->layouts, t->ref.layout, INT64_MAX, false);
         struct err *e = mend(n, t->bid, &t->ref);
         note_tried(n->work->layouts, t->ref.layout, e != NULL ? clock_mono_ns() + MEND_AGAIN_NS : 0, e != NULL);
-        log_err(LOG_WARN, LOG_FOLDER, e, "a damaged slice of " STR_FMT " could not be rebuilt", STR_ARG(t->ref.name));
-}
-
-static void run(void *arg)
-{
-        struct node *n = arg;
-        struct task *tasks[LAYOUT_REFS_MAX];
-        bool is_mend;
-        for (unsigned count; (count = next_tasks(n->work->layouts, tasks, &is_mend)) > 0;) {
-                if (is_mend)
-                        run_mend(n, tasks[0]);
-                else
-                        release(n, tasks, count);
-                for (unsigned i = 0; i < count; i++)
-                        free(tasks[i]);
-        }
+        return e != NULL ? err_wrap(e, "a damaged slice of " STR_FMT " could not be rebuilt", STR_ARG(t->ref.name)) : NULL;
 }
 
 struct err *flow__layouts_start(struct node *n)
@@ -206,11 +187,12 @@ struct err *flow__layouts_start(struct node *n)
         if (q == NULL)
                 return err_static(ERR_NO_MEMORY);
         mutex_init(&q->lock, "layouts", RANK_LEAF);
-        cond_init(&q->changed);
-        list_init(&q->releases.tasks);
-        list_init(&q->mends.tasks);
+        list_init(&q->releases.items);
+        list_init(&q->mends.items);
         n->work->layouts = q;
-        return thread_start(&q->thread, "layouts", THREAD_OTHER, run, n);
+        q->mends.task.retry.first_ns = 10 * NS_PER_MS; /* the next step repairs another slice */
+        TRY(task_start(&q->releases.task, "slice-release", 0, release_due, n));
+        return task_start(&q->mends.task, "slice-repair", 0, mend_next, n);
 }
 
 void flow__layouts_stop(struct node *n)
@@ -218,12 +200,8 @@ void flow__layouts_stop(struct node *n)
         struct layout_queues *q = n->work->layouts;
         if (q == NULL)
                 return;
-        mutex_lock(&q->lock);
-        q->stopping = true;
-        cond_signal(&q->changed);
-        mutex_unlock(&q->lock);
-        thread_join(q->thread);
-        q->thread = NULL;
+        task_stop(&q->releases.task);
+        task_stop(&q->mends.task);
 }
 
 void flow__layouts_free(struct node *n)
@@ -231,11 +209,10 @@ void flow__layouts_free(struct node *n)
         struct layout_queues *q = n->work->layouts;
         if (q == NULL)
                 return;
-        LIST_FOREACH_SAFE(at, next, &q->releases.tasks)
-                free(LIST_ENTRY(at, struct task, link));
-        LIST_FOREACH_SAFE(at, next, &q->mends.tasks)
-                free(LIST_ENTRY(at, struct task, link));
-        cond_fini(&q->changed);
+        LIST_FOREACH_SAFE(at, next, &q->releases.items)
+                free(LIST_ENTRY(at, struct item, link));
+        LIST_FOREACH_SAFE(at, next, &q->mends.items)
+                free(LIST_ENTRY(at, struct item, link));
         mutex_fini(&q->lock);
         free(q);
 }

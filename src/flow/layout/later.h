@@ -5,9 +5,9 @@
 
 #include "flow/layout/local.h"
 
-/* Starts the thread. */
+/* Starts one task for releases and one for repairs, which can take an hour. */
 MUST_CHECK struct err *flow__layouts_start(struct node *n);
-/* Stops it, and drops what is queued. It need not have been started. */
+/* Stops them, and drops what is queued. They need not have been started. */
 void flow__layouts_stop(struct node *n);
 /* Frees the queue, after the last request has ended. */
 void flow__layouts_free(struct node *n);

@@ -28,10 +28,8 @@ struct ended {
 };
 struct upload_sweep {
         struct mutex lock; /* guards the queue */
-        struct cond changed;
         struct buf queue; /* struct ended */
-        atomic_bool stopping;
-        struct thread *thread;
+        struct task remover, sweeper;
 };
 
 const struct bucket *flow_next_uploads_bucket(const struct snapshot *s, size_t *at)
@@ -52,7 +50,7 @@ void flow__sweep_parts_soon(struct node *n, uint64_t bid, const char prefix[stat
         LOCK_SCOPE(&q->lock);
         if (q->queue.n < QUEUE_MAX * sizeof(ended))
                 buf_add(&q->queue, &ended, sizeof(ended));
-        cond_signal(&q->changed);
+        task_wake(&q->remover);
 }
 
 /* ---- removing ---- */
@@ -68,7 +66,7 @@ struct page {
 
 static bool is_stopping(struct node *n)
 {
-        return atomic_load(&n->work->uploads->stopping);
+        return task_is_stopping(&n->work->uploads->sweeper);
 }
 
 /* Reads up to `max` names of this disk, whoever owns them. */
@@ -205,54 +203,38 @@ static struct err *sweep_bucket(struct page *p)
         return NULL;
 }
 
-/* ---- the thread ---- */
+/* ---- the tasks ---- */
 
-static void remove_ended(struct page *p, const struct buf *queue)
+static struct err *remove_ended(void *node)
 {
-        for (size_t at = 0; at + sizeof(struct ended) <= queue->n && !is_stopping(p->node); at += sizeof(struct ended)) {
-                AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(p->node->cluster);
-                struct ended ended;
-                memcpy(&ended, queue->p + at, sizeof(ended));
-                p->uploads = snapshot_bucket_by_id(s, ended.bid);
-                if (p->uploads != NULL)
-                        log_err(LOG_DEBUG, LOG_FOLDER, delete_parts(p, (struct str){ ended.prefix, UPLOAD_KEY_SIZE }),
-                                "the parts of a finished upload are left for the next sweep");
-        }
-}
-
-static void sweep(struct page *p)
-{
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(p->node->cluster);
-        if (s->target == NULL || p->node->store == NULL)
-                return;
-        for (size_t at = 0; (p->uploads = flow_next_uploads_bucket(s, &at)) != NULL;)
-                log_err(LOG_WARN, LOG_FOLDER, sweep_bucket(p), "cannot read the unfinished uploads");
-        if (abandoned_before(p->node) > 0)
-                log_err(LOG_WARN, LOG_FOLDER, store_expire_appends(p->node->store, abandoned_before(p->node)), "cannot delete abandoned appends");
-}
-
-static struct buf wait_for_work(struct upload_sweep *q, int64_t until)
-{
-        LOCK_SCOPE(&q->lock);
-        while (q->queue.n == 0 && !atomic_load(&q->stopping) && clock_mono_ns() < until)
-                cond_wait_until(&q->changed, &q->lock, until);
-        struct buf taken = q->queue;
+        struct page p = { .node = node };
+        struct upload_sweep *q = p.node->work->uploads;
+        struct err *e = NULL;
+        mutex_lock(&q->lock);
+        AUTO_BUF struct buf queue = q->queue;
         q->queue = (struct buf)BUF_INIT;
-        return taken;
+        mutex_unlock(&q->lock);
+        for (size_t at = 0; at + sizeof(struct ended) <= queue.n && !is_stopping(node); at += sizeof(struct ended)) {
+                AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(p.node->cluster);
+                struct ended ended;
+                memcpy(&ended, queue.p + at, sizeof(ended));
+                p.uploads = snapshot_bucket_by_id(s, ended.bid);
+                if (p.uploads != NULL)
+                        e = err_first(e, delete_parts(&p, (struct str){ ended.prefix, UPLOAD_KEY_SIZE }));
+        }
+        return e;
 }
 
-static void run(void *arg)
+static struct err *sweep(void *node)
 {
-        struct page p = { .node = arg };
-        int64_t every = MIN(SWEEP_EVERY_NS, day_ns(p.node));
-        for (int64_t due = clock_mono_ns() + every; !is_stopping(p.node);) {
-                AUTO_BUF struct buf queue = wait_for_work(p.node->work->uploads, due);
-                remove_ended(&p, &queue);
-                if (clock_mono_ns() < due)
-                        continue;
-                sweep(&p);
-                due = clock_mono_ns() + every;
-        }
+        struct page p = { .node = node };
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(p.node->cluster);
+        struct err *e = NULL;
+        if (s->target == NULL || p.node->store == NULL)
+                return NULL;
+        for (size_t at = 0; (p.uploads = flow_next_uploads_bucket(s, &at)) != NULL;)
+                e = err_first(e, sweep_bucket(&p));
+        return abandoned_before(node) > 0 ? err_first(e, store_expire_appends(p.node->store, abandoned_before(node))) : e;
 }
 
 struct err *flow__upload_sweep_start(struct node *n)
@@ -261,22 +243,19 @@ struct err *flow__upload_sweep_start(struct node *n)
         if (q == NULL)
                 return err_static(ERR_NO_MEMORY);
         mutex_init(&q->lock, "uploads", RANK_LEAF);
-        cond_init(&q->changed);
         n->work->uploads = q;
-        return thread_start(&q->thread, "uploads", THREAD_OTHER, run, n);
+        q->remover.quiet = true; /* the sweep finds what it leaves */
+        TRY(task_start(&q->remover, "upload-parts", 0, remove_ended, n));
+        return task_start(&q->sweeper, "upload-sweep", MIN(SWEEP_EVERY_NS, day_ns(n)), sweep, n);
 }
 
 void flow__upload_sweep_stop(struct node *n)
 {
         struct upload_sweep *q = n->work->uploads;
-        if (q == NULL || q->thread == NULL)
+        if (q == NULL)
                 return;
-        mutex_lock(&q->lock);
-        atomic_store(&q->stopping, true);
-        cond_signal(&q->changed);
-        mutex_unlock(&q->lock);
-        thread_join(q->thread);
-        q->thread = NULL;
+        task_stop(&q->sweeper);
+        task_stop(&q->remover);
 }
 
 void flow__upload_sweep_free(struct node *n)
@@ -285,7 +264,6 @@ void flow__upload_sweep_free(struct node *n)
         if (q == NULL)
                 return;
         buf_fini(&q->queue);
-        cond_fini(&q->changed);
         mutex_fini(&q->lock);
         free(q);
 }

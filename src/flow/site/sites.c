@@ -51,8 +51,12 @@ struct site {
 };
 struct flow_sites {
         struct node *node;
-        struct thread *thread;
-        atomic_bool stopping;
+        struct task task;
+        /* The task's own: */
+        struct change_pages swept;
+        int64_t collect_ns, sweep_ns;
+        uint64_t seq;
+
         struct mutex counting; /* RANK_JOBS; held while a disk is read */
         struct lane_lock lock;
         struct site *list[SITE_BUCKETS_MAX]; /* changed by the thread, under both locks */
@@ -512,8 +516,8 @@ static struct err *follow(struct flow_sites *all, const struct snapshot *s, bool
                 struct site_stream *stream = all->list[i]->stream;
                 bool outdated = changed && is_outdated(all->node, all->list[i]);
                 if (outdated && stream != NULL)
-                        atomic_store(&stream->flow.stopping, true);
-                if (stream != NULL ? atomic_load(&stream->ended) : outdated) {
+                        flow__stream_cancel(stream);
+                if (stream != NULL ? task_has_ended(&stream->task) : outdated) {
                         remove_site(all, i);
                         *ret_ended = true;
                 }
@@ -557,26 +561,23 @@ static struct err *sweep(struct flow_sites *all, const struct snapshot *s, struc
         }
 }
 
-static void run(void *arg)
+static struct err *tend(void *arg)
 {
         struct flow_sites *all = arg;
-        struct change_pages swept = { .next_from = 0 };
-        int64_t collect_ns = 0, sweep_ns = clock_mono_ns() + SWEEP_EVERY_NS;
-        for (uint64_t seq = 0; !atomic_load(&all->stopping); clock_sleep_ns(TICK_NS)) {
-                AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(all->node->cluster);
-                bool ended = false, more;
-                log_err(LOG_DEBUG, LOG_FOLDER, follow(all, s, s->seq != seq, &ended), "cannot start the replication of a bucket");
-                share_bandwidth(all);
-                seq = s->seq;
-                if (clock_mono_ns() >= collect_ns) {
-                        log_err(LOG_DEBUG, LOG_FOLDER, collect(all), "cannot collect the state of replication");
-                        collect_ns = clock_mono_ns() + COLLECT_EVERY_NS;
-                }
-                if (ended || clock_mono_ns() >= sweep_ns) {
-                        log_err(LOG_DEBUG, LOG_FOLDER, sweep(all, s, &swept, &more), "cannot delete an unused queue of the change log");
-                        sweep_ns = more ? 0 : clock_mono_ns() + SWEEP_EVERY_NS;
-                }
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(all->node->cluster);
+        bool ended = false, more;
+        struct err *e = follow(all, s, s->seq != all->seq, &ended);
+        share_bandwidth(all);
+        all->seq = s->seq;
+        if (clock_mono_ns() >= all->collect_ns) {
+                e = err_first(e, collect(all));
+                all->collect_ns = clock_mono_ns() + COLLECT_EVERY_NS;
         }
+        if (ended || clock_mono_ns() >= all->sweep_ns) {
+                e = err_first(e, sweep(all, s, &all->swept, &more));
+                all->sweep_ns = more ? 0 : clock_mono_ns() + SWEEP_EVERY_NS;
+        }
+        return e;
 }
 
 struct err *flow_sites_start(struct node *n)
@@ -590,7 +591,10 @@ struct err *flow_sites_start(struct node *n)
         mutex_init(&all->counting, "flow.sites.counting", RANK_JOBS);
         lane_lock_init(&all->lock, "flow.sites");
         n->work->sites = all;
-        return thread_start(&all->thread, "sites", THREAD_OTHER, run, all);
+        all->sweep_ns = clock_mono_ns() + SWEEP_EVERY_NS;
+        all->task.quiet = true;
+        task_wake(&all->task);
+        return task_start(&all->task, "sites", TICK_NS, tend, all);
 }
 
 void flow_sites_stop(struct node *n)
@@ -598,12 +602,10 @@ void flow_sites_stop(struct node *n)
         struct flow_sites *all = n->work != NULL ? n->work->sites : NULL;
         if (all == NULL)
                 return;
-        atomic_store(&all->stopping, true);
-        thread_join(all->thread);
-        all->thread = NULL;
+        task_stop(&all->task);
         for (unsigned i = 0; i < all->n; i++)
                 if (all->list[i]->stream != NULL)
-                        atomic_store(&all->list[i]->stream->flow.stopping, true);
+                        flow__stream_cancel(all->list[i]->stream);
         while (all->n > 0)
                 remove_site(all, all->n - 1);
 }

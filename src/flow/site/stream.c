@@ -24,12 +24,16 @@
 #define SAVE_EVERY_NS (10 * NS_PER_SEC)
 #define FORGET_NS (300 * NS_PER_SEC) /* a failed name that is not tried again has become another target's */
 
-/* The thread's own. */
+/* The task's own. */
 struct running {
         struct site_stream *stream;
         struct site_config config;
         struct site_link link; /* of this step */
-        struct str queue;
+        struct arena arena;
+        char queue_name[CHANGE_QUEUE_MAX + 1];
+        struct str queue; /* empty until the first step */
+        uint64_t news;    /* replication_news before the last step */
+        int64_t due_ns;   /* of the next step, if there is no news */
         struct change_pages pages;
         struct flow_gap comparison; /* started_ns 0: this target is making none */
         int64_t saved_ns, heartbeat_due_ns;
@@ -300,71 +304,61 @@ static struct err *step(struct running *r, bool *ret_more)
         return heartbeat(r, snap);
 }
 
-/* Waits a tick at least, which lets changes gather, and then until the time or, if `news` is not null, a change. */
-static void wait_for(struct site_stream *s, int64_t ns, const uint64_t *news)
-{
-        int64_t until = clock_mono_ns() + ns;
-        do
-                clock_sleep_ns(TICK_NS);
-        while (!atomic_load(&s->flow.stopping) && clock_mono_ns() < until &&
-               (news == NULL || *news == atomic_load(&s->node->work->replication_news)));
-}
-
-static void follow(struct running *r)
+/* False: the configuration has changed or cannot be read, and sites.c starts another stream. */
+static bool configure(struct running *r)
 {
         struct site_stream *s = r->stream;
-        int64_t pause = 0;
-        while (!atomic_load(&s->flow.stopping)) {
-                uint64_t news = atomic_load(&s->node->work->replication_news);
-                char text[SITE_ERROR_MAX];
-                bool more;
-                r->tried = false;
-                AUTO_ERR struct err *e = step(r, &more);
-                atomic_store(&s->busy, e == NULL && more);
-                r->failing = e != NULL;
-                r->checked = r->checked && e == NULL;
-                if (e != NULL) /* the profile may have been corrected */
-                        err_free(backends_reload(s->node->backends));
-                if (e != NULL || !r->tried)
-                        set_error(s, e);
-                if (e != NULL && pause == 0 && e->code != ERR_CANCELLED)
-                        log_warn("replication to s3://" STR_FMT " is retried: %s", STR_ARG(r->config.rules.bucket), err_text(e, text, sizeof(text)));
-                pause = e == NULL ? 0 : MIN(MAX(2 * pause, RETRY_FIRST_NS), RETRY_LAST_NS);
-                if (e != NULL || is_quiet(r))
-                        wait_for(s, more ? 0 : MAX(pause, LOOK_EVERY_NS / 2), NULL);
-                else if (!more)
-                        wait_for(s, LOOK_EVERY_NS, &news);
-        }
+        err_free(backends_reload(s->node->backends)); /* a request reports a broken profile */
+        r->queue = flow__replication_queue(s->bid, r->queue_name);
+        AUTO_ERR struct err *e = flow_site_config(s->node, s->bid, &r->arena, &r->config);
+        atomic_store(&s->flow.rate, r->config.bandwidth);
+        return e == NULL && r->config.xml.p != NULL && r->config.changed_ns == s->changed_ns;
 }
 
-static void run(void *arg)
+/* It runs once per tick, which lets changes gather. */
+static struct err *follow(void *arg)
 {
-        AUTO_ARENA struct arena a;
-        struct running r = { .stream = arg };
-        char queue[CHANGE_QUEUE_MAX + 1];
-        arena_init(&a, 4096, 0);
-        err_free(
-                backends_reload(r.stream->node->backends)); /* a request reports a broken profile */
-        r.queue = flow__replication_queue(r.stream->bid, queue);
-        struct err *e = flow_site_config(r.stream->node, r.stream->bid, &a, &r.config);
-        atomic_store(&r.stream->flow.rate, r.config.bandwidth);
-        if (e == NULL && r.config.xml.p != NULL && r.config.changed_ns == r.stream->changed_ns)
-                follow(&r);
-        err_free(e); /* sites.c starts another thread */
-        json_decref(r.settings);
-        atomic_store(&r.stream->ended, true);
+        struct running *r = arg;
+        struct site_stream *s = r->stream;
+        uint64_t news = atomic_load(&s->node->work->replication_news);
+        bool more;
+        if ((r->queue.n == 0 && !configure(r)) || atomic_load(&s->flow.stopping)) {
+                flow__stream_cancel(s);
+                return TASK_SKIPPED;
+        }
+        if (clock_mono_ns() < r->due_ns && (news == r->news || is_quiet(r)))
+                return TASK_SKIPPED;
+        r->news = news;
+        r->tried = false;
+        struct err *e = step(r, &more);
+        atomic_store(&s->busy, e == NULL && more);
+        r->failing = e != NULL;
+        r->checked = r->checked && e == NULL;
+        if (e != NULL) /* the profile may have been corrected */
+                err_free(backends_reload(s->node->backends));
+        if (e != NULL || !r->tried)
+                set_error(s, e);
+        r->due_ns = more ? 0 : clock_mono_ns() + (e != NULL || is_quiet(r) ? LOOK_EVERY_NS / 2 : LOOK_EVERY_NS);
+        if (e == NULL && more && !is_quiet(r))
+                task_wake(&s->task);
+        return e != NULL ? err_wrap(e, "to s3://" STR_FMT, STR_ARG(r->config.rules.bucket)) : NULL;
 }
 
 struct err *flow__stream_start(struct node *n, uint64_t bid, int64_t changed_ns, struct site_stream **ret)
 {
         struct site_stream *s = calloc(1, sizeof(*s));
-        if (s == NULL)
+        if (s == NULL || (s->running = calloc(1, sizeof(*s->running))) == NULL) {
+                free(s);
                 return err_static(ERR_NO_MEMORY);
+        }
+        s->running->stream = s;
+        arena_init(&s->running->arena, 4096, 0);
         s->node = n;
         s->bid = bid;
         s->changed_ns = changed_ns;
         mutex_init(&s->lock, "flow.site", RANK_LEAF);
-        struct err *e = thread_start(&s->thread, "replication", THREAD_OTHER, run, s);
+        s->task.retry = (struct backoff){ .first_ns = RETRY_FIRST_NS, .max_ns = RETRY_LAST_NS };
+        struct err *e = task_start(&s->task, "replication", TICK_NS, follow, s->running);
         if (e == NULL)
                 *ret = s;
         else
@@ -372,12 +366,21 @@ struct err *flow__stream_start(struct node *n, uint64_t bid, int64_t changed_ns,
         return e;
 }
 
+void flow__stream_cancel(struct site_stream *s)
+{
+        atomic_store(&s->flow.stopping, true);
+        task_cancel(&s->task);
+}
+
 void flow__stream_free(struct site_stream *s)
 {
         if (s == NULL)
                 return;
-        atomic_store(&s->flow.stopping, true);
-        thread_join(s->thread);
+        flow__stream_cancel(s);
+        task_stop(&s->task);
+        json_decref(s->running->settings);
+        arena_fini(&s->running->arena);
+        free(s->running);
         mutex_fini(&s->lock);
         free(s);
 }

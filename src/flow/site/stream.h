@@ -1,10 +1,10 @@
-/* flow/site/stream.h (inside flow): the thread that replicates one bucket from this target. */
+/* flow/site/stream.h (inside flow): the task that replicates one bucket from this target. */
 #ifndef ORLOP_FLOW_SITE_STREAM_H
 #define ORLOP_FLOW_SITE_STREAM_H
 
 #include "flow/changes/log.h"
 #include "flow/site/link.h"
-#include "os/thread.h"
+#include "os/background.h"
 
 #define SITE_FAILED_MAX 64u
 #define SITE_ERROR_MAX 512u
@@ -14,8 +14,9 @@ struct site_stream {
         uint64_t bid;
         int64_t changed_ns; /* of the configuration that it follows; it ends with that */
         struct site_flow flow;
-        struct thread *thread;
-        atomic_bool ended, busy;
+        struct task task;
+        struct running *running; /* the task's own */
+        atomic_bool busy;
         _Atomic int64_t
                 asked_ns; /* clock_mono of the oldest heartbeat without a response; 0: none */
         _Atomic uint64_t backlog; /* as last counted; set by sites.c */
@@ -31,8 +32,10 @@ struct site_stream {
         char refusal[SITE_ERROR_MAX]; /* of the last of them */
         char warning[SITE_ERROR_MAX]; /* a setting that the destination does not take */
 };
-/* Starts the thread. */
+/* Starts the task. */
 MUST_CHECK struct err *flow__stream_start(struct node *n, uint64_t bid, int64_t changed_ns, struct site_stream **ret);
+/* Has it stop, and does not wait. */
+void flow__stream_cancel(struct site_stream *s);
 /* Stops it, waits for it, and frees it. Null is fine. */
 void flow__stream_free(struct site_stream *s);
 /* For change_names_fn: every entry is deleted. */

@@ -40,7 +40,6 @@ struct job {
 /* What the core remembers of a kind. */
 struct kind_state {
         uint64_t started, aborted, objects, bytes; /* lock: sums of the jobs that have ended */
-        int64_t look_due_ns;                       /* the thread's of periodic.c */
         int64_t follow_due_ns;                     /* the thread's of supervisor.c */
 };
 struct peers;

@@ -344,8 +344,9 @@ static void follow(struct jobs *js, const struct snapshot *snap)
         }
 }
 
-static void look(struct jobs *js)
+static struct err *look(void *arg)
 {
+        struct jobs *js = arg;
         AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(js->node->cluster);
         struct look l = { .js = js, .snap = snap, .works = snap->target && js->node->store };
         struct err *e = NULL;
@@ -360,35 +361,15 @@ static void look(struct jobs *js)
                 e = jobs__doc_each(js, false, look_at, &l);
         if (!e && l.works)
                 e = stop_obsolete_parts(js);
-        log_err(LOG_WARN, LOG_FOLDER, e, "documents of jobs");
         if (l.leads)
                 jobs__doc_trim(js);
-}
-
-static void run(void *arg)
-{
-        struct peers *p = arg;
-
-        mutex_lock(&p->lock);
-        while (!p->stop) {
-                p->due = false;
-                mutex_unlock(&p->lock);
-                look(p->js);
-                mutex_lock(&p->lock);
-                int64_t until = clock_mono_ns() + LOOK_NS;
-                while (!p->due && !p->stop && cond_wait_until(&p->wake, &p->lock, until))
-                        ;
-        }
-        mutex_unlock(&p->lock);
+        return e;
 }
 
 void jobs__peers_wake(struct peers *p)
 {
-        if (!p)
-                return;
-        LOCK_SCOPE(&p->lock);
-        p->due = true;
-        cond_signal(&p->wake);
+        if (p)
+                task_wake(&p->task);
 }
 
 /* ---- life ---- */
@@ -418,7 +399,6 @@ struct err *jobs_join(struct jobs *js, struct rpc_server *s)
         p->js = js;
         p->rpc = rpc;
         mutex_init(&p->lock, "jobs of peers", RANK_LEAF);
-        cond_init(&p->wake);
         list_init(&p->ends);
         js->peers = p;
         cluster_watch(js->node->cluster, on_change, p);
@@ -434,7 +414,8 @@ struct err *jobs_begin(struct jobs *js)
         if (!p)
                 return NULL;
         atomic_store(&p->ready, true);
-        return thread_start(&p->thread, "jobs", THREAD_OTHER, run, p);
+        task_wake(&p->task);
+        return task_start(&p->task, "jobs", LOOK_NS, look, js);
 }
 
 void jobs__peers_stop(struct peers *p)
@@ -442,12 +423,7 @@ void jobs__peers_stop(struct peers *p)
         if (!p)
                 return;
         atomic_store(&p->ready, false);
-        mutex_lock(&p->lock);
-        p->stop = true;
-        cond_signal(&p->wake);
-        mutex_unlock(&p->lock);
-        thread_join(p->thread);
-        p->thread = NULL;
+        task_stop(&p->task);
 }
 
 void jobs__peers_free(struct peers *p)
@@ -455,7 +431,6 @@ void jobs__peers_free(struct peers *p)
         if (!p)
                 return;
         forget_ends(p, NULL);
-        cond_fini(&p->wake);
         mutex_fini(&p->lock);
         free(p);
 }

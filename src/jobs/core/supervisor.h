@@ -6,16 +6,15 @@
 #include "jobs/core/core.h"
 #include "jobs/core/steps.h"
 #include "net/rpc.h"
+#include "os/background.h"
 
 #define JOB_ROUTES_MAX 32
 struct peers {
         struct jobs *js;
         struct rpc_client *rpc;
         atomic_bool ready; /* parts may run here */
-        struct thread *thread; /* null until jobs_begin(); that call's and jobs_free()'s */
-        struct mutex lock;     /* rank LEAF */
-        struct cond wake;
-        bool due, stop;   /* lock: the thread is to look at once; to end */
+        struct task task;  /* from jobs_begin() on */
+        struct mutex lock; /* rank LEAF */
         struct list ends; /* lock: of told_end: parts that ended, as this node was told while it leads */
         unsigned nends;   /* lock */
         struct rpc_route routes[JOB_ROUTES_MAX + 1]; /* immutable once served */

@@ -1,13 +1,13 @@
-/* jobs/kinds/withdraw.c: see withdraw.h. The thread uses no disk, because every other thread may be waiting for one. */
+/* jobs/kinds/withdraw.c: see withdraw.h. The task uses no disk, because every other thread may be waiting for one. */
 #define LOG_FOLDER "jobs"
 #include "jobs/kinds/withdraw.h"
 
 #include "base/log.h"
 #include "cluster/unreachable.h"
 #include "flow/replica/spare.h"
+#include "os/background.h"
 #include "os/clock.h"
 #include "os/random.h"
-#include "os/thread.h"
 #include "store/faults.h"
 
 #define PATIENCE_S 5u /* before each change; disks.c takes a disk out in less */
@@ -16,11 +16,7 @@
 
 struct withdrawal {
         struct node *node;
-        struct thread *thread;
-        struct mutex lock; /* guards stop */
-        struct cond wake;
-        bool stop;
-        /* Owned by the thread. */
+        struct task task; /* owns the rest */
         bool out;
         unsigned waited_s, patience_s;
 };
@@ -52,8 +48,9 @@ static bool is_better_out(struct node *n, enum disk_fault fault)
         return others >= TARGETS_LEFT && (fault == DISK_HUNG || flow_is_dispensable(n, s));
 }
 
-static void look(struct withdrawal *w)
+static struct err *look(void *arg)
 {
+        struct withdrawal *w = arg;
         enum disk_fault fault = worst_fault(w->node);
         bool out = fault != DISK_SOUND && is_better_out(w->node, fault);
         w->waited_s = out != w->out ? w->waited_s + 1 : 0;
@@ -75,22 +72,7 @@ static void look(struct withdrawal *w)
                          fault == DISK_SOUND ? "its disks work" : "the cluster needs it");
         log_err(changes ? LOG_WARN : LOG_DEBUG, LOG_FOLDER, e,
                 "this node stays in service while it is the primary");
-}
-
-/* False: the thread is to stop. */
-static bool sleep_a_second(struct withdrawal *w)
-{
-        int64_t until = clock_mono_ns() + NS_PER_SEC;
-        LOCK_SCOPE(&w->lock);
-        while (!w->stop && cond_wait_until(&w->wake, &w->lock, until))
-                ;
-        return !w->stop;
-}
-
-static void run(void *arg)
-{
-        while (sleep_a_second(arg))
-                look(arg);
+        return NULL;
 }
 
 struct err *jobs_withdrawal_start(struct node *n, struct withdrawal **ret)
@@ -100,9 +82,7 @@ struct err *jobs_withdrawal_start(struct node *n, struct withdrawal **ret)
                 return err_static(ERR_NO_MEMORY);
         w->node = n;
         w->patience_s = PATIENCE_S;
-        mutex_init(&w->lock, "withdrawal", RANK_LEAF);
-        cond_init(&w->wake);
-        struct err *e = thread_start(&w->thread, "withdraw", THREAD_WORKER, run, w);
+        struct err *e = task_start(&w->task, "withdraw", NS_PER_SEC, look, w);
         if (e != NULL)
                 jobs_withdrawal_stop(w);
         else
@@ -114,12 +94,6 @@ void jobs_withdrawal_stop(struct withdrawal *w)
 {
         if (w == NULL)
                 return;
-        mutex_lock(&w->lock);
-        w->stop = true;
-        cond_signal(&w->wake);
-        mutex_unlock(&w->lock);
-        thread_join(w->thread);
-        cond_fini(&w->wake);
-        mutex_fini(&w->lock);
+        task_stop(&w->task);
         free(w);
 }

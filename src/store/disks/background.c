@@ -13,6 +13,7 @@
 
 #include <malloc.h>
 
+#include "os/background.h"
 #include "store/readers.h"
 
 #define TICK_NS (NS_PER_SEC)
@@ -34,25 +35,29 @@ struct mend {
 struct lane {
         struct store *store;
         unsigned index;
-        struct thread *quick, *slow; /* from the start, or the attach, to the stop */
-        struct mutex lock;           /* guards what follows */
-        struct cond wake, wake_slow;
+        struct task quick, slow; /* from the start, or the attach, to the stop */
+        struct mutex lock;       /* guards what follows */
         struct list discards, closes, mends;
         unsigned nmends;
-        bool stop, trash, drop;
+        bool trash, drop;
         bool full; /* somebody may wait for the room that trash takes */
-        /* the quick thread's alone */
+        /* the quick task's alone */
         uint64_t commits; /* when the records were tended last */
         unsigned quiet;   /* times since then without a commit */
-        struct reclaim reclaim; /* the slow thread's */
+        unsigned ticks;
+        int64_t tick_ns;
+        /* the slow task's alone */
+        struct reclaim reclaim;
+        bool trash_left;
+        int64_t trash_ns, reclaim_ns;
 };
 struct background {
         struct store *store;
         const struct background_work *work;
-        struct thread *thread;
-        struct mutex lock; /* guards stop */
-        struct cond wake;
-        bool stop;
+        struct task watch; /* owns all but the lanes */
+        int64_t watched_ns;
+        uint64_t commits;
+        unsigned ticks, quiet;
         struct lane lanes[STORE_MOUNTPATHS_MAX]; /* by the index of the mountpath */
 };
 
@@ -70,7 +75,7 @@ void store__discard_part(struct mountpath *mp, struct content_id id, struct cont
         *d = (struct discard){ .mp = mp, .id = id, .first = first };
         LOCK_SCOPE(&l->lock);
         list_append(&l->discards, &d->link);
-        cond_signal(&l->wake);
+        task_wake(&l->quick);
 }
 
 void store__discard(struct mountpath *mp, struct content_id id)
@@ -83,7 +88,7 @@ void store__close_later(struct content *c)
         struct lane *l = lane_of(c->mp);
         LOCK_SCOPE(&l->lock);
         list_append(&l->closes, &c->close_link);
-        cond_signal(&l->wake);
+        task_wake(&l->quick);
 }
 
 void store__trash_kick(struct store *s)
@@ -95,7 +100,7 @@ void store__trash_kick(struct store *s)
                 l->trash = true; /* when it is due */
                 if (full) {
                         l->full = true;
-                        cond_signal(&l->wake_slow);
+                        task_wake(&l->slow);
                 }
         }
 }
@@ -106,7 +111,7 @@ void background_drop_kick(struct background *b)
                 struct lane *l = &b->lanes[i];
                 LOCK_SCOPE(&l->lock);
                 l->drop = true;
-                cond_signal(&l->wake_slow);
+                task_wake(&l->slow);
         }
 }
 
@@ -133,7 +138,7 @@ void background_mend(struct mountpath *mp, const struct obj_key *key)
         if (take) {
                 list_append(&l->mends, &m->link);
                 l->nmends++;
-                cond_signal(&l->wake_slow);
+                task_wake(&l->slow);
         }
         mutex_unlock(&l->lock);
         if (!take)
@@ -148,7 +153,7 @@ void store__discard_waited(struct store *s, struct list *waited)
                 list_remove(pos);
                 LOCK_SCOPE(&l->lock);
                 list_append(&l->discards, pos);
-                cond_signal(&l->wake);
+                task_wake(&l->quick);
         }
 }
 
@@ -201,17 +206,17 @@ static bool run_discards(struct list *discards)
         return any;
 }
 
-/* Unlinks some of what lies in trash; true if there may be more. */
-static bool empty_trash(struct mountpath *mp)
+/* Unlinks a batch of files, and notes whether there may be more. */
+static struct err *empty_trash(struct lane *l, struct mountpath *mp)
 {
         uint64_t files = 0, bytes = 0;
-        if (!mountpath_enter(mp))
-                return false;
-        struct err *e = content_trash_empty(mp->contents, 0, TRASH_BATCH, &files, &bytes);
-        mountpath_leave(mp);
-        if (e)
-                log_err(LOG_WARN, LOG_FOLDER, e, "%s: trash could not be emptied", mp->path);
-        return files >= TRASH_BATCH;
+        struct err *e = NULL;
+        if (l->trash_left && mountpath_enter(mp)) {
+                e = content_trash_empty(mp->contents, 0, TRASH_BATCH, &files, &bytes);
+                mountpath_leave(mp);
+        }
+        l->trash_left = files >= TRASH_BATCH;
+        return e ? err_wrap(e, "trash could not be emptied") : NULL;
 }
 
 /* Returns whether there is more to do. */
@@ -249,32 +254,32 @@ static void tick(struct lane *l, unsigned n)
         mountpath_leave(mp);
 }
 
-static void quick_thread(void *arg)
+/* Returns whether there is new trash. */
+static bool run_queued(struct lane *l)
+{
+        struct list discards, closes;
+        mutex_lock(&l->lock);
+        list_take(&l->discards, &discards);
+        list_take(&l->closes, &closes);
+        mutex_unlock(&l->lock);
+        run_closes(l->store->background, &closes);
+        return run_discards(&discards);
+}
+
+static struct err *quick_step(void *arg)
 {
         struct lane *l = arg;
-        unsigned ticks = 0;
-        int64_t next_tick = clock_mono_ns() + TICK_NS;
-        for (bool stop = false; !stop;) {
-                struct list discards, closes;
-                mutex_lock(&l->lock);
-                while (!l->stop && list_empty(&l->discards) && list_empty(&l->closes))
-                        if (!cond_wait_until(&l->wake, &l->lock, next_tick))
-                                break;
-                list_take(&l->discards, &discards);
-                list_take(&l->closes, &closes);
-                stop = l->stop;
-                mutex_unlock(&l->lock);
-                _Atomic int64_t *since = &l->store->mp[l->index]->tend_ns;
-                atomic_store(since, clock_mono_ns());
-                run_closes(l->store->background, &closes);
-                if (run_discards(&discards))
-                        store__trash_kick(l->store);
-                if (clock_mono_ns() >= next_tick && !stop) {
-                        next_tick = clock_mono_ns() + TICK_NS;
-                        tick(l, ++ticks);
-                }
-                atomic_store(since, 0);
+        _Atomic int64_t *since = &l->store->mp[l->index]->tend_ns;
+        atomic_store(since, clock_mono_ns());
+        if (run_queued(l))
+                store__trash_kick(l->store);
+        if (clock_mono_ns() >= l->tick_ns) {
+                l->tick_ns = clock_mono_ns() + TICK_NS;
+                tick(l, ++l->ticks);
         }
+        atomic_store(since, 0);
+        task_wake_at(&l->quick, l->tick_ns);
+        return NULL;
 }
 
 /* Puts bad copies right that readers met, one by one; they are told again meanwhile. */
@@ -283,7 +288,7 @@ static void run_mends(struct lane *lane)
         struct store *s = lane->store;
         for (;;) {
                 mutex_lock(&lane->lock);
-                struct list *l = list_empty(&lane->mends) || lane->stop ? NULL : lane->mends.next;
+                struct list *l = list_empty(&lane->mends) || task_is_stopping(&lane->slow) ? NULL : lane->mends.next;
                 mutex_unlock(&lane->lock);
                 if (!l)
                         return;
@@ -299,68 +304,51 @@ static void run_mends(struct lane *lane)
 }
 
 /* Dropped buckets at once, trash when it is due, and at once when disks are nearly full. */
-static void slow_thread(void *arg)
+static struct err *slow_step(void *arg)
 {
         struct lane *l = arg;
         struct mountpath *mp = l->store->mp[l->index];
-        bool trash = true; /* what the last run left */
-        int64_t due = clock_mono_ns() + TICK_NS, reclaim_due = 0;
-        for (;;) {
-                mutex_lock(&l->lock);
-                while (!l->stop && !l->drop && !l->full && list_empty(&l->mends))
-                        if (!cond_wait_until(&l->wake_slow, &l->lock, due))
-                                break;
-                bool stop = l->stop, drop = l->drop;
-                trash |= l->trash;
-                if (l->full)
-                        due = 0;
-                l->drop = l->trash = l->full = false;
-                mutex_unlock(&l->lock);
-                if (stop)
-                        return;
-                if (drop)
-                        l->store->background->work->drop(mp);
-                run_mends(l);
-                l->store->background->work->clean(mp);
-                if (clock_mono_ns() < due)
-                        continue;
-                trash = trash && empty_trash(mp);
-                int64_t pause = trash ? 0 : TRASH_TICKS * TICK_NS;
-                if (clock_mono_ns() >= reclaim_due) {
+        struct err *e = NULL;
+        mutex_lock(&l->lock);
+        bool drop = l->drop, full = l->full;
+        l->trash_left |= l->trash;
+        l->drop = l->trash = l->full = false;
+        mutex_unlock(&l->lock);
+        if (drop)
+                l->store->background->work->drop(mp);
+        run_mends(l);
+        l->store->background->work->clean(mp);
+        if (full || clock_mono_ns() >= l->trash_ns) {
+                e = empty_trash(l, mp);
+                int64_t pause = l->trash_left ? 0 : TRASH_TICKS * TICK_NS;
+                if (clock_mono_ns() >= l->reclaim_ns) {
                         if (reclaim(l, mp))
                                 pause = MIN(pause, RECLAIM_PAUSE_NS);
-                        reclaim_due = clock_mono_ns() + RECLAIM_PAUSE_NS;
+                        l->reclaim_ns = clock_mono_ns() + RECLAIM_PAUSE_NS;
                 }
-                due = clock_mono_ns() + pause;
+                l->trash_ns = clock_mono_ns() + pause;
         }
+        task_wake_at(&l->slow, l->trash_ns);
+        return e;
 }
 
 /* What concerns all mountpaths, once a second. */
-static void store_thread(void *arg)
+static struct err *watch_step(void *arg)
 {
         struct background *b = arg;
         struct store *s = b->store;
-        uint64_t commits = 0;
-        unsigned quiet = 0;
-        for (unsigned n = 1;; n++) {
-                int64_t next = clock_mono_ns() + TICK_NS;
-                mutex_lock(&b->lock);
-                while (!b->stop && cond_wait_until(&b->wake, &b->lock, next))
-                        ;
-                bool stop = b->stop;
-                mutex_unlock(&b->lock);
-                if (stop)
-                        return;
-                if (clock_mono_ns() - next < NS_PER_SEC) /* else this process stood still, not the disks */
-                        b->work->hangs(s);
-                for (const struct background_task *t = b->work->store; t->run; t++)
-                        if (n % t->every == 0)
-                                t->run(s);
-                quiet = atomic_load(&s->stat_commits) == commits ? quiet + 1 : 0;
-                commits = atomic_load(&s->stat_commits);
-                if (quiet == (REST_TENDS + 2) * TEND_TICKS) /* the records gave theirs back */
-                        (void)malloc_trim(0);
-        }
+        if (clock_mono_ns() - b->watched_ns < TICK_NS + NS_PER_SEC) /* else this process stood still, not the disks */
+                b->work->hangs(s);
+        b->ticks++;
+        for (const struct background_task *t = b->work->store; t->run; t++)
+                if (b->ticks % t->every == 0)
+                        t->run(s);
+        b->quiet = atomic_load(&s->stat_commits) == b->commits ? b->quiet + 1 : 0;
+        b->commits = atomic_load(&s->stat_commits);
+        if (b->quiet == (REST_TENDS + 2) * TEND_TICKS) /* the records gave theirs back */
+                (void)malloc_trim(0);
+        b->watched_ns = clock_mono_ns();
+        return NULL;
 }
 
 struct err *background_new(struct store *s, const struct background_work *work, struct background **ret)
@@ -370,15 +358,11 @@ struct err *background_new(struct store *s, const struct background_work *work, 
                 return err_static(ERR_NO_MEMORY);
         b->store = s;
         b->work = work;
-        mutex_init(&b->lock, "background", RANK_LEAF);
-        cond_init(&b->wake);
         for (unsigned i = 0; i < STORE_MOUNTPATHS_MAX; i++) {
                 struct lane *l = &b->lanes[i];
                 l->store = s;
                 l->index = i;
                 mutex_init(&l->lock, "background work of a disk", RANK_LEAF);
-                cond_init(&l->wake);
-                cond_init(&l->wake_slow);
                 list_init(&l->discards);
                 list_init(&l->closes);
                 list_init(&l->mends);
@@ -390,26 +374,29 @@ struct err *background_new(struct store *s, const struct background_work *work, 
 struct err *background_join(struct mountpath *mp)
 {
         struct lane *l = lane_of(mp);
-        if (!l->quick)
-                TRY(thread_start(&l->quick, "store", THREAD_OTHER, quick_thread, l));
-        return l->slow ? NULL : thread_start(&l->slow, "store-slow", THREAD_OTHER, slow_thread, l);
+        if (!l->quick.thread) {
+                l->quick.status.subject = l->slow.status.subject = mp->path;
+                l->tick_ns = l->trash_ns = clock_mono_ns() + TICK_NS;
+                l->trash_left = true; /* by the last run */
+                task_wake_at(&l->slow, l->trash_ns);
+        }
+        TRY(task_start(&l->quick, "store", TICK_NS, quick_step, l));
+        return task_start(&l->slow, "store-slow", 0, slow_step, l);
 }
 
 struct err *background_start(struct background *b)
 {
         for (unsigned i = 0; i < atomic_load(&b->store->nmp); i++)
                 TRY(background_join(b->store->mp[i]));
-        return thread_start(&b->thread, "store-watch", THREAD_OTHER, store_thread, b);
+        b->watched_ns = clock_mono_ns();
+        return task_start(&b->watch, "store-watch", TICK_NS, watch_step, b);
 }
 
-static void stop_lane(struct lane *l)
+static void cancel_lane(struct lane *l)
 {
-        mutex_lock(&l->lock);
-        l->stop = true;
-        cond_signal(&l->wake);
-        cond_signal(&l->wake_slow);
-        mutex_unlock(&l->lock);
-        struct mountpath *mp = l->slow ? l->store->mp[l->index] : NULL;
+        task_cancel(&l->quick);
+        task_cancel(&l->slow);
+        struct mountpath *mp = l->slow.thread ? l->store->mp[l->index] : NULL;
         if (mp && mountpath_enter(mp)) {
                 records_stop_compacting(mp->records);
                 mountpath_leave(mp);
@@ -420,18 +407,13 @@ void background_stop(struct background *b)
 {
         if (!b)
                 return;
-        mutex_lock(&b->lock);
-        b->stop = true;
-        cond_signal(&b->wake);
-        mutex_unlock(&b->lock);
-        thread_join(b->thread); /* it touches all mountpaths */
-        b->thread = NULL;
+        task_stop(&b->watch); /* it touches all mountpaths */
         for (unsigned i = 0; i < STORE_MOUNTPATHS_MAX; i++)
-                stop_lane(&b->lanes[i]);
+                cancel_lane(&b->lanes[i]);
         for (unsigned i = 0; i < STORE_MOUNTPATHS_MAX; i++) {
-                thread_join(b->lanes[i].quick);
-                thread_join(b->lanes[i].slow);
-                b->lanes[i].quick = b->lanes[i].slow = NULL;
+                task_stop(&b->lanes[i].quick);
+                task_stop(&b->lanes[i].slow);
+                (void)run_queued(&b->lanes[i]);
         }
 }
 
@@ -446,11 +428,7 @@ void background_free(struct background *b)
                 run_discards(&l->discards);
                 LIST_FOREACH_SAFE(pos, next, &l->mends)
                         free(LIST_ENTRY(pos, struct mend, link));
-                cond_fini(&l->wake);
-                cond_fini(&l->wake_slow);
                 mutex_fini(&l->lock);
         }
-        cond_fini(&b->wake);
-        mutex_fini(&b->lock);
         free(b);
 }
