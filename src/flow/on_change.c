@@ -287,6 +287,8 @@ static void end_work(struct node *n, struct flow_work *w)
         n->work = NULL;
         flow__shard_cache_fini(&w->shards);
         buf_fini(&w->codings);
+        for (size_t i = 0; i < ARRAY_LEN(w->sizes); i++)
+                buf_fini(&w->sizes[i]);
         flow__limits_free(w->limits);
         flow__hub_free(w->hub);
         flow__list_cursors_free(w->cursors);

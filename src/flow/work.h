@@ -39,6 +39,7 @@ struct flow_grant {
 };
 struct flow_work {
         int64_t started_ns; /* clock_mono */
+        uint64_t name_bytes_max; /* replica/name_limit.h */
         struct flow_pace pace;
         _Atomic uint64_t range_bytes; /* in buffers of object/cloud_read.c */
         struct flow_grant grants[FLOW_GRANTS]; /* by the index in the placement */
@@ -70,10 +71,13 @@ struct flow_work {
                 struct list layout_writes; /* struct layout_write of layout/write.h, by layout */
                 struct list changes;       /* struct flow_change of changes/record.h, by name; oldest first */
                 atomic_uint nchanges;      /* may be read without the lock */
+                _Atomic uint64_t full_name; /* the digest of a name at its limit (replica/name_limit.c) */
         } stripes[FLOW_KEY_LISTS];
 
         struct mutex lock;   /* RANK_FLOW; guards all below */
         struct list arrivals[FLOW_KEY_LISTS]; /* struct flow_arrival of object/arrival.c, by digest */
+        struct buf sizes[8]; /* layout/sizes.c */
+        unsigned next_sizes;
         struct coded_trims *trims;
         struct {
                 atomic_bool any; /* may be read without the lock */

@@ -12,7 +12,9 @@
 #include "flow/replica/sync.h"
 #include "os/clock.h"
 
-#define ROWS_MAX 32u /* of one switch */
+/* A switch sends all rows of the name, so a name with many versions converts more of them for each switch. */
+#define ROWS_MIN 32u
+#define SWITCHES_MAX 64u
 #define LOCK_WAIT_NS (10 * NS_PER_SEC)
 #define OTHER_WAIT_NS (3600 * NS_PER_SEC) /* for another thread's conversion of the same name */
 
@@ -23,10 +25,10 @@ struct converting {
         struct str name;
         struct revision before;
         unsigned n; /* rows; the first is the head, which need not be converted itself */
-        struct name_row rows[1 + ROWS_MAX];
-        struct layout_write writes[1 + ROWS_MAX];
-        uint64_t old_layouts[1 + ROWS_MAX];
-        unsigned converted;
+        struct name_row *rows;
+        struct layout_write *writes;
+        uint64_t *old_layouts;
+        unsigned converted, most;
         bool switched; /* the new records may have been written */
 };
 
@@ -120,7 +122,13 @@ static struct err *convert_some(struct converting *c, struct arena *a)
         struct flow_claim claim;
         TRY(flow__local_rows(c->node, c->bucket->bid, c->name, bucket_versions(&c->bucket->props) == VERSIONS_OFF, a, &state));
         c->before = obj_revision(&state.rows[0].meta);
-        for (size_t i = 0; i < state.n && c->converted < ROWS_MAX; i++) {
+        c->most = MAX(ROWS_MIN, (unsigned)(state.n / SWITCHES_MAX));
+        c->rows = arena_zalloc(a, (c->most + 1) * sizeof(*c->rows));
+        c->writes = arena_zalloc(a, (c->most + 1) * sizeof(*c->writes));
+        c->old_layouts = arena_zalloc(a, (c->most + 1) * sizeof(*c->old_layouts));
+        if (c->rows == NULL || c->writes == NULL || c->old_layouts == NULL)
+                return err_static(ERR_NO_MEMORY);
+        for (size_t i = 0; i < state.n && c->converted < c->most; i++) {
                 bool misshapen = flow__is_misshapen(c->snap, c->bucket, &state.rows[i].meta, store_small_max(c->node->store));
                 if (i == 0 || misshapen)
                         c->rows[c->n++] = (struct name_row){ .key = state.rows[i].name, .meta = state.rows[i].meta };
@@ -149,7 +157,7 @@ static struct err *convert_round(struct node *n, const struct snapshot *s, const
                 store_staged_free(c.rows[i].data);
                 (c.switched ? flow__layout_keep : flow__layout_abandon)(n, &c.writes[i]);
         }
-        *ret_more = c.converted == ROWS_MAX;
+        *ret_more = c.converted == c.most;
         return e;
 }
 

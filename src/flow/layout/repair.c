@@ -3,6 +3,7 @@
 
 #include "flow/layout/calls.h"
 #include "flow/layout/read.h"
+#include "flow/layout/sizes.h"
 #include "flow/layout/write.h"
 #include "flow/own/claim.h"
 #include "flow/replica/calls.h"
@@ -50,9 +51,13 @@ static struct err *find_size(struct node *n, const struct snapshot *s, const str
         AUTO_ARENA struct arena a;
         struct name_state state;
         arena_init(&a, 4096, NAME_ARENA_MAX);
+        *ret = certain ? 0 : flow__sizes_find(n, ref->layout);
+        if (*ret != 0)
+                return NULL;
         TRY(read_rows(n, b, ref->name, &a, &state));
         if (certain || row_with(&state, ref->layout) == NULL)
                 TRY(read_confirmed(n, s, b, ref->name, &a, &state));
+        flow__sizes_remember(n, &state);
         const struct obj_meta *m = row_with(&state, ref->layout);
         *ret = m != NULL ? m->size : 0;
         return NULL;

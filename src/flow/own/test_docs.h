@@ -85,7 +85,8 @@ const struct encryption *snapshot_encryption(const struct snapshot *s, uint64_t 
 
 const struct bucket *snapshot_bucket_ais(const struct snapshot *s, struct str name)
 {
-        return (void)s, (void)name, NULL;
+        const struct bucket *second = s->bucket_count > 1 ? snapshot_bucket_at(s, 1) : NULL;
+        return second != NULL && str_eq(name, str_of(second->bck.name)) ? second : NULL;
 }
 
 size_t snapshot_bucket_position(const struct snapshot *s, const struct bck *bck)

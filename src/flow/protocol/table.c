@@ -7,6 +7,7 @@
 #include "flow/layout/routes.h"
 #include "flow/replica/health.h"
 #include "flow/replica/mend.h"
+#include "flow/replica/name_limit.h"
 #include "flow/replica/pass.h"
 #include "flow/replica/routes.h"
 #include "flow/replica/sync.h"
@@ -76,6 +77,7 @@ const struct flow_protocol *flow__counting_protocol(const struct snapshot *s, co
 struct err *flow__protocols_start(struct node *n)
 {
         n->work->protocol_of = flow__protocol;
+        n->work->name_bytes_max = NAME_BYTES_MAX;
         n->work->predecessor = &flow__coded_predecessor;
         TRY(flow__coded_trims_start(n));
         return flow__layouts_start(n);

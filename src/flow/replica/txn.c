@@ -9,6 +9,7 @@
 #include "flow/layout/later.h"
 #include "flow/replica/admit.h"
 #include "flow/replica/calls.h"
+#include "flow/replica/name_limit.h"
 #include "flow/replica/sync.h"
 
 #define RETRY_NS (20 * NS_PER_MS)
@@ -89,6 +90,8 @@ static struct err *enter_locked(struct flow_txn *t, bool keeps_data, bool was_do
         if (!was_doubtful && flow__is_doubtful(t->node))
                 return err_new(ERR_CONFLICT, "a disk has just failed");
         t->had_versions = head.stamp.hlc != 0 && !head.tombstone;
+        if (t->adds_data && t->had_versions && bucket_versions(&t->replicated->props) == VERSIONS_ON)
+                TRY(flow__check_name_limit(t->node, &t->change.key, &head));
         t->change.before = obj_revision(&head);
         t->change.epoch = t->own.snap->placement.epoch;
         TRY(store_name_begin(t->node->store, &t->change));

@@ -20,6 +20,7 @@
 #include "base/log.h"
 #include "base/test_assert.h"
 #include "flow/layout/calls.h"
+#include "flow/layout/convert.h"
 #include "flow/layout/later.h"
 #include "flow/layout/repair.h"
 #include "flow/layout/sweep.h"
@@ -34,20 +35,30 @@
 #include "flow/sim/test_world.h"
 
 enum { NAMES = 3, STATES_MAX = 1024, STEPS = 70, DEPTH_MAX = 2, NO_PARENT = -1, SLICED_SIZE = 9 * SMALL_MAX, RELEASES_MAX = 16,
-       CALLS_MAX = 500, STALL_STEPS = 12 };
+       CALLS_MAX = 500, STALL_STEPS = 12, OBJECT_MAX = 3 * SLICED_SIZE };
 
-enum write_kind { ANY_WRITE, PUT_SMALL, PUT_FILE, PUT_SLICED, DELETE, DROP_VERSION };
+enum write_kind { ANY_WRITE, PUT_SMALL, PUT_FILE, PUT_SLICED, DELETE, DROP_VERSION, UPLOAD, RENAME };
 
 struct state {
         struct stamp stamp;
         int parent;
         uint64_t rows; /* digest of all versions; 0: there is none */
         bool object, deferred;
+        uint64_t born;  /* of the current version, */
+        char cksum[17]; /* and its checksum */
+};
+/* An upload or append in progress. */
+struct pending {
+        bool append;
+        char id[FLOW_HANDLE_MAX], data[OBJECT_MAX];
+        unsigned parts;
+        size_t size;
 };
 static struct history {
         struct str name;
         struct state states[STATES_MAX]; /* the first is the one at the start */
         int n, told;
+        struct pending pending;
         unsigned copies; /* in the end, of its least protected version; D + k slices count as k + 1 */
 } histories[NAMES];
 static struct {
@@ -64,7 +75,9 @@ static struct {
         unsigned depth, interleave_pct, nested;
         unsigned calls;    /* since the last request began */
         unsigned calm_pct; /* of failures are recoveries instead */
-        struct cluster *committer;
+        struct history *subject; /* of the innermost request */
+        int copied;              /* the state that it made of another name, or 0 */
+        unsigned uploads, appends, renames, scans;
         int committed; /* the state that the innermost request made, or 0 */
         unsigned acknowledged, refused, reads, lists, losses, purges, conversions, swept, drains, restored, large, returns;
         bool faults; /* of storage, in this seed */
@@ -140,7 +153,9 @@ static struct state stored_state(struct cluster *c, const struct history *h)
         arena_init(&a, 4096, 0);
         require(flow__local_rows(&c->node, w.bucket.bid, h->name, false, &a, &rows) == NULL, "rows cannot be read");
         const struct obj_meta *head = &rows.rows[0].meta;
-        struct state state = { .stamp = head->stamp, .object = head->stamp.hlc != 0 && !head->tombstone && !head->marker };
+        struct state state = { .stamp = head->stamp, .object = head->stamp.hlc != 0 && !head->tombstone && !head->marker,
+                               .born = head->born };
+        str_copy(state.cksum, sizeof(state.cksum), head->cksum);
         for (size_t i = 0; i < rows.n; i++)
                 if (rows.rows[i].meta.stamp.hlc != 0 && !rows.rows[i].meta.tombstone)
                         state.rows += row_digest(rows.rows[i].name, &rows.rows[i].meta);
@@ -239,17 +254,27 @@ WRAPPED(struct err *, store_check, (struct store *s, const struct obj_key *key))
 WRAPPED(void, store_name_end, (struct store *s, struct name_change *change))
 {
         __real_store_name_end(s, change);
-        if (change->revised)
-                sim.committed = add_state(sim.committer, history_of(change->key.name), change->before);
+        if (!change->revised || change->key.bid != w.bucket.bid)
+                return;
+        struct history *h = history_of(change->key.name);
+        *(h == sim.subject ? &sim.committed : &sim.copied) = add_state(target_with(s), h, change->before);
+}
+
+WRAPPED(struct err *, flow__local_rows, (struct node *n, uint64_t bid, struct str name, bool flat, struct arena *a, struct name_state *ret))
+{
+        sim.scans++;
+        return __real_flow__local_rows(n, bid, name, flat, a, ret);
 }
 
 /* A stamp that no owner has made yet is a conversion's. */
 WRAPPED(struct err *, store_name_replace, (struct store *s, uint64_t bid, struct revision expect, const struct name_row *rows, size_t n))
 {
-        struct history *h = history_of(rows[0].key);
         if (is_sick(target_with(s), WRITES_FAIL))
                 return err_new(ERR_IO, "the disk fails a write");
         TRY(__real_store_name_replace(s, bid, expect, rows, n));
+        if (bid != w.bucket.bid)
+                return NULL;
+        struct history *h = history_of(rows[0].key);
         for (size_t i = 0; i < n; i++)
                 if (target_with(s) == sim.damaged_at && rows[i].meta.born == sim.damaged_born && rows[i].data != NULL)
                         sim.damaged_at = NULL;
@@ -284,7 +309,8 @@ WRAPPED(struct err *, flow__slice_remove, (struct node *n, uint64_t bid, const s
 /* The schedule decides when a release is sent, and forgets some as a restart would. */
 WRAPPED(void, flow__release_later, (struct node *n, uint64_t bid, const struct layout_ref *ref))
 {
-        (void)bid;
+        if (bid != w.bucket.bid)
+                return;
         require(sim.loss_pending || n->cluster->view->pub.placement.n < 2 || !would_list(n->cluster, ref),
                 "slices were released that are needed if their owner is lost");
         sim.releases[rnd(RELEASES_MAX)] = (struct release){ n->cluster, { history_of(ref->name)->name, ref->layout } };
@@ -324,14 +350,21 @@ static struct cluster *an_owner(const struct history *h)
         return NULL;
 }
 
+/* Makes up the data of a write, and returns its size. */
+static size_t fill(char data[static SLICED_SIZE], enum write_kind kind)
+{
+        if (kind == ANY_WRITE)
+                kind = rnd(3) == 0 ? PUT_SMALL : rnd(4) == 0 ? PUT_FILE : PUT_SLICED;
+        size_t size = kind == PUT_SMALL ? rnd(SMALL_MAX) : kind == PUT_FILE ? 2 * SMALL_MAX : SLICED_SIZE;
+        for (size_t i = 0, first = rnd(256); i < SLICED_SIZE; i++)
+                data[i] = (char)(first + i + i / 7);
+        return size;
+}
+
 static struct err *put(struct node *n, const struct bucket *b, struct str name, enum write_kind kind)
 {
         char data[SLICED_SIZE];
-        if (kind == ANY_WRITE)
-                kind = rnd(3) == 0 ? PUT_SMALL : rnd(4) == 0 ? PUT_FILE : PUT_SLICED;
-        size_t size = kind == PUT_SMALL ? rnd(SMALL_MAX) : kind == PUT_FILE ? 2 * SMALL_MAX : sizeof(data);
-        for (size_t i = 0, first = rnd(256); i < sizeof(data); i++)
-                data[i] = (char)(first + i + i / 7);
+        size_t size = fill(data, kind);
         struct flow_source source = flow__memory_source((struct str){ data, size });
         return flow__write_here(n, b, name, &(struct flow_put_options){ .size = (int64_t)size }, &source, NULL);
 }
@@ -349,10 +382,19 @@ static struct err *change_version(struct node *n, const struct bucket *b, struct
         return flow_set_custom(n, b, row->name, STR("\003tag\001x"), false);
 }
 
+#include "flow/sim/test_compound.h"
+
 static struct err *write_name(struct node *n, const struct bucket *b, struct history *h)
 {
         int told_before = h->told;
         enum write_kind fixed = sim.write_kind;
+        bool compound = fixed == ANY_WRITE && w.uploads.bid != 0;
+        bool can_upload = h->pending.parts > 0 || (b->props.redundancy == w.uploads.props.redundancy &&
+                                                   b->props.data_slices == w.uploads.props.data_slices);
+        if (fixed == RENAME || (compound && rnd(6) == 0))
+                return rename_name(n, b, h);
+        if (fixed == UPLOAD || (compound && can_upload && rnd(4) > 0))
+                return continue_upload(n, b, h);
         unsigned kind = fixed == ANY_WRITE ? rnd(8) : fixed == DELETE ? 4 : fixed == DROP_VERSION ? 7 : 0;
         struct err *e = kind < 4    ? put(n, b, h->name, fixed)
                         : kind == 4 ? flow_delete(n, b, h->name)
@@ -367,7 +409,7 @@ static struct err *write_name(struct node *n, const struct bucket *b, struct his
 /* Only slices may be unavailable. */
 static struct err *check_data(const struct flow_object *o)
 {
-        char data[SLICED_SIZE], sum[CKSUM_HEX_MAX];
+        char data[OBJECT_MAX], sum[CKSUM_HEX_MAX];
         require(o->meta.size <= sizeof(data), "an object has the wrong size");
         struct err *e = flow_object_read(o, 0, data, (size_t)o->meta.size);
         require(e == NULL || (o->meta.layout != 0 && e->code == ERR_UNAVAILABLE), "an object cannot be read");
@@ -500,13 +542,13 @@ static bool request(enum request kind, struct cluster *c, struct history *h)
                 return false;
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
         AUTO_ERR struct err *e = NULL;
-        struct cluster *outer_committer = sim.committer;
-        int outer_committed = sim.committed;
+        struct history *outer_subject = sim.subject;
+        int outer_committed = sim.committed, outer_copied = sim.copied;
         bool was_virtual = virtual_time;
         char text[256] = "ok";
         SAY("%s %c at %s, epoch %lu", names[kind], h->name.p[0], c->id, (unsigned long)s->placement.epoch);
-        sim.committer = c;
-        sim.committed = 0;
+        sim.subject = h;
+        sim.committed = sim.copied = 0;
         sim.calls = 0;
         sim.depth++;
         c->busy++;
@@ -531,7 +573,8 @@ static bool request(enum request kind, struct cluster *c, struct history *h)
         c->busy--;
         SAY("%s; told %d", e != NULL ? err_text(e, text, sizeof(text)) : text, h->told);
         sim.depth--;
-        sim.committer = outer_committer;
+        sim.subject = outer_subject;
+        sim.copied = outer_copied;
         sim.committed = outer_committed;
         enum err_code code = err_code(e);
         bool from_fault = sim.faults && (code == ERR_NO_SPACE || code == ERR_IO || code == ERR_CORRUPT);
@@ -668,7 +711,7 @@ static void lose(struct cluster *c)
         }
         SAY("%s loses its disk", c->id);
         c->doubtful = true;
-        require(store_set_replicated(c->node.store, &w.bucket.bid, 1) == NULL, "out of memory");
+        world_set_replicated(c);
 }
 
 /* A rebalance job: a lost disk counts as repaired when all targets that are up have finished their part. */
@@ -966,6 +1009,8 @@ static void begin(void)
         w.bucket.props.data_slices = choose_slices(copies);
         if (coded)
                 choose_coding(members);
+        if (copies > 1 && sim.seed % 2 == 0)
+                world_add_uploads();
         world_inform_all();
         for (unsigned i = 0; i < NAMES; i++) {
                 struct history *h = &histories[i];
@@ -1123,6 +1168,7 @@ static void test_schedules(void **state)
         (void)state;
         sim.acknowledged = sim.refused = sim.reads = sim.lists = sim.losses = sim.purges = 0;
         sim.conversions = sim.swept = sim.drains = sim.restored = sim.large = sim.returns = 0;
+        sim.uploads = sim.appends = sim.renames = 0;
         for (sim.seed = first; sim.seed < first + seeds; sim.seed++) {
                 w.random = hash_mix(sim.seed);
                 begin();
@@ -1130,15 +1176,16 @@ static void test_schedules(void **state)
                         step();
                 finish();
         }
-        printf("%llu seeds: %u writes, %u reads, %u lists, %u unavailable, %u losses, %u purges, %u conversions, %u slices swept, "
+        printf("%llu seeds: %u writes, %u uploads, %u appends, %u renames, %u reads, %u lists, %u unavailable, %u losses, %u purges, %u conversions, %u slices swept, "
                "%u drains, %u rebuilt from old slices, %u large names, %u disks returned, %u storage faults, %u checks of progress\n",
-               (unsigned long long)seeds, sim.acknowledged, sim.reads, sim.lists, sim.refused, sim.losses, sim.purges,
+               (unsigned long long)seeds, sim.acknowledged, sim.uploads, sim.appends, sim.renames, sim.reads, sim.lists, sim.refused, sim.losses, sim.purges,
                sim.conversions, sim.swept, sim.drains, sim.restored, sim.large, sim.returns, sim.storage_faults, sim.progress);
         assert_true(seeds < 20 || (sim.acknowledged > seeds && sim.reads > seeds && sim.losses > 0 && sim.conversions > 0));
 }
 
 #include "flow/sim/test_schedules.h"
 #include "flow/sim/test_sick.h"
+#include "flow/sim/test_writes.h"
 
 int main(void)
 {
@@ -1189,6 +1236,11 @@ int main(void)
                 cmocka_unit_test(test_all_targets_are_full),
                 cmocka_unit_test(test_unfinished_write_and_a_full_holder),
                 cmocka_unit_test(test_owner_has_a_damaged_file),
+                cmocka_unit_test(test_upload_outlives_its_owner),
+                cmocka_unit_test(test_versioning_begins_during_a_completion),
+                cmocka_unit_test(test_conversion_during_a_rename),
+                cmocka_unit_test(test_name_reaches_its_limit),
+                cmocka_unit_test(test_repair_of_many_sliced_versions),
                 cmocka_unit_test(test_schedules),
         };
         sim.verbose = getenv("ORLOP_TEST_VERBOSE") != NULL;

@@ -14,6 +14,7 @@
 
 #include "cluster/rules/epochs.h"
 #include "flow/coded/coded.h"
+#include "flow/layout/join.h"
 #include "flow/layout/routes.h"
 #include "flow/list/merge.h"
 #include "flow/own/ask.h"
@@ -23,6 +24,7 @@
 #include "flow/replica/routes.h"
 #include "flow/replica/stage.h"
 #include "meta/placement.h"
+#include "meta/upload_key.h"
 #include "os/clock.h"
 #include "os/sock.h"
 #include "os/thread.h"
@@ -34,7 +36,7 @@ enum { TARGETS = 5, STORES = TARGETS + 2, SMALL_MAX = 64, LATE_MAX = 8, ROUTES_M
 struct view {
         struct snapshot pub; /* first */
         atomic_uint refs;
-        struct bucket bucket;
+        struct bucket bucket, uploads;
         struct cluster_node nodes[TARGETS];
         struct cluster_member members[TARGETS];
         struct placement earlier[EPOCHS_EARLIER_HARD];
@@ -79,6 +81,7 @@ static struct {
         uint64_t open_epoch, random;
         _Atomic uint64_t ids;
         struct bucket bucket;
+        struct bucket uploads; /* the system bucket for its uploads; bid 0: there is none */
         struct config *config;
         _Atomic int64_t elapsed; /* virtual */
         struct cluster *caller;
@@ -134,8 +137,9 @@ static struct view *view_of(const struct cluster *self)
         struct snapshot *s = &v->pub;
         v->refs = 1;
         v->bucket = w.bucket;
+        v->uploads = w.uploads;
         *s = (struct snapshot){ .config = w.config, .nodes = v->nodes, .members = v->members,
-                                .feature_level = w.level, .bucket_count = 1, .member_id = self->id, .earlier = v->earlier,
+                                .feature_level = w.level, .bucket_count = w.uploads.bid != 0 ? 2 : 1, .member_id = self->id, .earlier = v->earlier,
                                 .earlier_count = w.epochs.earlier_count, .tombstones = w.epochs.earlier_count > 0 };
         for (const struct cluster *c = w.t; c < w.t + TARGETS; c++) {
                 if (!c->member && c != self)
@@ -156,6 +160,12 @@ static struct view *view_of(const struct cluster *self)
         return v;
 }
 
+static void world_set_replicated(struct cluster *c)
+{
+        const uint64_t bids[] = { w.bucket.bid, w.uploads.bid };
+        ASSERT(store_set_replicated(c->node.store, bids, w.uploads.bid != 0 ? 2 : w.bucket.props.redundancy > 1) == NULL);
+}
+
 /* The target hears of the newest state. The epoch opens when all that are up have heard of it. */
 static void world_inform(struct cluster *c)
 {
@@ -166,7 +176,7 @@ static void world_inform(struct cluster *c)
         mutex_unlock(&w.lock);
         cluster_unpin(old != NULL ? &old->pub : NULL);
         store_set_epoch(c->node.store, next->pub.placement.epoch);
-        ASSERT(store_set_replicated(c->node.store, &w.bucket.bid, w.bucket.props.redundancy > 1) == NULL);
+        world_set_replicated(c);
         for (const struct cluster *x = w.t; x < w.t + TARGETS; x++)
                 if (x->member && x->up && (x->view == NULL || x->view->pub.placement.epoch < w.epochs.current.epoch))
                         return;
@@ -291,12 +301,15 @@ struct rpc_peer cluster_peer_of(const struct cluster_member *m)
 
 const struct bucket *snapshot_bucket_at(const struct snapshot *s, size_t i)
 {
-        return (void)i, &((const struct view *)s)->bucket;
+        return i == 0 ? &((const struct view *)s)->bucket : &((const struct view *)s)->uploads;
 }
 
 const struct bucket *snapshot_bucket_by_id(const struct snapshot *s, uint64_t bid)
 {
-        return snapshot_bucket_at(s, 0)->bid == bid ? snapshot_bucket_at(s, 0) : NULL;
+        for (size_t i = 0; i < s->bucket_count; i++)
+                if (snapshot_bucket_at(s, i)->bid == bid)
+                        return snapshot_bucket_at(s, i);
+        return NULL;
 }
 
 const struct bucket *snapshot_bucket(const struct snapshot *s, const struct bck *bck)
@@ -581,7 +594,7 @@ static struct err *handle(struct rpc_req *rq)
 static void open_target(struct cluster *c)
 {
         const struct rpc_route *const tables[] = { flow__peer_routes, flow__replica_routes, flow__stage_routes,
-                                                   flow__layout_routes, flow__list_routes, flow__coded_routes };
+                                                   flow__layout_routes, flow__list_routes, flow__coded_routes, flow__join_routes };
         char address[64];
         struct str host;
         unsigned n = 0;
@@ -656,6 +669,7 @@ static void world_reset(uint64_t seed, unsigned members, unsigned copies, bool v
         w.bucket = (struct bucket){ .bid = UINT64_C(1) << 63 | (seed % (UINT64_C(1) << 48) + 1), .bck = { .provider = PROVIDER_AIS } };
         snprintf(w.bucket.bck.name, sizeof(w.bucket.bck.name), "b%llu", (unsigned long long)seed);
         w.bucket.origin = w.bucket.bck;
+        w.uploads = (struct bucket){ .bid = 0 };
         w.bucket.props.checksum.type = CKSUM_XXHASH2;
         w.bucket.props.redundancy = copies;
         str_copy(w.bucket.props.versions, sizeof(w.bucket.props.versions), str_of(versions ? "enabled" : ""));
@@ -682,6 +696,21 @@ static void world_reset(uint64_t seed, unsigned members, unsigned copies, bool v
                 assert_ok(flow_start(&c->node));
         }
         w.open_epoch = 1;
+}
+
+/* Creates the system bucket for uploads with the bucket's present redundancy. */
+static void world_add_uploads(void)
+{
+        char text[24];
+        w.uploads = w.bucket;
+        w.uploads.bid += UINT64_C(1) << 49;
+        w.uploads.props.versions[0] = '\0';
+        snprintf(w.uploads.bck.name, sizeof(w.uploads.bck.name), UPLOADS_BUCKET_PREFIX "%s", bucket_redundancy_text(&w.bucket.props, text));
+        if (w.bucket.props.data_slices > 0)
+                *strchr(w.uploads.bck.name, '+') = '-';
+        w.uploads.origin = w.uploads.bck;
+        for (struct cluster *c = w.t; c < w.t + TARGETS; c++)
+                world_inform(c);
 }
 
 #endif
