@@ -17,6 +17,7 @@
 #include "flow/own/cause.h"
 #include "flow/own/install.h"
 #include "flow/own/limits.h"
+#include "flow/own/pins.h"
 #include "flow/protocol/table.h"
 #include "flow/single/settle.h"
 #include "flow/shard/cache.h"
@@ -105,6 +106,18 @@ static struct err *do_fetch(struct rpc_req *rq)
         return rpc_reply_bytes(rq, STR(""));
 }
 
+static struct err *open_stamp(struct node *n, const struct obj_key *key, struct stamp stamp, struct content **ret)
+{
+        struct err *e = store_open_object(n->store, key, ret);
+        if (e == NULL ? stamp_cmp(content_meta(*ret)->stamp, stamp) == 0 : e->code != ERR_NOT_FOUND)
+                return e;
+        if (e == NULL)
+                content_unref(*ret);
+        err_free(e);
+        *ret = flow__pins_retained(n, stamp);
+        return *ret != NULL ? NULL : err_new(ERR_CONFLICT, "the object has been replaced, or is no longer on this target");
+}
+
 static struct err *do_object(struct rpc_req *rq)
 {
         struct node *n = rq->ctx;
@@ -115,14 +128,10 @@ static struct err *do_object(struct rpc_req *rq)
         TRY(rpc_query_u64(rq, "hlc", 0, &hlc));
         TRY(rpc_query_u64(rq, "node", 0, &node));
         TRY(rpc_query_u64(rq, "offset", 0, &offset));
-        struct obj_key key = { q.bid, q.name };
-        struct err *e = store_open_object(n->store, &key, &c);
-        if (err_code(e) == ERR_NOT_FOUND)
-                return err_recode(e, ERR_CONFLICT, "the object is no longer on this target");
-        TRY(e);
-        struct stamp stamp = content_meta(c)->stamp;
-        e = stamp.hlc == hlc && stamp.node == node ? flow__send_content(rq, c, offset) :
-                                                     err_new(ERR_CONFLICT, "the object has been replaced meanwhile");
+        TRY(open_stamp(n, &(struct obj_key){ q.bid, q.name }, (struct stamp){ hlc, (uint32_t)node }, &c));
+        if (rpc_query(rq, "retain").n > 0)
+                flow__pins_retain(n, c);
+        struct err *e = flow__send_content(rq, c, offset);
         if (e != NULL)
                 content_unref(c);
         return e;

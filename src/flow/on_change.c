@@ -17,6 +17,7 @@
 #include "flow/own/begin.h"
 #include "flow/own/limits.h"
 #include "flow/own/owner.h"
+#include "flow/own/pins.h"
 #include "flow/protocol/table.h"
 #include "flow/replica/calls.h"
 #include "flow/replica/pass.h"
@@ -284,6 +285,7 @@ static void end_work(struct node *n, struct flow_work *w)
         }
         flow__layouts_free(n);
         flow__upload_sweep_free(n);
+        flow__pins_free(n);
         n->work = NULL;
         flow__shard_cache_fini(&w->shards);
         buf_fini(&w->codings);

@@ -20,6 +20,7 @@ struct bucket;
 struct coded_trims;
 struct flow_aliases;
 struct flow_hub;
+struct flow_pins;
 struct flow_predecessor;
 struct flow_protocol;
 struct snapshot;
@@ -48,6 +49,7 @@ struct flow_work {
         const struct flow_aliases *aliases; /* own/alias.h */
         const struct flow_protocol *(*protocol_of)(const struct snapshot *s, const struct bucket *b); /* protocol/table.h */
         const struct flow_predecessor *predecessor; /* replica/predecessor.h */
+        struct flow_pins *pins;     /* own/pins.h */
         struct flow_limits *limits; /* own/limits.h */
         const struct change_subscriber *_Atomic subscriber; /* changes/log.h; null: none */
         _Atomic int64_t change_warning_ns;                  /* clock_mono of the next warning about the change log */

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "flow/own/ask.h"
+#include "flow/own/pins.h"
 #include "os/clock.h"
 
 #define ONE_WAIT_NS (2 * NS_PER_SEC) /* a reader waits; after that the other targets must do */
@@ -124,6 +125,34 @@ unsigned flow__slices_distinct(const struct snapshot *s, const unsigned char *fo
         return (unsigned)__builtin_popcount(seen >> 1);
 }
 
+struct pinned_slice {
+        struct node *node;
+        uint64_t bid;
+        struct layout_ref ref;
+        char name[];
+};
+
+static void remove_pinned(void *arg)
+{
+        struct pinned_slice *x = arg;
+        err_free(flow__slice_remove(x->node, x->bid, &x->ref));
+        free(x);
+}
+
+struct err *flow__slice_release(struct node *n, uint64_t bid, const struct layout_ref *ref)
+{
+        if (!flow__is_pinned(n, ref->layout))
+                return flow__slice_remove(n, bid, ref);
+        struct pinned_slice *x = malloc(sizeof(*x) + ref->name.n);
+        if (x == NULL)
+                return err_static(ERR_NO_MEMORY);
+        *x = (struct pinned_slice){ n, bid, { { x->name, ref->name.n }, ref->layout } };
+        memcpy(x->name, ref->name.p, ref->name.n);
+        if (!flow__after_unpin(n, ref->layout, remove_pinned, x)) /* the sweep finds it */
+                free(x);
+        return NULL;
+}
+
 void flow__slices_release(struct node *n, const struct snapshot *s, const struct bucket *b,
                           const struct layout_ref *refs, unsigned count)
 {
@@ -132,7 +161,7 @@ void flow__slices_release(struct node *n, const struct snapshot *s, const struct
         AUTO_BROADCAST struct broadcast x = { .body = BUF_INIT };
         err_free(broadcast(n, s, b, "release", refs, count, SURVEY_PLACED, &a, &x));
         for (unsigned i = 0; i < count; i++)
-                err_free(flow__slice_remove(n, b->bid, &refs[i]));
+                err_free(flow__slice_release(n, b->bid, &refs[i]));
 }
 
 /* ---- requests to an owner, which may be this target ---- */

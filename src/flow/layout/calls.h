@@ -36,6 +36,8 @@ void flow__layout_target(struct buf *b, const char *path, uint64_t bid, const st
  * until their next sweep. */
 void flow__slices_release(struct node *n, const struct snapshot *s, const struct bucket *b,
                           const struct layout_ref *refs, unsigned count);
+/* This target's part of that. A slice stays until its last reader is closed (own/pins.h). */
+MUST_CHECK struct err *flow__slice_release(struct node *n, uint64_t bid, const struct layout_ref *ref);
 /* Has the name's owner put the slices in place. With `damaged`, this target's slice is replaced.
  * *ret_complete: all D + P slices are on the targets that should have them. */
 MUST_CHECK struct err *flow__ask_repair(struct node *n, const struct snapshot *s, const struct bucket *b,

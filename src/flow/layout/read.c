@@ -10,6 +10,7 @@
 #include "flow/layout/later.h"
 #include "flow/layout/segments.h"
 #include "flow/own/ask.h"
+#include "flow/own/pins.h"
 #include "os/clock.h"
 
 #define AHEAD_AFTER ((uint64_t)256 << 10) /* of sequential reads; a stream that is not read to its end costs its connection */
@@ -30,6 +31,7 @@ struct slice_reader {
         struct node *node;
         uint64_t bid, size;
         struct layout_ref ref;
+        struct flow_pin pin;
         unsigned data, width;
         struct segments segments;  /* all zero until the first read */
         char *table;               /* null: the layout has none */
@@ -65,10 +67,11 @@ static void disconnect(struct input *in)
         in->stream = NULL;
 }
 
-static void assign(struct input *in, const struct snapshot *s, const struct cluster_member *m)
+static void assign(struct slice_reader *r, struct input *in, const struct snapshot *s, const struct cluster_member *m)
 {
         in->where = flow__is_self(s, m->target) ? HERE : AT_PEER;
         in->peer = cluster_peer_of(m);
+        flow__pin(r->node, &r->pin, r->ref.layout, m);
 }
 
 static struct err *survey(struct slice_reader *r)
@@ -88,7 +91,7 @@ static struct err *survey(struct slice_reader *r)
                 struct input *in = found.has[i] != 0 ? &r->in[found.has[i] - 1] : NULL;
                 if (in != NULL && in->where == NOWHERE && !(in->failed && in->peer.port == s->members[i].port &&
                                                             strcmp(in->peer.host, s->members[i].host) == 0))
-                        assign(in, s, &s->members[i]);
+                        assign(r, in, s, &s->members[i]);
         }
         return NULL;
 }
@@ -286,7 +289,7 @@ static struct err *read_slices(void *reader, uint64_t offset, void *p, size_t le
         if (offset != r->next)
                 r->run = r->until = offset;
         uint64_t ahead = offset - r->run >= AHEAD_AFTER ? MIN(3 * (offset - r->run), AHEAD_MAX) : 0;
-        if (ahead > 0 && r->run == 0) /* a copy, a backup or a job; open streams outlast the removal of the version */
+        if (ahead > 0 && r->run == 0) /* a copy, a backup or a job */
                 ahead = r->size;
         if (offset + length > r->until)
                 r->until = MIN(r->size, offset + length + ahead);
@@ -312,6 +315,7 @@ static void close_slices(void *reader)
                 if (r->in[i].content != NULL)
                         content_unref(r->in[i].content);
         }
+        flow__unpin(r->node, &r->pin);
         ec_codec_free(r->codec);
         flow__segments_fini(&r->segments);
         free(r->table);
@@ -337,7 +341,7 @@ struct err *flow__slices_open(struct node *n, uint64_t bid, const struct layout_
                                     .data = layout_data(ref->layout), .width = width, .stripe = UINT64_MAX };
         struct slice_targets t = flow__slice_targets(s, &s->placement, snapshot_digest(b, ref->name), ref->layout);
         for (unsigned i = 0; i < t.n; i++)
-                assign(&r->in[i], s, t.at[i]);
+                assign(r, &r->in[i], s, t.at[i]);
         *ret = (struct flow_reader){ &ops, r };
         return NULL;
 }

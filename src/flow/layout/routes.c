@@ -160,7 +160,7 @@ static struct err *do_release(struct rpc_req *rq)
         unsigned count;
         TRY(read_list(rq, &bid, refs, &count));
         for (unsigned i = 0; i < count; i++)
-                TRY(flow__slice_remove(rq->ctx, bid, &refs[i]));
+                TRY(flow__slice_release(rq->ctx, bid, &refs[i]));
         return rpc_reply_bytes(rq, STR(""));
 }
 

@@ -10,6 +10,7 @@
 #include "flow/own/gate.h"
 #include "flow/own/gate.h"
 #include "flow/own/pace.h"
+#include "flow/own/pins.h"
 
 #define LOGGED_MAX 5u /* failures of one pass */
 
@@ -171,7 +172,7 @@ static struct err *collect_at(struct sweep *w, const struct cluster_member **own
                 }
         TRY(flow__ask_garbage(w->node, w->snap, w->bucket, owner, refs, n, garbage));
         for (unsigned k = 0; k < n; k++)
-                if (garbage[k]) {
+                if (garbage[k] && !flow__is_pinned(w->node, refs[k].layout)) {
                         TRY(remove_slice(w, at[k]));
                         count(w, at[k]);
                 }

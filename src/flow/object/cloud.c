@@ -181,6 +181,7 @@ static void add_spares(struct node *n, const struct bucket *b, struct str name)
 
 struct err *flow__cache_commit(struct node *n, const struct bucket *b, struct str name, struct flow_write *w)
 {
+        w->refresh = NULL;
         w->attrs.mtime_ns = flow__cloud_mtime(w->attrs.custom);
         TRY(flow__txn_commit(n, b, name, w));
         add_spares(n, b, name);

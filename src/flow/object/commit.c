@@ -40,12 +40,21 @@ void flow__date_attrs(struct str key, const struct obj_meta *as, struct put_attr
                 attrs->keep = as->has_id ? VERSIONS_ON : VERSIONS_SUSPENDED;
 }
 
-/* The result may borrow `locked`. */
-static struct put_attrs attributes(const struct bucket *b, struct str key, const struct flow_version *v, struct buf *locked)
+struct committing {
+        struct flow_write write;
+        const struct flow_version *version;
+        struct str key;
+        struct buf locked; /* the metadata with the default retention */
+};
+
+static struct err *apply_settings(struct flow_write *w, const struct bucket *b)
 {
+        struct committing *c = CONTAINER_OF(w, struct committing, write);
+        const struct flow_version *v = c->version;
         const struct flow_put_options *o = v->options;
         bool is_new = !o->rewrites && v->dated == NULL;
         struct put_attrs attrs;
+        buf_clear(&c->locked);
         flow_put_attrs(b, &attrs);
         /* A cached copy can be fetched again. An upload cannot, and is removed after the commit. */
         attrs.fast = o->fetched || (attrs.fast && v->put != NULL);
@@ -53,15 +62,16 @@ static struct put_attrs attributes(const struct bucket *b, struct str key, const
         attrs.cksum = str_of(v->cksum);
         attrs.rewrites = o->rewrites;
         attrs.cond = o->cond;
-        attrs.custom = is_new && lock_default_pairs(&b->props, o->custom, clock_wall_ns(), locked) ? buf_str(locked) : o->custom;
+        attrs.custom = is_new && lock_default_pairs(&b->props, o->custom, clock_wall_ns(), &c->locked) ? buf_str(&c->locked) : o->custom;
         attrs.custom_mode = o->custom_replace ? CUSTOM_REPLACE : CUSTOM_MERGE;
         /* In the AIStore API, equal data keeps its version only if the client sent a checksum and did not ask to skip
          * the comparison. */
         attrs.same_keeps_version = o->verify && !o->skip_vc && !(b->props.features & FEATURE_SKIP_VC) &&
                                    v->cksum_type != CKSUM_NONE && o->custom.n == 0;
         if (v->dated != NULL)
-                flow__date_attrs(key, v->dated, &attrs);
-        return attrs;
+                flow__date_attrs(c->key, v->dated, &attrs);
+        w->attrs = attrs;
+        return buf_err(&c->locked);
 }
 
 /* Nobody writes to a hub's bucket, so there quotas limit the files that are cached. */
@@ -134,13 +144,12 @@ static struct err *commit(struct node *n, const struct bucket *before, struct st
                           struct arena *a)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        AUTO_BUF struct buf locked = BUF_INIT;
         const struct bucket *b = flow__bucket_now(s, before);
-        struct flow_write w = { .put = put, .data = v->data, .attrs = attributes(b, key, v, &locked) };
+        struct committing c = { { .put = put, .data = v->data, .refresh = apply_settings }, v, key, BUF_INIT };
         struct flow_change change = { .n = 0 };
         struct flow_room room = { .of = { 0 } };
         char text[192];
-        struct err *e = buf_err(&locked);
+        struct err *e = apply_settings(&c.write, b);
         if (e == NULL && bck_is_removed(&b->bck) && !bck_is_removed(&before->bck))
                 e = err_new(ERR_BUCKET_NOT_FOUND, "bucket \"%s\" does not exist", bck_text(&before->bck, text));
         if (e == NULL)
@@ -148,16 +157,17 @@ static struct err *commit(struct node *n, const struct bucket *before, struct st
         if (e != NULL)
                 store_put_abort(put);
         else if (v->options->fetched)
-                e = flow__cache_commit(n, b, key, &w);
+                e = flow__cache_commit(n, b, key, &c.write);
         else if (bck_is_remote(&b->bck))
-                e = flow__cloud_commit(n, b, key, &w, a);
+                e = flow__cloud_commit(n, b, key, &c.write, a);
         else
-                e = flow__protocol(s, b)->commit(n, b, key, &w);
+                e = flow__protocol(s, b)->commit(n, b, key, &c.write);
         flow_room_give(n, &room);
         if (e == NULL) {
-                v->meta = describe(v, &w, a);
-                v->same = w.result.same;
+                v->meta = describe(v, &c.write, a);
+                v->same = c.write.result.same;
         }
+        buf_fini(&c.locked);
         return flow__change_end(&change, e, &v->meta);
 }
 

@@ -6,6 +6,7 @@
 
 #include "flow/layout/read.h"
 #include "flow/own/ask.h"
+#include "flow/own/pins.h"
 #include "flow/replica/sources.h"
 
 struct peer_reader {
@@ -15,6 +16,7 @@ struct peer_reader {
         struct http_reply *reply; /* open at `at`, or null */
         uint64_t at;
         struct content *local;
+        struct flow_pin pin;
         char key[OBJECT_KEY_MAX];
 };
 
@@ -24,9 +26,9 @@ static void disconnect(struct peer_reader *r)
         r->reply = NULL;
 }
 
-static struct err *request(struct peer_reader *r)
+static struct err *request(struct peer_reader *r, bool first)
 {
-        return flow__peer_open(r->node, &r->peer, r->row.bid, r->row.name, r->row.meta.stamp, r->at, &r->reply);
+        return flow__peer_open(r->node, &r->peer, r->row.bid, r->row.name, r->row.meta.stamp, r->at, first, &r->reply);
 }
 
 static struct err *use_target(void *reader, const struct cluster_member *at, const struct parcel *there)
@@ -37,7 +39,8 @@ static struct err *use_target(void *reader, const struct cluster_member *at, con
         r->row = *there;
         r->row.name.p = memcpy(r->key, there->name.p, there->name.n);
         r->row.meta.custom = r->row.meta.cksum = STR_NONE;
-        return request(r);
+        flow__pin(r->node, &r->pin, flow__pin_id(there->meta.stamp), at);
+        return request(r, true);
 }
 
 static bool use_local(struct peer_reader *r)
@@ -59,7 +62,7 @@ static struct err *seek(struct peer_reader *r, uint64_t offset)
                 return NULL;
         disconnect(r);
         r->at = offset;
-        AUTO_ERR struct err *e = request(r);
+        AUTO_ERR struct err *e = request(r, false);
         const struct parcel wanted = r->row;
         return e == NULL || use_local(r) ? NULL : flow__try_sources(r->node, &wanted, use_target, r);
 }
@@ -97,6 +100,7 @@ static void close_peer(void *reader)
         disconnect(r);
         if (r->local != NULL)
                 content_unref(r->local);
+        flow__unpin(r->node, &r->pin);
         free(r);
 }
 

@@ -174,7 +174,7 @@ struct err *flow__peer_fetch(struct node *n, const struct cluster_member *m, con
 }
 
 struct err *flow__peer_open(struct node *n, const struct rpc_peer *peer, uint64_t bid, struct str name,
-                            struct stamp stamp, uint64_t offset, struct http_reply **ret)
+                            struct stamp stamp, uint64_t offset, bool retain, struct http_reply **ret)
 {
         AUTO_BUF struct buf target = BUF_INIT;
         AUTO_ARENA struct arena a;
@@ -183,6 +183,8 @@ struct err *flow__peer_open(struct node *n, const struct rpc_peer *peer, uint64_
         TRY(rpc_of(n, &c));
         flow__peer_target(&target, "/data/object", bid, name, &a);
         buf_printf(&target, "&hlc=%lu&node=%u&offset=%lu", (unsigned long)stamp.hlc, stamp.node, (unsigned long)offset);
+        if (retain)
+                buf_adds(&target, STR("&retain=1"));
         TRY(buf_err(&target));
         struct rpc_request rq = { .method = "GET", .target = buf_str(&target), .contents = true, .idle_timeout_ns = SILENCE_NS };
         TRY(flow__peer_err(rpc_send(c, peer, &rq, ret), peer->id));

@@ -34,9 +34,10 @@ MUST_CHECK struct err *flow__peer_stat(struct node *n, const struct cluster_memb
                                        const struct bucket *b, struct str name, struct arena *a,
                                        struct obj_meta *ret);
 /* Opens a content that carries this stamp, from an offset to its end. CONFLICT: it is not there
- * any more. */
+ * any more.
+ * With `retain`, the caller pins it (pins.h). */
 MUST_CHECK struct err *flow__peer_open(struct node *n, const struct rpc_peer *peer, uint64_t bid,
-                                       struct str name, struct stamp stamp, uint64_t offset,
+                                       struct str name, struct stamp stamp, uint64_t offset, bool retain,
                                        struct http_reply **ret);
 /* Has the owner write an object. NOT_OWNER: it says that it is none; else the errors of
  * flow_put_commit. */

@@ -1166,6 +1166,16 @@ static void test_elsewhere(void **state)
         assert_true(m.size == 200000 && m.version == 1 && str_eq(m.custom, STR("\001a\001b")));
         assert_ok(flow_head_anywhere(first, &w.bucket, name, &a, &m));
         assert_int_equal(m.size, 200000);
+        /* A version that is open at another target outlasts its delete, in any order of reads. */
+        struct flow_object far;
+        assert_ok(flow_open(first, &w.bucket, appended[1], FLOW_OPEN(.anywhere = true), &a, &far));
+        assert_ok(flow_delete(&w.peer[1].node, &w.bucket, appended[1]));
+        for (uint64_t piece = 2; piece-- > 0;) {
+                char got[100];
+                assert_ok(flow_object_read(&far, piece * 1900000, got, sizeof(got)));
+                assert_memory_equal(got, bytes, sizeof(got));
+        }
+        flow_object_close(&far);
         /* With two targets: names of both. */
         in[0] = true;
         new_epoch(in);

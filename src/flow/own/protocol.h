@@ -14,6 +14,8 @@ struct flow_write {
         struct put *put;         /* this target's share of the data; the commit ends it in any case */
         struct flow_source data; /* all of the data, for other targets */
         struct put_attrs attrs;
+        /* Sets `attrs` again, if the bucket has changed while the data was sent to other targets. It may be null. */
+        struct err *(*refresh)(struct flow_write *w, const struct bucket *now);
         struct put_result result; /* out */
 };
 

@@ -5,6 +5,7 @@
 #include "flow/layout/join.h"
 #include "flow/layout/later.h"
 #include "flow/layout/routes.h"
+#include "flow/own/pins.h"
 #include "flow/replica/health.h"
 #include "flow/replica/mend.h"
 #include "flow/replica/name_limit.h"
@@ -77,6 +78,7 @@ const struct flow_protocol *flow__counting_protocol(const struct snapshot *s, co
 struct err *flow__protocols_start(struct node *n)
 {
         n->work->protocol_of = flow__protocol;
+        TRY(flow__pins_start(n));
         n->work->name_bytes_max = NAME_BYTES_MAX;
         n->work->predecessor = &flow__coded_predecessor;
         TRY(flow__coded_trims_start(n));
@@ -87,12 +89,13 @@ void flow__protocols_stop(struct node *n)
 {
         flow__coded_trims_stop(n);
         flow__layouts_stop(n);
+        flow__pins_stop(n);
 }
 
 struct err *flow__protocols_routes(struct node *n, struct rpc_server *s)
 {
         const struct rpc_route *const tables[] = { flow__release_routes, flow__replica_routes, flow__stage_routes,
-                                                   flow__layout_routes, flow__join_routes, flow__coded_routes };
+                                                   flow__layout_routes, flow__join_routes, flow__coded_routes, flow__pin_routes };
         for (size_t i = 0; i < ARRAY_LEN(tables); i++)
                 TRY(rpc_server_add(s, tables[i], n));
         return NULL;

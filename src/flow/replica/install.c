@@ -75,7 +75,7 @@ static struct err *fetch(struct installing *in, const struct parcel *row, const 
         struct cksum_ctx *sum = cksum_new(row->meta.cksum_type);
         char *step = bulk_take();
         struct err *e = sum != NULL && step != NULL
-                                ? flow__peer_open(n, &peer, row->bid, there->name, there->meta.stamp, 0, &reply)
+                                ? flow__peer_open(n, &peer, row->bid, there->name, there->meta.stamp, 0, false, &reply)
                                 : err_static(ERR_NO_MEMORY);
         if (e == NULL)
                 e = copy_bytes(in, reply, row, put, sum, step);

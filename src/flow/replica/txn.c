@@ -258,6 +258,11 @@ struct err *flow__txn_commit(struct node *n, const struct bucket *b, struct str 
 {
         struct flow_txn txn;
         struct err *e = flow__txn_begin(n, b, key, w->attrs.cond.kind == COND_NONE ? FLOW_REPLACES : FLOW_CHANGES, &w->data, &txn);
+        if (e == NULL && w->refresh != NULL && flow__bucket_now(txn.own.snap, b) != b) {
+                e = w->refresh(w, flow__bucket_now(txn.own.snap, b));
+                if (e != NULL)
+                        e = flow__txn_end(&txn, e);
+        }
         if (e != NULL) {
                 store_put_abort(w->put);
                 return e;

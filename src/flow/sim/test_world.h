@@ -20,6 +20,7 @@
 #include "flow/own/ask.h"
 #include "flow/own/claim.h"
 #include "flow/own/owner.h"
+#include "flow/own/pins.h"
 #include "flow/own/test_docs.h"
 #include "flow/replica/routes.h"
 #include "flow/replica/stage.h"
@@ -435,6 +436,17 @@ WRAPPED(struct err *, store_name_confirm, (struct store *s, const struct obj_key
 WRAPPED(void, flow__coded_trim_later, (struct node *n, const struct cluster_member *const *at, unsigned count, const struct coded_trim *t))
 {
         (void)n, (void)at, (void)count, (void)t;
+}
+
+/* Pins are sent and ended by a thread of their own. Without them, a read of replaced data may fail. */
+WRAPPED(void, flow__pin, (struct node *n, struct flow_pin *pin, uint64_t id, const struct cluster_member *at))
+{
+        (void)n, (void)pin, (void)id, (void)at;
+}
+
+WRAPPED(void, flow__pins_retain, (struct node *n, struct content *c))
+{
+        (void)n, (void)c;
 }
 
 static struct err *unreachable(void)

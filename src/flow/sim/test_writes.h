@@ -19,10 +19,13 @@ static void test_upload_outlives_its_owner(void **state)
         }
 }
 
-static void enable_versioning(void)
+/* The holders are joining the parts. */
+static bool enable_versioning(const struct transit *t)
 {
+        (void)t;
         str_copy(w.bucket.props.versions, sizeof(w.bucket.props.versions), STR("enabled"));
         world_inform_all();
+        return false;
 }
 
 static void test_versioning_begins_during_a_completion(void **state)
@@ -35,7 +38,7 @@ static void test_versioning_begins_during_a_completion(void **state)
         must_write(PUT_FILE);
         for (int i = 0; i < 2; i++)
                 assert_ok(upload_part(&A->node, &w.bucket, histories->name, &histories->pending));
-        sim.before_lock = enable_versioning;
+        w.intercept = enable_versioning;
         must_write(UPLOAD);
         require(rows_at(A, histories, &a).n == 2, "a completion has replaced a version in a versioned bucket");
         end();

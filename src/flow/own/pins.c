@@ -1,0 +1,291 @@
+/* flow/own/pins.c: see pins.h and docs/format/layout.md. Each call replaces the caller's earlier list of ids. */
+#include "flow/own/pins.h"
+
+#include <sys/resource.h>
+
+#include "flow/work.h"
+#include "os/background.h"
+#include "os/clock.h"
+
+#define RENEW_NS NS_PER_SEC
+#define CALL_NS (2 * NS_PER_SEC)
+#define LEASE_NS (60 * NS_PER_SEC)
+#define LIST_MAX ((size_t)16 << 20)
+#define RETAINED_MAX 1024u /* copies; each is a descriptor, or a small object in memory */
+
+struct lease {
+        struct list link;
+        char member[NODE_ID_MAX + 1];
+        int64_t until_ns;
+        size_t n;
+        uint64_t ids[]; /* sorted */
+};
+struct waiting {
+        struct list link;
+        uint64_t id;
+        int64_t until_ns; /* it also waits until then if it is not pinned */
+        void (*release)(void *arg);
+        void *arg;
+};
+struct flow_pins {
+        struct task task;
+        uint64_t told;     /* the task's: the targets that got ids in the last round */
+        struct mutex lock; /* guards the members below */
+        struct list readers, leases, waiting;
+        unsigned room; /* for retained copies */
+        bool stopped;
+};
+
+static void run_soon(struct flow_pins *p)
+{
+        task_wake_at(&p->task, clock_mono_ns() + RENEW_NS);
+}
+
+/* ---- the target's side ---- */
+
+static int by_id(const void *a, const void *b)
+{
+        return memcmp(a, b, sizeof(uint64_t));
+}
+
+static struct err *set_lease(struct flow_pins *p, const char *member, struct str ids)
+{
+        struct buf_reader in = buf_reader_of(ids);
+        if (ids.n % sizeof(uint64_t) != 0)
+                return err_new(ERR_MALFORMED, "a list of open versions is cut off");
+        struct lease *l = malloc(sizeof(*l) + ids.n);
+        if (l == NULL)
+                return err_static(ERR_NO_MEMORY);
+        *l = (struct lease){ .until_ns = clock_mono_ns() + LEASE_NS, .n = ids.n / sizeof(uint64_t) };
+        str_copy(l->member, sizeof(l->member), str_of(member));
+        for (size_t i = 0; i < l->n; i++)
+                l->ids[i] = buf_get_u64(&in);
+        qsort(l->ids, l->n, sizeof(uint64_t), by_id);
+        LOCK_SCOPE(&p->lock);
+        LIST_FOREACH_SAFE(at, next, &p->leases) {
+                struct lease *old = LIST_ENTRY(at, struct lease, link);
+                if (old->n == 0 || old->until_ns < l->until_ns - LEASE_NS || strcmp(old->member, member) == 0) {
+                        list_remove(at);
+                        free(old);
+                }
+        }
+        list_append(&p->leases, &l->link);
+        return NULL;
+}
+
+static struct err *serve(struct rpc_req *rq)
+{
+        const struct node *n = rq->ctx;
+        struct str ids;
+        TRY(http_req_read_all(rq->http, LIST_MAX, &ids));
+        TRY(set_lease(n->work->pins, rq->peer_id, ids));
+        return rpc_reply_bytes(rq, STR(""));
+}
+
+const struct rpc_route flow__pin_routes[] = {
+        { .method = "PUT", .path = "/data/pins", .cls = POOL_PEER, .handle = serve },
+        { .method = NULL },
+};
+
+static bool is_pinned_locked(const struct flow_pins *p, uint64_t id, int64_t now)
+{
+        LIST_FOREACH(at, &p->leases) {
+                const struct lease *l = LIST_ENTRY(at, struct lease, link);
+                if (now < l->until_ns && bsearch(&id, l->ids, l->n, sizeof(id), by_id) != NULL)
+                        return true;
+        }
+        return false;
+}
+
+bool flow__is_pinned(struct node *n, uint64_t id)
+{
+        LOCK_SCOPE(&n->work->pins->lock);
+        return is_pinned_locked(n->work->pins, id, clock_mono_ns());
+}
+
+static bool add_locked(struct flow_pins *p, struct waiting item)
+{
+        struct waiting *w = p->stopped ? NULL : malloc(sizeof(*w));
+        if (w == NULL)
+                return false;
+        *w = item;
+        list_append(&p->waiting, &w->link);
+        run_soon(p);
+        return true;
+}
+
+bool flow__after_unpin(struct node *n, uint64_t id, void (*release)(void *arg), void *arg)
+{
+        LOCK_SCOPE(&n->work->pins->lock);
+        return add_locked(n->work->pins, (struct waiting){ .id = id, .release = release, .arg = arg });
+}
+
+void flow__pins_retain(struct node *n, struct content *c)
+{
+        struct flow_pins *p = n->work->pins;
+        const struct waiting item = { .id = flow__pin_id(content_meta(c)->stamp), .until_ns = clock_mono_ns() + PIN_GRACE_NS,
+                                      .release = content_release, .arg = c };
+        unsigned files = MAX(content_meta(c)->chunks, 1u);
+        LOCK_SCOPE(&p->lock);
+        if (p->room >= files && add_locked(p, item)) {
+                p->room -= files;
+                (void)content_ref(c);
+        }
+}
+
+struct content *flow__pins_retained(struct node *n, struct stamp stamp)
+{
+        LOCK_SCOPE(&n->work->pins->lock);
+        LIST_FOREACH(at, &n->work->pins->waiting) {
+                const struct waiting *w = LIST_ENTRY(at, struct waiting, link);
+                if (w->release == content_release && stamp_cmp(content_meta(w->arg)->stamp, stamp) == 0)
+                        return content_ref(w->arg);
+        }
+        return NULL;
+}
+
+static void release_due(struct flow_pins *p, int64_t now)
+{
+        struct list due;
+        list_init(&due);
+        mutex_lock(&p->lock);
+        LIST_FOREACH_SAFE(at, next, &p->waiting) {
+                const struct waiting *w = LIST_ENTRY(at, struct waiting, link);
+                if (now < w->until_ns || is_pinned_locked(p, w->id, now))
+                        continue;
+                if (w->release == content_release)
+                        p->room += MAX(content_meta(w->arg)->chunks, 1u);
+                list_remove(at);
+                list_append(&due, at);
+        }
+        if (!list_empty(&p->waiting) || !list_empty(&p->readers) || p->told != 0)
+                run_soon(p);
+        mutex_unlock(&p->lock);
+        LIST_FOREACH_SAFE(at, next, &due) {
+                struct waiting *w = LIST_ENTRY(at, struct waiting, link);
+                w->release(w->arg);
+                free(w);
+        }
+}
+
+/* ---- the reader's side ---- */
+
+static uint64_t bit_of(const struct cluster_member *m)
+{
+        return UINT64_C(1) << hash_xxh64(m->id, strlen(m->id), 0) % 64;
+}
+
+void flow__pin(struct node *n, struct flow_pin *pin, uint64_t id, const struct cluster_member *at)
+{
+        struct flow_pins *p = n->work->pins;
+        uint64_t epoch = cluster_open_epoch(n->cluster);
+        LOCK_SCOPE(&p->lock);
+        if (pin->targets == 0) {
+                *pin = (struct flow_pin){ .epoch = epoch, .since_ns = clock_mono_ns() };
+                list_append(&p->readers, &pin->link);
+                run_soon(p);
+        }
+        pin->id = id;
+        pin->targets |= bit_of(at);
+}
+
+void flow__unpin(struct node *n, struct flow_pin *pin)
+{
+        if (pin->targets == 0)
+                return;
+        LOCK_SCOPE(&n->work->pins->lock);
+        list_remove(&pin->link);
+}
+
+/* Appends the ids of the older readers, and returns their targets. */
+static uint64_t collect(struct flow_pins *p, const struct snapshot *s, struct buf *ids)
+{
+        int64_t before = clock_mono_ns() - RENEW_NS / 2;
+        uint64_t targets = 0;
+        LOCK_SCOPE(&p->lock);
+        LIST_FOREACH(at, &p->readers) {
+                const struct flow_pin *pin = LIST_ENTRY(at, struct flow_pin, link);
+                if (pin->since_ns > before)
+                        break;
+                buf_add_u64(ids, pin->id);
+                targets |= pin->epoch == s->placement.epoch && s->earlier_count == 0 ? pin->targets : UINT64_MAX;
+        }
+        return targets;
+}
+
+/* A target that misses a call gets the next one. */
+static struct err *renew(struct node *n)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        AUTO_FREE struct rpc_fan *calls = calloc(s->member_count + 1, sizeof(*calls));
+        AUTO_BUF struct buf ids = BUF_INIT;
+        struct flow_pins *p = n->work->pins;
+        uint64_t targets = collect(p, s, &ids);
+        size_t count = 0;
+        if (calls == NULL || ids.bad)
+                return err_static(ERR_NO_MEMORY);
+        TRY(set_lease(p, "", buf_str(&ids)));
+        for (const struct cluster_member *m = s->members; m < s->members + s->member_count; m++) {
+                if (!m->up || m->target[0] == '\0' || !((targets | p->told) & bit_of(m)) || strcmp(m->id, s->member_id) == 0)
+                        continue;
+                calls[count].peer = cluster_peer_of(m);
+                calls[count++].rq = (struct rpc_request){ .method = "PUT", .target = STR("/data/pins"),
+                                                          .body = targets & bit_of(m) ? buf_str(&ids) : STR("") };
+        }
+        p->told = targets;
+        if (count > 0 && s->feature_level >= FEATURE_LEVEL_7)
+                rpc_fanout(cluster_rpc(n->cluster), calls, count, clock_mono_ns() + CALL_NS);
+        for (size_t i = 0; i < count; i++) {
+                err_free(calls[i].err);
+                buf_fini(&calls[i].body);
+        }
+        return NULL;
+}
+
+/* ---- the task ---- */
+
+static struct err *step(void *node)
+{
+        struct node *n = node;
+        struct err *e = renew(n);
+        release_due(n->work->pins, clock_mono_ns());
+        return e;
+}
+
+struct err *flow__pins_start(struct node *n)
+{
+        struct flow_pins *p = calloc(1, sizeof(*p));
+        struct rlimit files;
+        if (p == NULL)
+                return err_static(ERR_NO_MEMORY);
+        mutex_init(&p->lock, "pins", RANK_LEAF);
+        list_init(&p->readers);
+        list_init(&p->leases);
+        list_init(&p->waiting);
+        p->room = getrlimit(RLIMIT_NOFILE, &files) == 0 ? (unsigned)MIN(files.rlim_cur / 16, (rlim_t)RETAINED_MAX) : 0;
+        n->work->pins = p;
+        return task_start(&p->task, "pins", 0, step, n);
+}
+
+void flow__pins_stop(struct node *n)
+{
+        struct flow_pins *p = n->work->pins;
+        if (p == NULL)
+                return;
+        task_stop(&p->task);
+        mutex_lock(&p->lock);
+        p->stopped = true;
+        mutex_unlock(&p->lock);
+        release_due(p, INT64_MAX);
+}
+
+void flow__pins_free(struct node *n)
+{
+        struct flow_pins *p = n->work->pins;
+        if (p == NULL)
+                return;
+        LIST_FOREACH_SAFE(at, next, &p->leases)
+                free(LIST_ENTRY(at, struct lease, link));
+        mutex_fini(&p->lock);
+        free(p);
+}
