@@ -10,6 +10,7 @@
 #include "flow/coded/convert.h"
 #include "flow/own/begin.h"
 #include "flow/own/claim.h"
+#include "flow/own/damage.h"
 #include "flow/own/gate.h"
 #include "flow/replica/local.h"
 #include "os/clock.h"
@@ -29,7 +30,7 @@ static struct err *wanted_stamp(struct node *n, const struct obj_key *key, struc
                 return err_static(ERR_NOT_FOUND);
         if (e == NULL)
                 *ret = m.stamp;
-        if (err_code(e) != ERR_CORRUPT && err_code(e) != ERR_IO)
+        if (!flow__is_damage(e))
                 return e;
         err_free(e);
         return NULL;
@@ -87,7 +88,7 @@ static struct err *mend_object_once(struct node *n, const struct obj_key *key)
         struct flow_claim claim;
         TRY(flow__claim(n, key->bid | BID_MENDS, key->name, clock_mono_ns() + MEND_WAIT_NS, &claim));
         struct err *e = store_check(n->store, key);
-        if (err_code(e) == ERR_CORRUPT || err_code(e) == ERR_IO) {
+        if (flow__is_damage(e)) {
                 err_free(e);
                 e = mend_object(n, key);
         }

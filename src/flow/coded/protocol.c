@@ -9,9 +9,11 @@
 #include "flow/single/settle.h"
 #include "store/slices.h"
 
-static bool is_current(struct node *n, const struct snapshot *s, const struct bucket *b, uint64_t digest, const struct obj_meta *head)
+static bool is_current(struct node *n, const struct snapshot *s, const struct bucket *b,
+                       uint64_t digest, const struct obj_meta *head)
 {
-        return s->earlier_count == 0 && store_losses(n->store) == 0 && flow__is_settled(n, s, b, digest, head);
+        return s->earlier_count == 0 && store_losses(n->store) == 0 &&
+               flow__is_settled(n, s, b, digest, head);
 }
 
 /* Whether the key's owner in this placement has been removed from the cluster. */
@@ -21,7 +23,8 @@ static bool was_removed(const struct settling *s, const struct placement *p, uin
         return i >= 0 && snapshot_member(s->snap, str_of(p->ids[i])) == NULL;
 }
 
-static struct err *create_slices(struct node *n, const struct snapshot *s, const struct bucket *b, struct str key, bool *ret_complete)
+static struct err *create_slices(struct node *n, const struct snapshot *s, const struct bucket *b,
+                                 struct str key, bool *ret_complete)
 {
         struct coded_repaired repaired = { .short_of = false };
         TRY(flow__coded_repair(n, s, b, key, false, &repaired));
@@ -37,7 +40,8 @@ static struct err *join_slices(struct settling *s, const struct coded_object *ob
         TRY(flow__coded_install(s->node, object, s->epoch, s->epoch, &result));
         if (result.superseded)
                 return err_static(ERR_CONFLICT);
-        return object->whole ? NULL : create_slices(s->node, s->snap, s->bucket, s->key.name, &complete);
+        return object->whole ? NULL
+                             : create_slices(s->node, s->snap, s->bucket, s->key.name, &complete);
 }
 
 static struct err *consult_slices(struct settling *s, bool *ret_done)
@@ -47,7 +51,8 @@ static struct err *consult_slices(struct settling *s, bool *ret_done)
         struct coded_answer all;
         struct coded_object object;
         for (unsigned i = 0; i < s->snap->earlier_count; i++)
-                s->lost = s->lost || was_removed(s, &s->snap->earlier[i], s->here && !s->local.moved ? s->local.epoch : 0);
+                s->lost = s->lost || was_removed(s, &s->snap->earlier[i],
+                                                 s->here && !s->local.moved ? s->local.epoch : 0);
         s->lost = s->lost || disk_lost;
         if (!s->lost)
                 return NULL;
@@ -58,18 +63,23 @@ static struct err *consult_slices(struct settling *s, bool *ret_done)
         all.silent += disk_lost; /* this node may have had it */
         TRY(flow__coded_find(s->snap, s->bucket, s->key.name, &all, &object));
         if (object.record.absent)
-                return s->down != NULL && snapshot_is_encoding(s->snap, s->key.bid) ? flow__settle_without(s, s->down) : NULL;
+                return s->down != NULL && snapshot_is_encoding(s->snap, s->key.bid)
+                               ? flow__settle_without(s, s->down)
+                               : NULL;
         struct stamp stamp = object.record.meta.stamp;
-        *ret_done = (s->from == NULL || stamp_cmp(stamp, s->newest.meta.stamp) > 0) && flow__settle_is_newer(s, stamp);
+        *ret_done = (s->from == NULL || stamp_cmp(stamp, s->newest.meta.stamp) > 0) &&
+                    flow__settle_is_newer(s, stamp);
         return *ret_done ? join_slices(s, &object) : NULL;
 }
 
-static struct err *take_over(struct node *n, struct flow_ownership *o, const struct bucket *b, struct flow_takeover *t)
+static struct err *take_over(struct node *n, struct flow_ownership *o, const struct bucket *b,
+                             struct flow_takeover *t)
 {
         return flow__settle(n, o, b, t, consult_slices);
 }
 
-static struct err *repair(struct node *n, const struct snapshot *s, const struct bucket *b, struct str key)
+static struct err *repair(struct node *n, const struct snapshot *s, const struct bucket *b,
+                          struct str key)
 {
         (void)s;
         return flow__coded_mend(n, &(struct obj_key){ b->bid, key });
@@ -101,4 +111,6 @@ const struct flow_protocol flow__coded_protocol = {
         .spares = &slices,
 };
 
-const struct flow_predecessor flow__coded_predecessor = { flow__coded_restore, flow__coded_restore_data, flow__coded_walk };
+const struct flow_predecessor flow__coded_predecessor = { flow__coded_restore,
+                                                          flow__coded_restore_data,
+                                                          flow__coded_walk };

@@ -2,11 +2,12 @@
 #include "flow/layout/later.h"
 
 #include "flow/layout/calls.h"
+#include "flow/own/damage.h"
 #include "flow/own/gate.h"
+#include "flow/own/pins.h"
 #include "flow/work.h"
 #include "os/clock.h"
 
-#define RELEASE_DELAY_NS (5 * NS_PER_SEC)
 #define GATHER_NS (NS_PER_SEC / 4) /* releases that are due this soon after the first share its calls */
 #define RELEASES_MAX 100000u
 #define MENDS_MAX 256u
@@ -53,7 +54,7 @@ void flow__release_later(struct node *n, uint64_t bid, const struct layout_ref *
         struct layout_queues *q = n->work->layouts;
         LOCK_SCOPE(&q->lock);
         if (q->releases.n < RELEASES_MAX)
-                add(&q->releases, bid, ref, clock_mono_ns() + RELEASE_DELAY_NS);
+                add(&q->releases, bid, ref, clock_mono_ns() + PIN_GRACE_NS);
 }
 
 void flow__mend_later(struct node *n, uint64_t bid, const struct layout_ref *ref)
@@ -94,7 +95,7 @@ static struct err *mend(struct node *n, uint64_t bid, const struct layout_ref *r
         struct obj_key key = flow__slice_key(bid, ref, memory);
         bool complete;
         AUTO_ERR struct err *damage = store_check(n->store, &key);
-        if (b == NULL || (err_code(damage) != ERR_CORRUPT && err_code(damage) != ERR_IO))
+        if (b == NULL || !flow__is_damage(damage))
                 return NULL;
         TRY(flow__ask_repair(n, s, b, ref, true, &complete));
         struct err *e = store_check(n->store, &key);

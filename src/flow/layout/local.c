@@ -1,6 +1,7 @@
 /* flow/layout/local.c: see local.h. A slice's index is the one byte that it says about itself. */
 #include "flow/layout/local.h"
 
+#include "flow/own/damage.h"
 #include "flow/own/gate.h"
 #include "meta/name.h"
 
@@ -74,7 +75,7 @@ struct err *flow__slice_index(struct node *n, uint64_t bid, const struct layout_
         struct obj_meta m;
         arena_init(&a, 256, 0);
         struct err *e = store_head(n->store, &key, &a, &m);
-        if (e != NULL && e->code != ERR_NOT_FOUND && e->code != ERR_CORRUPT && e->code != ERR_IO)
+        if (e != NULL && e->code != ERR_NOT_FOUND && !flow__is_damage(e))
                 return e;
         *ret = e == NULL ? index_of(&m) : -1;
         err_free(e);

@@ -10,6 +10,7 @@
 #include "flow/layout/later.h"
 #include "flow/layout/segments.h"
 #include "flow/own/ask.h"
+#include "flow/own/damage.h"
 #include "flow/own/pins.h"
 #include "os/clock.h"
 
@@ -162,7 +163,7 @@ static bool read_slice(struct slice_reader *r, unsigned slice, uint64_t from, vo
         }
         if (e == NULL)
                 return true;
-        if (in->where == HERE && (e->code == ERR_CORRUPT || e->code == ERR_IO))
+        if (in->where == HERE && flow__is_damage(e))
                 flow__mend_later(r->node, r->bid, &r->ref);
         in->failed |= r->surveys > 0 && in->where != NOWHERE;
         in->where = NOWHERE;

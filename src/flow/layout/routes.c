@@ -6,6 +6,7 @@
 #include "flow/layout/convert.h"
 #include "flow/layout/later.h"
 #include "flow/layout/repair.h"
+#include "flow/own/damage.h"
 #include "flow/replica/routes.h"
 #include "flow/replica/stage.h"
 #include "flow/replica/sync.h"
@@ -87,7 +88,7 @@ struct sending {
 
 static struct err *note_damage(const struct sending *x, struct err *e)
 {
-        if (err_code(e) == ERR_CORRUPT || err_code(e) == ERR_IO)
+        if (flow__is_damage(e))
                 flow__mend_later(x->node, x->bid, &x->ref);
         return e;
 }

@@ -20,7 +20,8 @@ void flow__sizes_remember(struct node *n, const struct name_state *state)
         if (state->n <= LARGE_ROWS)
                 return;
         for (const struct parcel *row = state->rows; row < state->rows + state->n; row++)
-                buf_add(&entries, &(struct entry){ row->meta.layout, row->meta.size }, sizeof(struct entry));
+                buf_add(&entries, &(struct entry){ row->meta.layout, row->meta.size },
+                        sizeof(struct entry));
         if (entries.bad)
                 return;
         qsort(entries.p, state->n, sizeof(struct entry), by_layout);
@@ -37,6 +38,7 @@ uint64_t flow__sizes_find(struct node *n, uint64_t layout)
         LOCK_SCOPE(&w->lock);
         for (size_t i = 0; i < ARRAY_LEN(w->sizes) && found == NULL; i++)
                 if (w->sizes[i].n > 0)
-                        found = bsearch(&wanted, w->sizes[i].p, w->sizes[i].n / sizeof(wanted), sizeof(wanted), by_layout);
+                        found = bsearch(&wanted, w->sizes[i].p, w->sizes[i].n / sizeof(wanted),
+                                        sizeof(wanted), by_layout);
         return found != NULL ? found->size : 0;
 }

@@ -17,6 +17,7 @@
 #include "flow/list/cursors.h"
 #include "flow/own/alias.h"
 #include "flow/own/begin.h"
+#include "flow/own/damage.h"
 #include "flow/protocol/table.h"
 #include "flow/replica/calls.h"
 #include "flow/work.h"
@@ -379,7 +380,7 @@ static struct err *attempt(struct node *n, const struct bucket *b, struct lister
         free(p.members);
         if (!flow__is_replicated(s, b) || l->uncovered)
                 return e;
-        if (err_code(e) == ERR_CORRUPT || err_code(e) == ERR_IO) /* that disk is about to be taken out of service */
+        if (flow__is_damage(e)) /* that disk is about to be taken out of service */
                 e = err_recode(e, ERR_UNAVAILABLE, "a disk is failing");
         return flow__await_failover(e);
 }

@@ -17,6 +17,7 @@
 #include "flow/own/alias.h"
 #include "flow/own/begin.h"
 #include "flow/own/claim.h"
+#include "flow/own/damage.h"
 #include "flow/protocol/table.h"
 #include "flow/replica/txn.h"
 #include "flow/object/kept_index.h"
@@ -459,7 +460,7 @@ struct err *flow__mend(void *node, const struct obj_key *key)
         err_free(e);
         TRY(flow__claim(n, key->bid | BID_MENDS, key->name, clock_mono_ns() + CLAIM_WAIT_NS, &claim));
         e = store_check(n->store, key);
-        if (err_code(e) == ERR_CORRUPT || err_code(e) == ERR_IO) {
+        if (flow__is_damage(e)) {
                 err_free(e);
                 e = bring_again(n, b, key, s->placement.epoch);
         }

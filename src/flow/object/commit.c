@@ -22,7 +22,8 @@ void flow_put_attrs(const struct bucket *b, struct put_attrs *ret)
 {
         *ret = (struct put_attrs){
                 .cksum_type = b->props.checksum.type,
-                .versioned = b->props.versioning.enabled && !bck_is_remote(&b->bck), /* else the cloud numbers them */
+                .versioned = b->props.versioning.enabled &&
+                             !bck_is_remote(&b->bck), /* else the cloud numbers them */
                 .fast = b->props.fast && !(b->props.features & FEATURE_FSYNC_PUT),
                 .keep = bucket_versions(&b->props),
         };
@@ -62,11 +63,15 @@ static struct err *apply_settings(struct flow_write *w, const struct bucket *b)
         attrs.cksum = str_of(v->cksum);
         attrs.rewrites = o->rewrites;
         attrs.cond = o->cond;
-        attrs.custom = is_new && lock_default_pairs(&b->props, o->custom, clock_wall_ns(), &c->locked) ? buf_str(&c->locked) : o->custom;
+        attrs.custom =
+                is_new && lock_default_pairs(&b->props, o->custom, clock_wall_ns(), &c->locked)
+                        ? buf_str(&c->locked)
+                        : o->custom;
         attrs.custom_mode = o->custom_replace ? CUSTOM_REPLACE : CUSTOM_MERGE;
         /* In the AIStore API, equal data keeps its version only if the client sent a checksum and did not ask to skip
          * the comparison. */
-        attrs.same_keeps_version = o->verify && !o->skip_vc && !(b->props.features & FEATURE_SKIP_VC) &&
+        attrs.same_keeps_version = o->verify && !o->skip_vc &&
+                                   !(b->props.features & FEATURE_SKIP_VC) &&
                                    v->cksum_type != CKSUM_NONE && o->custom.n == 0;
         if (v->dated != NULL)
                 flow__date_attrs(c->key, v->dated, &attrs);
@@ -89,8 +94,8 @@ bool flow__commits_in_place(struct node *n, const struct bucket *b)
 
 /* This target's share of an upload or append. It is empty if the object gets slices. Otherwise the files are adopted
  * or linked, and copied only if they are small, on another disk, or missing here after a failover. */
-static struct err *put_in_place(struct node *n, const struct bucket *b, struct str name, const struct flow_source *data,
-                                struct put **ret)
+static struct err *put_in_place(struct node *n, const struct bucket *b, struct str name,
+                                const struct flow_source *data, struct put **ret)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         const struct obj_key key = { b->bid, name };
@@ -111,7 +116,8 @@ static struct err *put_in_place(struct node *n, const struct bucket *b, struct s
 
 /* ---- the commit ---- */
 
-static struct obj_meta describe(const struct flow_version *v, const struct flow_write *w, struct arena *a)
+static struct obj_meta describe(const struct flow_version *v, const struct flow_write *w,
+                                struct arena *a)
 {
         return (struct obj_meta){
                 .stamp = w->result.stamp,
@@ -129,29 +135,34 @@ static struct obj_meta describe(const struct flow_version *v, const struct flow_
 }
 
 /* Everything that can refuse the version before its protocol is asked. */
-static struct err *admit(struct node *n, const struct bucket *b, struct str key, const struct flow_version *v,
-                         struct flow_change *change, struct flow_room *room)
+static struct err *admit(struct node *n, const struct bucket *b, struct str key,
+                         const struct flow_version *v, struct flow_change *change,
+                         struct flow_room *room)
 {
         if (!v->options->fetched)
                 TRY(flow__change_begin(n, b, object_name_of(key), CHANGE_WRITE, 0, change));
         if (flow__is_counted(b, key, v->options))
                 TRY(flow__room_take(n, b, key, v->data.size, room));
-        return bucket_versions(&b->props) == VERSIONS_SUSPENDED ? flow__gather_null(n, b, key) : NULL;
+        return bucket_versions(&b->props) == VERSIONS_SUSPENDED ? flow__gather_null(n, b, key)
+                                                                : NULL;
 }
 
 /* Ends the put. */
-static struct err *commit(struct node *n, const struct bucket *before, struct str key, struct flow_version *v, struct put *put,
-                          struct arena *a)
+static struct err *commit(struct node *n, const struct bucket *before, struct str key,
+                          struct flow_version *v, struct put *put, struct arena *a)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         const struct bucket *b = flow__bucket_now(s, before);
-        struct committing c = { { .put = put, .data = v->data, .refresh = apply_settings }, v, key, BUF_INIT };
+        struct committing c = {
+                { .put = put, .data = v->data, .refresh = apply_settings }, v, key, BUF_INIT
+        };
         struct flow_change change = { .n = 0 };
         struct flow_room room = { .of = { 0 } };
         char text[192];
         struct err *e = apply_settings(&c.write, b);
         if (e == NULL && bck_is_removed(&b->bck) && !bck_is_removed(&before->bck))
-                e = err_new(ERR_BUCKET_NOT_FOUND, "bucket \"%s\" does not exist", bck_text(&before->bck, text));
+                e = err_new(ERR_BUCKET_NOT_FOUND, "bucket \"%s\" does not exist",
+                            bck_text(&before->bck, text));
         if (e == NULL)
                 e = admit(n, b, key, v, &change, &room);
         if (e != NULL)
@@ -171,7 +182,8 @@ static struct err *commit(struct node *n, const struct bucket *before, struct st
         return flow__change_end(&change, e, &v->meta);
 }
 
-struct err *flow__commit(struct node *n, const struct bucket *b, struct str key, struct flow_version *v, struct arena *a)
+struct err *flow__commit(struct node *n, const struct bucket *b, struct str key,
+                         struct flow_version *v, struct arena *a)
 {
         if (v->put != NULL)
                 return commit(n, b, key, v, v->put, a);

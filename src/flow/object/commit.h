@@ -10,7 +10,8 @@
 
 struct flow_version {
         struct flow_source data; /* the stored bytes */
-        struct put *put;         /* has those bytes, and is ended in any case; null: `data` is an upload or an append */
+        struct put *
+                put; /* has those bytes, and is ended in any case; null: `data` is an upload or an append */
         const struct flow_put_options *options;
         enum cksum_type cksum_type;
         const char *cksum;
@@ -20,7 +21,8 @@ struct flow_version {
         bool same;            /* the data was unchanged, so the version number stayed */
 };
 /* Commits it at the owner. Errors are bare. NOT_OWNER: nothing was done. */
-MUST_CHECK struct err *flow__commit(struct node *n, const struct bucket *b, struct str key, struct flow_version *v, struct arena *a);
+MUST_CHECK struct err *flow__commit(struct node *n, const struct bucket *b, struct str key,
+                                    struct flow_version *v, struct arena *a);
 /* Whether quotas apply to a write. */
 bool flow__is_counted(const struct bucket *b, struct str key, const struct flow_put_options *o);
 /* Whether an upload or append can be committed without a put. Otherwise it is written like the body of a PUT. */

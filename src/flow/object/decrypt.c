@@ -4,7 +4,8 @@
 #include "os/file.h"
 #include "os/random.h"
 
-#define VERIFY_EACH 4u /* reads; verifying a range reads up to 1 MiB around it, which a single pass would not gain back */
+#define VERIFY_EACH                                                                                \
+        4u /* reads; verifying a range reads up to 1 MiB around it, which a single pass would not gain back */
 
 static struct err *read_verified(struct content *c, uint64_t offset, char *p, size_t n)
 {
@@ -28,7 +29,8 @@ static struct err *read_stored(void *object, uint64_t offset, void *p, size_t n)
                 return flow_object_read(o, offset, p, n);
         if (!content_range_ready(c, offset, n) && random_u64() % VERIFY_EACH == 0)
                 TRY(content_verify(c, offset, n));
-        AUTO_ERR struct err *e = content_range_ready(c, offset, n) ? read_verified(c, offset, p, n) : err_static(ERR_CORRUPT);
+        AUTO_ERR struct err *e = content_range_ready(c, offset, n) ? read_verified(c, offset, p, n)
+                                                                   : err_static(ERR_CORRUPT);
         return e != NULL ? content_read(c, offset, p, n) : NULL;
 }
 
@@ -63,7 +65,9 @@ static void close_plain(void *reader)
         free(p);
 }
 
-static const struct flow_reader_ops ops = { .read = read_plain, .select = select_plain, .close = close_plain };
+static const struct flow_reader_ops ops = { .read = read_plain,
+                                            .select = select_plain,
+                                            .close = close_plain };
 
 const struct flow_object *flow_object_stored(const struct flow_object *o)
 {
@@ -94,12 +98,14 @@ struct err *flow_object_decrypt_with(struct flow_object *o, const struct data_ke
         return NULL;
 }
 
-struct err *flow_object_decrypt(struct node *n, const struct bucket *b, struct str name, struct flow_object *o)
+struct err *flow_object_decrypt(struct node *n, const struct bucket *b, struct str name,
+                                struct flow_object *o)
 {
         if (LIKELY(!flow_is_encrypted(&o->meta)))
                 return NULL;
         AUTO_KEY struct data_key key;
         char text[192];
-        TRY_WRAP(flow_key_open(n, o->meta.custom, NULL, &key), "%s/" STR_FMT, bck_text(&b->bck, text), STR_ARG(object_name_of(name)));
+        TRY_WRAP(flow_key_open(n, o->meta.custom, NULL, &key), "%s/" STR_FMT,
+                 bck_text(&b->bck, text), STR_ARG(object_name_of(name)));
         return flow_object_decrypt_with(o, &key);
 }

@@ -28,10 +28,12 @@ static void disconnect(struct peer_reader *r)
 
 static struct err *request(struct peer_reader *r, bool first)
 {
-        return flow__peer_open(r->node, &r->peer, r->row.bid, r->row.name, r->row.meta.stamp, r->at, first, &r->reply);
+        return flow__peer_open(r->node, &r->peer, r->row.bid, r->row.name, r->row.meta.stamp, r->at,
+                               first, &r->reply);
 }
 
-static struct err *use_target(void *reader, const struct cluster_member *at, const struct parcel *there)
+static struct err *use_target(void *reader, const struct cluster_member *at,
+                              const struct parcel *there)
 {
         struct peer_reader *r = reader;
         ASSERT(there->name.n <= sizeof(r->key));
@@ -48,7 +50,8 @@ static bool use_local(struct peer_reader *r)
         struct content *c;
         if (r->node->store == NULL)
                 return false;
-        AUTO_ERR struct err *e = store_open_object(r->node->store, &(struct obj_key){ r->row.bid, r->row.name }, &c);
+        AUTO_ERR struct err *e =
+                store_open_object(r->node->store, &(struct obj_key){ r->row.bid, r->row.name }, &c);
         if (e == NULL && stamp_cmp(content_meta(c)->stamp, r->row.meta.stamp) == 0)
                 r->local = c;
         else if (e == NULL)
@@ -64,7 +67,8 @@ static struct err *seek(struct peer_reader *r, uint64_t offset)
         r->at = offset;
         AUTO_ERR struct err *e = request(r, false);
         const struct parcel wanted = r->row;
-        return e == NULL || use_local(r) ? NULL : flow__try_sources(r->node, &wanted, use_target, r);
+        return e == NULL || use_local(r) ? NULL
+                                         : flow__try_sources(r->node, &wanted, use_target, r);
 }
 
 static struct err *receive(struct peer_reader *r, uint64_t offset, char *p, size_t n)
@@ -104,18 +108,21 @@ static void close_peer(void *reader)
         free(r);
 }
 
-struct err *flow__read_from(struct node *n, const struct cluster_member *from, const struct bucket *b, struct str key,
-                            struct flow_object *o)
+struct err *flow__read_from(struct node *n, const struct cluster_member *from,
+                            const struct bucket *b, struct str key, struct flow_object *o)
 {
         static const struct flow_reader_ops ops = { .read = read_peer, .close = close_peer };
         const struct parcel row = { .bid = b->bid, .name = key, .meta = o->meta };
         if (o->meta.layout != 0)
-                return flow__slices_open(n, b->bid, &(struct layout_ref){ object_name_of(key), o->meta.layout }, o->meta.size, &o->reader);
+                return flow__slices_open(
+                        n, b->bid, &(struct layout_ref){ object_name_of(key), o->meta.layout },
+                        o->meta.size, &o->reader);
         struct peer_reader *r = calloc(1, sizeof(*r));
         if (r == NULL)
                 return err_static(ERR_NO_MEMORY);
         r->node = n;
-        struct err *e = from != NULL ? use_target(r, from, &row) : flow__try_sources(n, &row, use_target, r);
+        struct err *e = from != NULL ? use_target(r, from, &row)
+                                     : flow__try_sources(n, &row, use_target, r);
         if (e != NULL)
                 close_peer(r);
         else
@@ -123,8 +130,8 @@ struct err *flow__read_from(struct node *n, const struct cluster_member *from, c
         return e;
 }
 
-struct err *flow__open_at(struct node *n, const struct cluster_member *from, const struct bucket *b, struct str key,
-                          struct arena *a, struct flow_object *ret)
+struct err *flow__open_at(struct node *n, const struct cluster_member *from, const struct bucket *b,
+                          struct str key, struct arena *a, struct flow_object *ret)
 {
         *ret = (struct flow_object){ .content = NULL };
         TRY(flow__peer_head(n, from, b, key, a, &ret->meta));

@@ -7,10 +7,12 @@
 /* Gives `o` a reader for the version o->meta. The data comes from its slices if it has any. Otherwise it comes
  * from the target `from`, or from any other target if `from` is null.
  * CONFLICT: `from` does not have it. UNAVAILABLE. */
-MUST_CHECK struct err *flow__read_from(struct node *n, const struct cluster_member *from, const struct bucket *b, struct str key,
+MUST_CHECK struct err *flow__read_from(struct node *n, const struct cluster_member *from,
+                                       const struct bucket *b, struct str key,
                                        struct flow_object *o);
 /* Opens whichever version that target has. */
-MUST_CHECK struct err *flow__open_at(struct node *n, const struct cluster_member *from, const struct bucket *b, struct str key,
-                                     struct arena *a, struct flow_object *ret);
+MUST_CHECK struct err *flow__open_at(struct node *n, const struct cluster_member *from,
+                                     const struct bucket *b, struct str key, struct arena *a,
+                                     struct flow_object *ret);
 
 #endif

@@ -9,6 +9,7 @@
 #include "flow/object/pieces.h"
 #include "flow/own/alias.h"
 #include "flow/own/ask.h"
+#include "flow/own/damage.h"
 #include "flow/replica/txn.h"
 #include "flow/replica/holders.h"
 #include "meta/features.h"
@@ -73,7 +74,7 @@ static struct err *fail_over(struct node *n, const struct flow_ownership *own, c
 {
         struct obj_key key = { b->bid, name };
         struct obj_meta m, after;
-        bool damaged = local->code == ERR_CORRUPT || local->code == ERR_IO;
+        bool damaged = flow__is_damage(local);
         if ((!damaged && local->code != ERR_CONFLICT) || !flow__is_replicated(own->snap, flow__bucket_now(own->snap, b)))
                 return local;
         struct err *e = flow__confirm_read(n, own, b, name, &m, store_head(n->store, &key, a, &m));

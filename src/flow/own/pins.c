@@ -56,15 +56,17 @@ static struct err *set_lease(struct flow_pins *p, const char *member, struct str
         struct lease *l = malloc(sizeof(*l) + ids.n);
         if (l == NULL)
                 return err_static(ERR_NO_MEMORY);
-        *l = (struct lease){ .until_ns = clock_mono_ns() + LEASE_NS, .n = ids.n / sizeof(uint64_t) };
+        *l = (struct lease){ .until_ns = clock_mono_ns() + LEASE_NS,
+                             .n = ids.n / sizeof(uint64_t) };
         str_copy(l->member, sizeof(l->member), str_of(member));
         for (size_t i = 0; i < l->n; i++)
                 l->ids[i] = buf_get_u64(&in);
         qsort(l->ids, l->n, sizeof(uint64_t), by_id);
         LOCK_SCOPE(&p->lock);
-        LIST_FOREACH_SAFE(at, next, &p->leases) {
+        LIST_FOREACH_SAFE (at, next, &p->leases) {
                 struct lease *old = LIST_ENTRY(at, struct lease, link);
-                if (old->n == 0 || old->until_ns < l->until_ns - LEASE_NS || strcmp(old->member, member) == 0) {
+                if (old->n == 0 || old->until_ns < l->until_ns - LEASE_NS ||
+                    strcmp(old->member, member) == 0) {
                         list_remove(at);
                         free(old);
                 }
@@ -89,7 +91,7 @@ const struct rpc_route flow__pin_routes[] = {
 
 static bool is_pinned_locked(const struct flow_pins *p, uint64_t id, int64_t now)
 {
-        LIST_FOREACH(at, &p->leases) {
+        LIST_FOREACH (at, &p->leases) {
                 const struct lease *l = LIST_ENTRY(at, struct lease, link);
                 if (now < l->until_ns && bsearch(&id, l->ids, l->n, sizeof(id), by_id) != NULL)
                         return true;
@@ -117,14 +119,17 @@ static bool add_locked(struct flow_pins *p, struct waiting item)
 bool flow__after_unpin(struct node *n, uint64_t id, void (*release)(void *arg), void *arg)
 {
         LOCK_SCOPE(&n->work->pins->lock);
-        return add_locked(n->work->pins, (struct waiting){ .id = id, .release = release, .arg = arg });
+        return add_locked(n->work->pins,
+                          (struct waiting){ .id = id, .release = release, .arg = arg });
 }
 
 void flow__pins_retain(struct node *n, struct content *c)
 {
         struct flow_pins *p = n->work->pins;
-        const struct waiting item = { .id = flow__pin_id(content_meta(c)->stamp), .until_ns = clock_mono_ns() + PIN_GRACE_NS,
-                                      .release = content_release, .arg = c };
+        const struct waiting item = { .id = flow__pin_id(content_meta(c)->stamp),
+                                      .until_ns = clock_mono_ns() + PIN_GRACE_NS,
+                                      .release = content_release,
+                                      .arg = c };
         unsigned files = MAX(content_meta(c)->chunks, 1u);
         LOCK_SCOPE(&p->lock);
         if (p->room >= files && add_locked(p, item)) {
@@ -136,9 +141,10 @@ void flow__pins_retain(struct node *n, struct content *c)
 struct content *flow__pins_retained(struct node *n, struct stamp stamp)
 {
         LOCK_SCOPE(&n->work->pins->lock);
-        LIST_FOREACH(at, &n->work->pins->waiting) {
+        LIST_FOREACH (at, &n->work->pins->waiting) {
                 const struct waiting *w = LIST_ENTRY(at, struct waiting, link);
-                if (w->release == content_release && stamp_cmp(content_meta(w->arg)->stamp, stamp) == 0)
+                if (w->release == content_release &&
+                    stamp_cmp(content_meta(w->arg)->stamp, stamp) == 0)
                         return content_ref(w->arg);
         }
         return NULL;
@@ -149,7 +155,7 @@ static void release_due(struct flow_pins *p, int64_t now)
         struct list due;
         list_init(&due);
         mutex_lock(&p->lock);
-        LIST_FOREACH_SAFE(at, next, &p->waiting) {
+        LIST_FOREACH_SAFE (at, next, &p->waiting) {
                 const struct waiting *w = LIST_ENTRY(at, struct waiting, link);
                 if (now < w->until_ns || is_pinned_locked(p, w->id, now))
                         continue;
@@ -161,7 +167,7 @@ static void release_due(struct flow_pins *p, int64_t now)
         if (!list_empty(&p->waiting) || !list_empty(&p->readers) || p->told != 0)
                 run_soon(p);
         mutex_unlock(&p->lock);
-        LIST_FOREACH_SAFE(at, next, &due) {
+        LIST_FOREACH_SAFE (at, next, &due) {
                 struct waiting *w = LIST_ENTRY(at, struct waiting, link);
                 w->release(w->arg);
                 free(w);
@@ -203,12 +209,13 @@ static uint64_t collect(struct flow_pins *p, const struct snapshot *s, struct bu
         int64_t before = clock_mono_ns() - RENEW_NS / 2;
         uint64_t targets = 0;
         LOCK_SCOPE(&p->lock);
-        LIST_FOREACH(at, &p->readers) {
+        LIST_FOREACH (at, &p->readers) {
                 const struct flow_pin *pin = LIST_ENTRY(at, struct flow_pin, link);
                 if (pin->since_ns > before)
                         break;
                 buf_add_u64(ids, pin->id);
-                targets |= pin->epoch == s->placement.epoch && s->earlier_count == 0 ? pin->targets : UINT64_MAX;
+                targets |= pin->epoch == s->placement.epoch && s->earlier_count == 0 ? pin->targets
+                                                                                     : UINT64_MAX;
         }
         return targets;
 }
@@ -226,11 +233,15 @@ static struct err *renew(struct node *n)
                 return err_static(ERR_NO_MEMORY);
         TRY(set_lease(p, "", buf_str(&ids)));
         for (const struct cluster_member *m = s->members; m < s->members + s->member_count; m++) {
-                if (!m->up || m->target[0] == '\0' || !((targets | p->told) & bit_of(m)) || strcmp(m->id, s->member_id) == 0)
+                if (!m->up || m->target[0] == '\0' || !((targets | p->told) & bit_of(m)) ||
+                    strcmp(m->id, s->member_id) == 0)
                         continue;
                 calls[count].peer = cluster_peer_of(m);
-                calls[count++].rq = (struct rpc_request){ .method = "PUT", .target = STR("/data/pins"),
-                                                          .body = targets & bit_of(m) ? buf_str(&ids) : STR("") };
+                calls[count++].rq =
+                        (struct rpc_request){ .method = "PUT",
+                                              .target = STR("/data/pins"),
+                                              .body = targets & bit_of(m) ? buf_str(&ids)
+                                                                          : STR("") };
         }
         p->told = targets;
         if (count > 0 && s->feature_level >= FEATURE_LEVEL_7)
@@ -262,7 +273,9 @@ struct err *flow__pins_start(struct node *n)
         list_init(&p->readers);
         list_init(&p->leases);
         list_init(&p->waiting);
-        p->room = getrlimit(RLIMIT_NOFILE, &files) == 0 ? (unsigned)MIN(files.rlim_cur / 16, (rlim_t)RETAINED_MAX) : 0;
+        p->room = getrlimit(RLIMIT_NOFILE, &files) == 0
+                          ? (unsigned)MIN(files.rlim_cur / 16, (rlim_t)RETAINED_MAX)
+                          : 0;
         n->work->pins = p;
         return task_start(&p->task, "pins", 0, step, n);
 }
@@ -284,7 +297,7 @@ void flow__pins_free(struct node *n)
         struct flow_pins *p = n->work->pins;
         if (p == NULL)
                 return;
-        LIST_FOREACH_SAFE(at, next, &p->leases)
+        LIST_FOREACH_SAFE (at, next, &p->leases)
                 free(LIST_ENTRY(at, struct lease, link));
         mutex_fini(&p->lock);
         free(p);

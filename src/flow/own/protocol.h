@@ -11,7 +11,7 @@
 
 /* A record that is ready for its commit. */
 struct flow_write {
-        struct put *put;         /* this target's share of the data; the commit ends it in any case */
+        struct put *put; /* this target's share of the data; the commit ends it in any case */
         struct flow_source data; /* all of the data, for other targets */
         struct put_attrs attrs;
         /* Sets `attrs` again, if the bucket has changed while the data was sent to other targets. It may be null. */
@@ -24,27 +24,32 @@ struct list_source;
 struct roll_call;
 struct flow_protocol {
         /* Whether the owner can act without a takeover. `head` is its record, or null for any record. Loops call it. */
-        bool (*is_current)(struct node *n, const struct snapshot *s, const struct bucket *b, uint64_t digest,
-                           const struct obj_meta *head);
+        bool (*is_current)(struct node *n, const struct snapshot *s, const struct bucket *b,
+                           uint64_t digest, const struct obj_meta *head);
         /* Makes the owner's copy of a key the latest. CONFLICT: start again. */
-        struct err *(*take_over)(struct node *n, struct flow_ownership *o, const struct bucket *b, struct flow_takeover *t);
+        struct err *(*take_over)(struct node *n, struct flow_ownership *o, const struct bucket *b,
+                                 struct flow_takeover *t);
 
-        struct err *(*commit)(struct node *n, const struct bucket *b, struct str key, struct flow_write *w);
+        struct err *(*commit)(struct node *n, const struct bucket *b, struct str key,
+                              struct flow_write *w);
         /* `cond` may be null. */
-        struct err *(*remove)(struct node *n, const struct bucket *b, struct str key, const struct obj_cond *cond);
+        struct err *(*remove)(struct node *n, const struct bucket *b, struct str key,
+                              const struct obj_cond *cond);
         /* `only` is the stamp that the record must have, or null. */
-        struct err *(*set_custom)(struct node *n, const struct bucket *b, struct str key, const struct stamp *only,
-                                  struct str custom, bool replace);
+        struct err *(*set_custom)(struct node *n, const struct bucket *b, struct str key,
+                                  const struct stamp *only, struct str custom, bool replace);
         /* Counts this target's share for the health report (census.h). */
         struct err *(*count)(const struct census_walk *w);
 
         /* ---- optional ---- */
 
         /* Replaces this target's damaged copy. */
-        struct err *(*repair)(struct node *n, const struct snapshot *s, const struct bucket *b, struct str key);
+        struct err *(*repair)(struct node *n, const struct snapshot *s, const struct bucket *b,
+                              struct str key);
         /* Restores the redundancy of a whole bucket, as flow_code_bucket(). */
-        struct err *(*rebalance)(struct node *n, const struct snapshot *s, const struct bucket *b, struct roll_call *roll,
-                                 unsigned workers, flow_go_on_fn *go_on, void *arg, struct flow_moved *ret);
+        struct err *(*rebalance)(struct node *n, const struct snapshot *s, const struct bucket *b,
+                                 struct roll_call *roll, unsigned workers, flow_go_on_fn *go_on,
+                                 void *arg, struct flow_moved *ret);
         /* Set if only the owner has the record. Such a protocol has no S3 versions, and rewrites the data for every change. */
         const struct flow_spares *spares;
 };
@@ -52,16 +57,19 @@ struct flow_protocol {
 /* Redundancy that other targets keep beside an owner's only record. */
 struct flow_spares {
         /* Creates them for a record that `commit` has not written. *ret_complete: there were enough targets. */
-        struct err *(*create)(struct node *n, const struct snapshot *s, const struct bucket *b, struct str key, bool *ret_complete);
+        struct err *(*create)(struct node *n, const struct snapshot *s, const struct bucket *b,
+                              struct str key, bool *ret_complete);
         /* As `remove`, for a caller that holds the key's write lock. */
-        struct err *(*remove_locked)(struct node *n, const struct bucket *b, struct str key, const struct obj_cond *cond);
+        struct err *(*remove_locked)(struct node *n, const struct bucket *b, struct str key,
+                                     const struct obj_cond *cond);
         /* Whether they can stand in for all targets that are down. */
         bool (*cover_targets)(const struct snapshot *s, const struct bucket *b);
         /* UNAVAILABLE: they cannot stand in for all disks that are missing. */
-        struct err *(*check_disks)(struct node *n, const struct snapshot *s, const struct bucket *b);
+        struct err *(*check_disks)(struct node *n, const struct snapshot *s,
+                                   const struct bucket *b);
         /* Lists the names whose owners are lost (list/merge.h). */
-        struct err *(*list_open)(struct node *n, const struct snapshot *s, const struct bucket *b, struct str prefix,
-                                 struct str from, struct list_source **ret);
+        struct err *(*list_open)(struct node *n, const struct snapshot *s, const struct bucket *b,
+                                 struct str prefix, struct str from, struct list_source **ret);
         void (*list_close)(struct list_source *source);
 };
 

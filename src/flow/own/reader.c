@@ -23,7 +23,8 @@ static struct err *read_content(void *content, uint64_t offset, void *p, size_t 
 
 struct flow_reader flow_content_reader(struct content *c)
 {
-        static const struct flow_reader_ops ops = { .read = read_content, .close = content_release };
+        static const struct flow_reader_ops ops = { .read = read_content,
+                                                    .close = content_release };
         return (struct flow_reader){ &ops, c };
 }
 
@@ -38,11 +39,13 @@ struct err *flow_object_read(const struct flow_object *o, uint64_t offset, void 
         return flow_reader_read(flow_object_reader(o), offset, p, n);
 }
 
-struct err *flow_object_next(const struct flow_object *o, uint64_t offset, void *p, size_t n, size_t *ret_n)
+struct err *flow_object_next(const struct flow_object *o, uint64_t offset, void *p, size_t n,
+                             size_t *ret_n)
 {
         struct flow_reader r = flow_object_reader(o);
         *ret_n = n;
-        return r.ops->read != NULL ? r.ops->read(r.arg, offset, p, n) : r.ops->next(r.arg, offset, p, n, ret_n);
+        return r.ops->read != NULL ? r.ops->read(r.arg, offset, p, n)
+                                   : r.ops->next(r.arg, offset, p, n, ret_n);
 }
 
 int flow_object_file(const struct flow_object *o, uint64_t offset, uint64_t *ret_n)

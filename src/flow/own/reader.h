@@ -43,9 +43,11 @@ static inline struct flow_reader flow_object_reader(const struct flow_object *o)
 /* Announces a range that will be read in order, so that exactly this range is requested. */
 MUST_CHECK struct err *flow_object_select(struct flow_object *o, uint64_t offset, uint64_t length);
 /* Reads exactly n bytes. Consecutive reads from another node share one stream. */
-MUST_CHECK struct err *flow_object_read(const struct flow_object *o, uint64_t offset, void *p, size_t n);
+MUST_CHECK struct err *flow_object_read(const struct flow_object *o, uint64_t offset, void *p,
+                                        size_t n);
 /* Reads as many of n bytes as have arrived, and at least one. */
-MUST_CHECK struct err *flow_object_next(const struct flow_object *o, uint64_t offset, void *p, size_t n, size_t *ret_n);
+MUST_CHECK struct err *flow_object_next(const struct flow_object *o, uint64_t offset, void *p,
+                                        size_t n, size_t *ret_n);
 /* Returns the file in which up to *ret_n bytes have arrived at this offset, and sets *ret_n. The file stays open
  * as long as the object. -1: use flow_object_next(). */
 int flow_object_file(const struct flow_object *o, uint64_t offset, uint64_t *ret_n);

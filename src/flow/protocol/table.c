@@ -19,27 +19,32 @@
 
 /* ---- changes with one or more copies; a transaction decides under its epoch whether there are other holders ---- */
 
-static struct err *commit(struct node *n, const struct bucket *b, struct str key, struct flow_write *w)
+static struct err *commit(struct node *n, const struct bucket *b, struct str key,
+                          struct flow_write *w)
 {
         TRY(flow__txn_commit(n, b, key, w));
         return flow__create_spares(n, b, key);
 }
 
-static struct err *remove_record(struct node *n, const struct bucket *b, struct str key, const struct obj_cond *cond)
+static struct err *remove_record(struct node *n, const struct bucket *b, struct str key,
+                                 const struct obj_cond *cond)
 {
         struct flow_txn txn;
         TRY(flow__txn_begin(n, b, key, FLOW_DELETES, NULL, &txn));
-        return flow__txn_end(&txn, store_delete(n->store, &(struct obj_key){ b->bid, key }, cond, b->props.fast));
+        return flow__txn_end(&txn, store_delete(n->store, &(struct obj_key){ b->bid, key }, cond,
+                                                b->props.fast));
 }
 
-static struct err *set_custom(struct node *n, const struct bucket *b, struct str name, const struct stamp *only,
-                              struct str custom, bool replace)
+static struct err *set_custom(struct node *n, const struct bucket *b, struct str name,
+                              const struct stamp *only, struct str custom, bool replace)
 {
         struct obj_key key = { b->bid, name };
         struct flow_txn txn;
         TRY(flow__txn_begin(n, b, name, FLOW_CHANGES, NULL, &txn));
-        struct err *e = only != NULL ? store_set_custom_of(n->store, &key, *only, custom, replace, b->props.fast)
-                                     : store_set_custom(n->store, &key, custom, replace, b->props.fast);
+        struct err *e =
+                only != NULL
+                        ? store_set_custom_of(n->store, &key, *only, custom, replace, b->props.fast)
+                        : store_set_custom(n->store, &key, custom, replace, b->props.fast);
         TRY(flow__txn_end(&txn, e));
         return flow__create_spares(n, b, name);
 }
@@ -67,10 +72,13 @@ static const struct flow_protocol replicated = {
 
 const struct flow_protocol *flow__protocol(const struct snapshot *s, const struct bucket *b)
 {
-        return flow__is_replicated(s, b) ? &replicated : bucket_is_coded(b) ? &flow__coded_protocol : &single;
+        return flow__is_replicated(s, b) ? &replicated
+               : bucket_is_coded(b)      ? &flow__coded_protocol
+                                         : &single;
 }
 
-const struct flow_protocol *flow__counting_protocol(const struct snapshot *s, const struct bucket *b)
+const struct flow_protocol *flow__counting_protocol(const struct snapshot *s,
+                                                    const struct bucket *b)
 {
         return b->props.data_slices > 0 ? &replicated : flow__protocol(s, b);
 }
@@ -94,8 +102,10 @@ void flow__protocols_stop(struct node *n)
 
 struct err *flow__protocols_routes(struct node *n, struct rpc_server *s)
 {
-        const struct rpc_route *const tables[] = { flow__release_routes, flow__replica_routes, flow__stage_routes,
-                                                   flow__layout_routes, flow__join_routes, flow__coded_routes, flow__pin_routes };
+        const struct rpc_route *const tables[] = { flow__release_routes, flow__replica_routes,
+                                                   flow__stage_routes,   flow__layout_routes,
+                                                   flow__join_routes,    flow__coded_routes,
+                                                   flow__pin_routes };
         for (size_t i = 0; i < ARRAY_LEN(tables); i++)
                 TRY(rpc_server_add(s, tables[i], n));
         return NULL;
@@ -118,7 +128,8 @@ struct err *flow__create_spares(struct node *n, const struct bucket *b, struct s
         return spares != NULL ? spares->create(n, s, b, key, &complete) : NULL;
 }
 
-struct err *flow__protocol_repair(struct node *n, const struct snapshot *s, const struct obj_key *key)
+struct err *flow__protocol_repair(struct node *n, const struct snapshot *s,
+                                  const struct obj_key *key)
 {
         const struct bucket *b = snapshot_bucket_by_id(s, key->bid);
         if (n->work == NULL)

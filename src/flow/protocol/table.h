@@ -7,7 +7,8 @@
 /* The row of a bucket of this snapshot. Loops may call it. The sub-modules below use flow_work.protocol_of. */
 const struct flow_protocol *flow__protocol(const struct snapshot *s, const struct bucket *b);
 /* The same for counting: a single target that is left may still have records whose data is in slices. */
-const struct flow_protocol *flow__counting_protocol(const struct snapshot *s, const struct bucket *b);
+const struct flow_protocol *flow__counting_protocol(const struct snapshot *s,
+                                                    const struct bucket *b);
 /* Starts the protocols' background work, and sets their members of flow_work. */
 MUST_CHECK struct err *flow__protocols_start(struct node *n);
 /* Stops that work. It need not have been started. */
@@ -20,6 +21,7 @@ const struct flow_spares *flow__spares_now(struct node *n, const struct bucket *
 /* Creates the spares of a key, if its bucket has any by now. */
 MUST_CHECK struct err *flow__create_spares(struct node *n, const struct bucket *b, struct str key);
 /* Replaces damaged data on this target: a copy or a slice. */
-MUST_CHECK struct err *flow__protocol_repair(struct node *n, const struct snapshot *s, const struct obj_key *key);
+MUST_CHECK struct err *flow__protocol_repair(struct node *n, const struct snapshot *s,
+                                             const struct obj_key *key);
 
 #endif

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "flow/own/ask.h"
+#include "flow/own/damage.h"
 #include "flow/replica/failing.h"
 #include "store/faults.h"
 
@@ -35,7 +36,7 @@ struct err *flow__await_failover(struct err *e)
 
 struct err *flow__await_disk(struct node *n, struct err *e)
 {
-        if ((err_code(e) != ERR_CORRUPT && err_code(e) != ERR_IO) || !store_disk_is_failing(n->store))
+        if (!flow__is_damage(e) || !store_disk_is_failing(n->store))
                 return e;
         clock_sleep_ns(FAILOVER_LOOK_NS);
         return err_recode(e, ERR_CONFLICT, "a disk is failing");

@@ -1,6 +1,7 @@
 /* flow/replica/local.c: see local.h. */
 #include "flow/replica/local.h"
 
+#include "flow/own/damage.h"
 #include "flow/replica/placeholder.h"
 #include "store/slices.h"
 
@@ -68,7 +69,7 @@ struct err *flow__local_report(struct node *n, uint64_t bid, struct str name, bo
         struct err *e = name.n > 0 ? read_row(n, bid, name, a, &head, &placeholder) : NULL;
         if (e == NULL && deep && head.stamp.hlc != 0)
                 e = each_row(n, bid, name, false, add_to_digest, &all);
-        bool damaged = err_code(e) == ERR_CORRUPT || err_code(e) == ERR_IO;
+        bool damaged = flow__is_damage(e);
         if (e != NULL && !damaged)
                 return e;
         err_free(e);

@@ -2,6 +2,7 @@
 #include "flow/replica/mend.h"
 
 #include "flow/own/claim.h"
+#include "flow/own/damage.h"
 #include "flow/replica/calls.h"
 #include "flow/replica/install.h"
 #include "flow/replica/pass.h"
@@ -64,7 +65,7 @@ struct err *flow__replica_mend(struct node *n, const struct snapshot *s, const s
         struct flow_claim claim;
         TRY(flow__claim(n, b->bid | BID_MENDS, key, clock_mono_ns() + MEND_WAIT_NS, &claim));
         struct err *e = store_check(n->store, &(struct obj_key){ b->bid, key });
-        if (err_code(e) == ERR_CORRUPT || err_code(e) == ERR_IO) {
+        if (flow__is_damage(e)) {
                 err_free(e);
                 e = mend(n, s, b, key);
         }

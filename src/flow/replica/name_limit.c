@@ -14,12 +14,14 @@ static uint64_t row_bytes(struct str key, const struct obj_meta *m)
         return ROW_BYTES + key.n + m->cksum.n + m->custom.n;
 }
 
-struct err *flow__check_name_limit(struct node *n, const struct obj_key *key, const struct obj_meta *head)
+struct err *flow__check_name_limit(struct node *n, const struct obj_key *key,
+                                   const struct obj_meta *head)
 {
         uint64_t digest = obj_key_digest(key), limit = n->work->name_bytes_max, bytes = 0;
         _Atomic uint64_t *full = &flow__stripe(n->work, digest)->full_name;
         bool was_full = atomic_load(full) == digest;
-        if (!was_full && hash_mix(head->stamp.hlc ^ digest) % (limit / SAMPLES) >= row_bytes(key->name, head))
+        if (!was_full &&
+            hash_mix(head->stamp.hlc ^ digest) % (limit / SAMPLES) >= row_bytes(key->name, head))
                 return NULL;
         AUTO_ARENA struct arena a;
         struct name_state state;
@@ -31,6 +33,8 @@ struct err *flow__check_name_limit(struct node *n, const struct obj_key *key, co
                 atomic_store(full, bytes >= limit ? digest : 0);
         if (bytes < limit)
                 return NULL;
-        return err_new(ERR_TOO_LARGE, "the object's %zu versions have reached the limit of %lu MiB of metadata: delete older versions",
+        return err_new(ERR_TOO_LARGE,
+                       "the object's %zu versions have reached the limit of %lu MiB of metadata: "
+                       "delete older versions",
                        state.n, (unsigned long)(limit >> 20));
 }

@@ -7,11 +7,14 @@
 #include "flow/work.h"
 
 struct flow_predecessor {
-        struct err *(*restore)(struct node *n, const struct snapshot *s, const struct bucket *b, struct str name,
-                               const char *unheard, struct revision here, struct stamp newest, bool *ret_restored);
-        struct err *(*restore_data)(struct node *n, const struct snapshot *s, const struct bucket *b, struct str name,
+        struct err *(*restore)(struct node *n, const struct snapshot *s, const struct bucket *b,
+                               struct str name, const char *unheard, struct revision here,
+                               struct stamp newest, bool *ret_restored);
+        struct err *(*restore_data)(struct node *n, const struct snapshot *s,
+                                    const struct bucket *b, struct str name,
                                     const struct obj_meta *head);
-        struct err *(*walk)(struct node *n, const struct snapshot *s, const struct bucket *b, walk_batch_fn *fn, void *arg);
+        struct err *(*walk)(struct node *n, const struct snapshot *s, const struct bucket *b,
+                            walk_batch_fn *fn, void *arg);
 };
 
 #endif

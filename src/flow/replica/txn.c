@@ -7,6 +7,7 @@
 #include "flow/replica/txn.h"
 
 #include "flow/layout/later.h"
+#include "flow/own/damage.h"
 #include "flow/replica/admit.h"
 #include "flow/replica/calls.h"
 #include "flow/replica/name_limit.h"
@@ -237,7 +238,7 @@ struct err *flow__txn_end(struct flow_txn *t, struct err *e)
         if (t->replicated != NULL) {
                 bool locked = true;
                 store_name_end(t->node->store, &t->change);
-                if (err_code(e) == ERR_CORRUPT || err_code(e) == ERR_IO)
+                if (flow__is_damage(e))
                         e = err_recode(e, ERR_UNAVAILABLE, "a disk is failing; repeat the request");
                 if (e == NULL && t->change.revised)
                         e = confirm(t, &locked);

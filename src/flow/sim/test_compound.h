@@ -5,19 +5,23 @@
 #ifndef ORLOP_FLOW_SIM_TEST_COMPOUND_H
 #define ORLOP_FLOW_SIM_TEST_COMPOUND_H
 
-static struct err *upload_part(struct node *n, const struct bucket *b, struct str name, struct pending *u)
+static struct err *upload_part(struct node *n, const struct bucket *b, struct str name,
+                               struct pending *u)
 {
         struct flow_part part;
         size_t size = fill(u->data + u->size, ANY_WRITE);
         if (u->parts == 0)
                 TRY(flow_upload_create(n, b, name, STR_NONE, u->id));
-        TRY(flow_upload_part_begin(n, b, name, str_of(u->id), ++u->parts, (int64_t)size, NULL, &part));
-        require(flow_part_write(&part, u->data + u->size, size) == NULL, "a part cannot be written");
+        TRY(flow_upload_part_begin(n, b, name, str_of(u->id), ++u->parts, (int64_t)size, NULL,
+                                   &part));
+        require(flow_part_write(&part, u->data + u->size, size) == NULL,
+                "a part cannot be written");
         u->size += size;
         return flow_part_commit(&part, CKSUM_NONE, STR_NONE);
 }
 
-static struct err *append_piece(struct node *n, const struct bucket *b, struct str name, struct pending *u)
+static struct err *append_piece(struct node *n, const struct bucket *b, struct str name,
+                                struct pending *u)
 {
         struct flow_append piece;
         char data[SLICED_SIZE];
@@ -26,22 +30,28 @@ static struct err *append_piece(struct node *n, const struct bucket *b, struct s
         size = MIN(size, sizeof(u->data) - u->size - (size_t)piece.size);
         require(flow_append_write(&piece, data, size) == NULL, "a piece cannot be written");
         /* The first piece begins with the object's data. */
-        require(store_put_read(piece.piece.put, 0, u->data + u->size, (size_t)piece.size) == NULL, "a piece cannot be read");
+        require(store_put_read(piece.piece.put, 0, u->data + u->size, (size_t)piece.size) == NULL,
+                "a piece cannot be read");
         u->size += (size_t)piece.size;
         u->parts++;
         memcpy(u->id, piece.handle, sizeof(u->id));
         return flow_append_end(&piece);
 }
 
-static struct err *finish_upload(struct node *n, const struct bucket *b, struct history *h, const struct pending *u)
+static struct err *finish_upload(struct node *n, const struct bucket *b, struct history *h,
+                                 const struct pending *u)
 {
         char sum[CKSUM_HEX_MAX];
         int told_before = h->told;
         cksum_of(CKSUM_XXHASH2, u->data, u->size, sum);
-        struct err *e = u->append ? flow_append_flush(n, b, h->name, str_of(u->id), CKSUM_NONE, STR_NONE)
-                                  : flow_upload_complete(n, b, h->name, str_of(u->id), (unsigned[]){ 1, 2 }, u->parts, NULL, NULL);
-        require(sim.committed == 0 || strcmp(h->states[sim.committed].cksum, sum) == 0, "an upload has become the wrong object");
-        require(sim.committed == 0 || e == NULL || e->code == ERR_UNAVAILABLE, "a refused upload was committed");
+        struct err *e =
+                u->append ? flow_append_flush(n, b, h->name, str_of(u->id), CKSUM_NONE, STR_NONE)
+                          : flow_upload_complete(n, b, h->name, str_of(u->id), (unsigned[]){ 1, 2 },
+                                                 u->parts, NULL, NULL);
+        require(sim.committed == 0 || strcmp(h->states[sim.committed].cksum, sum) == 0,
+                "an upload has become the wrong object");
+        require(sim.committed == 0 || e == NULL || e->code == ERR_UNAVAILABLE,
+                "a refused upload was committed");
         TRY(e);
         tell(h, sim.committed, told_before);
         ++*(u->append ? &sim.appends : &sim.uploads);
@@ -55,8 +65,10 @@ static struct err *continue_upload(struct node *n, const struct bucket *b, struc
         h->pending = (struct pending){ .append = rnd(2) };
         bool last = u.parts > rnd(2);
         SAY("%s %s", last ? "end of" : "part of", u.append ? "an append" : "an upload");
-        struct err *e = last ? finish_upload(n, b, h, &u) : (u.append ? append_piece : upload_part)(n, b, h->name, &u);
-        require(err_code(e) != ERR_NOT_FOUND && err_code(e) != ERR_UPLOAD_NOT_FOUND, "an acknowledged upload is lost");
+        struct err *e = last ? finish_upload(n, b, h, &u)
+                             : (u.append ? append_piece : upload_part)(n, b, h->name, &u);
+        require(err_code(e) != ERR_NOT_FOUND && err_code(e) != ERR_UPLOAD_NOT_FOUND,
+                "an acknowledged upload is lost");
         if (e == NULL && !last)
                 h->pending = u;
         return e;
@@ -73,11 +85,13 @@ static struct err *rename_name(struct node *n, const struct bucket *b, struct hi
         tell(to, sim.copied, to_before);
         for (int i = from_before; i < from->n; i++) {
                 const struct state *old = &from->states[i];
-                if (!old->object || !descends(from, i, from_before) || strcmp(old->cksum, to->states[sim.copied].cksum) != 0)
+                if (!old->object || !descends(from, i, from_before) ||
+                    strcmp(old->cksum, to->states[sim.copied].cksum) != 0)
                         continue;
                 had = true;
                 for (int k = i + 1; k < from->n; k++)
-                        replaced |= descends(from, k, i) && (!from->states[k].object || from->states[k].born != old->born);
+                        replaced |= descends(from, k, i) &&
+                                    (!from->states[k].object || from->states[k].born != old->born);
         }
         require(had, "a rename has copied data that its source never had");
         require(replaced, "a rename has left its old name");
@@ -89,8 +103,9 @@ static struct err *rename_name(struct node *n, const struct bucket *b, struct hi
 
 /* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
 /* The receiver of a stream would run beside the schedule, so the caller's thread does its work. */
-WRAPPED(struct err *, flow__peer_write, (struct node *n, const struct cluster_member *m, const struct bucket *b, struct str name,
-                                         const struct flow_put_options *o, const struct flow_source *s, struct flow_written *ret))
+WRAPPED(struct err *, flow__peer_write,
+        (struct node * n, const struct cluster_member *m, const struct bucket *b, struct str name,
+         const struct flow_put_options *o, const struct flow_source *s, struct flow_written *ret))
 {
         struct rpc_peer peer = cluster_peer_of(m);
         struct transit t;
@@ -102,7 +117,7 @@ WRAPPED(struct err *, flow__peer_write, (struct node *n, const struct cluster_me
 }
 
 /* This would run on a thread of its own. */
-WRAPPED(void, flow__sweep_parts_soon, (struct node *n, uint64_t bid, const char *prefix))
+WRAPPED(void, flow__sweep_parts_soon, (struct node * n, uint64_t bid, const char *prefix))
 {
         (void)n, (void)bid, (void)prefix;
 }

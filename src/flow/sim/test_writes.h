@@ -40,7 +40,8 @@ static void test_versioning_begins_during_a_completion(void **state)
                 assert_ok(upload_part(&A->node, &w.bucket, histories->name, &histories->pending));
         w.intercept = enable_versioning;
         must_write(UPLOAD);
-        require(rows_at(A, histories, &a).n == 2, "a completion has replaced a version in a versioned bucket");
+        require(rows_at(A, histories, &a).n == 2,
+                "a completion has replaced a version in a versioned bucket");
         end();
 }
 

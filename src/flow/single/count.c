@@ -25,6 +25,8 @@ static struct err *estimate_missing_disks(const struct census_walk *w)
 struct err *flow__single_count(const struct census_walk *w)
 {
         char path[STORE_PATH_MAX];
-        w->sum->objects[flow__census_excludes(w, w->snap->target->id) ? CENSUS_UNAVAILABLE : CENSUS_UNPROTECTED] += w->held;
+        w->sum->objects[flow__census_excludes(w, w->snap->target->id) ? CENSUS_UNAVAILABLE
+                                                                      : CENSUS_UNPROTECTED] +=
+                w->held;
         return w->held > 0 && store_away(w->node->store, path) ? estimate_missing_disks(w) : NULL;
 }

@@ -3,8 +3,8 @@
 #include "store/find.h"
 #include "store/upload/upload.h"
 
-static struct err *describe(struct store *s, const struct obj_key *key, struct stamp stamp, struct content_id id,
-                            bool fast)
+static struct err *describe(struct store *s, const struct obj_key *key, struct stamp stamp,
+                            struct content_id id, bool fast)
 {
         AUTO_SET struct mp_set *set = store__set_enter(s);
         AUTO_BUF struct buf b = BUF_INIT;
@@ -19,12 +19,14 @@ static struct err *describe(struct store *s, const struct obj_key *key, struct s
         return NULL;
 }
 
-void upload_describe(struct store *s, const struct obj_key *key, struct stamp stamp, struct content_id id, bool fast)
+void upload_describe(struct store *s, const struct obj_key *key, struct stamp stamp,
+                     struct content_id id, bool fast)
 {
         struct err *e = describe(s, key, stamp, id, fast);
 
         if (err_code(e) == ERR_NOT_FOUND) /* deleted or replaced meanwhile */
                 err_free(e);
         else if (e)
-                log_err(LOG_WARN, LOG_FOLDER, e, "the description of a data file could not be written");
+                log_err(LOG_WARN, LOG_FOLDER, e,
+                        "the description of a data file could not be written");
 }

@@ -28,7 +28,9 @@ struct unfinished {
 
 static struct err *add_row(struct unfinished *u, struct str key)
 {
-        struct commit_row row = { .family = RECORDS_UPLOADS, .key = str_arena(&u->keys, key), .remove = true };
+        struct commit_row row = { .family = RECORDS_UPLOADS,
+                                  .key = str_arena(&u->keys, key),
+                                  .remove = true };
         buf_add(&u->rows, &row, sizeof(row));
         return row.key.p ? buf_err(&u->rows) : err_static(ERR_NO_MEMORY);
 }
@@ -54,7 +56,8 @@ static struct err *add_part(void *arg, unsigned part, struct str key, const stru
         return add_file(u, key, (struct unfinished_file){ row->id, listed });
 }
 
-static struct err *find_upload(struct store *s, const struct obj_key *key, struct str id, struct unfinished *u)
+static struct err *find_upload(struct store *s, const struct obj_key *key, struct str id,
+                               struct unfinished *u)
 {
         AUTO_BUF struct buf b = BUF_INIT;
         struct upload_key k = { .bid = key->bid, .kind = UPLOAD_ROW };
@@ -67,7 +70,8 @@ static struct err *find_upload(struct store *s, const struct obj_key *key, struc
         TRY(upload_each_part(u->mp, key->bid, id, add_part, u));
         TRY(buf_err(&u->chunks));
         if (u->record.nchunks < u->nwanted)
-                return err_new(ERR_INVALID, "part %u was not uploaded", u->wanted[u->record.nchunks]);
+                return err_new(ERR_INVALID, "part %u was not uploaded",
+                               u->wanted[u->record.nchunks]);
         u->record.where = RECORD_CHUNKS;
         u->record.chunks = buf_str(&u->chunks);
         memcpy(k.id, id.p, UPLOAD_ID);
@@ -75,7 +79,8 @@ static struct err *find_upload(struct store *s, const struct obj_key *key, struc
 }
 
 /* Moves the appended file from work/ to content/, unless an earlier flush has done so (append.c). */
-static struct err *find_append(struct store *s, const struct obj_key *key, struct str id, struct unfinished *u)
+static struct err *find_append(struct store *s, const struct obj_key *key, struct str id,
+                               struct unfinished *u)
 {
         AUTO_BUF struct buf b = BUF_INIT, self = BUF_INIT;
         struct content_writer *w;
@@ -83,7 +88,8 @@ static struct err *find_append(struct store *s, const struct obj_key *key, struc
         struct str row_key;
 
         if (upload_id_valid(id) && !upload_trylock(s->uploads, key->bid, id, 0, false, &u->lock))
-                return err_new(ERR_BUSY, "append \"" STR_FMT "\" is in use by another request", STR_ARG(id));
+                return err_new(ERR_BUSY, "append \"" STR_FMT "\" is in use by another request",
+                               STR_ARG(id));
         TRY(append_find(s, key, id, &b, &row, &row_key, &u->mp));
         u->record = (struct record){ .where = RECORD_FILE, .id = row.id, .size = row.size };
         TRY(add_file(u, row_key, (struct unfinished_file){ row.id, true }));
@@ -96,13 +102,16 @@ static struct err *find_append(struct store *s, const struct obj_key *key, struc
         struct content_file *f = NULL;
         e = content_file_open(u->mp->contents, row.id, row.size, &f);
         content_file_close(f);
-        return err_code(e) == ERR_NOT_FOUND ? err_recode(e, ERR_CORRUPT, "appended data is missing") : e;
+        return err_code(e) == ERR_NOT_FOUND ? err_recode(e, ERR_CORRUPT, "appended data is missing")
+                                            : e;
 }
 
-typedef struct err *find_fn(struct store *s, const struct obj_key *key, struct str id, struct unfinished *u);
+typedef struct err *find_fn(struct store *s, const struct obj_key *key, struct str id,
+                            struct unfinished *u);
 
-static struct err *open_unfinished(struct store *s, const struct obj_key *key, struct str id, find_fn *find,
-                                   const unsigned *parts, unsigned n, struct unfinished **ret)
+static struct err *open_unfinished(struct store *s, const struct obj_key *key, struct str id,
+                                   find_fn *find, const unsigned *parts, unsigned n,
+                                   struct unfinished **ret)
 {
         struct unfinished *u = malloc(sizeof(*u));
         if (!u)
@@ -111,20 +120,23 @@ static struct err *open_unfinished(struct store *s, const struct obj_key *key, s
         arena_init(&u->keys, 0, 0);
         struct err *e = find(s, key, id, u);
         if (!e && (u->record.where == RECORD_FILE || n > 0))
-                e = content__new(s, u->mp, key, obj_key_digest(key), &u->record, STR_NONE, &u->data);
+                e = content__new(s, u->mp, key, obj_key_digest(key), &u->record, STR_NONE,
+                                 &u->data);
         if (e)
                 return err_first(e, store_unfinished_close(u, false));
         *ret = u;
         return NULL;
 }
 
-struct err *store_upload_open(struct store *s, const struct obj_key *key, struct str id, const unsigned *parts,
-                              unsigned n, struct unfinished **ret)
+struct err *store_upload_open(struct store *s, const struct obj_key *key, struct str id,
+                              const unsigned *parts, unsigned n, struct unfinished **ret)
 {
-        return n > 0 ? open_unfinished(s, key, id, find_upload, parts, n, ret) : err_new(ERR_INVALID, "no parts are listed");
+        return n > 0 ? open_unfinished(s, key, id, find_upload, parts, n, ret)
+                     : err_new(ERR_INVALID, "no parts are listed");
 }
 
-struct err *store_append_open(struct store *s, const struct obj_key *key, struct str id, struct unfinished **ret)
+struct err *store_append_open(struct store *s, const struct obj_key *key, struct str id,
+                              struct unfinished **ret)
 {
         return open_unfinished(s, key, id, find_append, NULL, 0, ret);
 }
@@ -146,7 +158,8 @@ struct err *store_put_adopt(struct unfinished *u, struct put **ret)
         struct store *s = u->data->store;
         AUTO_SET struct mp_set *set = store__set_enter(s);
 
-        if (store__set_choose(set, u->data->digest) != u->mp || (u->record.where == RECORD_FILE && u->record.size <= s->o.small_max))
+        if (store__set_choose(set, u->data->digest) != u->mp ||
+            (u->record.where == RECORD_FILE && u->record.size <= s->o.small_max))
                 return err_static(ERR_UNSUPPORTED);
         TRY(store__put_new(s, PUT_ADOPTION, &u->data->key, u->mp, -1, 0, ret));
         (*ret)->ext = u;
@@ -157,7 +170,8 @@ struct err *store_put_adopt(struct unfinished *u, struct put **ret)
 struct err *upload_commit_adoption(struct put *p, const struct put_attrs *a, struct put_result *ret)
 {
         struct unfinished *u = p->ext;
-        struct commit_op op = { .rows = (struct commit_row *)u->rows.p, .nrows = (unsigned)(u->rows.n / sizeof(*op.rows)) };
+        struct commit_op op = { .rows = (struct commit_row *)u->rows.p,
+                                .nrows = (unsigned)(u->rows.n / sizeof(*op.rows)) };
 
         struct err *e = store__commit_files(p, a, &u->record, &op);
         u->adopted = !e && op.happened;
@@ -176,7 +190,8 @@ struct err *store_unfinished_close(struct unfinished *u, bool drop)
         if (u->data)
                 content_unref(u->data);
         if (drop && !u->adopted)
-                e = store__commit_rows(u->mp, (struct commit_row *)u->rows.p, (unsigned)(u->rows.n / sizeof(struct commit_row)), false);
+                e = store__commit_rows(u->mp, (struct commit_row *)u->rows.p,
+                                       (unsigned)(u->rows.n / sizeof(struct commit_row)), false);
         bool gone = u->adopted || (drop && !e);
         for (size_t i = 0; gone && i < u->files.n / sizeof(*files); i++)
                 if (!u->adopted || !files[i].listed)

@@ -4,15 +4,17 @@
 
 #include "store/store.h"
 
-static inline struct err *test_commit_unfinished(struct store *s, const struct obj_key *key, struct unfinished *u,
-                                                 struct put_attrs a, struct put_result *ret)
+static inline struct err *test_commit_unfinished(struct store *s, const struct obj_key *key,
+                                                 struct unfinished *u, struct put_attrs a,
+                                                 struct put_result *ret)
 {
         size_t size = (size_t)content_meta(store_unfinished_data(u))->size;
         AUTO_FREE char *data = malloc(size + 1);
         char hex[CKSUM_HEX_MAX];
         struct put *put = NULL;
 
-        TRY(data ? content_read(store_unfinished_data(u), 0, data, size) : err_static(ERR_NO_MEMORY));
+        TRY(data ? content_read(store_unfinished_data(u), 0, data, size)
+                 : err_static(ERR_NO_MEMORY));
         if (a.cksum_type != CKSUM_NONE && a.cksum.n == 0) {
                 cksum_of(a.cksum_type, data, size, hex);
                 a.cksum = str_of(hex);
@@ -28,8 +30,9 @@ static inline struct err *test_commit_unfinished(struct store *s, const struct o
         return e;
 }
 
-static inline struct err *test_complete(struct store *s, const struct obj_key *key, struct str id, const unsigned *parts,
-                                        unsigned n, const struct put_attrs *a, struct put_result *ret)
+static inline struct err *test_complete(struct store *s, const struct obj_key *key, struct str id,
+                                        const unsigned *parts, unsigned n,
+                                        const struct put_attrs *a, struct put_result *ret)
 {
         AUTO_ARENA struct arena arena;
         struct put_attrs attrs = *a;
@@ -43,8 +46,8 @@ static inline struct err *test_complete(struct store *s, const struct obj_key *k
         return err_first(e, store_unfinished_close(u, !e));
 }
 
-static inline struct err *test_flush(struct store *s, const struct obj_key *key, struct str id, const struct put_attrs *a,
-                                     struct put_result *ret)
+static inline struct err *test_flush(struct store *s, const struct obj_key *key, struct str id,
+                                     const struct put_attrs *a, struct put_result *ret)
 {
         struct unfinished *u;
 
