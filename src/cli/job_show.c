@@ -6,6 +6,7 @@
 
 #include "cli/hosts.h"
 #include "cli/priv.h"
+#include "os/backoff.h"
 #include "os/clock.h"
 
 #define POLL_FIRST_NS (20 * NS_PER_MS)
@@ -222,7 +223,7 @@ static void draw(struct cli_progress *p, const struct cli_job *j)
 /* Until no part runs, or the deadline; what became of it is asked afterwards. */
 static int follow(struct cli *c, const struct cli_args *a, const char *id, int64_t deadline, struct cli_progress *p)
 {
-        for (int64_t wait = POLL_FIRST_NS; clock_mono_ns() < deadline; wait = MIN(wait * 2, POLL_MAX_NS)) {
+        for (struct backoff poll = { .first_ns = POLL_FIRST_NS, .max_ns = POLL_MAX_NS, .deadline_ns = deadline }; clock_mono_ns() < deadline;) {
                 AUTO_JSON json_t *nodes = NULL;
                 size_t n = 0;
                 int code = cli__job_query(c, a, id, &nodes);
@@ -234,7 +235,7 @@ static int follow(struct cli *c, const struct cli_args *a, const char *id, int64
                 draw(p, &jobs[0]);
                 if (cli__interrupted())
                         return CLI_INTERRUPTED;
-                clock_sleep_ns(wait);
+                (void)backoff_wait(&poll);
         }
         return CLI_OK;
 }

@@ -241,7 +241,7 @@ enum orlop_code orlop_batch_get_through(struct orlop *h, const struct orlop_buck
                                         const char *etl, const char *args, struct orlop_batch **ret, struct orlop_error *ret_error)
 {
         const struct client_batch_options o = { missing_ok, etl, args, NULL };
-        struct client_retry retry = { 0, 0 };
+        struct backoff retry = { .failures = 0 };
         enum orlop_code code;
         do
                 code = client__batch_get(h, b, items, n, &o, ret, ret_error);

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "client/priv.h"
+#include "os/backoff.h"
 #include "os/clock.h"
 
 #define POLL_FIRST_NS (20 * NS_PER_MS)
@@ -216,8 +217,7 @@ enum orlop_code orlop_bucket_summary(struct orlop *h, const struct orlop_bucket 
         if (code)
                 return code;
         str_copy(uuid, sizeof(uuid), str_trim(buf_str(&reply)));
-        for (int64_t wait = POLL_FIRST_NS; status == 202; wait = MIN(wait * 2, POLL_MAX_NS)) {
-                clock_sleep_ns(wait);
+        for (struct backoff poll = { .first_ns = POLL_FIRST_NS, .max_ns = POLL_MAX_NS }; status == 202 && backoff_wait(&poll);) {
                 buf_clear(&reply);
                 code = summary_ask(h, b, prefix, uuid, &reply, &status, ret_error);
                 if (code)

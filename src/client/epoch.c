@@ -110,14 +110,10 @@ static void note_sizes_locked(struct orlop_epoch *e, const struct slot *s)
         e->largest = MAX(e->largest, s->n);
 }
 
-/* False when the reader has closed the epoch. */
-static bool pause_ns(struct orlop_epoch *e, int64_t ns)
+static bool has_quit(void *arg)
 {
-        int64_t until = clock_mono_ns() + ns;
-        LOCK_SCOPE(&e->lock);
-        while (!e->quit && cond_wait_until(&e->room, &e->lock, until))
-                ;
-        return !e->quit;
+        const struct orlop_epoch *e = arg;
+        return atomic_load(&e->quit);
 }
 
 /* Shuffled, each name is far from the last. A batch looks at them several times, and on several
@@ -136,7 +132,8 @@ static void gather(struct orlop_item *items, size_t n, struct buf *names)
 
 static void fetch(struct orlop_epoch *e, struct slot *s)
 {
-        int64_t deadline = clock_mono_ns() + (int64_t)e->o.patience_ms * NS_PER_MS, pause = PAUSE_MIN_NS;
+        struct backoff retry = { .first_ns = PAUSE_MIN_NS, .max_ns = PAUSE_MAX_NS, .cancelled = has_quit, .arg = e,
+                                 .deadline_ns = clock_mono_ns() + (int64_t)e->o.patience_ms * NS_PER_MS };
         size_t from = s->from, n = s->n;
         AUTO_BUF struct buf names = BUF_INIT;
         AUTO_FREE struct orlop_item *items = malloc(n * sizeof(*items));
@@ -149,12 +146,9 @@ static void fetch(struct orlop_epoch *e, struct slot *s)
                 __builtin_prefetch(items[i].object);
         }
         gather(items, n, &names);
-        for (;; pause = MIN(2 * pause, PAUSE_MAX_NS)) {
-                s->code = client__batch_get(e->h, &e->bucket, items, n, &e->each, &s->batch,
-                                            &s->error);
-                if (!client__is_transient(s->code) || clock_mono_ns() + pause > deadline || !pause_ns(e, pause))
-                        return;
-        }
+        do
+                s->code = client__batch_get(e->h, &e->bucket, items, n, &e->each, &s->batch, &s->error);
+        while (client__is_transient(s->code) && backoff_wait(&retry));
 }
 
 static void fetch_ahead(void *arg)

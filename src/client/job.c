@@ -1,5 +1,6 @@
 /* client/job.c: waiting for a job by asking for its snapshots. */
 #include "client/priv.h"
+#include "os/backoff.h"
 #include "os/clock.h"
 
 #define POLL_FIRST_NS (10 * NS_PER_MS)
@@ -58,7 +59,7 @@ static bool any_running(const json_t *nodes, struct str *ret_failure)
 enum orlop_code orlop_job_wait(struct orlop *h, const char *id, unsigned timeout_ms, struct orlop_error *ret_error)
 {
         int64_t deadline = timeout_ms ? clock_mono_ns() + (int64_t)timeout_ms * NS_PER_MS : INT64_MAX;
-        for (int64_t wait = POLL_FIRST_NS;; wait = MIN(wait * 2, POLL_MAX_NS)) {
+        for (struct backoff poll = { .first_ns = POLL_FIRST_NS, .max_ns = POLL_MAX_NS, .deadline_ns = deadline };;) {
                 AUTO_JSON json_t *nodes = NULL;
                 struct str failure = STR_NONE;
                 enum orlop_code code = ask(h, id, &nodes, ret_error);
@@ -66,8 +67,7 @@ enum orlop_code orlop_job_wait(struct orlop *h, const char *id, unsigned timeout
                         return code;
                 if (!any_running(nodes, &failure))
                         return failure.n ? client__error(ret_error, ORLOP_FAILED, "job %s: " STR_FMT, id, STR_ARG(failure)) : ORLOP_OK;
-                if (clock_mono_ns() >= deadline)
+                if (!backoff_wait(&poll))
                         return client__error(ret_error, ORLOP_TIMEOUT, "job %s is still running", id);
-                clock_sleep_ns(wait);
         }
 }

@@ -9,6 +9,7 @@
 #include "client/orlop.h"
 #include "meta/name.h"
 #include "net/http_client.h"
+#include "os/backoff.h"
 #include "os/thread.h"
 
 /* Immutable after orlop_open, except where noted. */
@@ -86,14 +87,10 @@ void client__endpoints_learn(struct endpoints *l, struct str cluster_map, bool t
 
 /* ---- retry.c ---- */
 
-/* The state of one call; starts as zeros. */
-struct client_retry {
-        int64_t deadline_ns, pause_ns;
-};
 /* Whether the same request may succeed later. */
 bool client__is_transient(enum orlop_code code);
-/* Pauses and returns true if a call that ended with *code is to be repeated. An interruption sets CANCELLED. */
-bool client__retry(struct orlop *h, struct client_retry *r, enum orlop_code *code, struct orlop_error *ret_error);
+/* Pauses and returns true if a call that ended with *code is to be repeated. *r starts as zeros. An interruption sets CANCELLED. */
+bool client__retry(struct orlop *h, struct backoff *r, enum orlop_code *code, struct orlop_error *ret_error);
 
 /* ---- process.c ---- */
 

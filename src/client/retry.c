@@ -33,25 +33,18 @@ static void note_waiting(const struct orlop *h, struct orlop_error *error)
                  h->patience_ms / 1000.0, known, known == 1 ? "endpoint" : "endpoints");
 }
 
-bool client__retry(struct orlop *h, struct client_retry *r, enum orlop_code *code, struct orlop_error *ret_error)
+bool client__retry(struct orlop *h, struct backoff *r, enum orlop_code *code, struct orlop_error *ret_error)
 {
-        if (!client__is_transient(*code) || (!h->wait_for_first && !client__endpoints_reached(h->endpoints)))
+        if (!client__is_transient(*code) || h->patience_ms == 0 || (!h->wait_for_first && !client__endpoints_reached(h->endpoints)))
                 return false;
-        int64_t now = clock_mono_ns();
-        if (r->pause_ns == 0)
-                r->deadline_ns = now + (int64_t)h->patience_ms * NS_PER_MS;
-        if (now >= r->deadline_ns) {
-                if (r->pause_ns != 0 && ret_error)
-                        note_waiting(h, ret_error);
-                return false;
-        }
-        r->pause_ns = MIN(MAX(2 * r->pause_ns, PAUSE_MIN_NS), PAUSE_MAX_NS);
-        for (int64_t until = MIN(now + r->pause_ns, r->deadline_ns); now < until; now = clock_mono_ns()) {
-                if (client__interrupted(h)) {
-                        *code = client__error(ret_error, ORLOP_CANCELLED, "cancelled");
-                        return false;
-                }
-                clock_sleep_ns(MIN(until - now, PAUSE_MIN_NS));
-        }
-        return true;
+        if (r->failures == 0)
+                *r = (struct backoff){ .first_ns = PAUSE_MIN_NS, .max_ns = PAUSE_MAX_NS, .cancelled = client__interrupted, .arg = h,
+                                       .deadline_ns = clock_mono_ns() + (int64_t)h->patience_ms * NS_PER_MS };
+        if (backoff_wait(r))
+                return true;
+        if (r->was_cancelled)
+                *code = client__error(ret_error, ORLOP_CANCELLED, "cancelled");
+        else if (ret_error)
+                note_waiting(h, ret_error);
+        return false;
 }

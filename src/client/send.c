@@ -268,7 +268,7 @@ static enum orlop_code discover(struct orlop *h, const struct endpoint *x)
 static enum orlop_code send_with_retries(struct orlop *h, struct client_request *rq, struct http_reply **ret, struct orlop_error *error)
 {
         struct feed feed = { rq->source, false };
-        struct client_retry retry = { 0, 0 };
+        struct backoff retry = { .failures = 0 };
         bool reloaded = false, unknown = false;
         for (unsigned failovers = 0;;) {
                 const struct endpoint *x = client__endpoint(h->endpoints);
@@ -335,7 +335,7 @@ enum orlop_code client__do(struct orlop *h, struct client_request *rq, struct bu
         AUTO_BUF struct buf drop = BUF_INIT;
         struct buf *to = b ? b : &drop;
         const size_t before = to->n;
-        struct client_retry retry = { 0, 0 };
+        struct backoff retry = { .failures = 0 };
         enum orlop_code code;
         do {
                 struct http_reply *r = NULL;

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "etl/transformer.h"
+#include "os/backoff.h"
 #include "os/clock.h"
 #include "os/file.h"
 
@@ -134,15 +135,14 @@ static struct err *ask(struct transformer *t, const struct http_client_request *
 
 static struct err *ask_patiently(struct transformer *t, struct http_client_request *rq, struct flow_spool *out, int64_t deadline_ns)
 {
-        for (unsigned i = 1;; i++) {
+        struct backoff retry = { .first_ns = 100 * NS_PER_MS, .max_ns = NS_PER_SEC, .attempts = TRIES, .deadline_ns = deadline_ns };
+        for (;;) {
                 bool again = false;
                 rq->total_timeout_ns = MAX(deadline_ns - clock_mono_ns(), NS_PER_MS);
                 struct err *e = ask(t, rq, out, &again);
-                int64_t pause = MIN(50 * NS_PER_MS << i, NS_PER_SEC);
-                if (!again || i == TRIES || clock_mono_ns() + pause > deadline_ns)
+                if (!again || !backoff_wait(&retry) || clock_mono_ns() >= deadline_ns)
                         return e;
                 err_free(e);
-                clock_sleep_ns(pause);
                 if (rq->body_rewind != NULL)
                         TRY(rq->body_rewind(rq->body_arg));
         }

@@ -24,20 +24,16 @@ bool mount__interrupted(void *arg)
         return m->o.server.interrupted && m->o.server.interrupted(m->o.server.interrupted_arg);
 }
 
-bool mount__again(struct mount *m, struct patience *p, int *error)
+bool mount__again(struct mount *m, struct backoff *p, int *error)
 {
-        int64_t now = clock_mono_ns();
         if (*error != ETIMEDOUT)
                 return false;
-        if (p->tries == 0)
-                p->until_ns = now + (int64_t)m->o.patience_ms * NS_PER_MS;
+        if (p->failures == 0)
+                *p = (struct backoff){ .first_ns = WAIT_FIRST_NS, .max_ns = WAIT_MAX_NS,
+                                       .deadline_ns = clock_mono_ns() + (int64_t)m->o.patience_ms * NS_PER_MS };
         if (mount__interrupted(m))
                 *error = EINTR;
-        if (*error == EINTR || now >= p->until_ns)
-                return false;
-        clock_sleep_ns(MIN(WAIT_FIRST_NS << MIN(p->tries, 10u), WAIT_MAX_NS));
-        p->tries++;
-        return true;
+        return *error != EINTR && backoff_wait(p);
 }
 
 int mount__errno(enum orlop_code code)
@@ -151,7 +147,7 @@ bool mount__same(const struct facts *a, const struct facts *b)
 
 int mount__head(struct mount *m, const char *name, struct facts *ret)
 {
-        struct patience p = { .tries = 0 };
+        struct backoff p = { .failures = 0 };
         struct orlop_info info;
         int error;
         do
@@ -185,7 +181,7 @@ static bool note(void *arg, const struct orlop_entry *e)
 
 static int look(struct mount *m, const char *prefix, struct look *l)
 {
-        struct patience p = { .tries = 0 };
+        struct backoff p = { .failures = 0 };
         const unsigned flags = ORLOP_LIST_RECURSIVE | ORLOP_LIST_FEW | ORLOP_LIST_CONTENT;
         int error;
         do {

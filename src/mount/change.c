@@ -10,14 +10,14 @@
 /* ---- objects ---- */
 
 /* A second try may find what the first one has done, without having heard of it. */
-static int outcome(int error, const struct patience *p)
+static int outcome(int error, const struct backoff *p)
 {
-        return error == ENOENT && p->tries > 0 ? 0 : error;
+        return error == ENOENT && p->failures > 0 ? 0 : error;
 }
 
 static int remove_object(struct mount *m, const char *name)
 {
-        struct patience p = { .tries = 0 };
+        struct backoff p = { .failures = 0 };
         int error = mount__retain(m, name);
         if (error)
                 return error;
@@ -29,7 +29,7 @@ static int remove_object(struct mount *m, const char *name)
 
 static int rename_object(struct mount *m, const char *from, const char *to)
 {
-        struct patience p = { .tries = 0 };
+        struct backoff p = { .failures = 0 };
         int error;
         do
                 error = mount__errno(orlop_rename(m->h, &m->o.bucket, from, to, NULL));
@@ -167,7 +167,7 @@ static void clear(struct moving *v)
 
 static int list_all(struct moving *v)
 {
-        struct patience p = { .tries = 0 };
+        struct backoff p = { .failures = 0 };
         struct name prefix;
         int error;
         if (!mount__join(&prefix, v->from, "/"))

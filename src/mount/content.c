@@ -126,7 +126,7 @@ static bool fill(void *arg, const void *p, size_t n)
 static void load(struct piece *x)
 {
         struct file *f = x->file;
-        struct patience p = { .tries = 0 };
+        struct backoff p = { .failures = 0 };
         struct filling to;
         int error;
         mutex_unlock(&f->lock);

@@ -71,7 +71,7 @@ static bool copy(void *arg, const void *p, size_t n)
 /* Makes it if there is none, with what the server has of the first bytes. */
 static int begin(struct file *f, uint64_t keep)
 {
-        struct patience p = { .tries = 0 };
+        struct backoff p = { .failures = 0 };
         struct copying c = { .m = f->m };
         int error;
         if (atomic_load(&f->fd) >= 0)
@@ -186,7 +186,7 @@ static enum orlop_code put(const struct file *f, const char *name, uint64_t size
 static int store(struct file *f)
 {
         struct mount *m = f->m;
-        struct patience p = { .tries = 0 };
+        struct backoff p = { .failures = 0 };
         struct orlop_info info = { .size = 0 };
         struct orlop_error error;
         struct stat st;

@@ -197,7 +197,7 @@ static bool noted(struct mount *m, struct mount_node *node, int64_t mtime_ns)
 
 static int set_time(struct mount *m, struct mount_node *node, int64_t mtime_ns)
 {
-        struct patience p = { .tries = 0 };
+        struct backoff p = { .failures = 0 };
         char pair[80];
         const char *custom[] = { pair, NULL };
         struct name name;

@@ -100,7 +100,7 @@ static void sort(struct mount_folder *f)
 
 int mount_folder_open(struct mount *m, struct mount_node *folder, struct mount_folder **ret)
 {
-        struct patience p = { .tries = 0 };
+        struct backoff p = { .failures = 0 };
         struct mount_folder *f = calloc(1, sizeof(*f));
         struct name prefix;
         int error = f ? mount__name_in(m, folder, "", &prefix) : ENOMEM;

@@ -10,6 +10,7 @@
 #include "base/list.h"
 #include "base/str.h"
 #include "mount/mount.h"
+#include "os/backoff.h"
 #include "os/pool.h"
 #include "os/thread.h"
 
@@ -85,12 +86,8 @@ struct file {
 
 /* ---- ask.c: the server ---- */
 
-struct patience {
-        int64_t until_ns;
-        unsigned tries;
-};
 /* After ETIMEDOUT: waits a little. False when it is final, or nobody wants to wait longer: then it may become EINTR. */
-bool mount__again(struct mount *m, struct patience *p, int *error);
+bool mount__again(struct mount *m, struct backoff *p, int *error);
 /* What the kernel is told; ETIMEDOUT: the server is away or busy. */
 int mount__errno(enum orlop_code code);
 /* Whether whoever waits for this thread has lost patience. */

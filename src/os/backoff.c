@@ -31,6 +31,7 @@ bool backoff_wait(struct backoff *b)
                         return true;
                 clock_sleep_ns(MIN(left, POLL_NS));
         }
+        b->was_cancelled = true;
         return false;
 }
 

@@ -15,6 +15,7 @@ struct backoff {
         bool (*cancelled)(void *arg); /* polled during a pause */
         void *arg;
         unsigned failures; /* so far; 0 starts over */
+        bool was_cancelled;
 };
 
 /* Counts a failure and returns the pause, for callers that wait in their own way. */

@@ -55,6 +55,7 @@ static void deadline_and_cancellation_end_a_pause(void **state)
         assert_true(clock_mono_ns() >= timed.deadline_ns);
         assert_false(backoff_wait(&cancelled));
         assert_int_equal(polls, 3);
+        assert_true(cancelled.was_cancelled && !timed.was_cancelled);
 }
 
 int main(void)

@@ -15,6 +15,7 @@
 #include "api/request/request.h"
 #include "base/log.h"
 #include "net/rpc.h"
+#include "os/backoff.h"
 #include "os/clock.h"
 
 #define ELECTION_NS (8 * NS_PER_SEC) /* how long a request waits for a leader */
@@ -181,18 +182,16 @@ bool api__did_nothing(enum err_code code, bool answered)
 
 struct err *api__do_at(struct api_req *r, api_attempt_fn *attempt, void *arg, const char *nobody)
 {
-        int64_t deadline = clock_mono_ns() + ELECTION_NS;
+        struct backoff retry = { .first_ns = AGAIN_NS, .deadline_ns = clock_mono_ns() + ELECTION_NS };
         bool has_bucket = r->bucket != NULL;
         for (;;) {
                 bool again = false;
                 struct err *e = attempt(arg, &again);
                 if (e == NULL || !again)
                         return e;
-                if (clock_mono_ns() > deadline)
+                if (!backoff_retry(&retry, &e))
                         return err_recode(e, ERR_UNAVAILABLE, "%s", nobody);
-                err_free(e);
                 http_resp_reset(r->rs);
-                clock_sleep_ns(AGAIN_NS);
                 api__repin(r);
                 if (has_bucket)
                         TRY(api_find_bucket(r, &r->bck, &r->bucket));

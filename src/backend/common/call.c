@@ -5,14 +5,14 @@
  * broken body inside a 200, and a token service that is unavailable. All requests are idempotent. */
 #include "backend/common/common.h"
 
+#include "os/backoff.h"
 #include "os/clock.h"
-#include "os/random.h"
 
 #define ANSWER_MAX ((size_t)16 << 20) /* a page of 5,000 names of 1,024 bytes, with what is said of each */
 #define STEP ((size_t)256 * 1024)
 #define PATIENCE_MAX_S 30u
 #define TRIES 5u
-#define PAUSE_NS (100 * NS_PER_MS) /* before the second try, on average; it triples with each further try */
+#define PAUSE_NS (250 * NS_PER_MS) /* before the second try, on average; it doubles with each further try */
 #define PAUSE_MAX_NS (3 * NS_PER_SEC)
 
 struct err *cloud_exchange(const struct cloud_call *c, const struct cloud_try *t, struct arena *a,
@@ -172,15 +172,6 @@ static struct err *try_once(const struct cloud_call *c, cloud_once_fn *once, voi
         return e;
 }
 
-static void pause_after(unsigned tries, int64_t least_ns)
-{
-        int64_t pause = PAUSE_NS;
-        for (unsigned i = 1; i < tries; i++)
-                pause = MIN(pause * 3, PAUSE_MAX_NS);
-        /* The jitter keeps many requests from coming back together. */
-        clock_sleep_ns(least_ns + pause / 2 + (int64_t)(random_u64() % (uint64_t)pause));
-}
-
 struct err *cloud_check_enabled(struct backends *be, const struct bucket *b)
 {
         if (!atomic_load(&be->disabled[b->bck.provider]))
@@ -206,7 +197,8 @@ struct err *cloud_send(const struct cloud_call *c, cloud_once_fn *once, void *ar
                         return e;
                 err_free(e);
                 int64_t began = clock_mono_ns();
-                pause_after(tries, again.after_ns);
+                struct backoff retry = { .first_ns = PAUSE_NS, .max_ns = PAUSE_MAX_NS, .jitter = true, .failures = tries - 1 };
+                clock_sleep_ns(again.after_ns + backoff_next(&retry));
                 if (again.throttled && be->on_throttled != NULL)
                         be->on_throttled(be->on_throttled_arg, c->bucket->bid, cloud_is_read(c->method), clock_mono_ns() - began);
         }

@@ -2,6 +2,7 @@
  * gives the copy the bucket's storage tier unless told another one. Source: CopyObjectDetails and WorkRequest of its reference. */
 #include "backend/oci/oci.h"
 
+#include "os/backoff.h"
 #include "os/clock.h"
 
 #define PAUSE_NS (50 * NS_PER_MS)
@@ -65,7 +66,7 @@ static struct err *wait_for(const struct cloud_call *c, struct str work, struct 
 {
         struct cloud_call ask = { .be = c->be, .bucket = c->bucket, .account = true, .method = "GET",
                                   .path = str_printf(a, "/workRequests/" STR_FMT, STR_ARG(str_percent_encode(a, work, false))) };
-        int64_t pause = PAUSE_NS, ends = clock_mono_ns() + COPY_MAX_NS;
+        struct backoff poll = { .first_ns = PAUSE_NS, .max_ns = PAUSE_MAX_NS, .deadline_ns = clock_mono_ns() + COPY_MAX_NS };
         for (;;) {
                 AUTO_REPLY struct http_reply *r = NULL;
                 AUTO_JSON json_t *doc = NULL;
@@ -76,10 +77,8 @@ static struct err *wait_for(const struct cloud_call *c, struct str work, struct 
                         return NULL;
                 if (!str_eq(status, STR("ACCEPTED")) && !str_eq(status, STR("IN_PROGRESS")))
                         return err_new(ERR_UNAVAILABLE, "%s: OCI has not changed the object: " STR_FMT, c->bucket->bck.name, STR_ARG(status));
-                if (clock_mono_ns() > ends)
+                if (!backoff_wait(&poll))
                         return err_new(ERR_UNAVAILABLE, "%s: OCI is still changing the object", c->bucket->bck.name);
-                clock_sleep_ns(pause);
-                pause = MIN(2 * pause, PAUSE_MAX_NS);
         }
 }
 

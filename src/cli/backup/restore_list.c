@@ -4,6 +4,7 @@
 #include "cli/backup/calls.h"
 #include "cli/backup/pack.h"
 #include "cli/backup/restore.h"
+#include "os/backoff.h"
 
 #define TRIES 6u     /* at a cluster that does not answer, some 20 s */
 #define TOLD_MAX 20u /* names of objects that stay as they are; the summary has their number */
@@ -121,8 +122,8 @@ static bool may_pass(enum orlop_code code)
 static enum orlop_code send_version(struct sending *s, bool absent, struct err **ret_damaged,
                                     struct orlop_error *error)
 {
-        int64_t pause = 300 * NS_PER_MS;
-        for (unsigned i = 1;; i++) {
+        struct backoff retry = { .first_ns = 300 * NS_PER_MS, .max_ns = 10 * NS_PER_SEC, .attempts = TRIES };
+        for (;;) {
                 enum orlop_code code = send_once(s, absent, error);
                 struct err *e = s->err;
                 s->err = NULL;
@@ -133,12 +134,10 @@ static enum orlop_code send_version(struct sending *s, bool absent, struct err *
                         if (s->trusted)
                                 continue;
                 }
-                if (e || !may_pass(code) || i >= TRIES || cli__interrupted()) {
+                if (e || !may_pass(code) || cli__interrupted() || !backoff_wait(&retry)) {
                         *ret_damaged = e;
                         return code;
                 }
-                clock_sleep_ns(pause);
-                pause *= 2;
         }
 }
 

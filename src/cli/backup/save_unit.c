@@ -4,6 +4,7 @@
 #include "cli/backup/calls.h"
 #include "cli/backup/pack.h"
 #include "cli/backup/save.h"
+#include "os/backoff.h"
 
 #define TRIES 6u /* at a cluster that does not answer, some 20 s */
 #define RECORD_MAX ((size_t)1 << 20)
@@ -230,15 +231,11 @@ static int read_entry(struct saving *s, struct packer *p, struct list *l, struct
         struct err *err = NULL;
         enum orlop_code code;
         char uri[ORLOP_OBJECT_MAX + 256];
-        int64_t start = clock_mono_ns(), pause = 300 * NS_PER_MS;
-        for (unsigned i = 1;; i++) {
+        int64_t start = clock_mono_ns();
+        struct backoff retry = { .first_ns = 300 * NS_PER_MS, .max_ns = 10 * NS_PER_SEC, .attempts = TRIES };
+        do
                 code = read_once(s, p, l, e, &err, &error);
-                if (err || !may_pass(code) || i == TRIES || cli__interrupted() ||
-                    atomic_load(&s->fatal))
-                        break;
-                clock_sleep_ns(pause);
-                pause *= 2;
-        }
+        while (!err && may_pass(code) && !cli__interrupted() && !atomic_load(&s->fatal) && backoff_wait(&retry));
         if (cli__interrupted()) {
                 err_free(err);
                 return save__fatal(s, CLI_INTERRUPTED);

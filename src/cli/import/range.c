@@ -9,6 +9,7 @@
 #include "cli/import/fetch.h"
 #include "cli/import/send.h"
 #include "meta/version.h"
+#include "os/backoff.h"
 #include "os/clock.h"
 
 #define PAGE 1000u
@@ -54,14 +55,12 @@ static struct err *cursor_load(struct cursor *c)
                 return err_static(ERR_NO_MEMORY);
         json_decref(c->page);
         c->page = NULL;
-        for (unsigned tries = 1;; tries++) {
+        for (struct backoff retry = { .first_ns = NS_PER_SEC, .attempts = LIST_TRIES };;) {
                 struct err *e = import_error(call_bucket(m->cli->h, "GET", &c->bucket->to, "backup-list", c->next, &c->page, &error), &error);
                 if (e == NULL)
                         break;
-                if (e->code != ERR_UNAVAILABLE || tries == LIST_TRIES || import_stopped(m))
+                if (e->code != ERR_UNAVAILABLE || import_stopped(m) || !backoff_retry(&retry, &e))
                         return err_wrap(e, "list ais://%s", c->bucket->to.name);
-                err_free(e);
-                clock_sleep_ns(NS_PER_SEC);
         }
         json_decref(c->next);
         c->next = json_incref(json_object_get(c->page, "next"));

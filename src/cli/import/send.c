@@ -7,6 +7,7 @@
 #include "cli/import/fetch.h"
 #include "meta/imported.h"
 #include "meta/version.h"
+#include "os/backoff.h"
 #include "os/clock.h"
 #include "s3/transfer.h"
 
@@ -62,15 +63,14 @@ static struct err *next_result(struct buf_reader *r)
         return err_new(err_code_retry(result.code) ? ERR_UNAVAILABLE : ERR_INVALID, "the cluster refuses it: " STR_FMT, STR_ARG(result.text));
 }
 
-/* Whether to try again; if so, after a pause. */
-static bool retries(struct import *m, unsigned *tries)
+static bool is_stopped(void *import)
 {
-        if (++*tries >= TRIES)
-                return false;
-        int64_t until = clock_mono_ns() + (FIRST_PAUSE_NS << (*tries - 1));
-        while (!import_stopped(m) && clock_mono_ns() < until)
-                clock_sleep_ns(50 * NS_PER_MS);
-        return !import_stopped(m);
+        return import_stopped(import);
+}
+
+static struct backoff retries(struct import *m)
+{
+        return (struct backoff){ .first_ns = FIRST_PAUSE_NS, .max_ns = 10 * NS_PER_SEC, .attempts = TRIES, .cancelled = is_stopped, .arg = m };
 }
 
 static void count(struct import_bucket *b, const struct import_entry *entry)
@@ -99,12 +99,12 @@ static bool has_passing_failure(struct str response, unsigned n)
 static struct err *post_gathered(struct import_sender *s, struct buf *response)
 {
         TRY(err_first(buf_err(&s->body), buf_err(&s->names)));
-        for (unsigned tries = 0;;) {
+        for (struct backoff retry = retries(s->bucket->import);;) {
                 struct orlop_memory memory = { s->body.p, s->body.n, 0 };
                 const struct orlop_source body = orlop_source_memory(&memory);
                 struct err *e = post(s->bucket, &body, response);
                 bool passing = e != NULL ? e->code == ERR_UNAVAILABLE : has_passing_failure(buf_str(response), s->n);
-                if (!passing || !retries(s->bucket->import, &tries))
+                if (!passing || !backoff_wait(&retry))
                         return e;
                 err_free(e);
         }
@@ -310,10 +310,10 @@ void import_send_copy(struct import_sender *s, struct import_version *v)
         struct err *e;
         if (!small) /* older versions of the name go first */
                 import_send_flush(s);
-        for (unsigned tries = 0;; err_free(e)) {
+        for (struct backoff retry = retries(s->bucket->import);; err_free(e)) {
                 e = try_copy(&c, small, &again);
                 import_fetch_close(&c.fetch);
-                if (!again || (e->code != ERR_BAD_CHECKSUM && !retries(s->bucket->import, &tries)))
+                if (!again || (e->code != ERR_BAD_CHECKSUM && !backoff_wait(&retry)))
                         break;
         }
         buf_fini(&c.frame);

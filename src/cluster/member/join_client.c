@@ -7,6 +7,7 @@
 #include "cluster/state/files.h"
 #include "cluster/state/instance.h"
 #include "cluster/state/state.h"
+#include "os/backoff.h"
 #include "os/clock.h"
 #include "os/tls.h"
 
@@ -196,14 +197,11 @@ static struct err *fetch_state(struct joining *j, const struct rpc_peer *peer, s
         const struct rpc_client_options o = { .tls = tls };
         if (!e)
                 e = rpc_client_new(&o, &client);
-        for (int64_t end = clock_mono_ns() + JOIN_WAIT_NS; !e;) {
+        for (struct backoff retry = { .first_ns = NS_PER_SEC / 10, .deadline_ns = clock_mono_ns() + JOIN_WAIT_NS }; !e;) {
                 e = cluster__watch_fetch(client, peer, 0, 0, clock_mono_ns() + CALL_WAIT_NS, &answer);
                 /* The one we ask may hear of us a moment later. To give up wastes the token: it has been used. */
-                if (!e || (is_final(e) && err_code(e) != ERR_FORBIDDEN) || clock_mono_ns() > end)
+                if (!e || (is_final(e) && err_code(e) != ERR_FORBIDDEN) || !backoff_retry(&retry, &e))
                         break;
-                err_free(e);
-                e = NULL;
-                clock_sleep_ns(NS_PER_SEC / 10);
         }
         if (!e)
                 e = cluster__watch_take(answer, &f->table, &f->index);
@@ -215,7 +213,7 @@ static struct err *fetch_state(struct joining *j, const struct rpc_peer *peer, s
 
 static struct err *ask_all(struct joining *j, struct rpc_peer *ret_peer)
 {
-        int64_t end = clock_mono_ns() + JOIN_WAIT_NS;
+        struct backoff retry = { .first_ns = NS_PER_SEC / 4, .deadline_ns = clock_mono_ns() + JOIN_WAIT_NS };
         for (size_t turn = 0;; turn++) {
                 const json_t *a = json_array_get(j->token.addresses, turn % json_array_size(j->token.addresses));
                 struct rpc_peer peer = { .port = (uint16_t)json_integer_value(json_object_get(a, "port")) };
@@ -228,13 +226,9 @@ static struct err *ask_all(struct joining *j, struct rpc_peer *ret_peer)
                                 break;
                 }
                 *ret_peer = peer;
-                if (!e || is_final(e) || clock_mono_ns() > end)
+                if (!e || is_final(e) || !backoff_wait(&retry))
                         return e;
-                if (turn == 0)
-                        log_err(LOG_INFO, LOG_FOLDER, e, "join through %s: trying again", peer.host);
-                else
-                        err_free(e);
-                clock_sleep_ns(NS_PER_SEC / 4);
+                log_err(turn == 0 ? LOG_INFO : LOG_DEBUG, LOG_FOLDER, e, "join through %s: trying again", peer.host);
         }
 }
 

@@ -8,6 +8,7 @@
 #include "flow/hub/priv.h"
 
 #include "flow/own/claim.h"
+#include "os/backoff.h"
 
 #define FORMAT 1u
 #define HEADER_BYTES 9u
@@ -51,14 +52,10 @@ bool hub__again(struct err **e, int64_t deadline_ns)
 {
         if (err_code(*e) != ERR_NOT_OWNER && err_code(*e) != ERR_CONFLICT)
                 return false;
-        if (clock_mono_ns() >= deadline_ns) {
-                *e = err_recode(*e, ERR_UNAVAILABLE, "the cluster's targets are changing");
-                return false;
-        }
-        err_free(*e);
-        *e = NULL;
-        clock_sleep_ns(AGAIN_NS);
-        return true;
+        if (backoff_retry(&(struct backoff){ .first_ns = AGAIN_NS, .deadline_ns = deadline_ns }, e))
+                return true;
+        *e = err_recode(*e, ERR_UNAVAILABLE, "the cluster's targets are changing");
+        return false;
 }
 
 /* ---- the stored form ---- */

@@ -19,6 +19,7 @@
 #include "flow/own/source.h"
 #include "flow/replica/holders.h"
 #include "net/rpc.h"
+#include "os/backoff.h"
 #include "os/clock.h"
 
 #define NEWS_WAIT_NS (5 * NS_PER_SEC)
@@ -127,13 +128,10 @@ bool flow__ask_again(int64_t *deadline, struct err **e)
                 return false;
         if (*deadline == 0)
                 *deadline = clock_mono_ns() + FLOW_WAIT_NS;
-        if (clock_mono_ns() >= *deadline) {
-                *e = err_recode(*e, ERR_UNAVAILABLE, "the cluster's targets are changing");
-                return false;
-        }
-        err_free(*e);
-        clock_sleep_ns(ASK_AGAIN_NS);
-        return true;
+        if (backoff_retry(&(struct backoff){ .first_ns = ASK_AGAIN_NS, .deadline_ns = *deadline }, e))
+                return true;
+        *e = err_recode(*e, ERR_UNAVAILABLE, "the cluster's targets are changing");
+        return false;
 }
 
 /* One message about an object, and its answer as it is. */

@@ -22,6 +22,7 @@
 #include "flow/own/owner.h"
 #include "flow/single/release.h"
 #include "flow/work.h"
+#include "os/backoff.h"
 #include "os/clock.h"
 
 #define ATTEMPTS 3 /* of asking one target */
@@ -64,15 +65,14 @@ static struct err *look_here(struct settling *s)
 
 static struct err *ask(struct settling *s, const struct cluster_member *m, struct parcel *ret)
 {
-        for (unsigned i = 1;; i++) {
+        struct backoff retry = { .first_ns = 30 * NS_PER_MS, .max_ns = 90 * NS_PER_MS, .attempts = ATTEMPTS, .deadline_ns = s->deadline };
+        for (;;) {
                 struct err *e = flow__peer_record(s->node, m, s->key.bid, s->key.name, s->epoch, s->deadline,
                                                   &s->arena, ret);
                 if (e == NULL)
                         return NULL;
-                if (i == ATTEMPTS || clock_mono_ns() >= s->deadline)
+                if (!backoff_retry(&retry, &e))
                         return err_recode(e, ERR_UNAVAILABLE, "target %s may hold a newer version", m->target);
-                err_free(e);
-                clock_sleep_ns(i * 30 * NS_PER_MS);
         }
 }
 

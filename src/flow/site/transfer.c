@@ -10,6 +10,7 @@
 #include "flow/own/begin.h"
 #include "flow/own/cause.h"
 #include "flow/site/version.h"
+#include "os/backoff.h"
 #include "os/clock.h"
 #include "os/crew.h"
 
@@ -85,7 +86,7 @@ static struct err *try_owner(struct node *n, const struct bucket *b, const struc
 /* For an entry whose input is in memory. */
 static struct err *do_small(struct node *n, const struct bucket *b, const struct s3_transfer *t, struct str input, struct buf *ret)
 {
-        int64_t deadline = clock_mono_ns() + FLOW_WAIT_NS;
+        struct backoff retry = { .first_ns = RETRY_NS, .deadline_ns = clock_mono_ns() + FLOW_WAIT_NS };
         if (t->op == TRANSFER_NAMES)
                 return flow__transfer_names(n, b, t->pairs, t->name, (unsigned)MIN(t->size, S3_TRANSFER_ENTRIES_MAX), ret);
         TRY(object_stored_name_check(t->name));
@@ -94,10 +95,8 @@ static struct err *do_small(struct node *n, const struct bucket *b, const struct
                 struct transfer_input in = { read_memory, &rest, input.n, false };
                 buf_clear(ret);
                 struct err *e = try_owner(n, b, t, &in, input, ret);
-                if (err_code(e) != ERR_NOT_OWNER || clock_mono_ns() >= deadline)
+                if (err_code(e) != ERR_NOT_OWNER || !backoff_retry(&retry, &e))
                         return e;
-                err_free(e);
-                clock_sleep_ns(RETRY_NS);
         }
 }
 

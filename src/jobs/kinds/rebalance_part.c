@@ -13,6 +13,7 @@
 #include "flow/own/owner.h"
 #include "flow/replica/health.h"
 #include "jobs/core/job.h"
+#include "os/backoff.h"
 #include "os/clock.h"
 
 #define DEBOUNCE_NS NS_PER_SEC
@@ -75,7 +76,7 @@ struct err *job__rebalance(struct job *j, void *plan)
 {
         const struct job_plan *p = plan;
         struct pass pass = { .job = j };
-        int64_t pause = FIRST_PAUSE_NS;
+        struct backoff retry = { .first_ns = FIRST_PAUSE_NS, .max_ns = LONGEST_PAUSE_NS };
         bool done = false;
 
         job__receives(j);
@@ -93,8 +94,9 @@ struct err *job__rebalance(struct job *j, void *plan)
                 if (code == ERR_CONFLICT || code == ERR_CANCELLED)
                         return e;
                 log_err(LOG_INFO, LOG_FOLDER, e, "rebalance[%s]: will retry", p->id);
-                pause = pass.before.objects > moved ? FIRST_PAUSE_NS : MIN(2 * pause, LONGEST_PAUSE_NS);
-                if (!job__sleep(j, pause))
+                if (pass.before.objects > moved)
+                        retry.failures = 0;
+                if (!job__sleep(j, backoff_next(&retry)))
                         return job__cancelled();
         }
 }
