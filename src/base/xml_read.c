@@ -6,6 +6,9 @@
 #include "base/xml.h"
 
 #define DEPTH_MOST 64
+#if XML_MAJOR_VERSION > 2 || XML_MINOR_VERSION >= 9 /* which deprecates the first name */
+#define XML_GetCurrentLineNumber XML_GetCurrentLineNumber64
+#endif
 
 struct level {
         struct xml_node *node;

@@ -298,7 +298,7 @@ static struct err *get_nearby(struct s3_req *q)
 static struct err *attempt(void *arg, bool *ret_again)
 {
         struct s3_req *q = arg;
-        const struct cluster_member *m;
+        const struct cluster_member *m = NULL;
         bool at_leader = s3_ops[q->t.op].where == S3_AT_LEADER, answered = true;
         uint64_t index = 0;
         struct err *e = err_static(at_leader ? ERR_NOT_PRIMARY : ERR_NOT_OWNER);

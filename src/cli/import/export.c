@@ -180,7 +180,7 @@ static void translate_key(struct translation *t, const char *name, json_t *accou
         int64_t until = 0;
         char text[600];
         bool expires = s3_when_iso(json_str(json_object_get(account, "expiration")), &until) && until > 0;
-        if (is_disabled(account) || (expires && until <= now_ns) || json_string_length(secret) == 0 || parent.n == 0) {
+        if (is_disabled(account) || (expires && until <= now_ns) || json_string_length(secret) == 0 || parent.p == NULL || parent.n == 0) {
                 leave_out(t, "access key", name, "the key is disabled, expired or incomplete");
                 return;
         }
