@@ -9,6 +9,7 @@
 #include "api/users/docs.h"
 #include "api/users/s3_keys.h"
 #include "orlop_version.h"
+#include "os/background.h"
 #include "os/clock.h"
 #include "os/machine.h"
 #include "os/sock.h"
@@ -88,6 +89,22 @@ static json_t *certificates_of(struct api *a)
         return json_pack("{s:I, s:I, s:b}", "clients", clients, "nodes", nodes, "reload_failed", a->tls != NULL && tls_server_stale(a->tls));
 }
 
+static json_t *age_of(int64_t mono_ns)
+{
+        return mono_ns != 0 ? json_integer(clock_mono_ns() - mono_ns) : json_null();
+}
+
+static void add_task(void *tasks, const struct task_status *s)
+{
+        AUTO_BUF struct buf subject = BUF_INIT, error = BUF_INIT;
+        buf_add_text(&subject, str_of(s->subject != NULL ? s->subject : ""));
+        buf_add_text(&error, str_of(s->error));
+        json_array_append_new(tasks, json_pack("{s:s, s:s, s:I, s:o, s:o, s:o, s:s, s:o}", "name", s->name, "subject", buf_cstr(&subject),
+                                               "runs", (json_int_t)s->runs, "last_run_age_ns", age_of(s->ran_ns),
+                                               "running_ns", age_of(s->running_since_ns), "failing_ns", age_of(s->failing_since_ns),
+                                               "error", buf_cstr(&error), "error_age_ns", age_of(s->failed_ns)));
+}
+
 static struct err *own_facts(struct api *a, struct arena *arena, json_t **ret)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(a->node->cluster);
@@ -95,10 +112,11 @@ static struct err *own_facts(struct api *a, struct arena *arena, json_t **ret)
         AUTO_BUF struct buf failure = BUF_INIT;
         char text[256];
         buf_add_text(&failure, str_of(tracing_failure(a->tracing, text)));
-        if (json_object_update_new(facts, json_pack("{s:s, s:o, s:o, s:s%}", "version", ORLOP_VERSION, "ports", ports_of(a, s, arena),
+        if (json_object_update_new(facts, json_pack("{s:s, s:o, s:o, s:s%, s:[]}", "version", ORLOP_VERSION, "ports", ports_of(a, s, arena),
                                                     "certificates", certificates_of(a), "tracing_failure",
-                                                    failure.n > 0 ? failure.p : "", failure.n)) != 0)
+                                                    failure.n > 0 ? failure.p : "", failure.n, "tasks")) != 0)
                 return err_static(ERR_NO_MEMORY);
+        task_each(add_task, json_object_get(facts, "tasks"));
         if (a->node->store != NULL)
                 TRY(add_mountpaths(a->node->store, facts));
         TRY(add_unbound_keys(a, arena, facts));

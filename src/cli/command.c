@@ -210,6 +210,7 @@ static const struct cli_option config_set_options[] = {
 static const struct cli_option doctor_options[] = {
         { 0, "bundle", "FILE", "also write a support bundle (.tar.gz) with logs and settings, but no secrets", CLI_FILE },
         { 0, "strict", NULL, "exit with code 1 for warnings too", CLI_NOTHING },
+        { 0, "tasks", NULL, "also list each node's background tasks, with their last run and error", CLI_NOTHING },
         { 0 },
 };
 static const struct cli_option health_options[] = {

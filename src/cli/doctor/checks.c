@@ -13,6 +13,7 @@
 #define CERTIFICATE_DAYS 14
 #define SKEW_WARNING_NS (2 * NS_PER_SEC)
 #define SKEW_ERROR_NS (30 * NS_PER_SEC) /* what tokens tolerate */
+#define TASK_FAILING_NS (60 * NS_PER_SEC) /* longer than a failover */
 #define NAMES_SHOWN 10u
 
 const char *const doctor_level_names[DOCTOR_LEVELS] = { "error", "warning", "unchecked", "note" };
@@ -199,6 +200,21 @@ static void check_features(struct doctor *d, const json_t *missing)
         }
 }
 
+/* A single failure of a task that has not run since is no finding. */
+static void check_tasks(struct doctor *d, const json_t *tasks)
+{
+        for (size_t i = 0; i < json_array_size(tasks); i++) {
+                const json_t *t = json_array_get(tasks, i);
+                const char *subject = cli__field(t, "subject");
+                int64_t failing = (int64_t)cli__number(t, "failing_ns");
+                char text[32];
+                if (failing - (int64_t)cli__number(t, "error_age_ns") >= TASK_FAILING_NS)
+                        doctor_say(d, DOCTOR_WARNING, "tasks", "Remove the cause of the error. `orlop doctor --tasks` shows when the task last ran.",
+                                   "the task %s%s%s has been failing for %s: %s", cli__field(t, "name"), subject[0] != '\0' ? " " : "", subject,
+                                   cli__elapsed(failing, text), cli__field(t, "error"));
+        }
+}
+
 void doctor_check_machine(struct doctor *d, const json_t *machine)
 {
         check_dirs(d, json_object_get(machine, "dirs"));
@@ -212,6 +228,7 @@ void doctor_check_machine(struct doctor *d, const json_t *machine)
                 doctor_say(d, DOCTOR_ERROR, "certificate", "Repair the files of --tls-cert and --tls-key, then run `orlop tls load`.",
                            "the certificate files cannot be loaded, so the next start will fail");
         check_ports(d, json_object_get(machine, "ports"));
+        check_tasks(d, json_object_get(machine, "tasks"));
         if (cli__field(machine, "tracing_failure")[0] != '\0')
                 doctor_say(d, DOCTOR_WARNING, "tracing", "Check the receiver and `orlop config show tracing`.", "spans cannot be exported: %s",
                            cli__field(machine, "tracing_failure"));

@@ -123,6 +123,41 @@ static void print_findings(const struct run *r, const json_t *findings, const un
                counts[DOCTOR_UNCHECKED]);
 }
 
+/* {NODE: its tasks}, for the nodes that report them. */
+static json_t *tasks_by_node(const struct run *r)
+{
+        const json_t *nodes = json_object_get(json_object_get(r->documents, "machines"), "nodes");
+        json_t *all = json_object();
+        for (size_t i = 0; i < json_array_size(nodes); i++) {
+                const json_t *node = json_array_get(nodes, i);
+                json_object_set(all, cli__field(node, "id"), json_object_get(json_object_get(node, "machine"), "tasks"));
+        }
+        return all;
+}
+
+static const char *age(const json_t *task, const char *key, char text[static 32])
+{
+        return json_is_integer(json_object_get(task, key)) ? cli__elapsed((int64_t)cli__number(task, key), text) : "-";
+}
+
+static void print_tasks(json_t *by_node)
+{
+        const char *node;
+        json_t *tasks;
+        json_object_foreach(by_node, node, tasks) {
+                printf("node %s\n  %-32s %14s %12s  %s\n", node, "TASK", "SINCE LAST RUN", "RUNNING FOR", "LAST ERROR");
+                for (size_t i = 0; i < json_array_size(tasks); i++) {
+                        const json_t *t = json_array_get(tasks, i);
+                        char name[600], a[32], b[32];
+                        (void)snprintf(name, sizeof(name), "%s %s", cli__field(t, "name"), cli__field(t, "subject"));
+                        printf("  %-32s %14s %12s", name, age(t, "last_run_age_ns", a), age(t, "running_ns", b));
+                        if (cli__field(t, "error")[0] != '\0')
+                                printf("  %s ago: %s", age(t, "error_age_ns", a), cli__field(t, "error"));
+                        printf("\n");
+                }
+        }
+}
+
 static int write_bundle(struct run *r, const char *path, int fd)
 {
         unsigned missing = 0;
@@ -144,6 +179,10 @@ int cli__run_doctor(struct cli *c, const struct cli_args *a)
         AUTO_FD int fd = -1;
         struct run r = { .cli = c, .doctor = { .findings = findings, .node = "" }, .documents = documents };
         unsigned counts[DOCTOR_LEVELS] = { 0 };
+        if (cli_has(a, "tasks") && a->npos > 0) {
+                cli__error("--tasks shows running nodes, so it takes no directories");
+                return CLI_USAGE;
+        }
         const char *path = cli_opt(a, "bundle");
         struct err *e = path != NULL ? file_open(AT_FDCWD, path, O_WRONLY | O_CREAT | O_EXCL, 0600, &fd) : NULL;
         if (e != NULL)
@@ -156,12 +195,16 @@ int cli__run_doctor(struct cli *c, const struct cli_args *a)
         AUTO_JSON json_t *report = json_pack("{s:s, s:o}", "version", orlop_version(), "findings", sorted(findings, counts));
         r.doctor.incomplete |= json_object_set(documents, "findings", report) != 0 ||
                                json_array_size(json_object_get(report, "findings")) != json_array_size(findings);
+        if (cli_has(a, "tasks"))
+                r.doctor.incomplete |= json_object_set_new(report, "tasks", tasks_by_node(&r)) != 0;
         if (r.doctor.incomplete)
                 return path != NULL ? write_bundle(&r, path, fd) : cli__fail_err(err_static(ERR_NO_MEMORY));
-        if (c->json)
+        if (c->json) {
                 cli__json_line(report);
-        else if (!c->quiet)
+        } else if (!c->quiet) {
+                print_tasks(json_object_get(report, "tasks"));
                 print_findings(&r, json_object_get(report, "findings"), counts);
+        }
         int code = path != NULL ? write_bundle(&r, path, fd) : CLI_OK;
         if (code != CLI_OK && code != CLI_PARTIAL)
                 return code;

@@ -72,6 +72,8 @@ static void test_machines(void **state)
                 { "{'open_files':1024}", "warning open-files" },
                 { "{'open_files':1023}", "error open-files" },
                 { "{'memory':536870912}", "warning memory" },
+                { "{'tasks':[{'failing_ns':61000000000,'error_age_ns':1000000000}]}", "warning tasks" },
+                { "{'tasks':[{'failing_ns':61000000000,'error_age_ns':2000000000},{'failing_ns':null,'error_age_ns':1}]}", "" },
                 { "{'clock_adrift':true}", "warning clock" },
                 { "{'time_ns':1000000006000000000}", "" }, /* within 2 s of the time that the request took */
                 { "{'time_ns':1000000008000000000}", "warning clock" },
