@@ -20,7 +20,7 @@ static int64_t rest_ns(struct node *n, int64_t worked_ns)
 static void test_nobody(void **state)
 {
         struct node alone = { .work = NULL };
-        struct flow_work work = { .stopping = false };
+        struct flow_work work = { .started_ns = 0 };
         struct node n = { .work = &work };
         (void)state;
         stat_add(&alone.stats, STAT_GET_N, 1);
@@ -34,7 +34,7 @@ static void test_clients(void **state)
         static const enum flow_stat kinds[] = { STAT_GET_N, STAT_PUT_N, STAT_HEAD_N, STAT_DEL_N, STAT_ASKED_LST_N };
         (void)state;
         for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
-                struct flow_work work = { .stopping = false };
+                struct flow_work work = { .started_ns = 0 };
                 struct node n = { .work = &work };
                 stat_add(&n.stats, kinds[i], 1);
                 assert_true(flow_clients_active(&n));
@@ -45,7 +45,7 @@ static void test_clients(void **state)
 
 static void test_rest(void **state)
 {
-        struct flow_work work = { .stopping = false };
+        struct flow_work work = { .started_ns = 0 };
         struct node n = { .work = &work };
         (void)state;
         stat_add(&n.stats, STAT_PUT_N, 1);
