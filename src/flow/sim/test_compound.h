@@ -9,7 +9,7 @@ static struct err *upload_part(struct node *n, const struct bucket *b, struct st
                                struct pending *u)
 {
         struct flow_part part;
-        size_t size = fill(u->data + u->size, ANY_WRITE);
+        size_t size = fill(u->data + u->size, sim.write_kind);
         if (u->parts == 0)
                 TRY(flow_upload_create(n, b, name, STR_NONE, u->id));
         TRY(flow_upload_part_begin(n, b, name, str_of(u->id), ++u->parts, (int64_t)size, NULL,

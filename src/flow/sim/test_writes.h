@@ -36,6 +36,7 @@ static void test_versioning_begins_during_a_completion(void **state)
         start(3, 2, 0, false);
         world_add_uploads();
         must_write(PUT_FILE);
+        sim.write_kind = PUT_FILE;
         for (int i = 0; i < 2; i++)
                 assert_ok(upload_part(&A->node, &w.bucket, histories->name, &histories->pending));
         w.intercept = enable_versioning;
