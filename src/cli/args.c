@@ -240,9 +240,11 @@ static struct err *find_command(int argc, char **argv, struct cli_args *a, unsig
                 return unknown_command(words, n);
         a->group = words[0];
         is_word[at[0]] = 1;
-        if (n > 1)
-                return unknown_command(words, n);
-        return NULL;
+        if (n == 1)
+                return NULL;
+        char subgroup[64]; /* such as "bucket props", which the help of its group covers */
+        snprintf(subgroup, sizeof(subgroup), "%.30s %.30s", words[0], words[1]);
+        return n == 2 && group_known(subgroup) ? NULL : unknown_command(words, n);
 }
 
 static struct err *check_count(const struct cli_args *a)

@@ -112,7 +112,7 @@ static void test_refused(void **state)
 {
         static const char *const rows[] = {
                 "nope",       "bucket nope", "put a",     "put",       "ls --nope", "ls -z",        "put a b --jobs",
-                "ls --json=x", "get a b c",  "head",      "version x", "put a b -j", "bucket props", "bucket props set b",
+                "ls --json=x", "get a b c",  "head",      "version x", "put a b -j", "bucket props nope", "bucket props set b",
         };
         (void)state;
         for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
@@ -133,6 +133,9 @@ static void test_no_command(void **state)
         cli_args_fini(&a);
         assert_null(parse("bucket --help", &a));
         assert_true(!a.command && a.help);
+        assert_string_equal(a.group, "bucket");
+        cli_args_fini(&a);
+        assert_null(parse("bucket props --help", &a));
         assert_string_equal(a.group, "bucket");
         cli_args_fini(&a);
         assert_null(parse("put --help", &a));

@@ -15,6 +15,7 @@ const struct cli_option cli__replication_set_options[] = {
         { 0, "prefix", "TEXT", "only names with this prefix; may be repeated", CLI_NOTHING },
         { 0, "tag", "KEY=VALUE", "only versions with this tag; if repeated, with all of them",
           CLI_NOTHING },
+        { 'n', "dry-run", NULL, "only count what would be lost at the destination", CLI_NOTHING },
         { 0, "no-deletes", NULL, "do not replicate deletes or delete markers", CLI_NOTHING },
         { 0, "no-existing", NULL, "only versions that are written from now on", CLI_NOTHING },
         { 0, "bandwidth", "SIZE", "maximum bytes per second, for all nodes together", CLI_NOTHING },
@@ -163,6 +164,16 @@ static int is_upgraded(struct cli *c, bool *ret)
         return code;
 }
 
+static int print_survey(const struct cli *c, const json_t *survey)
+{
+        json_int_t lost = (json_int_t)cli__number(survey, "destroyed");
+        AUTO_JSON json_t *line = json_pack("{s:b, s:I}", "dry_run", true, "destroyed", lost);
+        if (c->json)
+                cli__json_line(line);
+        cli__say(c, "dry run; %lld versions of other writers would be deleted or replaced\n", lost);
+        return CLI_OK;
+}
+
 int cli__run_replication_set(struct cli *c, const struct cli_args *a)
 {
         AUTO_BUF struct buf text = BUF_INIT;
@@ -174,17 +185,21 @@ int cli__run_replication_set(struct cli *c, const struct cli_args *a)
         struct err *e = write_wish(a, &w);
         if (e == NULL)
                 e = json_parse(buf_str(&text), SIZE_MAX, &request);
+        if (e == NULL && c->dry && cli_has(a, "allow-loss"))
+                e = err_new(ERR_INVALID, "omit --allow-loss from a dry run, to see the loss");
         if (e != NULL)
                 return cli__usage(a, e);
         /* The server would make the survey itself, but in one long request. */
         int code = is_upgraded(c, &upgraded);
-        for (bool more = upgraded && !cli_has(a, "allow-loss"); !code && more;) {
+        for (bool more = (upgraded || c->dry) && !cli_has(a, "allow-loss"); !code && more;) {
                 code = take_step(c, a, "survey", request, &shown);
                 more = json_object_get(json_object_get(request, "state"), "next") != NULL;
         }
         if (code)
                 return code;
         const json_t *survey = json_object_get(request, "state");
+        if (c->dry)
+                return print_survey(c, survey);
         if (cli__number(survey, "destroyed") > 0)
                 cli__error("%llu of %llu versions at the destination will be deleted or replaced",
                            (unsigned long long)cli__number(survey, "destroyed"),
