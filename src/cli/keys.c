@@ -62,7 +62,8 @@ void cli__keys_warn(enum describe_table table, const char *const *args, unsigned
                 if (d.no_effect)
                         cli__error("warning: %s is accepted for compatibility with AIStore, but has no effect. %s", d.key, d.text);
                 else if (strcmp(args[i], "versioning.enabled=true") == 0)
-                        cli__error("warning: versioning.enabled only counts overwrites. To keep old versions, enable S3 versioning: orlop bucket settings set BUCKET versioning on");
+                        cli__error("warning: versioning.enabled only counts overwrites. To keep old versions, enable S3 versioning: "
+                                   "orlop bucket settings set BUCKET versioning on");
         }
 }
 
