@@ -445,6 +445,7 @@ static struct err *read_cause(struct rpc_req *rq, struct change_cause *ret)
         *ret = (struct change_cause){ .via = via <= VIA_MAINTENANCE ? (enum change_via)via : VIA_PLAIN,
                                       .user = rpc_query(rq, "user"), .address = rpc_query(rq, "from") };
         TRY(rpc_query_u64(rq, "fence", 0, &ret->fence));
+        TRY(rpc_query_u64(rq, "since", 0, &ret->since));
         return rpc_query_u64(rq, "request", 0, &ret->request);
 }
 

@@ -18,6 +18,7 @@
 #include "flow/own/limits.h"
 #include "flow/own/owner.h"
 #include "flow/own/pins.h"
+#include "flow/own/tombstones.h"
 #include "flow/protocol/table.h"
 #include "flow/replica/calls.h"
 #include "flow/replica/pass.h"
@@ -75,7 +76,8 @@ static struct err *purge(struct node *n, uint64_t hlc)
 {
         struct flow_work *w = n->work;
         uint64_t removed = 0;
-        struct err *e = store_purge(n->store, hlc, go_on, n, &removed);
+        uint64_t held = w->held_since;
+        struct err *e = held != 0 && held < hlc ? TASK_SKIPPED : store_purge(n->store, hlc, go_on, n, &removed);
         mutex_lock(&w->lock);
         if (e == NULL)
                 w->purged_hlc = MAX(w->purged_hlc, hlc);
@@ -98,11 +100,11 @@ static struct err *purge_names(struct node *n, struct name_purge *p, int64_t set
         bool idle = tombstones == p->tombstones && !p->again;
         if (began < p->next_ns + (idle ? NAME_PURGE_IDLE_NS : 0) || began - SETTLED_DELAY_NS < settled_ns)
                 return TASK_SKIPPED;
-        uint64_t before = (uint64_t)(cluster_time_ns(n->cluster) - TOMBSTONE_AGE_NS);
-        struct err *e = store_purge_names(n->store, before, go_on, n, &removed);
+        uint64_t before = (uint64_t)(cluster_time_ns(n->cluster) - TOMBSTONE_AGE_NS), held = n->work->held_since;
+        struct err *e = store_purge_names(n->store, held != 0 ? MIN(before, held) : before, go_on, n, &removed);
         if (tombstones != p->tombstones)
                 p->youngest_ns = began;
-        p->again = e != NULL || began - TOMBSTONE_AGE_NS < p->youngest_ns;
+        p->again = e != NULL || held != 0 || began - TOMBSTONE_AGE_NS < p->youngest_ns;
         p->tombstones = tombstones;
         p->next_ns = clock_mono_ns() + MAX(NAME_PURGE_EVERY_NS, 100 * (clock_mono_ns() - began));
         return e;
@@ -188,11 +190,11 @@ static struct err *purge_tombstones(void *arg)
         mutex_unlock(&w->lock);
         if (off) {
                 AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-                if (!s->tombstones)
+                if (!s->tombstones && !w->held_unreplicated)
                         store_set_tombstones(n->store, false);
                 /* A snapshot that wants them again may have come just now: it must not be the one that loses. */
                 AUTO_SNAPSHOT const struct snapshot *again = cluster_pin(n->cluster);
-                if (again->tombstones)
+                if (again->tombstones || w->held_unreplicated)
                         store_set_tombstones(n->store, true);
         }
         if (hlc != 0)
@@ -327,6 +329,27 @@ static void follow_tombstones(struct node *n, const struct snapshot *after)
                 w->purge_ns = due;
         }
         task_wake_at(&w->upkeep->tombstones, due);
+}
+
+void flow_hold_tombstones(struct node *n, uint64_t since, bool unreplicated)
+{
+        struct flow_work *w = n->work;
+        w->held_since = since;
+        if (atomic_exchange(&w->held_unreplicated, unreplicated) == unreplicated)
+                return;
+        if (unreplicated) {
+                store_set_tombstones(n->store, true);
+                return;
+        }
+        uint64_t now = store_clock_now(n->store);
+        LOCK_SCOPE(&w->lock);
+        if (w->settled_ns == INT64_MAX) /* the end of the rebalance does the same */
+                return;
+        w->tombstones_off_ns = MAX(clock_mono_ns(), w->settled_ns + SETTLED_DELAY_NS);
+        if (w->purge_ns == 0) { /* a purge reads all records, so a series of jobs shares one */
+                w->purge_hlc = now + 1;
+                w->purge_ns = clock_mono_ns() + TOMBSTONE_AGE_NS;
+        }
 }
 
 /* Slices that count no more go after a while: writes that began before may still bring some, and must not fail for that. What a restart

@@ -95,6 +95,8 @@ struct flow_work {
         int64_t purge_ns;          /* clock_mono of the next purge; 0: none */
         uint64_t purge_hlc;        /* what it removes */
         uint64_t purged_hlc;       /* what the last one removed */
+        _Atomic uint64_t held_since; /* these two: flow_hold_tombstones(); may be read without the lock */
+        atomic_bool held_unreplicated;
         int64_t settled_ns;        /* clock_mono when the cluster last became settled; INT64_MAX: it is not */
         struct buf codings;        /* ids (u64) of slices that are to go */
         int64_t codings_ns;        /* clock_mono when they do */

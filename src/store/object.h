@@ -117,6 +117,7 @@ struct obj_cond {
         enum { COND_NONE, COND_ABSENT, COND_PRESENT, COND_STAMP, COND_CKSUM, COND_NOT_CKSUM } kind;
         struct stamp stamp; /* COND_STAMP: the current record carries exactly this */
         struct str cksum;   /* COND_CKSUM, COND_NOT_CKSUM */
+        uint64_t since;     /* not 0, with any kind: the name was neither written nor deleted after this hlc */
 };
 
 /* What a write records besides the bytes. */

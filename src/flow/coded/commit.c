@@ -56,6 +56,8 @@ static struct err *own(struct change *c, struct flow_ownership *ret)
 
 static bool holds(const struct change *c, const struct obj_cond *cond)
 {
+        if (cond->since != 0 && c->now.stamp.hlc > cond->since)
+                return false;
         switch (cond->kind) {
         case COND_NONE:
                 return true;

@@ -332,6 +332,8 @@ struct err *flow__peer_send(struct node *n, const struct cluster_member *m, uint
 static void add_cause(struct buf *target)
 {
         const struct change_cause cause = flow_cause();
+        if (cause.since != 0)
+                buf_printf(target, "&since=%lu", (unsigned long)cause.since);
         buf_printf(target, "&via=%u&request=%lu&fence=%lu&user=", (unsigned)cause.via, (unsigned long)cause.request,
                    (unsigned long)cause.fence);
         buf_add_percent(target, cause.user, false);

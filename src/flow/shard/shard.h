@@ -50,6 +50,10 @@ struct flow_shard_write;
  * others, and others wait until the end, so no client is waited for in between. APPEND: NOT_FOUND if there is none. BUSY: its turn did not come in time. */
 MUST_CHECK struct err *flow_shard_write_begin(struct node *n, const struct bucket *b, struct str name, enum archive_format f, enum flow_shard_mode mode,
                                               struct flow_shard_write **ret);
+/* As FLOW_SHARD_APPEND_OR_CREATE, and records `token` (without spaces) in the shard. EXISTS: it is among the shard's last tokens,
+ * so this append has been made before. Not for cloud buckets. */
+MUST_CHECK struct err *flow_shard_append_once(struct node *n, const struct bucket *b, struct str name, enum archive_format f, struct str token,
+                                              struct flow_shard_write **ret);
 /* Where members go; the shard write's. */
 struct archive_writer *flow_shard_writer(struct flow_shard_write *w);
 /* Ends the archive and makes it the object. Ends the write whatever the outcome. PRECONDITION: the object to be continued was replaced meanwhile; nothing is changed, begin again.

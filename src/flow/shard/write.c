@@ -9,6 +9,8 @@
 #include "os/clock.h"
 
 #define TURN_WAIT_NS (60 * NS_PER_SEC)
+#define TOKENS CUSTOM_CONTENT "appends"
+#define TOKENS_MAX ((size_t)1100) /* bytes: the IDs of 100 jobs */
 enum { COPY_STEP = 512 * 1024 };
 
 struct flow_shard_write {
@@ -17,6 +19,7 @@ struct flow_shard_write {
         uint64_t bid;
         struct flow_put *put;
         struct archive_writer *writer;
+        struct str token; /* borrowed during the begin; may be empty */
         size_t name_n;
         char name[OBJECT_NAME_MAX];
 };
@@ -74,11 +77,27 @@ static struct err *copy_kept(struct flow_shard *old, uint64_t n, struct flow_put
         return NULL;
 }
 
+/* Adds the pair that lists the tokens, newest first. */
+static struct err *add_tokens(struct str token, struct str old, struct buf *custom)
+{
+        AUTO_BUF struct buf all = BUF_INIT;
+        if (token.n > 0)
+                buf_printf(&all, STR_FMT " ", STR_ARG(token));
+        if (token.n > 0 && old.n > 0 && str_find_str(old, token) >= 0)
+                return err_static(ERR_EXISTS);
+        buf_adds(&all, (struct str){ old.p, MIN(old.n, TOKENS_MAX - all.n) });
+        if (all.n > 0) {
+                buf_add_lstr(custom, STR(TOKENS));
+                buf_add_lstr(custom, buf_str(&all));
+        }
+        return err_first(buf_err(&all), buf_err(custom));
+}
+
 static struct err *go_on(struct node *n, const struct bucket *b, struct str name, struct flow_shard *old, struct flow_shard_write *w)
 {
         AUTO_BUF struct buf kept = BUF_INIT;
         flow__add_tags_and_acl(old->object.meta.custom, &kept);
-        TRY(buf_err(&kept));
+        TRY(add_tokens(w->token, store_custom_get(old->object.meta.custom, STR(TOKENS)), &kept));
         struct flow_put_options o = { .size = -1, .custom = buf_str(&kept), .has_custom = true,
                                       .cond = { .kind = COND_STAMP, .stamp = old->object.meta.stamp } };
         AUTO_KEY struct data_key key;
@@ -95,7 +114,10 @@ static struct err *go_on(struct node *n, const struct bucket *b, struct str name
 
 static struct err *create(struct node *n, const struct bucket *b, struct str name, enum archive_format f, bool only_new, struct flow_shard_write *w)
 {
-        struct flow_put_options o = { .size = -1, .cond = { .kind = only_new ? COND_ABSENT : COND_NONE } };
+        AUTO_BUF struct buf custom = BUF_INIT;
+        TRY(add_tokens(w->token, STR_NONE, &custom));
+        struct flow_put_options o = { .size = -1, .custom = buf_str(&custom), .has_custom = custom.n > 0,
+                                      .cond = { .kind = only_new ? COND_ABSENT : COND_NONE } };
         TRY(flow_put_begin(n, b, name, &o, &w->put));
         return archive_writer_new(f, to_put, w->put, &w->writer);
 }
@@ -117,7 +139,8 @@ static struct err *begin(struct node *n, const struct bucket *b, struct str name
         return create(n, b, name, f, true, w);
 }
 
-struct err *flow_shard_write_begin(struct node *n, const struct bucket *b, struct str name, enum archive_format f, enum flow_shard_mode mode, struct flow_shard_write **ret)
+static struct err *write_new(struct node *n, const struct bucket *b, struct str name, enum archive_format f, enum flow_shard_mode mode,
+                             struct str token, struct flow_shard_write **ret)
 {
         struct flow_shard_write *w = calloc(1, sizeof(*w));
         if (w == NULL)
@@ -125,6 +148,7 @@ struct err *flow_shard_write_begin(struct node *n, const struct bucket *b, struc
         list_init(&w->link);
         w->turns = &n->work->shards;
         w->bid = b->bid;
+        w->token = token;
         w->name_n = name.n;
         memcpy(w->name, name.p, name.n);
         struct err *e = begin(n, b, name, f, mode, w);
@@ -134,6 +158,17 @@ struct err *flow_shard_write_begin(struct node *n, const struct bucket *b, struc
         }
         *ret = w;
         return NULL;
+}
+
+struct err *flow_shard_write_begin(struct node *n, const struct bucket *b, struct str name, enum archive_format f, enum flow_shard_mode mode, struct flow_shard_write **ret)
+{
+        return write_new(n, b, name, f, mode, STR_NONE, ret);
+}
+
+struct err *flow_shard_append_once(struct node *n, const struct bucket *b, struct str name, enum archive_format f, struct str token,
+                                   struct flow_shard_write **ret)
+{
+        return write_new(n, b, name, f, FLOW_SHARD_APPEND_OR_CREATE, token, ret);
 }
 
 struct archive_writer *flow_shard_writer(struct flow_shard_write *w)

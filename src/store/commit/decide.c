@@ -29,6 +29,8 @@ struct err *decide_cond(const struct entry *en, const struct mp_set *set, const 
         bool here = entry_alive(en), holds = true;
         if (cond->kind != COND_NONE && !en->present && set && !store__knows_all(set, en->key.bid))
                 return store__not_found(set, &en->key); /* not known */
+        if (cond->since != 0 && en->present && record_born(&en->record) > cond->since)
+                return err_static(ERR_PRECONDITION);
         switch (cond->kind) {
         case COND_NONE:
                 break;
