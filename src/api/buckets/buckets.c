@@ -276,7 +276,7 @@ const struct api_route api_routes_buckets[] = {
           ACCESS_GET, api__shard_index, DOES_READ },
         { HTTP_POST, "buckets", "create-inventory", NEED_ENVELOPE | NEED_PRIMARY | NEED_BUCKET, 0,
           api__inventory_create, DOES_ADMINISTER },
-        { HTTP_PUT, "buckets", "archive", NEED_ENVELOPE | NEED_BUCKET | NEED_SELECTED, ACCESS_GET,
+        { HTTP_PUT, "buckets", "archive", NEED_ENVELOPE | NEED_PRIMARY | NEED_BUCKET | NEED_SELECTED, ACCESS_GET,
           api__bucket_archive, DOES_READ | DOES_WRITE },
         { HTTP_PATCH, "buckets", "set-bprops",
           NEED_ENVELOPE | NEED_PRIMARY | NEED_BUCKET | NEED_ITSELF,

@@ -4,6 +4,7 @@
  * Each is answered from this node's memory, without asking others in turn (class PEER). All may
  * be asked twice. Before jobs_begin() they are refused: STARTING. */
 #include "jobs/core/ask.h"
+#include "jobs/core/disks.h"
 #include "jobs/core/launch.h"
 #include "jobs/core/snap_json.h"
 #include "jobs/core/supervisor.h"
@@ -102,6 +103,26 @@ static struct err *done(struct jobs *js, struct str message, struct buf *out)
         return jobs__keep_end(js->peers, r.id, &end);
 }
 
+/* An ID; returns the part's epoch and start message, or nothing (refresh.h). */
+static struct err *plan_of(struct jobs *js, struct str id, struct buf *out)
+{
+        char text[40];
+        LOCK_SCOPE(&js->lock);
+        const struct job *j = str_copy(text, sizeof(text), id) ? jobs__find_locked(js, text) : NULL;
+        if (j != NULL && j->message.n > 0) {
+                buf_add_u64(out, job__epoch(j));
+                buf_adds(out, buf_str(&j->message));
+        }
+        return buf_err(out);
+}
+
+static struct err *disks(struct jobs *js, struct str message, struct buf *out)
+{
+        (void)message;
+        (void)out;
+        return job__check_disks(jobs__node(js));
+}
+
 /* ---- routes ---- */
 
 static const struct job_route own[] = {
@@ -109,6 +130,8 @@ static const struct job_route own[] = {
         { .path = "/jobs/abort", .answer = stop },
         { .path = "/jobs/query", .answer = query },
         { .path = "/jobs/done", .answer = done },
+        { .path = "/jobs/plan", .answer = plan_of },
+        { .path = "/jobs/disks", .answer = disks },
         { .path = NULL },
 };
 

@@ -50,6 +50,13 @@ static struct job_answer *silent(struct job_answer *a, unsigned n)
         return NULL;
 }
 
+static bool is_in_map(struct jobs *js, const char *target)
+{
+        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(js->node->cluster);
+
+        return snapshot_node(snap, str_of(target)) != NULL;
+}
+
 struct err *jobs__ask_all(struct jobs *js, const struct job_ask *ask,
                           const struct snapshot **ret_snap, struct job_answer **ret,
                           unsigned *ret_n)
@@ -69,7 +76,7 @@ struct err *jobs__ask_all(struct jobs *js, const struct job_ask *ask,
                         *ret_n = n;
                         return NULL;
                 }
-                if (who && clock_mono_ns() > until) {
+                if (who && clock_mono_ns() > until && is_in_map(js, who->target->id)) {
                         e = who->answered ? err_recode(who->err, ERR_UNAVAILABLE, "target %s is not ready", who->target->id) : who->err;
                         who->err = NULL;
                 }
@@ -268,7 +275,7 @@ struct err *jobs_stop(struct jobs *js, const struct job_query *q, const char *wh
 
         if (!js->peers)
                 return jobs_abort(js, q, why);
-        if (!cluster_is_leader(js->node->cluster) && (!st.kind || st.kind->trait != JOB_DEMAND || job__has_document(st.kind)))
+        if (!cluster_is_leader(js->node->cluster) && (!st.kind || st.kind->trait != JOB_DEMAND || st.kind->change != JOB_CHANGE_NOTHING))
                 return err_static(ERR_NOT_PRIMARY);
         TRY(jobs__doc_each(js, false, stop_one, &st));
         snap = cluster_pin(js->node->cluster);

@@ -25,8 +25,19 @@ struct job {
                 bool counts, over; /* over: another one counts by now */
                 uint64_t from_objects, from_bytes, until_objects, until_bytes; /* of the node's counters */
         } received; /* lock; see job__receives */
-        uint64_t errors;       /* lock: those that job_note_error() has counted */
-        char first_error[180]; /* lock */
+        struct {
+                uint64_t count;
+                char first[180];
+                bool lasting; /* one of them was not UNAVAILABLE, so a new attempt keeps them */
+        } errors; /* lock: of job_note_error() */
+        struct buf message; /* job_spec.message; immutable */
+        /* attempt.c; the worker sets them between attempts: */
+        const struct job_plan *plan; /* null: the part has no fence */
+        uint64_t since;
+        uint64_t round; /* lock */
+        bool repeats;
+        int64_t patience_ns; /* clock_mono until which it waits for a target that failed during the job */
+        atomic_bool outdated; /* the attempt is to end, and another follows */
         atomic_bool abort;
         job_fn *run; /* worker's from here on */
         void *arg;
@@ -70,8 +81,8 @@ void jobs__snap_locked(const struct job *j, struct job_snap *ret);
 struct job *jobs__find_locked(struct jobs *js, const char *id);
 /* Whether a snapshot answers a question; `kind` is the question's, null if unknown or any. */
 bool jobs__matches(const struct job_snap *s, const struct job_query *q, const struct job_kind *kind);
-/* Whether the rebalance that is due changes no owner. It then excludes no other job. */
-bool jobs__is_converting(struct jobs *js);
+/* Whether jobs may start during the rebalance. Below feature level 7, it must change no owner. */
+bool jobs__ignore_rebalance(struct jobs *js);
 /* "Limited coexistence": what a running job excludes. Null, or CONFLICT. Pure. */
 MUST_CHECK struct err *jobs__excludes(const struct job_snap *running, const struct job_kind *kind,
                                       const struct bck *src, const struct bck *dst);

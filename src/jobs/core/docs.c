@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "base/log.h"
+#include "cluster/document.h"
 #include "jobs/core/core.h"
 #include "jobs/core/running.h"
 
@@ -40,6 +41,40 @@ struct err *jobs__doc_remove(struct jobs *js, const char *id)
         char key[48];
 
         return cluster_doc_put(js->node->cluster, key_of(id, key), STR_NONE);
+}
+
+static struct err *get(struct jobs *js, const char *id, struct arena *a, struct str *ret_text, struct job_doc *ret)
+{
+        char key[48];
+
+        TRY(cluster_doc_get(js->node->cluster, key_of(id, key), a, ret_text));
+        return ret_text->p ? job__doc_read(js->kinds, *ret_text, ret) : err_new(ERR_JOB_NOT_FOUND, "job %s does not exist", id);
+}
+
+struct err *jobs__doc_get(struct jobs *js, const char *id, struct job_doc *ret)
+{
+        AUTO_ARENA struct arena a;
+        struct str text;
+
+        arena_init(&a, 1024, 0);
+        return get(js, id, &a, &text, ret);
+}
+
+struct err *jobs__doc_end_round(struct jobs *js, const char *id, uint64_t round)
+{
+        AUTO_JOB_DOC struct job_doc d = { .plan = NULL };
+        AUTO_BUF struct buf b = BUF_INIT;
+        AUTO_ARENA struct arena a;
+        struct str old;
+        char key[48];
+
+        arena_init(&a, 1024, 0);
+        TRY(get(js, id, &a, &old, &d));
+        if (d.state != JOB_DOC_RUNNING || d.plan->round != round || d.plan->lost)
+                return NULL;
+        d.plan->round++;
+        TRY(job__doc_write(&d, &b));
+        return cluster_doc_swap(js->node->cluster, key_of(id, key), old, buf_str(&b));
 }
 
 /* Texts are copied first: the state is not to be held while they are worked on. */

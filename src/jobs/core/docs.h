@@ -16,11 +16,15 @@ MUST_CHECK struct err *jobs__doc_each(struct jobs *js, bool ended,
 /* The same for the jobs whose ids begin with a prefix. */
 MUST_CHECK struct err *jobs__doc_each_with(struct jobs *js, struct str id_prefix, bool ended,
                                            struct err *(*fn)(void *arg, struct job_doc *d), void *arg);
-/* Whether jobs of this kind have documents. Those that a change of the targets concerns need one to notice it. */
-static inline bool job__has_document(const struct job_kind *kind)
+/* Whether this job has a document. Those that a change of the targets concerns need one to notice it. */
+static inline bool job__has_document(const struct job_plan *p)
 {
-        return kind->change != JOB_CHANGE_NOTHING || (kind->trait != JOB_DEMAND && kind->trait != JOB_ASKED);
+        return p->kind->trait != JOB_ASKED && (job__change(p) != JOB_CHANGE_NOTHING || p->kind->trait != JOB_DEMAND);
 }
+/* Reads one. JOB_NOT_FOUND. */
+MUST_CHECK struct err *jobs__doc_get(struct jobs *js, const char *id, struct job_doc *ret);
+/* Begins the next round of a running job, unless this round is over already. Any node. */
+MUST_CHECK struct err *jobs__doc_end_round(struct jobs *js, const char *id, uint64_t round);
 /* Whether a document is there, of whatever state. */
 bool jobs__doc_exists(struct jobs *js, const char *id);
 /* Forgets the oldest of those that have ended, beyond a number. Leader. */

@@ -15,14 +15,16 @@ struct pool *job__pool(struct job *j);
 
 /* ---- time ---- */
 
-/* Whether the job has been asked to stop; for its helpers (the job itself asks job_go_on). */
+#define JOB_PATIENCE_NS (120 * INT64_C(1000000000)) /* for a target that has the only copy */
+/* Whether the job has been asked to stop, or its attempt has; for its helpers (the job itself asks job_go_on). */
 bool job__aborted(struct job *j);
 /* Sleeps, but not beyond an abort; false when aborted. */
 bool job__sleep(struct job *j, int64_t ns);
 /* Requests of clients in progress: what a job makes room for. */
 unsigned job__load(struct job *j);
 /* Waits a little and tells whether it is worth to do the same again: an owner is not ready,
- * while the set of targets has stayed the same. Takes e when it is; *tries counts. */
+ * while the set of targets has stayed the same. Takes e when it is; *tries counts. The failed
+ * write may have taken effect, so the thread repeats work (attempt.h) until its CAUSE_SCOPE ends. */
 bool job__try_again(struct job *j, struct err **e, unsigned *tries);
 /* Whether it has been asked to stop since this process ends: its next one goes on with it. */
 bool job__goes_on_later(struct job *j);
@@ -35,12 +37,9 @@ static inline struct err *job__cancelled(void)
 /* ---- the set of targets ---- */
 
 /* The set of targets that the work is done under; see job_snap. */
-void job__set_epoch(struct job *j, uint64_t epoch);
 uint64_t job__epoch(const struct job *j);
 /* Whether the set of targets is still that of the epoch. */
 bool job__same_targets(struct job *j, uint64_t epoch);
-/* Whether what is not settled waits for something that does not happen by itself. */
-bool job__is_stuck(struct job *j, const struct snapshot *s);
 /* Whether this node does the work on a name: it owns it. */
 bool job__is_ours(const struct snapshot *s, const struct bucket *b, struct str name);
 /* A reference to the bucket's current state; the caller cluster_unpin()s *ret_snap.

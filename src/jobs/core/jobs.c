@@ -11,21 +11,17 @@
 #include <stdio.h>
 
 #include "base/log.h"
-#include "flow/own/pace.h"
+#include "jobs/core/attempt.h"
 #include "jobs/core/launch.h"
 #include "jobs/core/supervisor.h"
 #include "os/clock.h"
 #include "os/random.h"
-#include "os/sysinfo.h"
 
-#define LOGGED_ERRORS_MAX 10000u /* of one job on one target */
 #define HISTORY_KEEP 1024
 #define HISTORY_MAX 8192
 #define HISTORY_AGE_NS (3600 * NS_PER_SEC)
 #define HELD_MAX ((size_t)512 << 20) /* bytes of arguments (lists of names) that all jobs hold together */
 #define ID_LEN 10                   /* wire: 9 to 11 characters */
-#define REST_EVERY_NS (5 * NS_PER_MS)
-#define REST_MAX_NS (100 * NS_PER_MS)
 
 struct err *jobs_new(struct node *n, struct pool *p, const struct job_table *kinds,
                      struct jobs **ret)
@@ -54,6 +50,7 @@ static void job_free(struct job *j)
                 j->free_arg(j->arg);
         if (j->free_result)
                 j->free_result(j->result);
+        buf_fini(&j->message);
         free(j);
 }
 
@@ -98,22 +95,22 @@ static void prune_locked(struct jobs *js, int64_t now_ns)
         }
 }
 
-bool jobs__is_converting(struct jobs *js)
+bool jobs__ignore_rebalance(struct jobs *js)
 {
         if (!js->peers)
                 return false;
         AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(js->node->cluster);
 
-        return snapshot_is_converting(snap);
+        return snap->feature_level >= FEATURE_LEVEL_7 || snapshot_is_converting(snap);
 }
 
 static struct err *conflict_locked(struct jobs *js, const struct job_kind *kind, const struct job_spec *spec,
-                                   bool converting)
+                                   bool ignore_rebalance)
 {
         LIST_FOREACH(pos, &js->all) {
                 const struct job_snap *s = &LIST_ENTRY(pos, struct job, link)->snap;
 
-                if (s->end_ns == 0 && !(converting && s->kind->conflict == JOB_MOVES))
+                if (s->end_ns == 0 && !(ignore_rebalance && s->kind->conflict == JOB_MOVES))
                         TRY(jobs__excludes(s, kind, &spec->src, &spec->dst));
         }
         return NULL;
@@ -180,6 +177,7 @@ static void run_task(struct pool_task *t)
         struct job *j = CONTAINER_OF(t, struct job, task);
 
         j->step_ns = clock_mono_ns();
+        CAUSE_SCOPE(job__cause(j));
         job_end(j, j->run(j, j->arg));
 }
 
@@ -197,6 +195,8 @@ static struct err *make_job(struct jobs *js, const struct job_spec *spec, struct
         j->snap.start_ns = clock_wall_ns();
         j->snap.workers = spec->workers;
         j->held = spec->held;
+        if (spec->message.n > 0)
+                buf_adds(&j->message, spec->message);
         atomic_init(&j->epoch, spec->epoch);
         memcpy(j->snap.ctlmsg, spec->ctlmsg, sizeof(j->snap.ctlmsg));
         j->snap.ctlmsg[sizeof(j->snap.ctlmsg) - 1] = '\0';
@@ -214,9 +214,12 @@ static bool known_locked(struct jobs *js, const struct job_spec *spec, struct jo
 
         if (!old)
                 return false;
-        if (old->snap.end_ns == 0 || !spec->again)
+        bool stale = spec->message.n > 0 && !old->snap.aborted && job__epoch(old) < spec->epoch;
+        if (old->snap.end_ns == 0 || !(spec->again || stale))
                 return true;
         j->snap.start_ns = old->snap.start_ns;
+        j->errors = old->errors;
+        memcpy(j->snap.err, old->snap.err, sizeof(j->snap.err));
         j->inherited_objects = atomic_load(&old->objects);
         j->inherited_bytes = atomic_load(&old->bytes);
         atomic_store(&j->objects, j->inherited_objects);
@@ -227,13 +230,13 @@ static bool known_locked(struct jobs *js, const struct job_spec *spec, struct jo
         return false;
 }
 
-static struct err *admit_locked(struct jobs *js, const struct job_spec *spec, struct job *j, bool converting)
+static struct err *admit_locked(struct jobs *js, const struct job_spec *spec, struct job *j, bool ignore_rebalance)
 {
         const struct job_kind *kind = j->snap.kind;
 
         if (js->closing)
                 return err_new(ERR_OVERLOAD, "the node is shutting down");
-        TRY(conflict_locked(js, kind, spec, converting));
+        TRY(conflict_locked(js, kind, spec, ignore_rebalance));
         if (js->held > 0 && js->held + j->held > HELD_MAX)
                 return err_new(ERR_OVERLOAD, "the lists of names of unfinished jobs are too large, cannot start %s",
                                kind->name);
@@ -252,7 +255,7 @@ struct err *jobs_start(struct jobs *js, const struct job_spec *spec, char ret_id
         struct job *j;
         struct err *e = make_job(js, spec, &j);
         char id[40];
-        bool known, converting = jobs__is_converting(js);
+        bool known, ignore_rebalance = jobs__ignore_rebalance(js);
 
         if (e) {
                 if (spec->free_arg)
@@ -268,7 +271,7 @@ struct err *jobs_start(struct jobs *js, const struct job_spec *spec, char ret_id
         mutex_lock(&js->lock);
         known = known_locked(js, spec, j);
         if (!known)
-                e = admit_locked(js, spec, j, converting);
+                e = admit_locked(js, spec, j, ignore_rebalance);
         mutex_unlock(&js->lock);
         if (e || known)
                 job_free(j);
@@ -295,214 +298,4 @@ struct err *jobs__note_done(struct jobs *js, const struct job_spec *spec, char r
         prune_locked(js, clock_wall_ns());
         mutex_unlock(&js->lock);
         return NULL;
-}
-
-struct node *jobs__node(struct jobs *js)
-{
-        return js->node;
-}
-
-struct jobs *job__jobs(const struct job *j)
-{
-        return j->js;
-}
-
-const char *job__id(const struct job *j)
-{
-        return j->snap.id;
-}
-
-struct pool *job__pool(struct job *j)
-{
-        return j->js->pool;
-}
-
-bool job__aborted(struct job *j)
-{
-        return atomic_load_explicit(&j->abort, memory_order_relaxed);
-}
-
-bool job__goes_on_later(struct job *j)
-{
-        LOCK_SCOPE(&j->js->lock);
-        return j->js->closing;
-}
-
-struct node *job_node(struct job *j)
-{
-        return j->js->node;
-}
-
-unsigned job__load(struct job *j)
-{
-        struct pool_stats ps;
-
-        pool_stats(j->js->pool, &ps);
-        return ps.running[POOL_DATA] + ps.running[POOL_UPLOAD];
-}
-
-/* How short the node is of processors and memory, in the steps by which it says so itself (api/admin/state_flags.c): 0, low or out. */
-static int pressure(struct jobs *js)
-{
-        int64_t now = clock_mono_ns(), looked = atomic_load(&js->looked_ns);
-        struct sysinfo_shortage s;
-
-        if (now - looked >= NS_PER_SEC && atomic_compare_exchange_strong(&js->looked_ns, &looked, now)) {
-                sysinfo_shortage(&s);
-                atomic_store(&js->pressure, MAX((s.cpu_busy_pct >= 85) + (s.cpu_busy_pct >= 95),
-                                                (s.mem_free_pct < 5) + (s.mem_free_pct < 2)));
-        }
-        return atomic_load(&js->pressure);
-}
-
-/* Work and rest alternate: with n requests of clients in progress a job rests n/8 of the time that it worked, at most
- * REST_MAX_NS at once. Where clients are at work and the node is short, it rests as long as it worked, or twice that: jobs make way before
- * clients have to. */
-static void rest(struct job *j)
-{
-        int64_t now = clock_mono_ns(), worked = now - atomic_load_explicit(&j->step_ns, memory_order_relaxed);
-        unsigned busy;
-
-        if (worked < REST_EVERY_NS)
-                return;
-        busy = job__load(j);
-        int64_t pause = worked * busy / 8;
-        if (job_node(j) != NULL && flow_clients_active(job_node(j)))
-                pause = MAX(pause, worked * pressure(j->js));
-        if (pause > 0)
-                clock_sleep_ns(MIN(pause, REST_MAX_NS));
-        atomic_store_explicit(&j->step_ns, clock_mono_ns(), memory_order_relaxed);
-}
-
-bool job_go_on(struct job *j)
-{
-        if (atomic_load_explicit(&j->abort, memory_order_relaxed))
-                return false;
-        rest(j);
-        return !atomic_load_explicit(&j->abort, memory_order_relaxed);
-}
-
-void job__stored(struct job *j, uint64_t bid, uint64_t bytes)
-{
-        stat_job_put(&job_node(j)->stats, bid, job__kind(j)->name, bytes);
-        job_progress(j, 1, bytes);
-}
-
-void job_progress(struct job *j, uint64_t objects, uint64_t bytes)
-{
-        atomic_fetch_add_explicit(&j->objects, objects, memory_order_relaxed);
-        atomic_fetch_add_explicit(&j->bytes, bytes, memory_order_relaxed);
-}
-
-bool job__so_far(void *arg, uint64_t objects, uint64_t bytes)
-{
-        struct job_so_far *f = arg;
-
-        job_progress(f->job, objects - f->objects, bytes - f->bytes);
-        f->objects = objects;
-        f->bytes = bytes;
-        return job_go_on(f->job);
-}
-
-void job__set_total(struct job *j, uint64_t objects, uint64_t bytes)
-{
-        atomic_store_explicit(&j->total_objects, j->inherited_objects + objects, memory_order_relaxed);
-        atomic_store_explicit(&j->total_bytes, j->inherited_bytes + bytes, memory_order_relaxed);
-}
-
-void job__sent(struct job *j, uint64_t objects, uint64_t bytes)
-{
-        atomic_store_explicit(&j->out_objects, objects, memory_order_relaxed);
-        atomic_store_explicit(&j->out_bytes, bytes, memory_order_relaxed);
-}
-
-void job__receives(struct job *j)
-{
-        struct jobs *js = j->js;
-        uint64_t objects = atomic_load(&js->node->received.objects), bytes = atomic_load(&js->node->received.bytes);
-
-        LOCK_SCOPE(&js->lock);
-        LIST_FOREACH(pos, &js->all) {
-                struct job *old = LIST_ENTRY(pos, struct job, link);
-
-                if (!old->received.counts || old->received.over)
-                        continue;
-                old->received.over = true;
-                old->received.until_objects = objects;
-                old->received.until_bytes = bytes;
-        }
-        j->received.counts = true;
-        j->received.from_objects = objects;
-        j->received.from_bytes = bytes;
-}
-
-void job__set_epoch(struct job *j, uint64_t epoch)
-{
-        atomic_store_explicit(&j->epoch, epoch, memory_order_relaxed);
-}
-
-uint64_t job__epoch(const struct job *j)
-{
-        return atomic_load_explicit(&j->epoch, memory_order_relaxed);
-}
-
-const struct job_kind *job__kind(const struct job *j)
-{
-        return j->snap.kind;
-}
-
-void job__set_message(struct job *j, const char *text)
-{
-        LOCK_SCOPE(&j->js->lock);
-        str_copy(j->snap.ctlmsg, sizeof(j->snap.ctlmsg), str_of(text));
-}
-
-/* A text that is too long loses its middle, because the name of an object comes first and the cause last. */
-static void shorten(char *to, size_t size, const char *text)
-{
-        size_t n = strlen(text), head = size / 3;
-        if (n < size) {
-                memcpy(to, text, n + 1);
-                return;
-        }
-        const char *tail = text + n - (size - head - sizeof("..."));
-        while (head > 0 && (text[head] & 0xc0) == 0x80) /* not inside a UTF-8 character */
-                head--;
-        while ((*tail & 0xc0) == 0x80)
-                tail++;
-        snprintf(to, size, "%.*s...%s", (int)head, text, tail);
-}
-
-void job_note_error(struct job *j, struct err *e)
-{
-        char text[2 * OBJECT_NAME_MAX + 512];
-        err_text(e, text, sizeof(text));
-        err_free(e);
-        mutex_lock(&j->js->lock);
-        uint64_t n = ++j->errors;
-        if (n == 1) {
-                shorten(j->first_error, sizeof(j->first_error), text);
-                shorten(j->snap.err, sizeof(j->snap.err), text);
-        } else {
-                snprintf(j->snap.err, sizeof(j->snap.err), "%s (and %lu more; see the target's log)", j->first_error,
-                         (unsigned long)(n - 1));
-        }
-        mutex_unlock(&j->js->lock);
-        if (n <= LOGGED_ERRORS_MAX)
-                log_warn("%s[%s]: %s%s", j->snap.kind->name, j->snap.id, text,
-                         n == LOGGED_ERRORS_MAX ? " (further errors of this job are only counted)" : "");
-}
-
-void job__set_result(struct job *j, void *result, void (*free_result)(void *))
-{
-        LOCK_SCOPE(&j->js->lock);
-        ASSERT(j->result == NULL);
-        j->result = result;
-        j->free_result = free_result;
-}
-
-void job__with_result(struct job *j, void (*fn)(void *arg, void *result), void *arg)
-{
-        LOCK_SCOPE(&j->js->lock);
-        fn(arg, j->result);
 }

@@ -13,12 +13,13 @@ enum job_scope { JOB_CLUSTER, JOB_BUCKET, JOB_BUCKET_OR_ALL, JOB_NODE };
 /* What may run beside it. */
 enum job_conflict {
         JOB_FREE,        /* everything */
-        JOB_WALKS,       /* it walks whole buckets, and does not start while objects are moved */
+        JOB_WALKS,       /* it walks whole buckets, and does not start during a resilver (below level 7, nor during a rebalance) */
         JOB_MOVES,       /* everything, but it moves objects */
         JOB_MOVES_ALONE, /* it moves objects, and starts beside no walk and no other of its kind */
 };
-/* What a change of the set of targets does to it: nothing; its parts work again, since keys have
- * moved behind their backs; or it ends as an aborted one (wire). */
+/* What a change of the set of targets does to it. NOTHING is for kinds that work on their target's
+ * own disks: they run without a fence. AGAIN: its parts are repeated (attempt.h). ENDS: it is
+ * aborted, as earlier releases expect of some kinds. */
 enum job_change { JOB_CHANGE_NOTHING, JOB_CHANGE_AGAIN, JOB_CHANGE_ENDS };
 /* How clients learn of it. */
 enum job_trait {
@@ -32,7 +33,7 @@ struct job_kind {
         const char *name, *display; /* "copy-bck", "copy-bucket" */
         enum job_scope scope;
         enum job_conflict conflict;
-        enum job_change change;
+        enum job_change change, change_before_7; /* the second: below feature level 7 */
         enum job_trait trait;
         const struct job_work *work; /* its functions: jobs/core/kind.h */
 };
@@ -64,6 +65,7 @@ struct job_spec {
         const char *id;
         bool again;               /* a known id that has ended runs again */
         uint64_t epoch;           /* see job_snap */
+        struct str message;       /* the start message of a part without a document (refresh.h) */
         size_t held;              /* bytes that arg keeps in memory; of all jobs they are bounded */
         const char *id_prefix;    /* "tco-", …; null */
         job_fn *run;
@@ -76,7 +78,7 @@ struct job_spec {
 MUST_CHECK struct err *jobs_start(struct jobs *js, const struct job_spec *spec, char ret_id[static 40]);
 /* The node it works on. */
 struct node *job_node(struct job *j);
-/* False when it has been aborted: end soon. Called between bounded steps; sleeps in proportion to foreground load. */
+/* False when it has been aborted or will be repeated: end soon. Called between bounded steps; sleeps in proportion to foreground load. */
 bool job_go_on(struct job *j);
 /* Adds to its counters. */
 void job_progress(struct job *j, uint64_t objects, uint64_t bytes);

@@ -30,6 +30,10 @@ struct job_work {
         const struct job_route *routes;
         const char *id_prefix; /* of its ids */
         const char *once; /* not twice between the same buckets: the text says what could differ */
+        bool recounts; /* a repeated attempt counts all of its objects again */
+        bool stores;   /* it creates objects, so deletes must leave tombstones while it runs */
+        bool lockstep; /* its parts depend on each other's memory: if one is repeated, all are */
+        bool needs_all_objects; /* it must report objects of its source that it cannot see (disks.h) */
 
         /* On every target, each look_every_ns: starts what is due by itself. It looks, and does
          * no work. */

@@ -1,12 +1,13 @@
 /* jobs/core/launch.c: starting a job as its plan says.
  *
- * Without a cluster port: the only part, here. Else the job's document first (not for archives, nor
+ * Without a cluster port: the only part, here. Else the job's document first (not
  * for summaries, which only whoever asked looks at), then the message to all targets that take part. What a target
  * refuses ends the start: the others are told to stop, the document is removed. A target that does not answer finds
  * the document in the state and starts its part by itself; where there is none, or it does not hold the names, the
  * start fails.
  *
- * Long lists of names are not in the document. Each target gets the names that it owns, and the document is written
+ * Long lists of names have documents of their own (name_docs.h). If there is no room for those, and below feature
+ * level 7, the job cannot resume: each target gets the names that it owns, and the document is written
  * when all have them, so that nobody takes it for one whose names are lost. */
 #define LOG_FOLDER "jobs"
 #include "jobs/core/launch.h"
@@ -15,8 +16,11 @@
 
 #include "base/log.h"
 #include "jobs/core/ask.h"
+#include "jobs/core/attempt.h"
 #include "jobs/core/core.h"
+#include "jobs/core/disks.h"
 #include "jobs/core/docs.h"
+#include "jobs/core/name_docs.h"
 #include "jobs/core/names.h"
 #include "jobs/core/snap_json.h"
 #include "os/clock.h"
@@ -24,11 +28,14 @@
 
 #define ID_LEN 10 /* wire: 9 to 11 characters */
 #define RUNNING_MAX 256
+#define ON_DEMAND_MAX 4096 /* beside those: clients start an archive job for each shard */
 #define START_TIMEOUT_NS (20 * NS_PER_SEC)
 #define ABORT_TIMEOUT_NS (5 * NS_PER_SEC)
 
 struct err *jobs__start_part(struct jobs *js, struct job_plan *plan, bool again)
 {
+        AUTO_BUF struct buf message = BUF_INIT;
+        bool fenced = js->peers && job__change(plan) != JOB_CHANGE_NOTHING;
         struct job_spec spec = { .kind = plan->kind->name,
                                  .bck = plan->bck,
                                  .src = plan->src,
@@ -38,14 +45,19 @@ struct err *jobs__start_part(struct jobs *js, struct job_plan *plan, bool again)
                                  .epoch = plan->epoch,
                                  .workers = (uint64_t)MAX(plan->copy.limits.workers, 0),
                                  .held = job__names_bytes(plan->names),
-                                 .run = plan->kind->work->part,
+                                 .run = fenced ? job__run_attempts : job__run_with_disks,
                                  .arg = plan,
                                  .free_arg = job__plan_free_arg };
         char id[40];
         struct err *e;
 
         memcpy(spec.ctlmsg, plan->ctlmsg, sizeof(spec.ctlmsg));
-        if (spec.run)
+        if (fenced && !job__has_document(plan))
+                job__message_write(&message, plan, NULL, NULL);
+        spec.message = buf_str(&message);
+        if (fenced) /* what clients write after the start has a later stamp */
+                store_clock_observe(js->node->store, plan->since);
+        if (plan->kind->work->part)
                 return jobs_start(js, &spec, id);
         e = jobs__note_done(js, &spec, id);
         job__plan_free(plan);
@@ -66,7 +78,7 @@ static void make_id(struct job_plan *p)
 struct rivals {
         const struct job_plan *plan;
         unsigned running;
-        bool converting;
+        bool ignore_rebalance;
 };
 
 static struct err *check_rival(void *arg, struct job_doc *d)
@@ -74,10 +86,10 @@ static struct err *check_rival(void *arg, struct job_doc *d)
         struct rivals *r = arg;
         struct job_snap s;
 
-        r->running++;
+        r->running += (d->plan->kind->trait == JOB_DEMAND) == (r->plan->kind->trait == JOB_DEMAND);
         if (d->plan->node[0] != '\0' && r->plan->node[0] != '\0' && strcmp(d->plan->node, r->plan->node) != 0)
                 return NULL; /* on different targets */
-        if (r->converting && job__plan_moves_all(d->plan))
+        if (r->ignore_rebalance && job__plan_moves_all(d->plan))
                 return NULL;
         job__doc_snap(d, &s);
         return jobs__excludes(&s, r->plan->kind, &r->plan->src, &r->plan->dst);
@@ -85,10 +97,10 @@ static struct err *check_rival(void *arg, struct job_doc *d)
 
 static struct err *check_rivals(struct jobs *js, const struct job_plan *plan)
 {
-        struct rivals r = { .plan = plan, .converting = jobs__is_converting(js) };
+        struct rivals r = { .plan = plan, .ignore_rebalance = jobs__ignore_rebalance(js) };
 
         TRY(jobs__doc_each(js, false, check_rival, &r));
-        if (r.running >= RUNNING_MAX)
+        if (r.running >= (plan->kind->trait == JOB_DEMAND ? ON_DEMAND_MAX : RUNNING_MAX))
                 return err_new(ERR_OVERLOAD, "too many jobs are running, cannot start %s", plan->kind->name);
         return NULL;
 }
@@ -205,7 +217,9 @@ static struct err *start_documented(struct jobs *js, struct start *s, bool large
         }
         if (!large)
                 TRY(jobs__doc_put(js, &doc));
-        e = start_everywhere(js, s, !large);
+        e = jobs__names_store(js, s->plan);
+        if (!e)
+                e = start_everywhere(js, s, !large);
         if (!e && large)
                 e = jobs__doc_put(js, &doc);
         if (!e)
@@ -225,14 +239,21 @@ static struct err *launch_all(struct jobs *js, struct job_plan *plan)
         struct err *e;
 
         TRY(job__plan_check(plan));
-        if (job__has_document(plan->kind) && !cluster_is_leader(js->node->cluster))
+        plan->resumes = snap->feature_level >= FEATURE_LEVEL_7;
+        plan->unsettled |= plan->resumes && snap->earlier_count > 0;
+        plan->since = (uint64_t)cluster_time_ns(js->node->cluster);
+        if (job__has_document(plan) && !cluster_is_leader(js->node->cluster))
                 return err_static(ERR_NOT_PRIMARY);
         if (plan->kind->work->part)
                 TRY(check_rivals(js, plan));
+        if (large && plan->resumes && jobs__names_fit(js, plan)) {
+                plan->stored_names = job__names_count(plan->names);
+                large = false;
+        }
         plan->spread = large && !plan->copy.synchronize && s.bucket; /* what is pruned has other owners */
-        if (job__has_document(plan->kind))
+        if (job__has_document(plan))
                 return start_documented(js, &s, large);
-        e = start_everywhere(js, &s, false);
+        e = start_everywhere(js, &s, plan->resumes);
         if (e)
                 stop_everywhere(js, &s);
         return e;

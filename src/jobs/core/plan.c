@@ -80,6 +80,12 @@ static void write_text(struct json_w *w, const char *key, struct str s)
                 jw_str(w, key, s);
 }
 
+static void write_number(struct json_w *w, const char *key, uint64_t n)
+{
+        if (n != 0)
+                jw_u64s(w, key, n);
+}
+
 static void write_flag(struct json_w *w, const char *key, bool flag)
 {
         if (flag)
@@ -121,6 +127,11 @@ void job__plan_write(struct json_w *w, const char *key, const struct job_plan *p
         jw_cstr(w, "ctlmsg", p->ctlmsg);
         jw_i64s(w, "start", p->start_ns);
         jw_u64s(w, "epoch", p->epoch);
+        write_number(w, "since", p->since);
+        write_number(w, "round", p->round);
+        write_number(w, "stored_names", p->stored_names);
+        write_flag(w, "unsettled", p->unsettled);
+        write_flag(w, "resumes", p->resumes);
         write_flag(w, "spread", p->spread);
         write_names(w, p->names, with_names);
         write_flag(w, "level", job__names_one_level(p->names));
@@ -155,7 +166,8 @@ void job__plan_write(struct json_w *w, const char *key, const struct job_plan *p
 
 struct raw {
         struct str kind, id, bck, src, dst, node, ctlmsg, template_text, prefix, prepend, source, object, under;
-        uint64_t bid, to_bid, epoch, count;
+        uint64_t bid, to_bid, epoch, count, since, round, stored_names;
+        bool resumes, unsettled;
         int64_t start_ns, workers;
         bool spread, level, coer, dry_run, synchronize, latest, recursive, overwrite, delete_source, has_template, has_prefix;
         json_t *names, *ext, *args;
@@ -172,6 +184,11 @@ static const struct json_field raw_fields[] = {
         JSON_FIELD(struct raw, "ctlmsg", JSON_F_STR, ctlmsg),
         JSON_FIELD(struct raw, "start", JSON_F_I64S, start_ns),
         JSON_FIELD(struct raw, "epoch", JSON_F_U64S, epoch),
+        JSON_FIELD(struct raw, "since", JSON_F_U64S, since),
+        JSON_FIELD(struct raw, "round", JSON_F_U64S, round),
+        JSON_FIELD(struct raw, "stored_names", JSON_F_U64S, stored_names),
+        JSON_FIELD(struct raw, "unsettled", JSON_F_BOOL, unsettled),
+        JSON_FIELD(struct raw, "resumes", JSON_F_BOOL, resumes),
         JSON_FIELD(struct raw, "spread", JSON_F_BOOL, spread),
         JSON_FIELD(struct raw, "count", JSON_F_U64S, count),
         JSON_FIELD(struct raw, "names", JSON_F_ARRAY, names),
@@ -310,6 +327,11 @@ static struct err *read_into(struct job_plan *p, const struct raw *r)
         p->to_bid = r->to_bid;
         p->epoch = r->epoch;
         p->start_ns = r->start_ns;
+        p->since = r->since;
+        p->round = r->round;
+        p->stored_names = r->stored_names;
+        p->unsettled = r->unsettled;
+        p->resumes = r->resumes;
         p->spread = r->spread;
         p->copy.limits = (struct job_limits){ r->workers, r->coer };
         p->copy.dry_run = r->dry_run;
@@ -324,6 +346,8 @@ static struct err *read_into(struct job_plan *p, const struct raw *r)
         TRY(job__plan_text(p, r->under, &p->under));
         TRY(read_extensions(p, r->ext));
         TRY(read_args(p, r->args));
+        if (p->stored_names != 0)
+                return NULL;
         TRY(read_names(p, r));
         return r->level && !p->lost ? job_names_one_level(&p->names) : NULL;
 }
@@ -360,7 +384,7 @@ void job__message_write(struct buf *b, const struct job_plan *p, bool (*keep)(vo
         jw_init(&w, b, false);
         job__plan_write(&w, NULL, p, false);
         buf_addc(b, '\0');
-        for (size_t i = 0; i < job__names_count(p->names); i++) {
+        for (size_t i = 0; p->stored_names == 0 && i < job__names_count(p->names); i++) {
                 struct str name = job__names_at(p->names, i);
 
                 if (keep && !keep(arg, name))
@@ -370,7 +394,7 @@ void job__message_write(struct buf *b, const struct job_plan *p, bool (*keep)(vo
         }
 }
 
-static struct err *read_tail(struct str tail, struct job_names **ret)
+struct err *job__names_read(struct str tail, struct job_names **ret)
 {
         AUTO_FREE struct str *names = NULL;
         struct str rest = tail;
@@ -401,7 +425,7 @@ struct err *job__message_read(const struct job_table *t, struct str message, str
         struct job_plan *p;
 
         TRY(json_parse(head, MESSAGE_MAX, &doc));
-        TRY(read_tail(rest, &names));
+        TRY(job__names_read(rest, &names));
         struct err *e = job__plan_read(t, doc, &p);
         if (e) {
                 job_names_free(names);

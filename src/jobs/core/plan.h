@@ -19,6 +19,11 @@ struct job_plan {
         char ctlmsg[256];
         int64_t start_ns;
         uint64_t epoch;            /* of the target set at the start */
+        uint64_t since;            /* the cluster's time at the start; 0: an earlier release started it */
+        uint64_t round;            /* of a lockstep kind: how often a part has restarted all others */
+        uint64_t stored_names;     /* not 0: this many names are in documents of their own (name_docs.h) */
+        bool unsettled;            /* a rebalance was due at the start, or the job was restarted (refresh.h) */
+        bool resumes;              /* it was started at feature level 7 */
         bool spread;               /* the names are only those of one target, by that epoch */
         bool lost;                 /* the list of names is no longer known: can not be started again */
         struct job_names *names;   /* null: all */
@@ -29,6 +34,11 @@ struct job_plan {
         struct arena arena; /* of the texts above */
 };
 
+/* What a change of the set of targets does to this job. */
+static inline enum job_change job__change(const struct job_plan *p)
+{
+        return p->resumes ? p->kind->change : p->kind->change_before_7;
+}
 /* An empty plan of a kind. */
 MUST_CHECK struct err *job__plan_new(const struct job_kind *kind, struct job_plan **ret);
 /* Ends it, names included. Null is fine. */
@@ -66,6 +76,9 @@ void job__message_write(struct buf *b, const struct job_plan *p, bool (*keep)(vo
 /* Reads one. MALFORMED, INVALID_NAME, INVALID, NO_MEMORY. */
 MUST_CHECK struct err *job__message_read(const struct job_table *t, struct str message,
                                          struct job_plan **ret);
+
+/* Reads names that each end with a NUL. Without any, *ret stays as it is. */
+MUST_CHECK struct err *job__names_read(struct str tail, struct job_names **ret);
 
 enum job_doc_state { JOB_DOC_RUNNING, JOB_DOC_STOPPING, JOB_DOC_ENDED };
 /* A job's document: "job/<id>". */

@@ -2,6 +2,7 @@
  * is asked gathers that. */
 #include "jobs/core/ask.h"
 
+#include "jobs/core/docs.h"
 #include "jobs/core/job.h"
 #include "jobs/core/launch.h"
 #include "os/clock.h"
@@ -14,13 +15,21 @@ struct telling {
         const struct job_reporter *r;
         struct json_w w;
         bool whole;
+        const struct job_doc *doc; /* its plan is null if there is none */
 };
 
 static struct err *tell(void *arg, const struct job_snap *snap, void *result)
 {
         struct telling *t = arg;
+        struct job_snap s = *snap;
+        if (t->doc->plan && !s.aborted && t->doc->state == JOB_DOC_RUNNING) /* it may have to take over another part */
+                s.end_ns = 0;
+        if (t->doc->plan && !s.aborted && t->doc->abort_err[0] != '\0') {
+                s.aborted = true;
+                memcpy(s.abort_err, t->doc->abort_err, sizeof(s.abort_err));
+        }
         if (!result || !*t->r->forgotten(result))
-                t->r->write(&t->w, snap, result, t->whole);
+                t->r->write(&t->w, &s, result, t->whole);
         return NULL;
 }
 
@@ -44,8 +53,13 @@ struct err *jobs__report_here(struct jobs *js, const struct job_reporter *r, str
         TRY(jobs_query(js, &q, &a, &snaps, &n));
         jw_init(&t.w, out, false);
         jw_array(&t.w, NULL);
-        for (unsigned i = 0; i < n; i++) /* one may be gone meanwhile */
+        for (unsigned i = 0; i < n; i++) { /* one may be gone meanwhile */
+                AUTO_JOB_DOC struct job_doc d = { .plan = NULL };
+                if (jobs__has_peers(js))
+                        err_free(jobs__doc_get(js, snaps[i].id, &d));
+                t.doc = &d;
                 err_free(jobs__with_result(js, r->kind, str_of(snaps[i].id), id.n < message.n ? forget : tell, &t));
+        }
         jw_array_end(&t.w);
         return buf_err(out);
 }
@@ -77,14 +91,14 @@ struct err *jobs__reports(struct jobs *js, const char *path, struct str message,
                           struct job_report **ret, unsigned *ret_n)
 {
         struct job_ask ask = { .path = path, .write = write_message, .arg = &message, .timeout_ns = ASK_TIMEOUT_NS };
-        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(jobs__node(js)->cluster);
+        AUTO_SNAPSHOT const struct snapshot *snap = NULL;
         struct job_answer *answers;
         struct err *e = NULL;
         unsigned n;
         *ret_n = 1;
         if (!jobs__has_peers(js))
                 return alone(js, path, message, a, ret);
-        TRY(jobs__ask(js, snap, &ask, &answers, &n));
+        TRY(jobs__ask_all(js, &ask, &snap, &answers, &n));
         struct job_report *list = arena_alloc(a, (n + 1) * sizeof(*list));
         for (unsigned i = 0; i < n && list && !e; i++) {
                 e = answers[i].err;

@@ -9,11 +9,14 @@ enum job_part_step job__part_step(const struct job_part_view *v)
         case JOB_PART_NONE:
                 return v->lost || v->doc == JOB_DOC_STOPPING ? JOB_PART_TELL_LOST : JOB_PART_START;
         case JOB_PART_RUNS:
-                return v->doc == JOB_DOC_STOPPING ? JOB_PART_STOP : JOB_PART_WAIT;
+                if (v->doc == JOB_DOC_STOPPING)
+                        return JOB_PART_STOP;
+                return v->change == JOB_CHANGE_AGAIN && (v->part_epoch < v->epoch_now || v->part_round < v->round_now)
+                               ? JOB_PART_INTERRUPT : JOB_PART_WAIT;
         case JOB_PART_ENDED:
                 break;
         }
-        if (v->doc == JOB_DOC_RUNNING && !v->failed && v->change == JOB_CHANGE_AGAIN && v->part_epoch != v->epoch_now)
+        if (v->doc == JOB_DOC_RUNNING && !v->failed && v->change == JOB_CHANGE_AGAIN && v->part_epoch < v->epoch_now)
                 return JOB_PART_AGAIN;
         return JOB_PART_TELL;
 }

@@ -18,11 +18,13 @@ struct job_part_view {
         enum job_part part;
         bool failed;                    /* the part ended so */
         uint64_t part_epoch, epoch_now; /* of the set of targets */
+        uint64_t part_round, round_now; /* job_plan.round */
 };
 enum job_part_step {
         JOB_PART_WAIT,
         JOB_PART_START,
         JOB_PART_AGAIN,     /* start it once more */
+        JOB_PART_INTERRUPT, /* end its attempt; it begins the next one itself */
         JOB_PART_STOP,
         JOB_PART_TELL,      /* tell the leader how it ended */
         JOB_PART_TELL_LOST, /* tell the leader that it never will run here */

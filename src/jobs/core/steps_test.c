@@ -37,6 +37,9 @@ static void test_part(void **state)
         assert_int_equal(part(JOB_DOC_RUNNING, JOB_PART_ENDED, v), JOB_PART_TELL);
         assert_int_equal(part(JOB_DOC_RUNNING, JOB_PART_ENDED, moved), JOB_PART_AGAIN);
         assert_int_equal(part(JOB_DOC_RUNNING, JOB_PART_ENDED, failed), JOB_PART_TELL);
+        assert_int_equal(part(JOB_DOC_RUNNING, JOB_PART_RUNS, moved), JOB_PART_INTERRUPT);
+        struct job_part_view next_round = { .takes_part = true, .change = JOB_CHANGE_AGAIN, .round_now = 1 };
+        assert_int_equal(part(JOB_DOC_RUNNING, JOB_PART_RUNS, next_round), JOB_PART_INTERRUPT);
         moved.change = JOB_CHANGE_NOTHING;
         assert_int_equal(part(JOB_DOC_RUNNING, JOB_PART_ENDED, moved), JOB_PART_TELL);
         assert_int_equal(part(JOB_DOC_STOPPING, JOB_PART_NONE, v), JOB_PART_TELL_LOST);
@@ -126,6 +129,7 @@ static void step_target(struct world *w, unsigned t)
 
         switch (job__part_step(&v)) {
         case JOB_PART_START:
+        case JOB_PART_INTERRUPT:
         case JOB_PART_AGAIN:
                 w->part[t] = JOB_PART_RUNS;
                 w->part_epoch[t] = w->epoch;

@@ -11,8 +11,10 @@
 #include <stdio.h>
 
 #include "base/log.h"
+#include "flow/own/tombstones.h"
 #include "jobs/core/docs.h"
 #include "jobs/core/launch.h"
+#include "jobs/core/name_docs.h"
 #include "jobs/core/running.h"
 #include "os/clock.h"
 
@@ -26,9 +28,11 @@ struct look {
         const struct snapshot *snap;
         bool leads, works; /* this node leads; is a target that can run parts */
         char newest_rebalance[40];
+        uint64_t held_since; /* these two: for flow_hold_tombstones() */
+        bool held_unreplicated;
 };
 
-static enum job_part part_state(struct jobs *js, const char *id, struct job_snap *ret)
+static enum job_part part_state(struct jobs *js, const char *id, struct job_snap *ret, uint64_t *ret_round)
 {
         struct job *j;
 
@@ -38,6 +42,7 @@ static enum job_part part_state(struct jobs *js, const char *id, struct job_snap
                 return JOB_PART_NONE;
         jobs__snap_locked(j, ret);
         ret->end_ns = j->snap.end_ns; /* idle or not */
+        *ret_round = j->round;
         return ret->end_ns ? JOB_PART_ENDED : JOB_PART_RUNS;
 }
 
@@ -73,15 +78,34 @@ static struct err *start_part(struct look *l, struct job_doc *d, bool again)
         return jobs__start_part(l->js, plan, again);
 }
 
+static void interrupt_part(struct jobs *js, const char *id, const struct job_part_view *v)
+{
+        LOCK_SCOPE(&js->lock);
+        struct job *j = jobs__find_locked(js, id);
+        if (j && job__epoch(j) == v->part_epoch && j->round == v->part_round) /* else the next attempt has begun */
+                j->outdated = true;
+}
+
+static void note_tombstones(struct look *l, const struct job_plan *p)
+{
+        const struct bucket *to = snapshot_bucket(l->snap, p->dst.name[0] != '\0' ? &p->dst : &p->bck);
+
+        if (!p->kind->work->stores || p->since == 0 || (to && bck_is_remote(&to->bck)))
+                return;
+        l->held_since = l->held_since != 0 ? MIN(l->held_since, p->since) : p->since;
+        l->held_unreplicated |= !to || to->props.redundancy <= 1 || l->snap->target_count == 1;
+}
+
 static struct err *step_part(struct look *l, struct job_doc *d)
 {
         const struct job_plan *p = d->plan;
         struct job_snap part = { .epoch = 0 };
-        struct job_part_view v = { .doc = d->state, .change = p->kind->change, .lost = p->lost,
+        struct job_part_view v = { .doc = d->state, .change = job__change(p), .lost = p->lost,
                                    .epoch_now = snapshot_owners_epoch(l->snap) };
 
         v.takes_part = p->node[0] == '\0' || strcmp(p->node, l->snap->target->id) == 0;
-        v.part = part_state(l->js, p->id, &part);
+        v.part = part_state(l->js, p->id, &part, &v.part_round);
+        v.round_now = p->round;
         v.failed = part.aborted;
         v.part_epoch = part.epoch;
         switch (job__part_step(&v)) {
@@ -89,6 +113,9 @@ static struct err *step_part(struct look *l, struct job_doc *d)
                 return start_part(l, d, false);
         case JOB_PART_AGAIN:
                 return start_part(l, d, true);
+        case JOB_PART_INTERRUPT:
+                interrupt_part(l->js, p->id, &v);
+                break;
         case JOB_PART_STOP:
                 return stop_part(l, d);
         case JOB_PART_TELL:
@@ -254,7 +281,7 @@ static struct err *step_whole(struct look *l, struct job_doc *d)
         AUTO_FREE const char **targets = calloc(l->snap->target_count + 1, sizeof(*targets));
         AUTO_FREE struct job_part_end *ends = calloc(most, sizeof(*ends));
         const struct job_part_end *why;
-        struct job_whole_view v = { .doc = d->state, .change = p->kind->change,
+        struct job_whole_view v = { .doc = d->state, .change = job__change(p),
                                     .epoch_now = snapshot_owners_epoch(l->snap), .ends = ends };
 
         if (!targets || !ends)
@@ -301,6 +328,7 @@ static struct err *look_at(void *arg, struct job_doc *d)
         char id[40];
 
         memcpy(id, d->plan->id, sizeof(id));
+        note_tombstones(l, d->plan);
         if (l->leads) {
                 e = step_whole(l, d);
                 log_err(LOG_DEBUG, LOG_FOLDER, e, "%s", id);
@@ -359,17 +387,15 @@ static struct err *look(void *arg)
         e = l.leads ? jobs__doc_each(js, false, find_newest, &l) : NULL;
         if (!e)
                 e = jobs__doc_each(js, false, look_at, &l);
-        if (!e && l.works)
+        if (!e && l.works) {
+                flow_hold_tombstones(js->node, l.held_since, l.held_unreplicated);
                 e = stop_obsolete_parts(js);
-        if (l.leads)
+        }
+        if (l.leads) {
                 jobs__doc_trim(js);
+                log_err(LOG_DEBUG, LOG_FOLDER, jobs__names_trim(js), "name lists of jobs");
+        }
         return e;
-}
-
-void jobs__peers_wake(struct peers *p)
-{
-        if (p)
-                task_wake(&p->task);
 }
 
 /* ---- life ---- */

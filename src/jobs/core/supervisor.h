@@ -28,7 +28,11 @@ struct told_end {
 };
 
 /* Makes the thread look at the state now. Any thread; null is fine. */
-void jobs__peers_wake(struct peers *p);
+static inline void jobs__peers_wake(struct peers *p)
+{
+        if (p)
+                task_wake(&p->task);
+}
 /* Ends the thread; null is fine. */
 void jobs__peers_stop(struct peers *p);
 /* Frees it; null is fine. */

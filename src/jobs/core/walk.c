@@ -2,19 +2,20 @@
  *
  * Names of a list or template are filtered, records of this node are scanned, page by page. Each page looks the
  * bucket up again; its names are visited by several workers (walk_workers.c). A walk that deletes what it visits is safe:
- * the next page starts after the last name of the page before. When the set of targets changes, keys move past a
- * walk: then it begins again, or ends, as the kind says; see enum job_change. */
+ * the next page starts after the last name of the page before.
+ *
+ * While a target is down or a rebalance runs, this node may own names of which it has no record. A page then comes from
+ * the cluster's listing, which is complete or fails. */
 #include "flow/replica/health.h"
+#include "jobs/core/attempt.h"
 #include "jobs/core/names.h"
-#include "jobs/core/running.h"
 #include "jobs/core/walk.h"
+#include "meta/hub.h"
 #include "os/clock.h"
 
 #define PAGE_NAMES 1000
-#define SETTLE_POLL_NS (200 * NS_PER_MS)
+#define RETRY_NS NS_PER_SEC
 #define SYNC_TIMEOUT_NS (5 * NS_PER_SEC)
-#define EARLY_WALK_NS (3 * NS_PER_SEC)
-#define PATIENCE_NS (120 * NS_PER_SEC) /* for a target that is down */
 
 /* A bucket that was made just before the job was started may not be known here yet. */
 static const struct bucket *find(struct job *j, uint64_t bid, const struct snapshot **ret_snap)
@@ -59,18 +60,12 @@ struct err *job__bucket_kept(struct job *j, uint64_t bid, const struct snapshot 
         return NULL;
 }
 
-/* Work on the keys of one set of targets: the snapshot that a page works with. NOT_OWNER when there is another set by
- * now: the walk ends, and job__each() decides. */
-static struct err *page_begin(struct job *j, const struct job_walk *walk, uint64_t epoch,
-                              const struct snapshot **ret_snap,
+static struct err *page_begin(struct job *j, const struct job_walk *walk, const struct snapshot **ret_snap,
                               const struct bucket **ret)
 {
         if (!job_go_on(j))
-                return err_static(ERR_CANCELLED);
-        TRY((walk->versions ? job__bucket_kept : job__bucket)(j, walk->bid, ret_snap, ret));
-        if (job__kind(j)->change != JOB_CHANGE_NOTHING && snapshot_owners_epoch(*ret_snap) != epoch)
-                return err_static(ERR_NOT_OWNER);
-        return NULL;
+                return job__cancelled();
+        return (walk->versions ? job__bucket_kept : job__bucket)(j, walk->bid, ret_snap, ret);
 }
 
 bool job__skip_deeper(const struct job_names *s, struct scan *scan, struct str prefix, struct str name,
@@ -88,45 +83,107 @@ bool job__skip_deeper(const struct job_names *s, struct scan *scan, struct str p
         return true;
 }
 
-/* One page of this node's records; *after is where the next one starts. */
-static struct err *prefix_page(struct job *j, const struct job_walk *walk, uint64_t epoch, struct str prefix,
-                               struct buf *after,
-                               bool *ret_more)
-{
-        AUTO_SNAPSHOT const struct snapshot *snap = NULL;
-        const struct bucket *b;
-        AUTO_ARENA struct arena arena;
-        AUTO_BUF struct buf next = BUF_INIT;
-        struct str *names, name;
-        struct obj_meta meta;
-        struct scan *scan;
-        unsigned n = 0, seen = 0;
-        struct err *e = NULL;
+/* The names of one page that this node owns. */
+struct page {
+        const struct job_walk *walk;
+        const struct snapshot *snap;
+        const struct bucket *bucket;
+        struct arena *arena;
+        struct str prefix, after, last;
+        bool more, no_memory;
+        unsigned n;
+        struct str names[PAGE_NAMES];
+};
 
-        arena_init(&arena, 64 * 1024, 0);
-        TRY(page_begin(j, walk, epoch, &snap, &b));
-        names = arena_alloc(&arena, PAGE_NAMES * sizeof(*names));
-        if (!names)
-                return err_static(ERR_NO_MEMORY);
-        TRY(walk->versions ? store_scan_open_versions(job_node(j)->store, b->bid, prefix, buf_str(after), false, &scan)
-                           : store_scan_open(job_node(j)->store, b->bid, prefix, buf_str(after), &scan));
-        while (!e && seen < PAGE_NAMES && store_scan_next(scan, walk->versions != NULL, &name, &meta)) {
-                if (++seen == PAGE_NAMES) {
-                        buf_clear(after);
-                        buf_adds(after, name);
-                        e = buf_err(after);
-                }
-                if (job__skip_deeper(walk->sel, scan, prefix, name, &next) || !job__is_ours(snap, b, name))
-                        continue;
-                if (walk->versions && !walk->versions(walk->arg, &meta))
-                        continue;
-                names[n] = str_arena(&arena, name);
-                if (!names[n++].p)
-                        e = err_static(ERR_NO_MEMORY);
+static void add_name(void *page, const struct flow_list_entry *e)
+{
+        struct page *p = page;
+
+        if (!job__is_ours(p->snap, p->bucket, e->name) || (p->walk->versions && !p->walk->versions(p->walk->arg, e->meta)))
+                return;
+        p->names[p->n] = str_arena(p->arena, e->name);
+        p->no_memory |= p->names[p->n++].p == NULL;
+}
+
+static struct err *scan_page(struct node *n, struct page *p)
+{
+        AUTO_BUF struct buf next = BUF_INIT;
+        struct obj_meta meta;
+        struct flow_list_entry e = { .meta = &meta };
+        struct scan *scan;
+        unsigned seen = 0;
+
+        TRY(p->walk->versions ? store_scan_open_versions(n->store, p->bucket->bid, p->prefix, p->after, false, &scan)
+                              : store_scan_open(n->store, p->bucket->bid, p->prefix, p->after, &scan));
+        while (seen < PAGE_NAMES && store_scan_next(scan, p->walk->versions != NULL, &e.name, &meta)) {
+                if (++seen == PAGE_NAMES)
+                        p->last = str_arena(p->arena, e.name);
+                if (!job__skip_deeper(p->walk->sel, scan, p->prefix, e.name, &next))
+                        add_name(p, &e);
         }
-        TRY(err_first(e, store_scan_close(scan)));
-        *ret_more = seen == PAGE_NAMES;
-        return job__crew_run(j, walk, b, names, n);
+        p->more = seen == PAGE_NAMES;
+        return store_scan_close(scan);
+}
+
+static struct err *list_page(struct node *n, struct page *p)
+{
+        bool level = job__names_one_level(p->walk->sel), versions = p->walk->versions != NULL;
+        const struct flow_list_options o = { .prefix = p->prefix, .start_after = p->after, .page_size = PAGE_NAMES, .present = true,
+                                             .no_recursion = level, .no_dirs = level, .versions = versions, .full = versions };
+
+        if (bck_is_hub(&p->bucket->bck)) /* its listing does not have the stored names */
+                return err_new(ERR_UNAVAILABLE, "the rebalance has not moved all cached files yet");
+        p->n = 0;
+        return flow_list(n, p->bucket, &o, add_name, p, p->arena, &p->more, &p->last);
+}
+
+static struct err *read_page(struct job *j, struct page *p)
+{
+        struct node *n = job_node(j);
+
+        if (job__kind(j)->change == JOB_CHANGE_NOTHING)
+                return scan_page(n, p);
+        if (flow_is_at_owners(n, p->snap, p->bucket->bid)) {
+                struct err *e = scan_page(n, p);
+
+                if (flow_is_at_owners(n, p->snap, p->bucket->bid)) /* else a disk has just failed */
+                        return e;
+                err_free(e);
+        } else if (bck_is_remote(&p->bucket->bck) && snapshot_misses_target(p->snap)) {
+                if (p->after.n == 0)
+                        job_note_error(j, err_new(ERR_UNAVAILABLE, "a target is down, so its cached objects were left out: "
+                                                                   "run the job again when it is back"));
+                return scan_page(n, p);
+        }
+        return list_page(n, p);
+}
+
+/* Visits one page; *after is where the next one starts. It waits for a target that has the only copy of some names. */
+static struct err *prefix_page(struct job *j, const struct job_walk *walk, struct str prefix, struct buf *after, bool *ret_more)
+{
+        for (int64_t deadline = clock_mono_ns() + JOB_PATIENCE_NS;;) {
+                AUTO_SNAPSHOT const struct snapshot *snap = NULL;
+                AUTO_ARENA struct arena arena;
+                struct page p = { .walk = walk, .arena = &arena, .prefix = prefix, .after = buf_str(after) };
+
+                arena_init(&arena, 64 * 1024, 0);
+                TRY(page_begin(j, walk, &snap, &p.bucket));
+                p.snap = snap;
+                struct err *e = read_page(j, &p);
+                if (err_code(e) == ERR_UNAVAILABLE && snap->earlier_count > 0 && clock_mono_ns() < deadline &&
+                    !job__is_outdated(j) && job__sleep(j, RETRY_NS)) {
+                        err_free(e);
+                        continue;
+                }
+                TRY(e);
+                if (p.no_memory || (p.more && !p.last.p))
+                        return err_static(ERR_NO_MEMORY);
+                buf_clear(after);
+                buf_adds(after, p.last);
+                TRY(buf_err(after));
+                *ret_more = p.more;
+                return job__crew_run(j, walk, p.bucket, p.names, p.n);
+        }
 }
 
 /* Names that the cloud has. */
@@ -154,7 +211,7 @@ static struct err *ask_cloud(struct job *j, const struct bucket *b, struct str p
 }
 
 /* Visits those of a page whose keys are this node's. The cloud is asked for the next page meanwhile. */
-static struct err *cloud_page(struct job *j, const struct job_walk *walk, uint64_t epoch,
+static struct err *cloud_page(struct job *j, const struct job_walk *walk,
                               struct str prefix, struct buf *after, struct cloud_page *p,
                               struct cloud_page *next)
 {
@@ -164,7 +221,7 @@ static struct err *cloud_page(struct job *j, const struct job_walk *walk, uint64
         struct err *e = NULL;
         unsigned ours = 0;
 
-        TRY(page_begin(j, walk, epoch, &snap, &b));
+        TRY(page_begin(j, walk, &snap, &b));
         for (unsigned i = 0; i < p->n; i++) {
                 bool deeper = job__names_one_level(walk->sel) &&
                               str_find(str_skip(p->names[i], prefix.n), '/') >= 0;
@@ -186,7 +243,7 @@ static struct err *cloud_page(struct job *j, const struct job_walk *walk, uint64
         return err_first(e, job__crew_end(crew));
 }
 
-static struct err *each_in_cloud(struct job *j, const struct job_walk *walk, uint64_t epoch,
+static struct err *each_in_cloud(struct job *j, const struct job_walk *walk,
                                  struct str prefix)
 {
         AUTO_BUF struct buf after = BUF_INIT;
@@ -196,7 +253,7 @@ static struct err *each_in_cloud(struct job *j, const struct job_walk *walk, uin
         arena_init(&pages[0].arena, 64 * 1024, 0);
         arena_init(&pages[1].arena, 64 * 1024, 0);
         for (unsigned i = 0; !e && (pages[i].n > 0 || pages[i].more); i = !i)
-                e = cloud_page(j, walk, epoch, prefix, &after, &pages[i], &pages[!i]);
+                e = cloud_page(j, walk, prefix, &after, &pages[i], &pages[!i]);
         arena_fini(&pages[0].arena);
         arena_fini(&pages[1].arena);
         return e;
@@ -210,20 +267,20 @@ static bool asks_cloud(struct job *j, const struct job_walk *walk)
         return !walk->here && b && bck_is_remote(&b->bck);
 }
 
-static struct err *each_prefix(struct job *j, const struct job_walk *walk, uint64_t epoch, struct str prefix)
+static struct err *each_prefix(struct job *j, const struct job_walk *walk, struct str prefix)
 {
         AUTO_BUF struct buf after = BUF_INIT;
         bool more = true;
 
         if (asks_cloud(j, walk))
-                return each_in_cloud(j, walk, epoch, prefix);
+                return each_in_cloud(j, walk, prefix);
         while (more)
-                TRY(prefix_page(j, walk, epoch, prefix, &after, &more));
+                TRY(prefix_page(j, walk, prefix, &after, &more));
         return NULL;
 }
 
 /* Of the names i and following of a list or template, n at most, those that are this node's. */
-static struct err *known_page(struct job *j, const struct job_walk *walk, uint64_t epoch, uint64_t i, unsigned n)
+static struct err *known_page(struct job *j, const struct job_walk *walk, uint64_t i, unsigned n)
 {
         AUTO_SNAPSHOT const struct snapshot *snap = NULL;
         const struct job_names *s = walk->sel;
@@ -233,7 +290,7 @@ static struct err *known_page(struct job *j, const struct job_walk *walk, uint64
         size_t ends[PAGE_NAMES];
         unsigned ours = 0;
 
-        TRY(page_begin(j, walk, epoch, &snap, &b));
+        TRY(page_begin(j, walk, &snap, &b));
         for (unsigned k = 0; s->n == 0 && k < n; k++) {
                 selection_name(&s->sel, i + k, &text);
                 ends[k] = text.n;
@@ -249,87 +306,30 @@ static struct err *known_page(struct job *j, const struct job_walk *walk, uint64
         return job__crew_run(j, walk, b, names, ours);
 }
 
-static struct err *each_known(struct job *j, const struct job_walk *walk, uint64_t epoch)
+static struct err *each_known(struct job *j, const struct job_walk *walk)
 {
         uint64_t n = walk->sel->n > 0 ? walk->sel->n : walk->sel->sel.count;
 
         for (uint64_t i = 0; i < n; i += PAGE_NAMES)
-                TRY(known_page(j, walk, epoch, i, (unsigned)MIN(n - i, PAGE_NAMES)));
+                TRY(known_page(j, walk, i, (unsigned)MIN(n - i, PAGE_NAMES)));
         return NULL;
-}
-
-/* The walk that follows the repair reports whatever fails here. */
-static void walk_early(struct job *j, const struct job_walk *walk, const struct snapshot *snap)
-{
-        const struct bucket *b = snapshot_bucket_by_id(snap, walk->bid);
-        const struct job_names *s = walk->sel;
-
-        if (b != NULL && b->props.redundancy > 1 && job__epoch(j) == snapshot_owners_epoch(snap))
-                err_free(each_prefix(j, walk, job__epoch(j), s && s->sel.kind == SELECT_PREFIX ? s->sel.prefix : STR("")));
-}
-
-/* A walk over records sees what lies here: it waits until all of the bucket is where it belongs. Names that are known need not
- * wait, since their owner settles each. *ret_epoch: the set of targets that the walk is for. */
-static struct err *wait_settled(struct job *j, const struct job_walk *walk, bool records, uint64_t *ret_epoch)
-{
-        int64_t patience = PATIENCE_NS;
-
-        for (int64_t waited = 0;; waited += SETTLE_POLL_NS) {
-                AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(job_node(j)->cluster);
-
-                *ret_epoch = snapshot_owners_epoch(snap);
-                if (!records || flow_is_at_owners(job_node(j), snap, walk->bid))
-                        return NULL;
-                if (job__kind(j)->change == JOB_CHANGE_NOTHING)
-                        return NULL; /* what it misses does not matter */
-                if (walk->frees_space && waited == EARLY_WALK_NS)
-                        walk_early(j, walk, snap);
-                if (job__is_stuck(j, snap) && (patience -= SETTLE_POLL_NS) <= 0)
-                        return err_new(ERR_UNAVAILABLE, "objects on a target that is down, or that were not "
-                                                        "rebalanced, cannot be reached");
-                if (!job__sleep(j, SETTLE_POLL_NS))
-                        return job__cancelled();
-        }
-}
-
-static struct err *one_walk(struct job *j, const struct job_walk *walk, uint64_t epoch)
-{
-        const struct job_names *s = walk->sel;
-        struct counting *total = asks_cloud(j, walk) ? NULL : job__total_begin(j, walk); /* it counts what lies here */
-        struct err *e;
-
-        if (s && (s->n > 0 || s->sel.kind == SELECT_TEMPLATE))
-                e = each_known(j, walk, epoch);
-        else
-                e = each_prefix(j, walk, epoch, s && s->sel.kind == SELECT_PREFIX ? s->sel.prefix : STR(""));
-        job__total_end(total);
-        return e;
 }
 
 struct err *job__each(struct job *j, const struct job_walk *walk)
 {
         const struct job_names *s = walk->sel;
-        bool records = !s || (s->n == 0 && s->sel.kind != SELECT_TEMPLATE);
-        enum job_change change = job__kind(j)->change;
-        uint64_t epoch, first = job__epoch(j);
-        struct err *e;
 
         if (s && s->none)
                 return NULL;
-        for (;;) {
-                TRY(wait_settled(j, walk, records, &epoch));
-                if (first != 0 && epoch != first && (change == JOB_CHANGE_ENDS || walk->spread))
-                        return err_new(ERR_CONFLICT, "%s stopped because the set of targets has changed",
-                                       job__kind(j)->name);
-                if (first != 0 && epoch != first && walk->fenced && !jobs_is_running(job__jobs(j), job__id(j)))
-                        return NULL; /* the others have finished it */
-                job__set_epoch(j, epoch);
-                first = epoch;
-                e = one_walk(j, walk, epoch);
-                if (err_code(e) != ERR_NOT_OWNER || job__same_targets(j, epoch))
-                        return e;
-                err_free(e); /* keys have moved: what is ours is no longer what was walked */
-        }
+        struct counting *total = asks_cloud(j, walk) ? NULL : job__total_begin(j, walk); /* it counts what lies here */
+        struct err *e;
+
+        if (s && (s->n > 0 || s->sel.kind == SELECT_TEMPLATE))
+                e = each_known(j, walk);
+        else
+                e = each_prefix(j, walk, s && s->sel.kind == SELECT_PREFIX ? s->sel.prefix : STR(""));
+        job__total_end(total);
+        return e;
 }
 
 struct err *job__passed_by(struct job *j, const struct job_plan *p, struct err *e)
@@ -338,9 +338,6 @@ struct err *job__passed_by(struct job *j, const struct job_plan *p, struct err *
                 err_free(e); /* deleted a moment ago */
                 return NULL;
         }
-        if (job__kind(j)->change != JOB_CHANGE_NOTHING && (err_code(e) == ERR_NOT_OWNER || err_code(e) == ERR_UNAVAILABLE) &&
-            !job__same_targets(j, job__epoch(j)))
-                return err_first(err_static(ERR_NOT_OWNER), e); /* job__each() decides */
         if (err_code(e) != ERR_NOT_FOUND && !p->copy.limits.continue_on_error)
                 return e;
         job_note_error(j, e);

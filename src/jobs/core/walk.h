@@ -13,21 +13,15 @@ struct job_walk {
         job_visit_fn *fn;
         void *arg;
         int64_t workers; /* as job_limits.workers */
-        bool spread;     /* the names were given to this target alone: as job_plan.spread */
         bool total; /* the job is over when all are visited: they are counted, for who watches */
         bool far;  /* each visit waits for a cloud: many more at a time */
         bool here; /* of a bucket that lives in a cloud: only what lies here; else all that the cloud has */
         /* Not null: visits the keys of all versions that it accepts, given `arg`; also in a removed bucket that is retained. */
         bool (*versions)(void *arg, const struct obj_meta *m);
-        /* It deletes or overwrites objects. No such change is made once the set of targets has changed: this target may
-         * have been cut off while the others finished the job, and clients may have written the names since. */
-        bool fenced;
-        /* It frees space, which a repair may be waiting for. So it also visits what is here while it waits for that repair. */
-        bool frees_space;
 };
 /* Visits the objects of a bucket that w->sel means and that this node owns, page by page, until
- * an error of fn or an abort (CANCELLED). Again, or CONFLICT, when the set of targets changes
- * meanwhile, as the kind says. The bucket is looked up again for each page by its id, so that a
+ * an error of fn or an abort (CANCELLED).
+ * The bucket is looked up again for each page by its id, so that a
  * bucket that was destroyed meanwhile ends the job with BUCKET_NOT_FOUND. */
 MUST_CHECK struct err *job__each(struct job *j, const struct job_walk *w);
 /* Visits these names, with the help of other pool workers if any are free; returns when none of

@@ -8,7 +8,7 @@
 
 #include <stdatomic.h>
 
-#include "flow/own/cause.h"
+#include "jobs/core/attempt.h"
 #include "os/thread.h"
 
 #define WORKERS_AUTO 8
@@ -56,14 +56,12 @@ static void crew_fail(struct crew *c, struct err *e)
 
 static struct err *visit(struct crew *c, bool own, struct str name)
 {
-        struct change_cause cause = flow_cause();
+        CAUSE_SCOPE(job__cause(c->job));
         unsigned tries = 0;
 
-        cause.fence = c->walk->fenced ? job__epoch(c->job) : 0;
-        CAUSE_SCOPE(cause);
         for (;;) {
-                if (cause.fence != 0 && !job__same_targets(c->job, cause.fence))
-                        return err_static(ERR_NOT_OWNER);
+                if (job__is_outdated(c->job))
+                        return job__cancelled();
                 bool ends = own ? !job_go_on(c->job) : job__aborted(c->job);
                 struct err *e = ends ? job__cancelled() : c->walk->fn(c->job, c->bucket, name, c->walk->arg);
 

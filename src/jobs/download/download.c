@@ -13,12 +13,11 @@
 #include <stdio.h>
 
 #include "flow/hub/hub.h"
+#include "jobs/core/attempt.h"
 #include "jobs/core/job.h"
 #include "jobs/core/launch.h"
-#include "jobs/core/repeat.h"
 #include "jobs/kinds/kinds.h"
 #include "os/clock.h"
-#include "os/crew.h"
 #include "os/random.h"
 
 #define THREADS_AUTO 4
@@ -258,8 +257,6 @@ static struct err *store(struct fetch *f, struct body *r, enum download_outcome 
         TRY(job__bucket(f->d->job, f->d->plan->bid, &snap, &b));
         TRY(describe(r, &seen, &custom));
         TRY(is_there(f, b, buf_str(&seen), &same));
-        if (!same)
-                TRY(job__must_not_repeat(f->d->job, f->d->plan, b, f->link->name, &same));
         *ret = same ? DOWNLOAD_SKIPPED : DOWNLOAD_STORED;
         if (same)
                 return NULL;
@@ -384,7 +381,11 @@ static struct err *fetch_once(struct fetch *f, unsigned tries, enum download_out
 {
         if (f->link->url.n == 0)
                 return fetch_from_cloud(f, ret);
-        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(job_node(f->d->job)->cluster);
+        AUTO_SNAPSHOT const struct snapshot *snap = NULL;
+        const struct bucket *b;
+        f->again = false;
+        TRY(job__bucket(f->d->job, f->d->plan->bid, &snap, &b));
+        TRY(job__check_unwritten(f->d->job, b, f->link->name, NULL));
         struct hub_url url = { .datasets = false };
         const struct bucket *hub = hub_of(f, snap, &url);
         return hub != NULL ? fetch_from_hub(f, hub, &url.name, ret) : fetch_link(f, tries, ret);
@@ -398,10 +399,16 @@ static void fetch(struct fetch *f)
         unsigned tries = 0, waits = 0;
         int64_t pause = PAUSE_NS;
         struct err *e;
+        CAUSE_SCOPE(flow_cause()); /* see job__try_again() */
         download__begin(d->info, f->thread, f->link->name);
         for (;;) {
                 e = fetch_once(f, tries, &o);
                 arena_reset(&f->arena);
+                if (job__was_done(e)) {
+                        err_free(e);
+                        e = NULL;
+                        o = DOWNLOAD_SKIPPED;
+                }
                 if (!e || job__aborted(d->job))
                         break;
                 if (job__try_again(d->job, &e, &waits)) /* the owner is not ready */
@@ -412,6 +419,11 @@ static void fetch(struct fetch *f)
                         break;
                 err_free(e);
                 pause += pause / 2;
+        }
+        if (e && job__is_outdated(d->job)) { /* the next attempt fetches it */
+                err_free(e);
+                download__end(d->info, f->thread, DOWNLOAD_POSTPONED, NULL);
+                return;
         }
         if (e && f->link->url.n > 0) {
                 if (err_code(e) == ERR_TIMEOUT)
@@ -448,7 +460,7 @@ static struct err *work_together(struct download *d)
         size_t want = d->spec.connections > 0
                               ? (size_t)MIN(d->spec.connections, (int64_t)DOWNLOAD_THREADS_MAX)
                               : THREADS_AUTO;
-        crew_run("download", (unsigned)MAX(MIN(want, d->n), (size_t)1), work, d);
+        job__run_threads(d->job, (unsigned)MAX(MIN(want, d->n), (size_t)1), work, d);
         if (job__aborted(d->job))
                 return job__cancelled();
         return atomic_load(&d->next) >= d->n ? NULL : err_static(ERR_NO_MEMORY);
@@ -460,7 +472,6 @@ static struct err *find_own(struct download *d)
         AUTO_SNAPSHOT const struct snapshot *snap = NULL;
         const struct bucket *b;
         TRY(job__bucket(d->job, d->plan->bid, &snap, &b));
-        job__set_epoch(d->job, snapshot_owners_epoch(snap));
         d->timeout_ns = d->spec.timeout_ns > 0 ? d->spec.timeout_ns : d->spec.bytes_per_hour > 0 ? 0 : config_int_at(snap->config, CONFIG_O_DOWNLOADER_TIMEOUT);
         d->links = d->spec.links;
         for (size_t i = 0; i < d->spec.n; i++)
@@ -615,4 +626,4 @@ static const struct job_route routes[] = {
         { .path = "/jobs/download/info", .answer = download__peer_info },
         { .path = NULL },
 };
-const struct job_work job_work_download = { .part = run_part, .routes = routes };
+const struct job_work job_work_download = { .part = run_part, .routes = routes, .stores = true };

@@ -42,7 +42,7 @@ void download_spec_fini(struct download_spec *s);
 
 #define DOWNLOAD_THREADS_MAX 32u
 struct download_info;
-enum download_outcome { DOWNLOAD_STORED, DOWNLOAD_SKIPPED, DOWNLOAD_FAILED };
+enum download_outcome { DOWNLOAD_STORED, DOWNLOAD_SKIPPED, DOWNLOAD_FAILED, DOWNLOAD_POSTPONED };
 /* For a part that has `total` objects. */
 MUST_CHECK struct err *download__info_new(const struct download_spec *s, size_t total, struct download_info **ret);
 /* The part has found n more objects. */

@@ -80,6 +80,10 @@ void download__end(struct download_info *i, unsigned t, enum download_outcome o,
         char text[1024];
         LOCK_SCOPE(&i->lock);
         struct current *c = &i->current[t];
+        if (o == DOWNLOAD_POSTPONED) {
+                c->name = STR_NONE;
+                return;
+        }
         struct past *p = &i->past[i->npast++ % PAST_MAX];
         past_clear(p);
         *p = (struct past){ .name = str_dup(c->name), .why = why ? str_dup(str_of(err_text(why, text, sizeof(text)))) : NULL,

@@ -2,12 +2,14 @@
  * the records of all and put them in order; write the shards that are this target's; stay until all others have written
  * theirs, since they read from here.
  *
- * A target waits by asking again. One that has restarted begins anew, and finds the others where they were. The job ends
- * as an aborted one when the set of targets changes, or one of them stays away. */
+ * A target waits by asking again. All parts start over when a target restarts or the set of targets changes. The
+ * order is the same each time, so output shards that exist already are kept. */
 #include "jobs/dsort/dsort.h"
 
+#include <stdio.h>
 #include <unistd.h>
 
+#include "jobs/core/attempt.h"
 #include "jobs/core/launch.h"
 #include "jobs/core/names.h"
 #include "jobs/core/walk.h"
@@ -18,7 +20,6 @@
 
 #define POLL_FIRST_NS (5 * NS_PER_MS)
 #define POLL_MAX_NS (250 * NS_PER_MS)
-#define PATIENCE_NS (120 * NS_PER_SEC) /* for a target that is down */
 #define ARGS_MAX ((size_t)512 << 10)   /* bytes of a request and its key map: they are kept in the cluster's state */
 
 /* ---- what the parts of the job share ---- */
@@ -121,42 +122,23 @@ static struct err *make(struct jobs *js, const struct job_plan *p, struct dsort 
 
 /* ---- waiting for others ---- */
 
-static bool any_down(const struct dsort *d)
-{
-        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(jobs__node(d->js)->cluster);
-
-        for (unsigned i = 0; i < d->ntargets; i++) {
-                const struct cluster_node *node = snapshot_node(snap, str_of(d->targets[i]));
-                const struct cluster_member *m = node ? snapshot_member(snap, str_of(node->member)) : NULL;
-
-                if (!m || !m->up)
-                        return true;
-        }
-        return false;
-}
-
 struct waiting {
-        int64_t pause, patience;
+        int64_t pause;
 };
 
 /* Whether it is worth to ask again after e, which it takes then: after a pause. */
-static bool ask_again(struct job *j, const struct dsort *d, struct waiting *w, struct err **e)
+static bool ask_again(struct job *j, struct waiting *w, struct err **e)
 {
         if (err_code(*e) != ERR_UNAVAILABLE && err_code(*e) != ERR_STARTING && err_code(*e) != ERR_TIMEOUT)
                 return false;
-        if (!job__same_targets(j, job__epoch(j))) {
-                err_free(*e);
-                *e = err_new(ERR_CONFLICT, "dsort stopped because the set of targets has changed");
-                return false;
-        }
-        if (any_down(d) && (w->patience -= w->pause) <= 0)
+        if (job__is_outdated(j))
                 return false;
         err_free(*e);
         *e = job__sleep(j, w->pause) ? NULL : job__cancelled();
         w->pause = MIN(w->pause * 2, POLL_MAX_NS);
         return *e == NULL;
 }
-#define WAITING_INIT { POLL_FIRST_NS, PATIENCE_NS }
+#define WAITING_INIT { POLL_FIRST_NS }
 
 /* ---- order ---- */
 
@@ -173,7 +155,7 @@ static struct err *gather(struct job *j, struct dsort *d, struct buf *answers, u
                 do {
                         buf_clear(&answers[i]);
                         e = dsort__ask_records(d, i, &answers[i]);
-                } while (ask_again(j, d, &w, &e));
+                } while (ask_again(j, &w, &e));
                 TRY(e);
                 r = buf_reader_of(buf_str(&answers[i]));
                 lives[i] = buf_get_u64(&r);
@@ -250,10 +232,21 @@ static struct err *take_lives(struct dsort *d, struct str *work)
         return NULL;
 }
 
+/* An earlier attempt may have stored its output in the input bucket. */
+static struct err *read_input(struct job *j, const struct bucket *b, struct str name, void *d)
+{
+        struct err *e = job__check_unwritten(j, b, name, NULL);
+
+        if (!job__was_done(e))
+                return e ? e : dsort__read_shard(j, b, name, d);
+        err_free(e);
+        return err_new(ERR_INVALID, "dsort cannot start over, because input shard " STR_FMT " was written after its start", STR_ARG(name));
+}
+
 static struct err *read_shards(struct job *j, struct dsort *d, const struct job_plan *p)
 {
         dsort__phase(d, DSORT_READING, false);
-        TRY(job__each(j, &(struct job_walk){ .bid = p->bid, .sel = p->names, .fn = dsort__read_shard, .arg = d,
+        TRY(job__each(j, &(struct job_walk){ .bid = p->bid, .sel = p->names, .fn = read_input, .arg = d,
                                              .workers = d->spec.read_workers }));
         atomic_store(&d->read, true);
         dsort__phase(d, DSORT_READING, true);
@@ -271,7 +264,7 @@ static struct err *get_work(struct job *j, struct dsort *d, struct buf *work)
         do {
                 buf_clear(work);
                 e = dsort__ask_work(d, work);
-        } while (ask_again(j, d, &w, &e));
+        } while (ask_again(j, &w, &e));
         TRY(e);
         dsort__phase(d, DSORT_ORDERING, true);
         return NULL;
@@ -293,7 +286,7 @@ static struct err *run(struct job *j, struct dsort *d, const struct job_plan *p)
         dsort__phase(d, DSORT_WRITING, true);
         do
                 e = dsort__ask_over(d);
-        while (ask_again(j, d, &w, &e));
+        while (ask_again(j, &w, &e));
         return e;
 }
 
@@ -308,10 +301,15 @@ static void let_go(void *arg, void *result)
 
 static struct err *dsort(struct job *j, void *plan)
 {
+        const struct job_plan *p = plan;
         struct dsort *d = NULL;
         struct err *e;
 
+        if (job__repeats() && bck_is_remote(&p->dst) && p->bid == p->to_bid)
+                return err_new(ERR_INVALID, "dsort cannot start over within one cloud bucket, because it may have replaced input shards");
         TRY(make(job__jobs(j), plan, &d));
+        if (p->resumes)
+                snprintf(d->attempt, sizeof(d->attempt), "%lu.%lu", (unsigned long)job__epoch(j), (unsigned long)p->round);
         atomic_fetch_add(&d->info->refs, 1);
         d->info->live = d;
         job__set_result(j, d->info, dsort__info_free);
@@ -434,4 +432,5 @@ struct err *job_start_dsort(struct jobs *js, const struct bucket *in, const stru
         return jobs__launch(js, p, ret_id);
 }
 
-const struct job_work job_work_dsort = { .part = dsort, .routes = dsort__routes };
+const struct job_work job_work_dsort = { .part = dsort, .routes = dsort__routes, .lockstep = true,
+                                         .recounts = true, .stores = true, .needs_all_objects = true };

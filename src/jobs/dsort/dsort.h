@@ -5,8 +5,8 @@
  * of a set of targets, gathers the records, puts them in order and cuts them into output shards (order.c); each
  * output shard is written by the target that owns its name, which has the bytes sent by those that hold them
  * (write.c). Who is asked answers from memory (peer.c). Where bytes are is true for one life of a target's
- * part: one that has restarted has read its shards anew, so whoever asks says which life he means, and the job ends as
- * an aborted one if that is over. The wire's messages are in spec.c and info.c.
+ * part: one that has restarted has read its shards anew, so whoever asks says which life he means, and all parts
+ * start over if it has ended. The wire's messages are in spec.c and info.c.
  *
  * Threads: the job's worker and its helpers; what they share is under `lock` (rank LEAF) or atomic. */
 #ifndef ORLOP_JOBS_DSORT_DSORT_H
@@ -152,6 +152,7 @@ struct dsort {
         /* Those that take part, by name; the first one puts the records in order. Immutable. */
         char (*targets)[NODE_ID_MAX + 1];
         unsigned ntargets, self;
+        char attempt[48]; /* "<epoch>.<round>": parts talk only within one attempt. Empty below feature level 7 */
         uint64_t life;   /* of this part: random */
         uint64_t *lives; /* of all targets, as the work says; set before shards are written */
         /* Where the bytes of this target's records are: source 0 is what was unpacked, i is contents[i - 1]. */

@@ -67,11 +67,11 @@ static struct err *over(struct dsort *d, unsigned from, struct buf *out)
         return all ? NULL : err_new(ERR_UNAVAILABLE, "dsort: others are still writing");
 }
 
-/* "<id> NUL <who asks>". */
+/* "<id> NUL <who asks>", and from feature level 7 "NUL <attempt>". */
 static struct err *answer(struct jobs *js, struct str message, struct buf *out,
                           struct err *(*fn)(struct dsort *d, unsigned from, struct buf *out))
 {
-        struct str from = message, id = str_cut(&from, '\0');
+        struct str attempt = message, id = str_cut(&attempt, '\0'), from = str_cut(&attempt, '\0');
         struct dsort *d;
         unsigned i = 0;
         struct err *e;
@@ -79,7 +79,10 @@ static struct err *answer(struct jobs *js, struct str message, struct buf *out,
         TRY(find(js, id, &d));
         while (i < d->ntargets && !str_eq(from, str_of(d->targets[i])))
                 i++;
-        e = i < d->ntargets ? fn(d, i, out) : err_new(ERR_INVALID, "dsort: that target takes no part");
+        if (!str_eq(attempt, str_of(d->attempt)))
+                e = err_new(ERR_UNAVAILABLE, "dsort: the job is starting over");
+        else
+                e = i < d->ntargets ? fn(d, i, out) : err_new(ERR_INVALID, "dsort: that target takes no part");
         dsort__unref(d);
         return e;
 }
@@ -210,6 +213,10 @@ static struct err *ask(struct dsort *d, unsigned target, const char *path, struc
 
         buf_add(&message, d->id, strlen(d->id) + 1);
         buf_adds(&message, str_of(d->targets[d->self]));
+        if (d->attempt[0] != '\0') {
+                buf_addc(&message, '\0');
+                buf_adds(&message, str_of(d->attempt));
+        }
         TRY(buf_err(&message));
         if (target == d->self)
                 return jobs__answer_here(d->js, path, buf_str(&message), out);

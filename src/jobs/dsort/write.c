@@ -6,11 +6,14 @@
  * when it is first needed, and anew where it was cut off: one that has to wait for the others may be. */
 #include "jobs/dsort/dsort.h"
 
-#include "flow/own/cause.h"
+#include <stdio.h>
+
+#include "jobs/core/attempt.h"
 #include "jobs/core/walk.h"
 
 #define PIECE (256u << 10)
 #define STREAM_TRIES 3
+#define ORIGIN CUSTOM_CONTENT "sort" /* of an output shard: "<job id> <hash of its member list>" */
 
 /* ---- at the target that ordered them ---- */
 
@@ -198,6 +201,22 @@ static struct err *write_members(const struct writing *w, const struct want *lis
         return archive_writer_finish(out);
 }
 
+/* A shard of an earlier attempt stays, so it must have the members that this attempt would give it. */
+static struct err *check_unwritten(const struct writing *w, struct str name, struct str origin, struct arena *a)
+{
+        struct err *e = job__check_unwritten(w->job, w->out, name, NULL);
+        struct obj_meta m;
+
+        if (!job__was_done(e))
+                return e;
+        err_free(e);
+        TRY(flow_head(job_node(w->job), w->out, name, a, &m));
+        struct str found = store_custom_get(m.custom, STR(ORIGIN));
+        if (str_starts(found, str_of(w->d->id)) && !str_eq(found, origin))
+                return err_new(ERR_INVALID, "dsort cannot start over, because its input has changed");
+        return err_static(ERR_PRECONDITION);
+}
+
 static struct err *put_shard(const struct writing *w, const struct item *item, const struct want *list,
                              struct stream *streams)
 {
@@ -207,11 +226,22 @@ static struct err *put_shard(const struct writing *w, const struct item *item, c
         struct obj_meta meta;
         struct err *e;
         bool noop;
-        struct change_cause cause = flow_cause();
+        AUTO_BUF struct buf custom = BUF_INIT;
+        uint64_t hash = 0;
+        char origin[64];
 
-        cause.fence = job__epoch(w->job); /* a paused target must not write after the job was aborted */
-        CAUSE_SCOPE(cause);
         arena_init(&a, 512, 0);
+        for (size_t i = 0; i < item->n; i++)
+                hash = hash_xxh64(list[i].m.name.p, list[i].m.name.n, hash + list[i].m.size);
+        snprintf(origin, sizeof(origin), "%s %016lx", w->d->id, (unsigned long)hash);
+        TRY(check_unwritten(w, item->name, str_of(origin), &a));
+        if (!bck_is_remote(&w->out->bck)) {
+                buf_add_lstr(&custom, STR(ORIGIN));
+                buf_add_lstr(&custom, str_of(origin));
+                TRY(buf_err(&custom));
+                o.custom = buf_str(&custom);
+                o.has_custom = true;
+        }
         TRY(flow_put_begin(job_node(w->job), w->out, item->name, &o, &put));
         e = write_members(w, list, item->n, streams, put);
         if (e) {
@@ -254,10 +284,13 @@ static struct err *visit(struct job *j, const struct bucket *b, struct str name,
 
         (void)b;
         ASSERT(item != NULL); /* names are those of the items */
-        if (!w->d->spec.dry_run)
-                TRY_WRAP(write_shard(w, item), "shard " STR_FMT, STR_ARG(name));
+        struct err *e = w->d->spec.dry_run ? NULL : write_shard(w, item);
+        bool kept = job__was_done(e);
+        if (!kept)
+                TRY_WRAP(e, "shard " STR_FMT, STR_ARG(name));
+        err_free(e);
         atomic_fetch_add(&w->d->info->written, 1);
-        if (w->d->spec.dry_run)
+        if (w->d->spec.dry_run || kept)
                 job_progress(j, 1, item->size);
         else
                 job__stored(j, w->out->bid, item->size);

@@ -1,13 +1,16 @@
 /* jobs/kinds/archive.c: archive: makes a shard out of a selection of objects, or adds them to one.
  *
  * One target does it, the owner of the shard's name: the objects come to it from wherever they lie, some opened ahead, in the order of the list or template, else of names.
- * A listed object that does not exist ends the job unless the client asked to go on; then nothing is written. */
+ * A listed object that does not exist ends the job unless the client asked to go on; then nothing is written.
+ *
+ * The next owner takes over if that target fails. An append records the job's ID in the shard, so that it is not made twice. */
 #include "jobs/kinds/kinds.h"
 
 #include <stdio.h>
 
 #include "flow/own/owner.h"
 #include "flow/shard/shard.h"
+#include "jobs/core/attempt.h"
 #include "jobs/core/job.h"
 #include "jobs/core/launch.h"
 #include "jobs/core/names.h"
@@ -101,7 +104,7 @@ static struct err *add_if_there(struct archiving *a, struct str name, struct job
         struct err *e = add(a, name, o);
         bool absent = err_code(e) == ERR_NOT_FOUND;
 
-        if (!absent && !unopened)
+        if ((!absent && !unopened) || (err_code(e) == ERR_UNAVAILABLE && a->from->props.redundancy > 1)) /* a failover will end that */
                 return e;
         if (absent && !job__names_explicit(a->plan->names)) {
                 err_free(e);
@@ -210,10 +213,18 @@ static struct err *add_all(struct archiving *a)
 static struct err *begin(struct archiving *a, const struct bucket *to)
 {
         const struct archive_args *g = a->args;
+        struct node *n = job_node(a->job);
+        enum archive_format f = (enum archive_format)g->format;
+        bool once = g->append && jobs__has_peers(job__jobs(a->job)) && !bck_is_remote(&to->bck);
 
+        if (!g->append)
+                TRY(job__check_unwritten(a->job, to, g->name, NULL));
+        else if (!once && job__repeats())
+                return err_new(ERR_CONFLICT, "the append to a cloud bucket was interrupted and may have taken effect: "
+                                             "check the shard before you start the job again");
         for (;;) {
-                struct err *e = flow_shard_write_begin(job_node(a->job), to, g->name, (enum archive_format)g->format,
-                                                       g->append ? FLOW_SHARD_APPEND_OR_CREATE : FLOW_SHARD_CREATE, &a->shard);
+                struct err *e = once ? flow_shard_append_once(n, to, g->name, f, str_of(job__id(a->job)), &a->shard)
+                                     : flow_shard_write_begin(n, to, g->name, f, g->append ? FLOW_SHARD_APPEND_OR_CREATE : FLOW_SHARD_CREATE, &a->shard);
 
                 if (err_code(e) != ERR_BUSY || !job_go_on(a->job))
                         return e;
@@ -236,6 +247,8 @@ static struct err *archive_once(struct job *j, const struct job_plan *p, const s
         arena_init(&arena, 1024, 0);
         TRY(job__bucket(j, g->from, &snap, &a.from));
         TRY(job__bucket(j, g->to, &snap_to, &to));
+        if (p->node[0] == '\0' && !job__is_ours(snap_to, to, g->name))
+                return NULL;
         TRY(begin(&a, to));
         e = add_all(&a);
         if (!e && a.members == 0)
@@ -244,7 +257,14 @@ static struct err *archive_once(struct job *j, const struct job_plan *p, const s
                 flow_shard_write_abort(a.shard);
                 return e;
         }
-        TRY(flow_shard_write_commit(a.shard, &arena, &meta));
+        e = flow_shard_write_commit(a.shard, &arena, &meta);
+        if (g->append && job__was_done(e)) {
+                AUTO_ERR struct err *gone = flow_head(job_node(j), to, g->name, &arena, &meta);
+
+                if (err_code(gone) == ERR_NOT_FOUND)
+                        return err_recode(e, ERR_EXISTS, "a client has deleted the shard since the job started");
+        }
+        TRY(e);
         stat_job_put(&job_node(j)->stats, to->bid, job__kind(j)->name, meta.size);
         return NULL;
 }
@@ -258,10 +278,16 @@ static struct err *archive(struct job *j, void *plan)
         TRY(job__plan_args(p, fields, ARRAY_LEN(fields), &g, &doc));
         if (g.format == ARCHIVE_NONE || g.format > ARCHIVE_ZIP)
                 return err_new(ERR_INVALID, "unknown format of archives");
-        for (unsigned i = 1;; i++) { /* somebody replaced the shard that was continued: again */
+        for (unsigned i = 1, waits = 0;;) {
                 struct err *e = archive_once(j, p, &g);
 
-                if (err_code(e) != ERR_PRECONDITION || i == TRIES)
+                if (g.append ? err_code(e) == ERR_EXISTS : job__was_done(e)) {
+                        err_free(e);
+                        return NULL;
+                }
+                if (p->resumes && job__try_again(j, &e, &waits))
+                        continue;
+                if (err_code(e) != ERR_PRECONDITION || i++ == TRIES) /* else somebody replaced the shard that was continued */
                         return e;
                 err_free(e);
         }
@@ -277,7 +303,8 @@ static struct err *fill(struct jobs *js, struct job_plan *p, const struct job_ar
 
         if (!owner)
                 return err_new(ERR_UNAVAILABLE, "no target is active");
-        str_copy(p->node, sizeof(p->node), str_of(owner->id));
+        if (snap->feature_level < FEATURE_LEVEL_7)
+                str_copy(p->node, sizeof(p->node), str_of(owner->id));
         p->bck = p->src = o->from->bck; /* no bid: the names are not shared out among their owners */
         p->dst = o->to->bck;
         p->copy.limits = o->limits;
@@ -314,4 +341,4 @@ struct err *job_start_archive(struct jobs *js, struct job_names *sel, const stru
         return jobs__launch(js, p, ret_id);
 }
 
-const struct job_work job_work_archive = { .part = archive };
+const struct job_work job_work_archive = { .part = archive, .recounts = true, .stores = true, .needs_all_objects = true };

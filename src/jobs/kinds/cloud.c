@@ -149,7 +149,7 @@ static struct err *prefetch(struct job *j, void *plan)
                                                      .workers = p->copy.limits.workers, .far = true, .here = true }));
         if (g.how.present)
                 return NULL;
-        return job__each(j, &(struct job_walk){ .bid = p->bid, .sel = p->names, .fn = bring, .arg = &g, .workers = p->copy.limits.workers, .spread = p->spread, .far = true });
+        return job__each(j, &(struct job_walk){ .bid = p->bid, .sel = p->names, .fn = bring, .arg = &g, .workers = p->copy.limits.workers, .far = true });
 }
 
 static struct err *drop(struct job *j, const struct bucket *b, struct str name, void *arg)
@@ -228,7 +228,7 @@ static struct err *evict_from_hub(struct job *j, const struct job_plan *p, struc
 static struct err *evict(struct job *j, void *plan)
 {
         const struct job_plan *p = plan;
-        struct job_walk walk = { .bid = p->bid, .sel = p->names, .fn = drop, .arg = plan, .workers = p->copy.limits.workers, .spread = p->spread, .here = true };
+        struct job_walk walk = { .bid = p->bid, .sel = p->names, .fn = drop, .arg = plan, .workers = p->copy.limits.workers, .here = true };
 
         if (bck_is_hub(&p->bck))
                 return evict_from_hub(j, p, &walk);
@@ -349,6 +349,6 @@ static struct err *refuse_fetch(struct jobs *js, const struct job_start_args *a,
         return err_new(ERR_INVALID, "xaction \"%s\" cannot be started by name", a->kind->name);
 }
 
-const struct job_work job_work_prefetch = { .part = prefetch, .start = start_prefetch };
-const struct job_work job_work_fetch = { .part = prefetch, .start = refuse_fetch };
+const struct job_work job_work_prefetch = { .part = prefetch, .start = start_prefetch, .recounts = true };
+const struct job_work job_work_fetch = { .part = prefetch, .start = refuse_fetch, .recounts = true };
 const struct job_work job_work_evict = { .part = evict };

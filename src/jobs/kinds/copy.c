@@ -13,6 +13,9 @@
 
 #include "flow/object/condition.h"
 #include "flow/object/copy.h"
+#include "jobs/core/ask.h"
+#include "jobs/core/attempt.h"
+#include "jobs/core/disks.h"
 #include "jobs/kinds/kinds.h"
 #include "os/clock.h"
 
@@ -75,6 +78,17 @@ static struct err *copy_object(struct job *j, const struct bucket *from, struct 
         return NULL;
 }
 
+static struct err *write_copy(struct job *j, const struct job_plan *p, const struct bucket *from, struct str name,
+                              const struct bucket *to, struct str to_name, uint64_t *ret_bytes)
+{
+        if (from->bid == to->bid) /* the source may be a copy that this job has made */
+                TRY(job__check_unwritten(j, from, name, NULL));
+        TRY(job__check_unwritten(j, to, to_name, ret_bytes));
+        if (p->copy.latest)
+                TRY(flow_refresh(job_node(j), from, name));
+        return p->copy.etl.n ? transform_one(j, p, from, name, to, to_name, ret_bytes) : copy_object(j, from, name, to, to_name, ret_bytes);
+}
+
 static struct err *copy_one(struct job *j, const struct job_plan *p, const struct bucket *from, struct str name)
 {
         AUTO_SNAPSHOT const struct snapshot *snap = NULL;
@@ -100,10 +114,12 @@ static struct err *copy_one(struct job *j, const struct job_plan *p, const struc
                 TRY(job__bucket(j, p->to_bid, &snap, &to));
                 if (from->bid == to->bid && str_eq(name, to_name))
                         return NULL;
-                if (p->copy.latest)
-                        TRY(flow_refresh(job_node(j), from, name));
-                e = p->copy.etl.n ? transform_one(j, p, from, name, to, to_name, &bytes) :
-                                    copy_object(j, from, name, to, to_name, &bytes);
+                e = write_copy(j, p, from, name, to, to_name, &bytes);
+                if (job__was_done(e)) {
+                        err_free(e);
+                        job_progress(j, 1, bytes);
+                        return NULL;
+                }
                 if (err_code(e) == ERR_BUCKET_NOT_FOUND) /* it is known here: the owner of the copy will know it soon */
                         e = err_recode(e, ERR_UNAVAILABLE, "destination");
                 TRY(e);
@@ -147,12 +163,27 @@ static struct err *prune(struct job *j, const struct bucket *to, struct str name
         if (err_code(e) != ERR_NOT_FOUND)
                 return e;
         err_free(e);
-        e = flow_delete(job_node(j), to, name);
-        if (err_code(e) == ERR_NOT_FOUND) {
+        e = job__delete(j, to, name);
+        if (err_code(e) == ERR_NOT_FOUND || job__was_done(e)) {
                 err_free(e);
                 e = NULL;
         }
         return e;
+}
+
+/* CONFLICT if a disk of any target is out of service, and may hold the only copy of an object of this bucket. */
+static struct err *check_all_disks(struct job *j, uint64_t bid)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(job_node(j)->cluster);
+        AUTO_ARENA struct arena a;
+        struct job_report *reports;
+        unsigned n;
+        arena_init(&a, 4096, 0);
+        if (!job__has_one_copy(s, snapshot_bucket_by_id(s, bid)))
+                return NULL;
+        if (s->feature_level < FEATURE_LEVEL_7 || !jobs__has_peers(job__jobs(j)))
+                return job__check_disks(job_node(j));
+        return jobs__reports(job__jobs(j), "/jobs/disks", STR(""), &a, &reports, &n);
 }
 
 struct etl_args {
@@ -169,12 +200,12 @@ static struct err *copy(struct job *j, void *plan)
 
         TRY(job__plan_args(p, fields, ARRAY_LEN(fields), &args, &doc));
         p->copy.etl = args.etl;
-        TRY(job__each(j, &(struct job_walk){ .bid = p->bid, .sel = p->names, .fn = visit, .arg = plan, .fenced = true,
-                                             .workers = workers, .spread = p->spread, .total = true }));
-        if (p->copy.synchronize && !p->copy.dry_run)
-                TRY(job__each(j, &(struct job_walk){ .bid = p->to_bid, .sel = p->names, .fn = prune, .arg = plan, .fenced = true,
-                                                     .workers = workers, .spread = p->spread }));
-        return NULL;
+        TRY(job__each(j, &(struct job_walk){ .bid = p->bid, .sel = p->names, .fn = visit, .arg = plan,
+                                             .workers = workers, .total = true }));
+        if (!p->copy.synchronize || p->copy.dry_run)
+                return NULL;
+        TRY(check_all_disks(j, p->bid)); /* else the copies of that disk's objects would be deleted */
+        return job__each(j, &(struct job_walk){ .bid = p->to_bid, .sel = p->names, .fn = prune, .arg = plan, .workers = workers });
 }
 
 static struct err *keep_etl(struct job_plan *p, struct str etl)
@@ -268,7 +299,8 @@ struct err *job_start_copy(struct jobs *js, bool list, const struct bucket *from
         return jobs__launch(js, p, ret_id);
 }
 
-const struct job_work job_work_copy_bucket = { .part = copy, .once = "options" };
-const struct job_work job_work_etl_bucket = { .part = copy, .once = "options" };
-const struct job_work job_work_etl_list = { .part = copy, .id_prefix = "tco-" };
-const struct job_work job_work_copy_list = { .part = copy, .id_prefix = "tco-" };
+#define COPY_WORK .part = copy, .recounts = true, .stores = true, .needs_all_objects = true
+const struct job_work job_work_copy_bucket = { COPY_WORK, .once = "options" };
+const struct job_work job_work_etl_bucket = { COPY_WORK, .once = "options" };
+const struct job_work job_work_etl_list = { COPY_WORK, .id_prefix = "tco-" };
+const struct job_work job_work_copy_list = { COPY_WORK, .id_prefix = "tco-" };

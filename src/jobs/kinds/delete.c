@@ -1,16 +1,17 @@
 /* jobs/kinds/delete.c: delete-listrange: removes a selection of objects.
  * A name that does not exist is an error only when the client listed it, and never ends the job; any other failure ends
  * it unless the client asked to go on. */
+#include "jobs/core/attempt.h"
 #include "jobs/core/launch.h"
 #include "jobs/core/walk.h"
 #include "jobs/kinds/kinds.h"
 
 static struct err *visit(struct job *j, const struct bucket *b, struct str name, void *arg)
 {
-        struct err *e = flow_delete(job_node(j), b, name);
+        struct err *e = job__delete(j, b, name);
 
-        if (err_code(e) == ERR_NOT_FOUND && job__epoch(j) != ((const struct job_plan *)arg)->epoch) {
-                err_free(e); /* the walk before the targets changed may have deleted it */
+        if (job__repeats() && (err_code(e) == ERR_NOT_FOUND || err_code(e) == ERR_PRECONDITION)) {
+                err_free(e); /* an earlier attempt has deleted it, and a client may have written it again */
                 return NULL;
         }
         if (e)
@@ -25,7 +26,7 @@ static struct err *delete_all(struct job *j, void *plan)
         const struct job_plan *p = plan;
 
         return job__each(j, &(struct job_walk){ .bid = p->bid, .sel = p->names, .fn = visit, .arg = plan, .workers = p->copy.limits.workers,
-                                                .spread = p->spread, .total = true, .fenced = true, .frees_space = true });
+                                                .total = true });
 }
 
 struct err *job_start_delete(struct jobs *js, const struct bucket *b, struct job_names *sel, const struct job_limits *l,
@@ -34,4 +35,4 @@ struct err *job_start_delete(struct jobs *js, const struct bucket *b, struct job
         return job__start_selected(js, "delete-listrange", b, sel, l, false, STR_NONE, ret_id);
 }
 
-const struct job_work job_work_delete = { .part = delete_all };
+const struct job_work job_work_delete = { .part = delete_all, .needs_all_objects = true };

@@ -8,10 +8,10 @@
 #include "flow/crypt/data_key.h"
 #include "flow/crypt/master_keys.h"
 #include "flow/object/rekey.h"
+#include "jobs/core/disks.h"
 #include "jobs/core/kind.h"
 #include "jobs/core/launch.h"
 #include "jobs/core/walk.h"
-#include "store/slices.h"
 
 #define WALKS_MAX 10u
 
@@ -78,21 +78,6 @@ static struct err *check_uploads(struct job *j, uint64_t bid, struct rekey *r)
         return NULL;
 }
 
-/* The walk does not see a disk that is out of service, whose objects would return unchanged. */
-static struct err *check_disks(struct node *n)
-{
-        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(n->cluster);
-        char away[STORE_PATH_MAX];
-        const char *path = store_away(n->store, away) ? away : NULL;
-        for (size_t i = 0; path == NULL && i < snap->mountpath_count; i++)
-                if (!snap->mountpaths[i].enabled && store_has_absent(n->store))
-                        path = snap->mountpaths[i].path;
-        if (path == NULL)
-                return NULL;
-        return err_new(ERR_CONFLICT, "mountpath %s of node %s is out of service, so its objects were not changed: enable or "
-                                     "detach it, and run the job again", path, snap->member_id);
-}
-
 static struct err *rekey_bucket(struct job *j, uint64_t bid, struct encryption to)
 {
         struct rekey r = { .node = job_node(j), .to = to };
@@ -100,9 +85,9 @@ static struct err *rekey_bucket(struct job *j, uint64_t bid, struct encryption t
         TRY(check_uploads(j, bid, &r)); /* first: an upload that is completed meanwhile is then found by one of the two */
         for (unsigned i = 0; i < WALKS_MAX; i++) {
                 r.visited = 0;
-                TRY(check_disks(r.node));
+                TRY(job__check_disks(r.node));
                 TRY(job__each(j, &walk));
-                TRY(check_disks(r.node));
+                TRY(job__check_disks(r.node));
                 if (r.visited == 0 || r.failed > 0)
                         return NULL;
         }

@@ -79,4 +79,4 @@ struct err *job_start_inventory(struct jobs *js, const struct bucket *of, const 
         return jobs__launch(js, p, ret_id);
 }
 
-const struct job_work job_work_inventory = { .part = make, .id_prefix = "inv-" };
+const struct job_work job_work_inventory = { .part = make, .id_prefix = "inv-", .recounts = true };

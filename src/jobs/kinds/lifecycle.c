@@ -6,8 +6,9 @@
  * (s3/lifecycle.h). Each end is on the condition that the record is still the one that was judged, and what an object lock
  * protects stays. Begins by itself four times a day.
  *
- * A repair may be waiting for the space that expiry frees, so no bucket's rebalance holds up the walk. In a replicated bucket
- * it judges the names whose latest revision is here. It is repeated until it has seen all names. */
+ * A repair may be waiting for the space that expiry frees, so no bucket's rebalance holds up the walk. A job that a client waits for
+ * then reads the cluster's listing. Otherwise, in a replicated bucket the walk
+ * judges the names whose latest revision is here. It is repeated until it has seen all names. */
 #include "cluster/buckets.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/own/cause.h"
@@ -48,6 +49,7 @@ struct life {
         bool moving;       /* during a page of this walk, names may not have been at their owners */
         struct stamp head; /* of the name of `last` */
         bool is_latest;    /* that revision was checked */
+        bool may_list;
 };
 
 static int64_t day_ns_of(const struct node *n)
@@ -184,6 +186,47 @@ static struct err *wait_settled(struct job *j, uint64_t bid)
         return job__cancelled();
 }
 
+struct listed {
+        struct arena *arena;
+        unsigned n;
+        bool no_memory;
+        struct {
+                struct str key;
+                struct obj_meta meta;
+        } rows[PAGE_RECORDS];
+};
+
+static void add_listed(void *arg, const struct flow_list_entry *e)
+{
+        struct listed *p = arg;
+        struct str key = str_arena(p->arena, e->name), custom = str_arena(p->arena, e->meta->custom);
+        p->no_memory |= key.n != e->name.n || custom.n != e->meta->custom.n;
+        p->rows[p->n].key = key;
+        p->rows[p->n].meta = *e->meta;
+        p->rows[p->n++].meta.custom = custom;
+}
+
+static struct err *listed_page(struct life *l, struct buf *after, bool *ret_more)
+{
+        const struct flow_list_options o = { .start_after = buf_str(after), .page_size = PAGE_RECORDS, .versions = true, .full = true };
+        AUTO_FREE struct listed *p = calloc(1, sizeof(*p));
+        AUTO_ARENA struct arena a;
+        struct str last;
+        arena_init(&a, 64 * 1024, 0);
+        if (p == NULL)
+                return err_static(ERR_NO_MEMORY);
+        p->arena = &a;
+        TRY(flow_list(job_node(l->job), l->bucket, &o, add_listed, p, &a, ret_more, &last));
+        if (p->no_memory)
+                return err_static(ERR_NO_MEMORY);
+        for (unsigned i = 0; i < p->n; i++)
+                if (job__is_ours(l->snap, l->bucket, p->rows[i].key))
+                        TRY(take(l, p->rows[i].key, &p->rows[i].meta));
+        buf_clear(after);
+        buf_adds(after, last);
+        return *ret_more ? buf_err(after) : judge(l, &l->last, true);
+}
+
 static struct err *page(struct life *l, struct buf *after, bool *ret_more)
 {
         AUTO_SNAPSHOT const struct snapshot *snap = NULL;
@@ -196,7 +239,10 @@ static struct err *page(struct life *l, struct buf *after, bool *ret_more)
                 return job__cancelled();
         TRY(job__bucket(l->job, l->bid, &snap, &l->bucket));
         l->snap = snap;
-        l->moving = l->moving || !flow_is_at_owners(job_node(l->job), snap, l->bid);
+        bool here = flow_is_at_owners(job_node(l->job), snap, l->bid);
+        if (!here && l->may_list && l->bucket->props.redundancy > 1)
+                return listed_page(l, after, ret_more);
+        l->moving = l->moving || !here;
         *ret_more = false;
         if (l->moving && l->bucket->props.redundancy <= 1) /* a name's versions may not all be here */
                 return NULL;
@@ -262,6 +308,7 @@ static struct err *run_buckets(struct job *j, const struct job_plan *p, uint64_t
                         continue;
                 struct life l = { .job = j,
                                   .bid = b->bid,
+                                  .may_list = p->resumes,
                                   .now_ns = clock_wall_ns(),
                                   .day_ns = day_ns_of(job_node(j)) };
                 arena_init(&l.arena, 4096, 0);

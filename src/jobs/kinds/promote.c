@@ -11,9 +11,9 @@
 #include <limits.h>
 #include <stdio.h>
 
+#include "jobs/core/attempt.h"
 #include "jobs/core/job.h"
 #include "jobs/core/launch.h"
-#include "jobs/core/repeat.h"
 #include "jobs/kinds/kinds.h"
 
 #define SYNC_MAX 16
@@ -32,7 +32,7 @@ struct walk {
         struct err *(*visit)(struct walk *w, const char *path, struct str below);
         struct node *node;
         struct job *job; /* null: synchronous */
-        const struct job_plan *plan;
+        bool shared;     /* another target has confirmed that it sees the same files */
         unsigned count, depth;
         struct buf path; /* the directory being read, absolute */
         /* In a cluster: files that owners are asked about together. */
@@ -132,22 +132,26 @@ static struct err *store_file(struct walk *w, const char *path, struct str name)
         AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(w->node->cluster);
         const struct bucket *b = snapshot_bucket_by_id(snap, w->p->bid);
         AUTO_FD int dir = -1;
-        const char *base;
+        const char *base = NULL;
         uint64_t bytes = 0;
-        bool stored = false, skip = false;
+        bool stored = false;
         struct err *e;
 
         if (!b)
                 return err_new(ERR_BUCKET_NOT_FOUND, "the bucket was destroyed meanwhile");
         TRY(object_name_check(name));
-        if (w->job && w->p->overwrite)
-                TRY(job__must_not_repeat(w->job, w->plan, b, name, &skip));
-        if (skip)
-                return NULL;
-        e = open_parent(path, &dir, &base);
-        if (!e)
-                e = flow_promote_file(w->node, b, name, dir, base, w->p->overwrite, &stored, &bytes);
-        if (err_code(e) == ERR_NOT_FOUND) {
+        CAUSE_SCOPE(flow_cause());
+        unsigned tries = 0;
+        do {
+                cleanup_fd(&dir);
+                dir = -1;
+                e = w->job ? job__check_unwritten(w->job, b, name, NULL) : NULL;
+                if (!e)
+                        e = open_parent(path, &dir, &base);
+                if (!e)
+                        e = flow_promote_file(w->node, b, name, dir, base, w->p->overwrite, &stored, &bytes);
+        } while (w->job && job__try_again(w->job, &e, &tries));
+        if (err_code(e) == ERR_NOT_FOUND || job__was_done(e)) {
                 err_free(e);
                 return NULL;
         }
@@ -173,7 +177,9 @@ static struct err *store_found(struct walk *w)
         if (w->nfound > 0)
                 job__ask_owners(w->job, w->snap, w->found, w->nfound);
         for (unsigned i = 0; i < w->nfound && !e; i++)
-                if (!w->found[i].elsewhere)
+                if (w->found[i].elsewhere)
+                        w->shared = true;
+                else
                         e = store_file(w, w->found[i].path.p, w->found[i].name);
         w->nfound = 0;
         arena_reset(&w->arena);
@@ -230,14 +236,18 @@ static bool texts(struct promote *p, struct str source, struct str prefix)
         return str_copy(p->source, sizeof(p->source), source) && str_copy(p->prefix, sizeof(p->prefix), prefix);
 }
 
-static struct err *check_root(struct str s)
+static bool has_root(void)
 {
         struct stat st;
-        struct err *e = file_stat_at(AT_FDCWD, PROMOTE_ROOT, &st);
+        AUTO_ERR struct err *e = file_stat_at(AT_FDCWD, PROMOTE_ROOT, &st);
 
-        if (!e && S_ISDIR(st.st_mode))
+        return !e && S_ISDIR(st.st_mode);
+}
+
+static struct err *check_root(struct str s)
+{
+        if (has_root())
                 return NULL;
-        err_free(e);
         return err_new(ERR_PROMOTE_SOURCE, "invalid promote source \"" STR_FMT "\": directory %s does not exist",
                        STR_ARG(s),
                        PROMOTE_ROOT);
@@ -385,7 +395,32 @@ struct err *job__promote_stat(const char *path, size_t n, struct stat *ret)
         return stat_source(path, ret);
 }
 
-/* All parts look at the placement that the job began with; who sees another one by now stores whatever he finds. */
+/* A target that is down may have files that no other one sees, unless the source is a shared file system. */
+static void note_absent_targets(struct walk *w, const struct snapshot *snap)
+{
+        const struct cluster_member *down = NULL;
+        struct job_found source = { .path = str_of(w->p->source) };
+        struct stat st;
+
+        for (unsigned i = 0; i < snap->member_count; i++)
+                if (snap->members[i].target[0] != '\0' && !snap->members[i].up)
+                        down = &snap->members[i];
+        if (!down || w->shared)
+                return;
+        for (unsigned i = 0; i < snap->node_count; i++)
+                if (snap->nodes[i].target && strcmp(snap->nodes[i].id, snap->target->id) != 0)
+                        source.owner = &snap->nodes[i];
+        AUTO_ERR struct err *e = job__promote_stat(source.path.p, source.path.n, &st);
+        if (!e && source.owner) {
+                job__file_text(&st, source.is);
+                job__ask_owners(w->job, snap, &source, 1);
+        }
+        if (!source.elsewhere)
+                job_note_error(w->job, err_new(ERR_UNAVAILABLE, "target %s is down, so files that only it has may be missing: "
+                                                                "run the job again when it is back", down->target));
+}
+
+/* All parts look at the placement of their attempt. A part that sees another one stores whatever it finds. */
 static struct err *walk_shared(struct walk *w, const struct job_plan *plan, bool dir)
 {
         AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(w->node->cluster);
@@ -393,7 +428,7 @@ static struct err *walk_shared(struct walk *w, const struct job_plan *plan, bool
 
         if (!found)
                 return err_static(ERR_NO_MEMORY);
-        if (plan->node[0] == '\0' && snap->target_count > 1 && snapshot_owners_epoch(snap) == plan->epoch)
+        if (plan->node[0] == '\0' && snap->target_count > 1 && snapshot_owners_epoch(snap) == job__epoch(w->job))
                 w->snap = snap;
         w->found = found;
         arena_init(&w->arena, 16384, 0);
@@ -410,7 +445,7 @@ static struct err *promote(struct job *j, void *arg)
         const struct job_promote_options *o = &plan->promote;
         struct promote p = { .bid = plan->bid, .recursive = o->recursive, .overwrite = o->overwrite,
                              .delete_source = o->delete_source };
-        struct walk w = { .p = &p, .visit = visit_store, .node = job_node(j), .job = j, .plan = plan };
+        struct walk w = { .p = &p, .visit = visit_store, .node = job_node(j), .job = j };
         struct stat st;
 
         struct err *e = check_source(o->source);
@@ -419,12 +454,18 @@ static struct err *promote(struct job *j, void *arg)
                 e = err_new(ERR_PROMOTE_SOURCE, "promote source or object name is too long");
         if (!e)
                 e = stat_source(p.source, &st);
-        if (err_code(e) == ERR_NOT_FOUND && plan->node[0] == '\0') { /* other targets have it */
-                err_free(e);
-                return NULL;
+        bool everywhere = plan->node[0] == '\0';
+        if (!e) {
+                TRY(walk_shared(&w, plan, S_ISDIR(st.st_mode)));
+        } else if (e->code == ERR_NOT_FOUND ? everywhere || (job__repeats() && o->delete_source) : everywhere && job__repeats() && !has_root()) {
+                err_free(e); /* other targets have it, or an earlier attempt has stored and deleted it */
+        } else {
+                return e;
         }
-        TRY(e);
-        return walk_shared(&w, plan, S_ISDIR(st.st_mode));
+        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(w.node->cluster);
+        if (everywhere && plan->resumes)
+                note_absent_targets(&w, snap);
+        return NULL;
 }
 
 static struct err *check(const struct job_plan *plan)
@@ -475,5 +516,6 @@ struct err *job_start_promote(struct jobs *js, const struct bucket *b, const str
 }
 
 const struct job_work job_work_promote = { .part = promote,
+                                           .stores = true,
                                            .check = check,
                                            .routes = job__promote_routes };

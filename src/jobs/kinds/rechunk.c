@@ -110,5 +110,6 @@ static struct err *start(struct jobs *js, const struct job_start_args *a, char r
 }
 
 const struct job_work job_work_rechunk = { .part = rechunk,
+                                           .recounts = true,
                                            .start = start,
                                            .once = "objsize_limit or chunk_size" };

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "flow/shard/shard.h"
+#include "jobs/core/refresh.h"
 #include "jobs/kinds/kinds.h"
 
 struct index_args {
@@ -196,7 +197,9 @@ struct err *job_shard_summary_get(struct jobs *js, struct str id, struct arena *
         struct job_target_snaps *targets;
         unsigned n, found = 0;
         bool done = true;
+        uint64_t epoch;
 
+        TRY(jobs__refresh(js, id, &epoch));
         TRY(jobs_query_all(js, &q, a, &targets, &n));
         for (unsigned i = 0; i < n; i++)
                 for (unsigned k = 0; k < targets[i].n; k++) {
@@ -211,9 +214,9 @@ struct err *job_shard_summary_get(struct jobs *js, struct str id, struct arena *
         if (found == 0)
                 return err_new(ERR_NOT_FOUND, "summary " STR_FMT " does not exist", STR_ARG(id));
         *ret = sum;
-        *ret_done = done;
+        *ret_done = done && jobs__is_fresh(js, epoch) && (epoch == 0 || found == n);
         return NULL;
 }
 
 const struct job_work job_work_index = { .part = index_shards };
-const struct job_work job_work_shard_summary = { .part = summary_shards };
+const struct job_work job_work_shard_summary = { .part = summary_shards, .recounts = true };

@@ -1,10 +1,11 @@
 /* jobs/kinds/summary.c: summary-bck: counts objects and bytes of one bucket or of all, as far as they lie on this target.
  * What a cloud has of a bucket that lives in one is counted by one target, if that was asked for.
  * The rows found so far are the job's result; they are replaced as the walk goes on, and stay with the job's history.
- * While objects move between targets, one may be counted twice or not at all. */
+ * While cached objects move between targets, one may be counted twice or not at all. */
 #include "jobs/core/ask.h"
 #include "jobs/core/job.h"
 #include "jobs/core/launch.h"
+#include "jobs/core/refresh.h"
 #include "jobs/kinds/kinds.h"
 #include "os/clock.h"
 
@@ -17,6 +18,7 @@ struct summary_args {
         unsigned at;       /* row being counted */
         struct job *job;
         int64_t shown_ns;
+        bool lists;
 };
 #define SHOW_EVERY_NS (100 * NS_PER_MS)
 #define MESSAGE_MAX ((size_t)1 << 20)
@@ -93,15 +95,15 @@ static struct err *check_countable(const struct snapshot *s, const struct bucket
         return NULL;
 }
 
-/* This target's share of the sum. While the owners of a replicated bucket may lack their copies, one
+/* This target's share of the sum. While the owners may lack their objects, one
  * target lists the whole bucket instead. */
 static struct err *count_share(struct job *j, const struct snapshot *s, const struct bucket *b, struct str prefix,
                                struct summary_args *a, struct flow_summary *ret)
 {
-        if (b->props.redundancy <= 1 || snapshot_bucket_is_settled(s, b->bid)) {
-                TRY(check_countable(s, b));
+        TRY(check_countable(s, b));
+        /* All targets must count in the same way, so the choice must not change when the rebalance completes. */
+        if (bck_is_remote(&b->bck) || (!a->lists && (b->props.redundancy <= 1 || snapshot_bucket_is_settled(s, b->bid))))
                 return flow_summary(job_node(j), b, prefix, go_on, a, ret);
-        }
         *ret = (struct flow_summary){ .objects = 0 };
         return job__is_ours(s, b, STR("")) ? flow_summary_by_list(job_node(j), b, prefix, go_on, a, ret) : NULL;
 }
@@ -109,7 +111,7 @@ static struct err *count_share(struct job *j, const struct snapshot *s, const st
 static struct err *summary(struct job *j, void *plan)
 {
         const struct job_plan *p = plan;
-        struct summary_args a = { .job = j };
+        struct summary_args a = { .job = j, .lists = p->unsettled || job__epoch(j) != p->epoch };
 
         if (p->bid) { /* waits until it is known here */
                 AUTO_SNAPSHOT const struct snapshot *snap = NULL;
@@ -346,12 +348,15 @@ struct err *job_summary_get(struct jobs *js, struct str id, struct arena *a,
 
         if (!jobs__has_peers(js))
                 return get_alone(js, id, a, ret);
+        uint64_t epoch;
+        TRY(jobs__refresh(js, id, &epoch));
         TRY(jobs__ask_all(js, &ask, &snap, &answers, &n));
         room = (unsigned)snap->bucket_count + 64; /* and some that were destroyed meanwhile */
         sum.rows = arena_alloc(a, room * sizeof(*sum.rows));
         if (!sum.rows)
                 e = err_static(ERR_NO_MEMORY);
-        for (unsigned i = 0; i < n && !e; i++)
+        bool fresh = sum.done = jobs__is_fresh(js, epoch);
+        for (unsigned i = 0; i < n && !e && fresh; i++)
                 e = add_rows(&answers[i], room, &sum);
         jobs__answers_free(answers, n);
         TRY(e);
@@ -363,4 +368,4 @@ static const struct job_route routes[] = {
         { .path = "/jobs/summary", .answer = answer },
         { .path = NULL },
 };
-const struct job_work job_work_summary = { .part = summary, .routes = routes };
+const struct job_work job_work_summary = { .part = summary, .routes = routes, .recounts = true };
