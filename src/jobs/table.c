@@ -3,9 +3,8 @@
  *
  * Columns: name, name for display, scope, what may run beside it, what a change of the set of
  * targets does to it, the same below feature level 7, how clients learn of it: values of
- * jobs/core/jobs.h without their prefix;
- * then its functions, job_work_…. A kind with none exists by name alone: questions about it find
- * nothing, and it can not be started by name. */
+ * jobs/core/jobs.h without their prefix; then its functions, job_work_…. A kind with none exists
+ * by name alone: questions about it find nothing, and it can not be started by name. */
 #include "jobs/table.h"
 
 #include "jobs/core/kind.h"

@@ -178,7 +178,7 @@ def test_dsort_reactions(c, _n):
 
 
 def test_dsort_kill(c, _n):
-    """A target is killed while it sorts and comes back: all is there at the end, or the job says that it was aborted, and does it when started again."""
+    """A target is killed while it sorts and comes back: all is there at the end."""
     w = c.wire(timeout=60)
     given = fill(w, ".tar", n=150)
     for victim in c.targets[:2]:
@@ -190,9 +190,8 @@ def test_dsort_kill(c, _n):
         c.settle()
         c.rebalanced()
         w = c.wire(timeout=60)
-        aborted = any(r["aborted"] for r in wait(w, job).values())
-        if aborted:
-            sort(w, output_shard_size="30KiB")
+        reports = wait(w, job)
+        assert not any(r["aborted"] for r in reports.values()), reports
         assert sorted(result(w)[0]) == sorted(given)
         w.destroy_bucket(OUT)
     w.destroy_bucket(IN)

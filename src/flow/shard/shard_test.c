@@ -183,11 +183,29 @@ static void test_spool(void **state)
         }
 }
 
+static void test_append_once(void **state)
+{
+        struct fixture *f = *state;
+        const struct str shard = STR("once.tar"), tokens[] = { STR("first-job"), STR("other-job") };
+        struct flow_shard_write *w;
+        struct obj_meta m;
+        for (size_t i = 0; i < ARRAY_LEN(tokens); i++) {
+                assert_ok(flow_shard_append_once(&f->node, f->bucket, shard, ARCHIVE_TAR, tokens[i], &w));
+                assert_ok(archive_writer_member(flow_shard_writer(w), tokens[i], 0, 0, 0));
+                assert_ok(flow_shard_write_commit(w, &f->arena, &m));
+        }
+        assert_ok(add(f, shard, FLOW_SHARD_APPEND, "a client's"));
+        for (size_t i = 0; i < ARRAY_LEN(tokens); i++)
+                assert_err(flow_shard_append_once(&f->node, f->bucket, shard, ARCHIVE_TAR, tokens[i], &w), ERR_EXISTS);
+        assert_int_equal(members(f, shard), 3);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup_teardown(test_index_follows, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_appends_take_turns, setup, teardown),
+                cmocka_unit_test_setup_teardown(test_append_once, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_no_archive, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_spool, setup, teardown),
         };
