@@ -136,7 +136,8 @@ class _Start:
         self._group = f"{self.rank}/{info.seed - info.id}" if info and info.num_workers > 1 else None
         turns = Turns(1, 1)
         if info and info.num_workers > 1 and _splits_workers(data, self.loader, info.num_workers):
-            turns = Turns(info.num_workers, 1 if data.batch_size else self.loader.batch_size)
+            may_be_unbatched = data.batch_size and info.dataset is not data  # by a wrapper
+            turns = Turns(info.num_workers, 1 if may_be_unbatched else self.loader.batch_size)
         lanes = 0 if data._corpus is None else data.shuffle_blocks
         self.blank = Cursor(share, turns, self._worker % turns.workers, lanes)
         self._warnings: list[str] = []
@@ -195,6 +196,8 @@ class _Start:
             state.update(running=True, ended=None, spent=self.loader.spends, reached=0)
             workers, delivered = getattr(get_worker_info(), "num_workers", 0), sum(self._data._position.delivered)
             state["audit"] = _audit.begin(state, self.blank, self.loader, workers, delivered)
+            if state["preview"] is None:
+                state["preview"] = delivered + _audit.preview(self.blank, self.loader, workers, _frameworks.is_wrapped())
             state.update(begun=state["begun"] + 1, deals=deals)
             start = {"joined": [], **{key: state[key] for key in ("seed", "epoch", "done", "deals")}}
         start["joined"].append(self._worker)
@@ -217,7 +220,7 @@ class _Start:
         is_persistent = get_worker_info() is not None and self._data._position.local.passes_begun > 0
         is_spent = state["spent"] is not None and (is_persistent or state["spent"] != loader.epoch)
         if is_spent or state["ended"] == self.rank:
-            state.update(epoch=state["epoch"] + 1, done=0, counted=False, restarts=0)
+            state.update(epoch=state["epoch"] + 1, done=0, counted=False, preview=None)
             if loader.shards and loader.epoch is None and _frameworks.in_stateful_loader():
                 self._warnings.append(
                     "the state of a Hugging Face data set lacks the epoch of the Samples within it: "
@@ -231,12 +234,12 @@ class _Start:
                     "wrapped in another data set or is one of several: add the callback "
                     "orlop.lightning.Resume(data), or use torchdata's StatefulDataLoader"
                 )
-        elif state["running"] and self._data.shuffle:
-            state["restarts"] += 1
-            if state["restarts"] == 2:  # a single restart follows a look at the first batch
+        elif self._data.shuffle and state["running"] and state["preview"] is not None:
+            if sum(self._data._position.delivered) > state["preview"]:
                 self._warnings.append(
-                    f"Samples repeats the same samples of epoch {state['epoch']}, because its passes end early: "
-                    "call set_epoch() before each pass or advance() after each step, or pass shuffle=False"
+                    f"Samples repeats the same samples of epoch {state['epoch']}, because its previous pass ended "
+                    "early: call its set_epoch() before each pass or advance() after each step, or pass "
+                    "shuffle=False. To combine data sets, use orlop.corpus.mix() instead of zip()"
                 )
 
     def items(self, cursor: Cursor) -> Iterator[Any]:
@@ -297,7 +300,7 @@ class _Start:
         order = f"seed {cursor.seed}, epoch {cursor.epoch}" if data.shuffle else "no shuffling"
         workers = f", {cursor.turns.workers} workers" if cursor.lanes else ""
         mine = {
-            "data": f"{share.n} samples (digest {data._digest:x}) in steps of {share.batch}",
+            "data": data._description,
             "position": f"sample {cursor.done} ({order}{workers})",
             "pass": self._begun,
         }

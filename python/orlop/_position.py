@@ -11,7 +11,8 @@ a small JSON document in an anonymous file, under a POSIX lock, which a worker t
     spent               Lightning's number for the latest pass, which is a whole epoch however early it ends
     reached             the latest epoch of a wrapper that repeats the data set; workers get there before `epoch` does
     uneven              a batch of that wrapper spans two epochs
-    begun, restarts     how many passes have begun, and how many in a row at the start of an unfinished one
+    begun               how many passes have begun
+    preview             the count of delivered samples above which starting this position again gives a warning
     offset              from accelerate's count of epochs to ours; None if it has to be computed again
     loaded              the states that the workers of a StatefulDataLoader have loaded
     restored            `begun` when the program loaded this position
@@ -40,7 +41,7 @@ from torch.utils.data import get_worker_info
 
 State = dict[str, Any]
 
-_UNREAD = {"running": False, "reached": 0, "restarts": 0, **dict.fromkeys(["ended", "spent", "restored", "audit"])}
+_UNREAD = {"running": False, "reached": 0, **dict.fromkeys(["ended", "spent", "restored", "audit", "preview"])}
 _COUNTER_BYTES = 4096
 
 _all: weakref.WeakSet[Position] = weakref.WeakSet()
@@ -87,7 +88,8 @@ class Position:
         with tempfile.TemporaryFile(dir=memory) as file:
             file.truncate(_COUNTER_BYTES)
             self._attach(os.dup(file.fileno()), os.getpid())
-        self._store({**_UNREAD, "deals": [], "begun": 0, "offset": 0, "loaded": None, **state, "audit": None})
+        state = {**state, "audit": None, "preview": None}  # the counters begin at 0
+        self._store({**_UNREAD, "deals": [], "begun": 0, "offset": 0, "loaded": None, **state})
 
     def _attach(self, fd: int, owner: int) -> None:
         self._fd, self._owner = fd, owner

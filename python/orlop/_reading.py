@@ -3,18 +3,16 @@
 from __future__ import annotations
 
 import logging
-import sys
 from collections.abc import Iterator, Sequence
 from functools import cached_property
 from itertools import chain, islice
 from typing import TYPE_CHECKING, Any
 
-import torch
 from torch.utils.data import default_collate
 
-from . import _core, _orders
+from . import _collation, _core, _orders
 from ._shares import Deal, Progress, progress
-from ._source import Bad, name_of
+from ._source import Bad, copy_out, name_of
 from .errors import Error, _add_note
 
 if TYPE_CHECKING:
@@ -22,14 +20,6 @@ if TYPE_CHECKING:
     from .torch import Samples
 
 _SUBSTITUTE_TRIES = 1000
-
-
-def _stack_tokens(samples: list[Any]) -> Any:
-    """The result of default_collate(), without making a tensor of each array of tokens first."""
-    numpy, first = sys.modules.get("numpy"), samples[0]
-    if numpy and all(type(s) is numpy.ndarray and s.dtype.char == "l" and s.shape == first.shape for s in samples):
-        return torch.from_numpy(numpy.array(samples))
-    return default_collate(samples)
 
 
 class Reading:
@@ -55,7 +45,9 @@ class Reading:
             samples = data._source.read(self._indexes(cursor.taken, items), **self._options)
         else:
             samples = chain(self._own_blocks(), self._first(1))  # the last step may be padding
-        collate = _stack_tokens if data.collate is default_collate else data.collate
+        collate = data.collate
+        if collate is default_collate:
+            collate = _collation.stack if data._corpus is None else _collation.by_column
         good: list[Any] = []  # the latest decoded samples
         for item in range(cursor.taken, items):
             size = batch if item < items - 1 else len(cursor.places(item))
@@ -101,6 +93,8 @@ class Reading:
 
     def _decode(self, samples: Iterator[Any], report: bool = True) -> list[Any]:
         decode, skip_bad = self._data.decode, self._data.skip_bad
+        if decode is copy_out and self._data._corpus is not None:
+            decode = _collation.with_tensors
         good = []
         for sample in samples:
             if type(sample) is not Bad:

@@ -78,7 +78,8 @@ class Samples(_Data, IterableDataset[Any]):
     `shuffle_blocks` blocks of a corpus. `seed` defaults to Trainer's `data_seed`, else to 0.
 
     `decode` gets each sample as a buffer with a `name`, or as a dict of them if it is a WebDataset sample. With
-    `batch_size` the data set yields batches, put together by `collate`; without it, single samples.
+    `batch_size` the data set yields batches, put together by `collate`; without it, single samples. By default, the
+    lists of numbers in a corpus become tensors, and a column of a batch is a list if its values do not form a tensor.
 
     Each complete pass is followed by the next epoch. All ranks take the same number of steps: the last step's samples are
     divided among the ranks, and a rank that would get none repeats one (`pad`). `drop_last` leaves out an incomplete last
@@ -149,7 +150,7 @@ class Samples(_Data, IterableDataset[Any]):
         self._ranks = None if rank is None or world is None else (rank, world)
         self._position, self._has_seed = Position(seed or 0), seed is not None
         self._parent = _frameworks.Parent()
-        self._peers = None if self._ranks else Peers()
+        self._peers = None if self._ranks else Peers(self._description)
 
     def _open(
         self, where: Any, names: Any, columns: Sequence[str] | None, window: int | None, options: dict[str, Any]
@@ -173,6 +174,10 @@ class Samples(_Data, IterableDataset[Any]):
     @property
     def _digest(self) -> int:
         return (self._corpus or self._source).digest
+
+    @property
+    def _description(self) -> str:
+        return f"{self._size} samples (digest {self._digest:x}) in steps of {self.batch_size or 1}"
 
     def _share(self, loader: _frameworks.Loader) -> Share:
         if loader.divides_among > 1 and self._ranks and self._ranks[1] > 1:
@@ -229,7 +234,11 @@ class Samples(_Data, IterableDataset[Any]):
         share = self._share(_frameworks.Loader())
         self._position.detach_worker()
         with self._position.change() as now:
-            _passes.advance(now, share, steps)
+            delivered = sum(self._position.delivered)
+            _passes.advance(now, share, _audit.correct_unit(now, int(steps), delivered))
+            problem = _audit.new_problem(now, delivered) if steps else None
+        if problem:
+            warnings.warn(problem, stacklevel=2)
 
     def state_dict(self) -> dict[str, Any]:
         """The epoch, and the position in it that `advance()` has counted. It is the same on all ranks.

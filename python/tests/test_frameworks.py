@@ -225,17 +225,25 @@ def test_ranks_compare_what_they_read(filled, num_workers):
 
         dist.init_process_group("gloo")
         warnings.filterwarnings("error", "Samples")
-        same, other, later = Samples(filled), Samples(filled, filled.names()[rank:]), Samples(filled)
+        if rank == 0:
+            assert read(Samples(filled, filled.names()[:7]))  # only this rank has it
+            other = Samples(filled, filled.names()[:400])
+        else:
+            other = Samples(filled, filled.names()[:399])
+        same, later = Samples(filled), Samples(filled)
         later.set_epoch(rank)
         if rank == 0:
             assert read(same) and read(other) and read(later)
         dist.barrier()
         if rank == 1:
             assert read(same)
-            with pytest.raises(ValueError, match="rank 1 reads 499 samples.*rank 0 reads 500"):
+            with pytest.raises(UserWarning, match="rank 1 reads 399 samples.*rank 0 has 400"):
                 read(other)
             with pytest.raises(UserWarning, match="epoch 1.*epoch 0"):
                 read(later)
+            warnings.filterwarnings("ignore", "Samples")
+            with pytest.raises(ValueError, match="differs among the ranks"):
+                read(other)
 
     on_ranks(2, job)
 

@@ -1,16 +1,19 @@
 """Each sample arrives once, however Samples is wrapped, divided and resumed."""
 
+import datetime
 import gzip
 import random
+import warnings
 from itertools import islice
 
 import pytest
 import torch
-from corpora import SEED, jsonl, numbers, rows
+from corpora import SEED, frozen, jsonl, numbers, parquet, rows
 from torch.utils.data import ChainDataset, DataLoader, IterableDataset
 from torchdata.stateful_dataloader import StatefulDataLoader
 from training import number
 
+from orlop import _frameworks
 from orlop.torch import Samples
 
 pytestmark = pytest.mark.filterwarnings(
@@ -157,11 +160,97 @@ def test_a_frozen_set_of_tokens_gives_tensors(corpora, node):
     assert torch.equal(torch.stack(batches), torch.arange(1000, 1360).view(2, 45, 4))
 
 
-def test_what_cannot_be_exact_is_said(filled):
+@pytest.mark.parametrize("unit,name,write", [("rows", "a.parquet", parquet), ("lines", "a.jsonl", jsonl)])
+def test_rows_are_collated_by_column(bucket, unit, name, write):
+    day = datetime.date(2020, 1, 2) if unit == "rows" else "2020-01-02"
+    table = [
+        {"ids": [1, 2, 3], "ragged": [1], "n": 1, "null": 1, "tags": ["a", "b"], "day": day, "meta": {"x": [0.5]}},
+        {"ids": [4, 5, 6], "ragged": [2, 3], "n": 2, "null": None, "tags": ["c", "d"], "day": day, "meta": {"x": [2.0]}},
+    ]
+    where = frozen(bucket, unit, {name: write(table)})
+    (batch,) = Samples(where, batch_size=2, shuffle=False)
+    assert batch["n"].tolist() == [1, 2] and batch["meta"]["x"].tolist() == [[0.5], [2.0]]
+    assert [ids.tolist() for ids in batch["ragged"]] == [[1], [2, 3]]
+    assert (batch["null"], batch["tags"], batch["day"]) == ([1, None], [["a", "b"], ["c", "d"]], [day, day])
+    (decoded,) = Samples(where, batch_size=2, shuffle=False, decode=dict)
+    (by_loader,) = DataLoader(Samples(where, columns=["ids"], shuffle=False), batch_size=2)
+    assert batch["ids"].tolist() == decoded["ids"].tolist() == by_loader["ids"].tolist() == [[1, 2, 3], [4, 5, 6]]
+
+
+class Zipping(Forwarding):
+    def __iter__(self):
+        return zip(*self.parts)
+
+
+@pytest.mark.filterwarnings("error:Samples repeats")
+@pytest.mark.parametrize("workers", [0, 2])
+def test_an_early_end_is_reported_when_the_next_pass_begins(filled, workers):
     data = Samples(filled, decode=number)
-    with pytest.warns(UserWarning, match="end early: call set_epoch"):
-        for _ in range(3):
-            list(zip(range(20), data))
+    loader = DataLoader(Zipping(data, range(8)), batch_size=4, num_workers=workers)
+    first = [batch.tolist() for batch, _ in loader]
+    data.set_epoch(1)
+    assert [batch.tolist() for batch, _ in loader] != first
+    with pytest.raises(UserWarning, match="ended early: call its set_epoch"):
+        list(islice(loader, max(workers, 1)))
+
+
+@pytest.mark.filterwarnings("error:Samples repeats")
+def test_a_look_is_no_early_end_but_a_break_is(filled):
+    loader = DataLoader(Samples(filled, decode=number), batch_size=4)
+    next(iter(loader))
+    list(islice(loader, 3))
+    with pytest.raises(UserWarning, match="ended early"):
+        next(iter(loader))
+
+
+@pytest.mark.parametrize("source", ["names", "mixed"])
+def test_an_explicit_position_does_not_depend_on_the_caller(corpora, filled, source, monkeypatch):
+    monkeypatch.setattr(_frameworks, "_frames", lambda *modules: iter(()))
+    where, expected = corpora.get(source, (filled, list(range(500))))
+    options = {"batch_size": 7, "pad": False, "collate": joined}
+    options["decode"] = numbers if source in corpora else lambda s: [number(s)]
+    seen, state = [], None
+    for world, workers, steps in (2, 2, 3), (3, 0, 2), (1, 3, None):
+        for rank in range(world):
+            data = Samples(where, rank=rank, world=world, **options)
+            if state:
+                data.load_state_dict(state)
+            data.set_epoch(3)
+            for batch in islice(DataLoader(Forwarding(data), batch_size=None, num_workers=workers), steps):
+                seen += batch
+                data.advance()
+        state = data.state_dict()
+    assert sorted(seen) == expected
+
+
+@pytest.mark.parametrize("stop", [2, 5, None])
+@pytest.mark.parametrize("own,loaders,workers,steps", [(16, 1, 0, 16), (None, 4, 0, 1), (2, 3, 0, 1), (2, 3, 2, 3)])
+def test_another_unit_and_batches_of_batches_resume_exactly(corpora, own, loaders, workers, steps, stop):
+    corpus, expected = corpora["lines"]
+    data, resumed = (Samples(corpus, batch_size=size, decode=numbers, collate=joined) for size in (own, None))
+    seen = []
+    for batch in islice(DataLoader(data, batch_size=loaders, collate_fn=joined, num_workers=workers), stop):
+        seen += batch
+        data.advance(steps)
+    resumed.load_state_dict(data.state_dict())
+    assert sorted(seen + joined(resumed)) == expected
+
+
+def test_a_loop_that_buffers_or_skips_keeps_its_count(filled):
+    data = Samples(filled, batch_size=2, decode=number)
+    batches = iter(data)
+    for _ in range(3):
+        for _ in list(islice(batches, 8)):
+            data.advance()
+    assert data.state_dict()["done"] == 48
+    next(batches)
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore")
+        data.advance(10)
+    assert data.done == 68
+
+
+def test_what_cannot_be_exact_is_said(filled):
     with pytest.warns(UserWarning, match="within ChainDataset: give"):
         next(iter(StatefulDataLoader(ChainDataset([Samples(filled)]))))
 
@@ -179,9 +268,7 @@ def test_what_cannot_be_exact_is_said(filled):
 @pytest.mark.parametrize(
     "batch_size,wrap,options,steps,message",
     [
-        (4, Forwarding, {}, 4, "240 samples more"),
         (4, Forwarding, {"num_workers": 2}, 4, "samples more"),
-        (None, Forwarding, {"batch_size": 4}, 1, "60 samples fewer"),
         (None, Forwarding, {"batch_size": 4, "num_workers": 2}, 1, "samples fewer"),
         (None, Packing, {}, 1, "samples fewer"),
         (None, Packing, {"num_workers": 2}, 3, "regrouped"),
@@ -191,8 +278,9 @@ def test_what_cannot_be_exact_is_said(filled):
 )
 def test_a_position_that_differs_from_what_was_read_warns(filled, batch_size, wrap, options, steps, message):
     data = Samples(filled, batch_size=batch_size, shuffle=False, decode=lambda s: [number(s)])
-    for _ in islice(DataLoader(wrap(data), **options), 20):
-        data.advance(steps)
+    with pytest.warns(UserWarning, match="Samples.advance.. has counted|Samples cannot resume"):
+        for _ in islice(DataLoader(wrap(data), **options), 20):
+            data.advance(steps)
     with pytest.warns(UserWarning, match=message):
         data.state_dict()
 
