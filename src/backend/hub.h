@@ -2,7 +2,8 @@
  *
  * Threads: any worker; calls wait for the network. A token is sent only to the hub's own scheme, host and port.
  * Errors: UNAUTHORIZED (the repository does not exist, or is private), FORBIDDEN (it is gated), NOT_FOUND (the revision
- * does not exist), RATE_LIMIT, UNAVAILABLE, MISSING_BACKEND (disabled), TOO_LARGE. */
+ * does not exist), RATE_LIMIT, UNAVAILABLE, MISSING_BACKEND (disabled), TOO_LARGE, ACCESS (the hub rejects this node's
+ * HF_TOKEN, and the repository requires a token). */
 #ifndef ORLOP_BACKEND_HUB_H
 #define ORLOP_BACKEND_HUB_H
 
@@ -22,6 +23,7 @@ enum hub_kind {
         HUB_KIND_REVISION, /* the hub's JSON about the revision `what` */
         HUB_KIND_TREE,     /* the entries of the commit `what`, for hub_tree_read() */
         HUB_KIND_API,      /* the hub's JSON at the repository's URL followed by `what`; the pages of a list are joined */
+        HUB_KIND_FILE,     /* a tree with only the file "COMMIT/PATH", or empty. UNSUPPORTED: the hub does not give its hash. Level 7 */
         HUB_KIND_COUNT
 };
 struct hub_request {
@@ -36,6 +38,8 @@ struct hub_info {
         char commit[HUB_COMMIT_LENGTH + 1];
         char repo[HUB_REPO_MAX + 1]; /* its present name; "" if the hub does not say */
         int64_t mtime_ns;
+        size_t files;   /* it has at least so many */
+        bool is_public; /* it was neither private nor gated */
 };
 /* Reads a document of HUB_KIND_REVISION. Pure. MALFORMED. */
 MUST_CHECK struct err *hub_info_read(struct str document, struct hub_info *ret);

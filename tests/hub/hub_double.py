@@ -121,6 +121,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.reply(fault[0], fault[1], {"Content-Type": "text/html"})
         elif fault:
             self.reply(fault, b"{}", {"RateLimit": '"api";r=0;t=1'} if fault == 429 else {})
+        elif self.token in hub.expired:
+            self.reply(401, b"{}", {"X-Error-Message": "Invalid credentials in Authorization header"})
+        elif self.token in hub.throttled:
+            self.reply(429, b"{}", {"RateLimit": '"api";r=0;t=30'})
         else:
             try:
                 self.route(url.path)
@@ -182,7 +186,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if repo.gated and self.token not in repo.readers:  # the hub masks the hashes
             below = [{**e, "lfs": {**e["lfs"], "oid": "*" * 64}} if "lfs" in e else e for e in below]
         at = int(self.query.get("cursor", 0))
-        link = f'<{self.hub.url}{path}?recursive={recursive}&cursor={at + PAGE}>; rel="next"'
+        link = f'<{self.hub.origin}{path}?recursive={recursive}&cursor={at + PAGE}>; rel="next"'
         self.json(below[at:at + PAGE], {"Link": link} if at + PAGE < len(below) else {})
 
     def resolve(self, kind, repo, sha, path, cached):
@@ -242,6 +246,8 @@ class Hub:
         self.url, self.cdn_url = (f"http://127.0.0.1:{p}" for p in self.ports)
         self.repos, self.renamed, self.blobs, self.signature = {}, {}, {}, "s"
         self.has_auth_check = True
+        self.origin = self.url  # in the links to further pages
+        self.expired, self.throttled = set(), set()  # tokens
         self.fault, self.faults = None, collections.deque()  # a status, (status, page) or "hang": for all requests, or for the next ones
         self.corrupt, self.cut = collections.Counter(), collections.Counter()  # by ETag: so many of its next transfers
         self.flowing = threading.Event()  # while it is cleared, transfers stop halfway

@@ -109,10 +109,12 @@ static struct err *get(struct hub_req *q, const struct hub_entry *file)
 struct err *hub__serve_download(struct hub_req *q)
 {
         struct api_req *r = q->r;
-        TRY(hub__read_tree(q));
-        const struct hub_entry *file = flow_hub_find(&q->repo, q->url.name.path);
-        if (file == NULL || file->dir)
-                return err_new(ERR_NOT_FOUND, STR_FMT " has no file " STR_FMT, STR_ARG(q->repo.name), STR_ARG(q->url.name.path));
+        const struct hub_entry *file = NULL;
+        TRY(flow_hub_select(&q->repo, q->url.name.revision));
+        struct err *e = flow_hub_find_file(&q->repo, q->url.name.path, &file);
+        if (q->repo.tree != NULL)
+                q->missing = "EntryNotFound";
+        TRY(e);
         http_resp_header(r->rs, "X-Repo-Commit", q->repo.commit);
         if (r->rq->method == HTTP_GET)
                 return get(q, file);

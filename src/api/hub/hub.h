@@ -29,7 +29,7 @@ typedef struct err *hub_handler_fn(struct hub_req *q);
 hub_handler_fn hub__serve_info, hub__serve_tree, hub__serve_paths, hub__serve_refs, hub__serve_commits, hub__serve_download;
 /* Serves a stored name of r->bucket. */
 MUST_CHECK struct err *hub__serve_place(struct api_req *r, struct str name);
-/* Selects the URL's revision and reads its tree. From then on NOT_FOUND is about a path. */
-MUST_CHECK struct err *hub__read_tree(struct hub_req *q);
+/* For a pinned repository, these respond from what is cached if the hub does not. NOT_FOUND: that is not enough. */
+hub_handler_fn hub__derive_info, hub__derive_refs;
 
 #endif

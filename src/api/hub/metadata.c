@@ -5,7 +5,8 @@
 
 #define QUERY_MAX 1024u
 
-struct err *hub__read_tree(struct hub_req *q)
+/* Selects the URL's revision and reads its tree. From then on NOT_FOUND is about a path. */
+static struct err *read_tree(struct hub_req *q)
 {
         TRY(flow_hub_select(&q->repo, q->url.name.revision));
         TRY(flow_hub_read_tree(&q->repo));
@@ -32,7 +33,8 @@ static void add_query(const struct api_req *r, struct buf *rest)
                 }
 }
 
-static struct err *pass_on(struct hub_req *q, const char *route, struct str revision)
+/* derive may be null. */
+static struct err *pass_on(struct hub_req *q, const char *route, struct str revision, hub_handler_fn *derive)
 {
         AUTO_BUF struct buf rest = BUF_INIT, body = BUF_INIT;
         buf_adds(&rest, str_of(route));
@@ -41,7 +43,15 @@ static struct err *pass_on(struct hub_req *q, const char *route, struct str revi
         TRY(buf_err(&rest));
         if (rest.n > QUERY_MAX)
                 return err_new(ERR_URI_TOO_LONG, "the query is longer than %u bytes", QUERY_MAX);
-        TRY(flow_hub_api(&q->repo, buf_str(&rest), &body));
+        if (derive != NULL && q->repo.pinned) {
+                AUTO_ERR struct err *failed = flow_hub_api(&q->repo, buf_str(&rest), true, &body);
+                if (failed == NULL)
+                        return api_reply_json(q->r, &body);
+                AUTO_ERR struct err *lacking = derive(q);
+                if (lacking == NULL)
+                        return NULL;
+        }
+        TRY(flow_hub_api(&q->repo, buf_str(&rest), false, &body));
         return api_reply_json(q->r, &body);
 }
 
@@ -51,20 +61,20 @@ struct err *hub__serve_info(struct hub_req *q)
         TRY(flow_hub_select(&q->repo, q->url.name.revision));
         add_query(q->r, &b);
         if (b.n > 0)
-                return pass_on(q, "/revision/", q->repo.commit);
+                return pass_on(q, "/revision/", q->repo.commit, hub__derive_info);
         buf_adds(&b, q->repo.info);
         return api_reply_buf(q->r, "application/json; charset=utf-8", &b);
 }
 
 struct err *hub__serve_refs(struct hub_req *q)
 {
-        return pass_on(q, "/refs", STR(""));
+        return pass_on(q, "/refs", STR(""), hub__derive_refs);
 }
 
 struct err *hub__serve_commits(struct hub_req *q)
 {
         TRY(flow_hub_select(&q->repo, q->url.name.revision));
-        return pass_on(q, "/commits/", q->repo.commit);
+        return pass_on(q, "/commits/", q->repo.commit, NULL);
 }
 
 /* ---- trees ---- */
@@ -107,7 +117,7 @@ struct err *hub__serve_tree(struct hub_req *q)
         if (prefix.p == NULL)
                 return err_static(ERR_NO_MEMORY);
         TRY(api_param_bool(q->r, "recursive", &recursive));
-        TRY(hub__read_tree(q));
+        TRY(read_tree(q));
         size_t i = flow_hub_seek(repo, prefix);
         if (prefix.n > 0 && (i == repo->n || !str_starts(repo->entries[i].path, prefix)))
                 return err_new(ERR_NOT_FOUND, STR_FMT " has no directory " STR_FMT, STR_ARG(repo->name), STR_ARG(folder));
@@ -157,7 +167,7 @@ struct err *hub__serve_paths(struct hub_req *q)
         struct json_w w;
         struct str body;
         TRY(http_req_read_all(q->r->rq, CONTROL_BODY_MAX, &body));
-        TRY(hub__read_tree(q));
+        TRY(read_tree(q));
         jw_init(&w, &b, false);
         jw_array(&w, NULL);
         if (str_starts(http_req_header(q->r->rq, STR("Content-Type")), STR("application/json")))

@@ -11,6 +11,8 @@
 #define QUIET_NS (5 * NS_PER_SEC)
 #define SHORT_PAUSE_NS (2 * NS_PER_SEC) /* clients wait 10 s for metadata */
 #define PAUSE_MAX_S 30u
+#define WARN_EVERY_NS (300 * NS_PER_SEC)
+#define TOKEN_REJECTED "the hub rejects the nodes' HF_TOKEN, which may have expired; replace it and restart the nodes"
 
 struct err *hf_new(struct str endpoint, struct str token, struct hf **ret)
 {
@@ -132,15 +134,22 @@ static struct err *refusal(struct hf_call *c, const struct http_reply *r, bool b
                 ret_again->again |= status == 403;
                 return err_new(status == 429 ? ERR_RATE_LIMIT : ERR_UNAVAILABLE, "the hub's file server responded with %d", status);
         }
+        c->no_entry = str_eq(code, STR("EntryNotFound"));
+        c->bad_token |= status == 401 && c->token.n > 0 && !c->coded && !c->foreign && !c->tests_token;
         if (c->token.n > 0 && str_find_str(message, c->token) >= 0)
                 message = STR("");
         return err_new(code_of(status, code), "the hub responded with %d%s" STR_FMT "%s" STR_FMT, status, code.n > 0 ? " " : "", STR_ARG(code),
                        message.n > 0 ? ": " : "", STR_ARG(message));
 }
 
-struct err *hf_unless_foreign(const struct hf_call *c, struct err *e)
+struct err *hf_explain(const struct hf_call *c, struct err *e)
 {
         enum err_code code = err_code(e);
+        /* Without a token, the hub masks the hashes of a gated repository. */
+        if (c->bad_token && str_eq(c->token, c->be->hf->token) && (code == ERR_UNAUTHORIZED || code == ERR_FORBIDDEN || code == ERR_MALFORMED))
+                return err_recode(e, ERR_ACCESS, TOKEN_REJECTED);
+        if (code == ERR_MALFORMED)
+                return err_recode(e, ERR_UNAVAILABLE, "the response is not valid for the hub's API");
         if (!c->foreign || (code != ERR_UNAUTHORIZED && code != ERR_FORBIDDEN && code != ERR_NOT_FOUND))
                 return e;
         return err_recode(e, ERR_UNAVAILABLE, "the response does not come from the hub's API; check firewalls and proxies");
@@ -148,9 +157,8 @@ struct err *hf_unless_foreign(const struct hf_call *c, struct err *e)
 
 /* ---- requests ---- */
 
-static struct err *try_once(const struct cloud_call *call, void *arg, struct arena *a, struct cloud_again *ret_again, struct http_reply **ret)
+static struct err *exchange(const struct cloud_call *call, struct hf_call *c, struct arena *a, struct cloud_again *ret_again, struct http_reply **ret)
 {
-        struct hf_call *c = arg;
         struct str url = c->url;
         for (unsigned hop = 0; hop < HOPS_MAX; hop++) {
                 struct cloud_try t = { .client = c->brief ? c->be->brief : c->be->trusted };
@@ -159,14 +167,16 @@ static struct err *try_once(const struct cloud_call *call, void *arg, struct are
                 if (invalid != NULL)
                         return err_new(ERR_UNAVAILABLE, "the hub sent an invalid URL");
                 bool by_hub = is_hub(c->be->hf, &t.at);
-                t.head = by_hub && c->token.n > 0 ? str_printf(a, "Authorization: Bearer " STR_FMT "\r\n" STR_FMT, STR_ARG(c->token), STR_ARG(c->head))
-                                                  : backend__first(c->head, STR(""));
+                bool with_token = by_hub && c->token.n > 0 && !c->bad_token;
+                t.head = with_token ? str_printf(a, "Authorization: Bearer " STR_FMT "\r\n" STR_FMT, STR_ARG(c->token), STR_ARG(c->head))
+                                    : backend__first(c->head, STR(""));
                 if (t.head.p == NULL)
                         return err_static(ERR_NO_MEMORY);
                 TRY(cloud_exchange(call, &t, a, ret_again, &r));
                 int status = http_reply_status(r);
                 bool redirect = http_is_redirect(status) || status == 303;
-                bool linked = redirect && strcmp(c->method, "HEAD") == 0 && http_reply_header(r, STR("X-Linked-Etag")).n > 0;
+                bool linked = redirect && strcmp(c->method, "HEAD") == 0 && http_reply_header(r, STR("X-Linked-Etag")).n > 0 &&
+                              (!c->needs_size || http_reply_header(r, STR("X-Linked-Size")).n > 0);
                 if (status / 100 == 2 || linked) {
                         c->final = by_hub ? STR_NONE : url;
                         *ret = r;
@@ -179,17 +189,35 @@ static struct err *try_once(const struct cloud_call *call, void *arg, struct are
         return err_new(ERR_UNAVAILABLE, "the hub redirected more than %u times", HOPS_MAX);
 }
 
+/* The hub refuses an invalid token even for a public repository, which needs none. */
+static struct err *try_once(const struct cloud_call *call, void *arg, struct arena *a, struct cloud_again *ret_again, struct http_reply **ret)
+{
+        struct hf_call *c = arg;
+        struct hf *h = c->be->hf;
+        bool known = c->bad_token;
+        struct err *e = exchange(call, c, a, ret_again, ret);
+        if (known || !c->bad_token)
+                return e;
+        err_free(e);
+        if (str_eq(c->token, h->token) && clock_mono_ns() >= atomic_load(&h->warn_ns)) {
+                atomic_store(&h->warn_ns, clock_mono_ns() + WARN_EVERY_NS);
+                log_warn(TOKEN_REJECTED ". Public repositories are read without it");
+        }
+        return exchange(call, c, a, ret_again, ret);
+}
+
 static struct err *send_briefly(const struct cloud_call *call, struct hf_call *c, struct arena *a, struct http_reply **ret)
 {
         struct cloud_again again = { .again = false };
         struct hf *h = c->be->hf;
-        if (clock_mono_ns() < atomic_load(&h->quiet_ns))
+        if (clock_mono_ns() < atomic_load(&h->quiet_ns) || (c->token.n == 0 && clock_mono_ns() < atomic_load(&h->anonymous_quiet_ns)))
                 return err_new(ERR_UNAVAILABLE, "the hub has failed a moment ago");
         struct err *e = try_once(call, c, a, &again, ret);
         /* A caller whose own token is throttled must not keep all others from being checked. */
         bool personal = again.throttled && c->token.n > 0 && !str_eq(c->token, h->token);
+        _Atomic int64_t *quiet = err_code(e) == ERR_RATE_LIMIT && c->token.n == 0 ? &h->anonymous_quiet_ns : &h->quiet_ns;
         if (!personal && (err_code(e) == ERR_UNAVAILABLE || err_code(e) == ERR_RATE_LIMIT))
-                atomic_store(&h->quiet_ns, clock_mono_ns() + MAX(QUIET_NS, again.after_ns));
+                atomic_store(quiet, clock_mono_ns() + MAX(QUIET_NS, again.after_ns));
         return e;
 }
 

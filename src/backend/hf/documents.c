@@ -8,6 +8,16 @@ static struct str api_url(const struct hf_call *c, struct str repo, const char *
         return str_printf(a, STR_FMT "/api/%s/" STR_FMT "%s" STR_FMT, STR_ARG(c->be->hf->url), c->bucket->bck.name, STR_ARG(repo), route, STR_ARG(rest));
 }
 
+/* A mirror may pass on the link of its origin, which this node cannot reach. Only the query differs between pages. */
+static struct str next_page(const struct hf_call *c, struct str link, struct arena *a)
+{
+        struct str hub = c->be->hf->url, rest = c->url, path = str_cut(&rest, '?');
+        if (link.n == 0 || (str_starts(link, hub) && str_starts(str_skip(link, hub.n), STR("/"))))
+                return str_arena(a, link);
+        str_cut(&link, '?');
+        return str_printf(a, STR_FMT "?" STR_FMT, STR_ARG(path), STR_ARG(link));
+}
+
 /* Appends the response. *ret_next: the URL of the next page, or empty. */
 static struct err *get_text(struct hf_call *c, struct arena *a, struct buf *ret, struct str *ret_next)
 {
@@ -17,7 +27,7 @@ static struct err *get_text(struct hf_call *c, struct arena *a, struct buf *ret,
         if (e != NULL && e->code != ERR_TOO_LARGE)
                 return err_recode(e, ERR_UNAVAILABLE, "the hub's response was cut off");
         TRY(e);
-        *ret_next = str_arena(a, hf_next_link(http_reply_header(r, STR("Link"))));
+        *ret_next = next_page(c, hf_next_link(http_reply_header(r, STR("Link"))), a);
         return ret_next->p != NULL ? NULL : err_static(ERR_NO_MEMORY);
 }
 
@@ -77,6 +87,7 @@ static bool says_ok(const struct hf_call *c, struct http_reply *r)
 static struct err *get_access(struct hf_call *c, struct str repo, struct arena *a)
 {
         AUTO_REPLY struct http_reply *r = NULL;
+        c->tests_token = true;
         c->url = api_url(c, repo, "/auth-check", STR(""), a);
         struct err *e = hf_send(c, a, &r);
         if (e == NULL ? !says_ok(c, r) : (e->code == ERR_NOT_FOUND || e->code == ERR_FORBIDDEN) && !c->coded) {
@@ -117,6 +128,27 @@ static struct err *get_tree(struct hf_call *c, const struct hub_request *rq, str
         return too_many();
 }
 
+/* By HEAD, as clients do it: the hub permits more of these requests than of those to its API. */
+static struct err *get_file(struct hf_call *c, const struct hub_request *rq, struct arena *a, struct buf *ret)
+{
+        AUTO_REPLY struct http_reply *r = NULL;
+        if (!hf_is_path(rq->what))
+                return NULL;
+        c->method = "HEAD";
+        c->needs_size = true;
+        c->url = hf_file_url(c->be->hf, c->bucket, rq->repo, rq->what, a);
+        struct err *e = hf_send(c, a, &r);
+        if (err_code(e) == ERR_NOT_FOUND && c->no_entry) {
+                err_free(e);
+                return NULL;
+        }
+        TRY(e);
+        /* The ETag of a CDN is not the file's hash. */
+        struct str etag = backend__first(http_reply_header(r, STR("X-Linked-Etag")), c->final.n == 0 ? http_reply_header(r, STR("ETag")) : STR(""));
+        struct str size = backend__first(http_reply_header(r, STR("X-Linked-Size")), http_reply_header(r, STR("Content-Length")));
+        return hf_tree_add_file(str_skip(rq->what, HUB_COMMIT_LENGTH + 1), etag, size, ret);
+}
+
 static struct err *get_api(struct hf_call *c, const struct hub_request *rq, struct arena *a, struct buf *ret)
 {
         AUTO_JSON json_t *all = NULL;
@@ -146,6 +178,7 @@ struct err *backend_hub_get(struct backends *be, const struct bucket *b, const s
         struct err *e = rq->kind == HUB_KIND_ACCESS   ? get_access(&c, rq->repo, &a) :
                         rq->kind == HUB_KIND_REVISION ? get_revision(&c, rq, &a, ret) :
                         rq->kind == HUB_KIND_TREE     ? get_tree(&c, rq, &a, ret) :
+                        rq->kind == HUB_KIND_FILE     ? get_file(&c, rq, &a, ret) :
                                                         get_api(&c, rq, &a, ret);
-        return err_code(e) == ERR_MALFORMED ? err_recode(e, ERR_UNAVAILABLE, "the response is not valid for the hub's API") : hf_unless_foreign(&c, e);
+        return hf_explain(&c, e);
 }

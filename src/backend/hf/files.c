@@ -161,7 +161,7 @@ static struct err *request(struct hf_call *c, struct str name, struct str direct
                 if (expired == NULL)
                         return NULL;
         }
-        struct err *e = hf_unless_foreign(c, hf_send(c, a, ret));
+        struct err *e = hf_explain(c, hf_send(c, a, ret));
         if (e == NULL)
                 remember_direct(c, name);
         if (err_code(e) == ERR_UNAUTHORIZED || err_code(e) == ERR_NOT_FOUND) /* the list of files has it */

@@ -35,7 +35,8 @@ struct err *hub_info_read(struct str document, struct hub_info *ret)
         struct str commit = json_str(json_object_get(doc, "sha")), repo = json_str(json_object_get(doc, "id"));
         if (!hub_is_hash(commit, HUB_COMMIT_LENGTH))
                 return err_new(ERR_MALFORMED, "the description of a revision has no commit");
-        *ret = (struct hub_info){ .mtime_ns = 0 };
+        *ret = (struct hub_info){ .files = json_array_size(json_object_get(doc, "siblings")),
+                                  .is_public = json_is_false(json_object_get(doc, "private")) && json_is_false(json_object_get(doc, "gated")) };
         str_copy(ret->commit, sizeof(ret->commit), commit);
         if (hub_is_repo(repo))
                 str_copy(ret->repo, sizeof(ret->repo), repo);
@@ -44,8 +45,7 @@ struct err *hub_info_read(struct str document, struct hub_info *ret)
         return NULL;
 }
 
-/* The path becomes part of a URL, in which it must not lead out of its repository. */
-static bool is_path(struct str path)
+bool hf_is_path(struct str path)
 {
         bool valid = path.n > 0 && path.p[path.n - 1] != '/' && str_find(path, '\0') < 0;
         while (valid && path.n > 0) {
@@ -57,8 +57,20 @@ static bool is_path(struct str path)
 
 static bool is_entry(const struct hub_entry *e, unsigned kind)
 {
-        return kind <= ENTRY_DIR && is_path(e->path) && e->size <= INT64_MAX &&
+        return kind <= ENTRY_DIR && hf_is_path(e->path) && e->size <= INT64_MAX &&
                (kind == ENTRY_DIR || hub_is_hash(kind == ENTRY_LFS ? e->sha256 : e->oid, kind == ENTRY_LFS ? 64 : 40));
+}
+
+static void add_entry(const struct hub_entry *e, unsigned kind, struct buf *tree)
+{
+        buf_addc(tree, (char)kind);
+        buf_add_lstr(tree, e->path);
+        buf_add_varint(tree, e->size);
+        buf_add_lstr(tree, e->oid);
+        if (kind == ENTRY_LFS) {
+                buf_add_lstr(tree, e->sha256);
+                buf_add_varint(tree, e->pointer_size);
+        }
 }
 
 struct err *hf_tree_add(const json_t *page, struct buf *tree)
@@ -74,15 +86,20 @@ struct err *hf_tree_add(const json_t *page, struct buf *tree)
                                        .sha256 = json_str(json_object_get(lfs, "oid")), .size = (uint64_t)json_integer_value(size) };
                 if (!is_entry(&e, kind) || (!dir && !json_is_integer(size)))
                         return err_new(ERR_MALFORMED, "an entry in the list of files lacks a valid path, size or hash");
-                buf_addc(tree, (char)kind);
-                buf_add_lstr(tree, e.path);
-                buf_add_varint(tree, e.size);
-                buf_add_lstr(tree, e.oid);
-                if (kind == ENTRY_LFS) {
-                        buf_add_lstr(tree, e.sha256);
-                        buf_add_varint(tree, (uint64_t)MAX(json_integer_value(json_object_get(lfs, "pointerSize")), (json_int_t)0));
-                }
+                e.pointer_size = (uint64_t)MAX(json_integer_value(json_object_get(lfs, "pointerSize")), (json_int_t)0);
+                add_entry(&e, kind, tree);
         }
+        return buf_err(tree);
+}
+
+struct err *hf_tree_add_file(struct str path, struct str etag, struct str size, struct buf *tree)
+{
+        struct str hash = backend__unquote(str_starts(etag, STR("W/")) ? str_skip(etag, 2) : etag);
+        unsigned kind = hash.n == 64 ? ENTRY_LFS : ENTRY_FILE;
+        struct hub_entry e = { .path = path, .oid = kind == ENTRY_LFS ? STR("") : hash, .sha256 = hash };
+        if (!str_u64(size, &e.size) || !is_entry(&e, kind))
+                return err_new(ERR_UNSUPPORTED, "the hub does not give the hash and size of a single file");
+        add_entry(&e, kind, tree);
         return buf_err(tree);
 }
 

@@ -19,6 +19,20 @@ static void read_page(struct str text)
         ASSERT(e == NULL && n == json_array_size(page));
 }
 
+/* So can the path, ETag and size of a single file. */
+static void read_file(struct str text)
+{
+        AUTO_BUF struct buf tree = BUF_INIT;
+        AUTO_FREE struct hub_entry *entries = NULL;
+        struct str path = str_cut(&text, '\n'), etag = str_cut(&text, '\n');
+        size_t n = 0;
+        AUTO_ERR struct err *e = hf_tree_add_file(path, etag, text, &tree);
+        if (e != NULL)
+                return;
+        e = hub_tree_read(buf_str(&tree), &entries, &n);
+        ASSERT(e == NULL && n == 1);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
         AUTO_FREE struct hub_entry *entries = NULL;
@@ -27,6 +41,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         size_t n;
         ASSERT(hf_next_link(text).n <= size);
         hf_reset_seconds(text);
+        read_file(text);
         err_free(hub_info_read(text, &info));
         err_free(hub_tree_read(text, &entries, &n));
         read_page(text);

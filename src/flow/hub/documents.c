@@ -4,7 +4,7 @@
  * wait. If the hub fails, the stored document is returned, and its age tells the caller so. If the hub refuses, the stored
  * document is erased. A refusal is remembered for a moment and never stored, because anybody can cause one.
  *
- *   POST /data/hub/document?bid&name=REPO&kind&what&age&brief&offline, with the seed → a document as it is stored */
+ *   POST /data/hub/document?bid&name=REPO&kind&what&age&brief&offline&pinned, with the seed → a document as it is stored */
 #include "flow/hub/priv.h"
 
 #include "flow/own/claim.h"
@@ -63,10 +63,10 @@ bool hub__again(struct err **e, int64_t deadline_ns)
 static struct str name_of(const struct hub_request *rq, struct arena *a)
 {
         static const char *const kinds[] = { [HUB_KIND_ACCESS] = "@access/", [HUB_KIND_REVISION] = HUB_REVISIONS, [HUB_KIND_TREE] = "@tree/",
-                                             [HUB_KIND_API] = "@api/" };
+                                             [HUB_KIND_API] = "@api/", [HUB_KIND_FILE] = "@file/" };
         struct str what = rq->kind == HUB_KIND_ACCESS ? rq->token : rq->what;
         char hex[CKSUM_HEX_MAX];
-        if (rq->kind == HUB_KIND_ACCESS || rq->kind == HUB_KIND_API) {
+        if (rq->kind == HUB_KIND_ACCESS || rq->kind == HUB_KIND_API || rq->kind == HUB_KIND_FILE) {
                 cksum_of(CKSUM_SHA256, what.n > 0 ? what.p : "", what.n, hex);
                 what = str_of(hex);
         }
@@ -172,7 +172,7 @@ static void remember_error(struct node *n, const struct bucket *b, struct str na
         AUTO_ERR struct err *full = hub__document_new(HUB_KIND_ACCESS, 0, &none, &d);
         if (full == NULL) {
                 d->code = e->code;
-                d->until_ns = moment_end(ask);
+                d->until_ns = e->code == ERR_TOO_LARGE ? HUB_FOREVER : moment_end(ask);
                 err_text(e, d->text, sizeof(d->text));
         }
         hub__remember(n, b, name, d);
@@ -207,8 +207,10 @@ static struct err *revalidate(struct node *n, const struct bucket *b, struct str
                 *d = fresh;
                 return NULL;
         }
+        if (e->code == ERR_ACCESS && !ask->pinned) /* unlike an outage, an expired token does not pass by itself */
+                return e;
         bool refused = is_refusal(ask->request.kind, e->code);
-        if (!refused && *d != NULL) {
+        if ((!refused || ask->pinned) && *d != NULL) {
                 log_err(LOG_DEBUG, LOG_FOLDER, e, "using the cached " STR_FMT, STR_ARG(name));
                 (*d)->until_ns = moment_end(ask);
                 return NULL;
@@ -216,7 +218,7 @@ static struct err *revalidate(struct node *n, const struct bucket *b, struct str
         if (*d != NULL)
                 log_err(LOG_WARN, LOG_FOLDER, save(n, b, name, NULL), "an outdated response of the hub could not be erased");
         /* Those who wait for the claim would each repeat the same failure. */
-        if (refused || (!ask->request.brief && (e->code == ERR_UNAVAILABLE || e->code == ERR_RATE_LIMIT)))
+        if (refused || e->code == ERR_TOO_LARGE || (!ask->request.brief && (e->code == ERR_UNAVAILABLE || e->code == ERR_RATE_LIMIT)))
                 remember_error(n, b, name, ask, e);
         return e;
 }
@@ -256,17 +258,18 @@ struct err *hub__serve_document(struct rpc_req *rq)
         AUTO_DOCUMENT struct hub_document *d = NULL;
         AUTO_BUF struct buf bytes = BUF_INIT;
         const struct bucket *b;
-        uint64_t bid, kind, age, brief, offline;
+        uint64_t bid, kind, age, brief, offline, pinned;
         TRY(rpc_query_u64(rq, "bid", 0, &bid));
         TRY(rpc_query_u64(rq, "kind", 0, &kind));
         TRY(rpc_query_u64(rq, "age", 0, &age));
         TRY(rpc_query_u64(rq, "brief", 0, &brief));
         TRY(rpc_query_u64(rq, "offline", 0, &offline));
+        TRY(rpc_query_u64(rq, "pinned", 0, &pinned));
         TRY(flow__peer_bucket(rq->ctx, bid, &s, &b));
         if (!bck_is_hub(&b->bck) || kind >= HUB_KIND_COUNT || age > HUB_FOREVER || !hub_is_repo(rpc_query(rq, "name")))
                 return err_new(ERR_MALFORMED, "invalid request for a document of the hub");
         struct hub_ask ask = { .request = { (enum hub_kind)kind, rpc_query(rq, "name"), rpc_query(rq, "what"), hub__token_of(rq), brief != 0 },
-                               .max_age_ns = (int64_t)age, .offline = offline != 0 };
+                               .max_age_ns = (int64_t)age, .offline = offline != 0, .pinned = pinned != 0 };
         TRY(http_req_read_all(rq->http, HUB_DOCUMENT_MAX, &ask.seed));
         struct str name = name_of(&ask.request, rq->http->arena);
         if (name.p == NULL)
@@ -290,7 +293,8 @@ static struct err *get_once(struct node *n, const struct bucket *b, struct str n
         if (hub__is_self(s, owner))
                 return get_owned(n, b, name, ask, ret);
         flow__peer_target(&target, "/data/hub/document", b->bid, rq->repo, a);
-        buf_printf(&target, "&kind=%u&age=%lld&brief=%d&offline=%d&what=", (unsigned)rq->kind, (long long)ask->max_age_ns, rq->brief, ask->offline);
+        buf_printf(&target, "&kind=%u&age=%lld&brief=%d&offline=%d&pinned=%d&what=", (unsigned)rq->kind, (long long)ask->max_age_ns, rq->brief,
+                   ask->offline, ask->pinned);
         buf_add_percent(&target, rq->what, false);
         TRY(hub__call(n, owner, &target, rq->token, ask->seed, &bytes));
         TRY(decode(rq->kind, buf_str(&bytes), ret));

@@ -26,6 +26,10 @@ struct hub_repo {
         struct str name;  /* as it was asked for */
         struct str token; /* for requests to the hub */
         bool granted;
+        bool as_public;        /* the hub permits it without a token */
+        int64_t permitted_ns;  /* wall clock when the hub last confirmed the access */
+        bool pinned;           /* hub.pins names one of its revisions */
+        enum err_code refusal; /* not ERR_NONE: the hub did not permit it, so only what was cached as public is served */
         /* After flow_hub_select(): */
         struct str id, commit; /* id: the repository's present name */
         struct str info;       /* the hub's JSON */
@@ -45,11 +49,16 @@ MUST_CHECK struct err *flow_hub_read_tree(struct hub_repo *r);
 size_t flow_hub_seek(const struct hub_repo *r, struct str path);
 /* The file or directory with this path, or null. */
 const struct hub_entry *flow_hub_find(const struct hub_repo *r, struct str path);
-/* All of the above for a file. NOT_FOUND: the revision or, if ret->tree is set, the file. */
+/* Instead of the three above: finds a file without listing a large repository. NOT_FOUND: the file, if r->tree is set. */
+MUST_CHECK struct err *flow_hub_find_file(struct hub_repo *r, struct str path, const struct hub_entry **ret_file);
+/* Opens, selects and finds. NOT_FOUND: the revision or, if ret->tree is set, the file. */
 MUST_CHECK struct err *flow_hub_look_up(struct node *n, const struct bucket *b, const struct hub_name *name, const struct hub_caller *caller,
                                         struct hub_repo *ret, const struct hub_entry **ret_file);
-/* Appends any other JSON of the hub about the repository. rest: what follows its name in the URL, encoded. */
-MUST_CHECK struct err *flow_hub_api(struct hub_repo *r, struct str rest, struct buf *ret);
+/* Appends any other JSON of the hub about the repository. rest: what follows its name in the URL, encoded. brief: as in
+ * struct hub_request. */
+MUST_CHECK struct err *flow_hub_api(struct hub_repo *r, struct str rest, bool brief, struct buf *ret);
+/* Visits the default branch and the pinned branches and tags, as far as they are cached. The hub is not asked. */
+MUST_CHECK struct err *flow_hub_cached_refs(const struct hub_repo *r, void (*visit)(void *arg, struct str name, struct str commit), void *arg);
 /* All-zero is fine. */
 void flow_hub_close(struct hub_repo *r);
 #define AUTO_HUB_REPO __attribute__((cleanup(flow_hub_close)))

@@ -31,7 +31,7 @@ struct err *hub__document_new(enum hub_kind kind, int64_t checked_ns, struct buf
         *body = (struct buf)BUF_INIT;
         if (kind == HUB_KIND_REVISION)
                 TRY(hub_info_read(buf_str(&d->body), &d->info));
-        if (kind == HUB_KIND_TREE)
+        if (kind == HUB_KIND_TREE || kind == HUB_KIND_FILE)
                 TRY(hub_tree_read(buf_str(&d->body), &d->entries, &d->n));
         *ret = d;
         d = NULL;

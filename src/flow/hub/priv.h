@@ -22,7 +22,7 @@ struct hub_document {
         int64_t until_ns;   /* clock_mono until which it is used whatever its age, because the hub has just failed or refused */
         struct buf body;
         struct hub_info info;      /* HUB_KIND_REVISION */
-        struct hub_entry *entries; /* HUB_KIND_TREE */
+        struct hub_entry *entries; /* HUB_KIND_TREE, HUB_KIND_FILE */
         size_t n;
         enum err_code code; /* not ERR_NONE: there is no document, for this reason */
         char text[256];
@@ -47,6 +47,7 @@ struct hub_ask {
         struct hub_request request;
         int64_t max_age_ns; /* an older document is revalidated; if the hub fails, it is returned anyway */
         bool offline;       /* as in struct hub_caller */
+        bool pinned;        /* a stored document is used even if the hub refuses */
         struct str seed;    /* not empty: the document, so that the hub need not be asked */
 };
 /* A document, from the target that owns its name. The caller unrefs it. */
@@ -76,10 +77,17 @@ MUST_CHECK struct err *hub__file_fetch(const struct hub_repo *r, const struct hu
 MUST_CHECK struct err *hub__file_drop(struct node *n, const struct bucket *b, struct str name);
 rpc_handler_fn hub__serve_file;
 
-/* ---- repo.c ---- */
+/* ---- pins.c ---- */
 
 /* Whether a pinned revision needs this stored name. */
 MUST_CHECK struct err *hub__is_pinned(struct node *n, const struct bucket *b, struct str name, bool *ret);
+/* Whether hub.pins names this revision of the repository; any revision, if that is empty. */
+bool hub__has_pin(const struct hub_repo *r, struct str repo, struct str revision);
+/* Whether a pinned revision of the repository was public when it was cached. The hub is not asked. */
+bool hub__has_public_pin(const struct hub_repo *r, struct str repo);
+
+/* ---- repo.c ---- */
+
 /* Takes an error of opening a repository, and says it as the native API and S3 do. */
 struct err *hub__native_err(struct err *e, const struct bucket *b, struct str repo);
 

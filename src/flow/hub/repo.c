@@ -1,9 +1,9 @@
-/* flow/hub/repo.c: who may read a repository, its revisions and trees, and what is pinned. */
+/* flow/hub/repo.c: who may read a repository, and its revisions and trees. */
 #include "flow/hub/priv.h"
 
 #include "meta/validation.h"
 
-#define DOCUMENT_LIFE_NS (90 * 86400 * NS_PER_SEC) /* files cannot be found without their documents, which are small */
+#define PAGE_FILES 1000u /* the hub lists so many in one response */
 
 static int64_t option(struct node *n, enum config_option o)
 {
@@ -18,10 +18,24 @@ static struct hub_ask ask_for(const struct hub_repo *r, enum hub_kind kind, stru
                                  .max_age_ns = latest ? 0 : option(r->node, CONFIG_O_HUB_REVALIDATE) };
 }
 
+static struct err *not_retained(const struct hub_repo *r)
+{
+        return err_new(r->refusal, "the hub does not give access to " STR_FMT ", and this part was not cached while it was public", STR_ARG(r->name));
+}
+
+static struct err *get_document(const struct hub_repo *r, const struct hub_ask *ask, struct hub_document **ret)
+{
+        struct err *e = hub__document(r->node, r->bucket, ask, ret);
+        if (r->refusal == ERR_NONE || err_code(e) != ERR_NOT_FOUND)
+                return e;
+        err_free(e);
+        return not_retained(r);
+}
+
 /* ---- access ---- */
 
 /* *ret_overdue_ns: for how long the hub has failed to confirm it; 0 or less if it is current. */
-static struct err *check(const struct hub_repo *r, struct str repo, struct str token, bool brief, int64_t *ret_overdue_ns)
+static struct err *check(struct hub_repo *r, struct str repo, struct str token, bool brief, int64_t *ret_overdue_ns)
 {
         AUTO_DOCUMENT struct hub_document *d = NULL;
         struct hub_ask ask = ask_for(r, HUB_KIND_ACCESS, repo, STR(""));
@@ -29,12 +43,24 @@ static struct err *check(const struct hub_repo *r, struct str repo, struct str t
         ask.request.token = token;
         ask.request.brief = brief;
         TRY(hub__document(r->node, r->bucket, &ask, &d));
+        r->permitted_ns = d->checked_ns;
         *ret_overdue_ns = since - d->checked_ns;
         return NULL;
 }
 
+static struct err *permit_token(struct hub_repo *r, struct str repo, bool brief)
+{
+        struct str token = r->caller.token;
+        int64_t overdue = 0;
+        TRY(check(r, repo, token, brief, &overdue));
+        if (overdue > option(r->node, CONFIG_O_HUB_ACCESS_GRACE))
+                return err_new(ERR_UNAVAILABLE, "the hub is unavailable, and this token's last permission is older than hub.access_grace");
+        r->token = token;
+        return NULL;
+}
+
 /* Sets r->token. This node's own token is not used for a repository that may have become private. */
-static struct err *permit(struct hub_repo *r, struct str repo)
+static struct err *permit_by_hub(struct hub_repo *r, struct str repo, bool brief)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(r->node->cluster);
         struct str own = backend_hub_token(r->node->backends), token = r->caller.token;
@@ -44,17 +70,44 @@ static struct err *permit(struct hub_repo *r, struct str repo)
                 r->token = own.n > 0 ? own : token;
                 return NULL;
         }
-        struct err *e = check(r, repo, STR(""), token.n > 0, &overdue);
+        struct err *e = check(r, repo, STR(""), brief || token.n > 0, &overdue);
+        r->as_public = e == NULL;
         if (e == NULL)
-                r->token = overdue <= 0 ? own : token;
+                r->token = overdue <= 0 && token.n == 0 ? own : token;
         if (e == NULL || token.n == 0)
                 return e;
         err_free(e);
-        TRY(check(r, repo, token, false, &overdue));
-        if (overdue > config_int_at(s->config, CONFIG_O_HUB_ACCESS_GRACE))
-                return err_new(ERR_UNAVAILABLE, "the hub is unavailable, and this token's last permission is older than hub.access_grace");
-        r->token = token;
+        return permit_token(r, repo, brief);
+}
+
+/* The hub does not say whether a repository was deleted or has become private. Either way, a pin retains what was public. */
+static struct err *permit(struct hub_repo *r, struct str repo)
+{
+        r->pinned = r->pinned || hub__has_pin(r, repo, STR(""));
+        struct err *e = permit_by_hub(r, repo, r->pinned && hub__has_public_pin(r, repo));
+        if (e == NULL || !hub__has_public_pin(r, repo))
+                return e;
+        r->refusal = e->code;
+        r->pinned = r->caller.offline = true;
+        r->token = STR("");
+        err_free(e);
         return NULL;
+}
+
+/* The repository may have become private since it was last checked, and a token that still reads it may have filled the cache. */
+static struct err *permit_again(struct hub_repo *r)
+{
+        bool latest = r->caller.latest;
+        r->caller.latest = true;
+        struct err *e = permit(r, r->id);
+        r->caller.latest = latest;
+        bool lapsed = (r->revision->checked_ns - r->permitted_ns) / 2 > option(r->node, CONFIG_O_HUB_REVALIDATE);
+        if (e != NULL || !r->as_public || !lapsed)
+                return e;
+        /* It was fetched after the last public permission had lapsed, and the hub does not renew that. */
+        if (r->caller.token.n > 0)
+                return permit_token(r, r->id, false);
+        return err_new(ERR_UNAVAILABLE, "the hub does not confirm that " STR_FMT " is still public; send a token", STR_ARG(r->id));
 }
 
 struct err *flow_hub_open(struct node *n, const struct bucket *b, struct str repo, const struct hub_caller *caller, struct hub_repo *ret)
@@ -92,25 +145,56 @@ struct err *flow_hub_select(struct hub_repo *r, struct str revision)
         bool is_commit = hub_is_hash(revision, HUB_COMMIT_LENGTH);
         if (is_commit)
                 ask.max_age_ns = HUB_FOREVER;
-        TRY_WRAP(hub__document(r->node, r->bucket, &ask, &r->revision), "revision " STR_FMT " of " STR_FMT, STR_ARG(revision), STR_ARG(r->name));
+        ask.pinned = r->pinned && hub__has_pin(r, r->name, revision);
+        TRY_WRAP(get_document(r, &ask, &r->revision), "revision " STR_FMT " of " STR_FMT, STR_ARG(revision), STR_ARG(r->name));
         const struct hub_info *info = &r->revision->info;
         r->id = info->repo[0] != '\0' ? str_of(info->repo) : r->name;
         r->commit = str_of(info->commit);
         r->info = buf_str(&r->revision->body);
         r->mtime_ns = info->mtime_ns;
-        if (!r->granted && !str_eq(r->id, r->name)) /* the old name may belong to somebody else by now */
+        if (!r->granted && r->refusal == ERR_NONE && !str_eq(r->id, r->name)) /* the old name may belong to somebody else by now */
                 TRY(permit(r, r->id));
+        if (r->as_public && !info->is_public && r->revision->checked_ns > r->permitted_ns)
+                TRY(permit_again(r));
+        if (r->refusal != ERR_NONE && !info->is_public)
+                return not_retained(r);
         return is_commit || r->caller.offline ? NULL : store_as_commit(r);
+}
+
+static struct err *read_entries(struct hub_repo *r, enum hub_kind kind, struct str what, bool only_cached)
+{
+        struct hub_ask ask = ask_for(r, kind, r->id, what);
+        ask.max_age_ns = HUB_FOREVER;
+        ask.offline |= only_cached;
+        TRY(get_document(r, &ask, &r->tree));
+        r->entries = r->tree->entries;
+        r->n = r->tree->n;
+        return NULL;
 }
 
 struct err *flow_hub_read_tree(struct hub_repo *r)
 {
-        struct hub_ask ask = ask_for(r, HUB_KIND_TREE, r->id, r->commit);
-        ask.max_age_ns = HUB_FOREVER;
-        TRY_WRAP(hub__document(r->node, r->bucket, &ask, &r->tree), "list the files of " STR_FMT, STR_ARG(r->name));
-        r->entries = r->tree->entries;
-        r->n = r->tree->n;
-        return NULL;
+        return err_wrap(read_entries(r, HUB_KIND_TREE, r->commit, false), "list the files of " STR_FMT, STR_ARG(r->name));
+}
+
+/* Reads the whole tree if that is cached or short, and otherwise only the entry of this path. */
+static struct err *read_entries_for(struct hub_repo *r, struct str path)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(r->node->cluster);
+        AUTO_BUF struct buf at = BUF_INIT;
+        if (r->revision->info.files <= PAGE_FILES || s->feature_level < FEATURE_LEVEL_7)
+                return flow_hub_read_tree(r);
+        AUTO_ERR struct err *uncached = read_entries(r, HUB_KIND_TREE, r->commit, true);
+        if (uncached == NULL)
+                return NULL;
+        buf_printf(&at, STR_FMT "/", STR_ARG(r->commit));
+        buf_adds(&at, path);
+        TRY(buf_err(&at));
+        struct err *e = read_entries(r, HUB_KIND_FILE, buf_str(&at), false);
+        if (err_code(e) != ERR_UNSUPPORTED && err_code(e) != ERR_NOT_FOUND) /* else a mirror lacks the hub's headers */
+                return e;
+        err_free(e);
+        return flow_hub_read_tree(r);
 }
 
 size_t flow_hub_seek(const struct hub_repo *r, struct str path)
@@ -132,24 +216,33 @@ const struct hub_entry *flow_hub_find(const struct hub_repo *r, struct str path)
         return i < r->n && str_eq(r->entries[i].path, path) ? &r->entries[i] : NULL;
 }
 
+struct err *flow_hub_find_file(struct hub_repo *r, struct str path, const struct hub_entry **ret_file)
+{
+        TRY(read_entries_for(r, path));
+        const struct hub_entry *file = flow_hub_find(r, path);
+        if (file == NULL || file->dir)
+                return err_new(ERR_NOT_FOUND, STR_FMT " has no file " STR_FMT, STR_ARG(r->name), STR_ARG(path));
+        *ret_file = file;
+        return NULL;
+}
+
 struct err *flow_hub_look_up(struct node *n, const struct bucket *b, const struct hub_name *name, const struct hub_caller *caller,
                              struct hub_repo *ret, const struct hub_entry **ret_file)
 {
         TRY(flow_hub_open(n, b, name->repo, caller, ret));
         TRY(flow_hub_select(ret, name->revision));
-        TRY(flow_hub_read_tree(ret));
-        const struct hub_entry *file = flow_hub_find(ret, name->path);
-        if (file == NULL || file->dir)
-                return err_new(ERR_NOT_FOUND, STR_FMT " has no file " STR_FMT, STR_ARG(name->repo), STR_ARG(name->path));
-        *ret_file = file;
-        return NULL;
+        return flow_hub_find_file(ret, name->path, ret_file);
 }
 
-struct err *flow_hub_api(struct hub_repo *r, struct str rest, struct buf *ret)
+struct err *flow_hub_api(struct hub_repo *r, struct str rest, bool brief, struct buf *ret)
 {
         AUTO_DOCUMENT struct hub_document *d = NULL;
         struct hub_ask ask = ask_for(r, HUB_KIND_API, r->name, rest);
-        TRY(hub__document(r->node, r->bucket, &ask, &d));
+        if (r->refusal != ERR_NONE && r->revision == NULL) /* it may have been cached since, for a caller with access */
+                return not_retained(r);
+        ask.request.brief = brief;
+        ask.pinned = r->pinned;
+        TRY(get_document(r, &ask, &d));
         buf_adds(ret, buf_str(&d->body));
         return buf_err(ret);
 }
@@ -159,69 +252,4 @@ void flow_hub_close(struct hub_repo *r)
         hub__document_unref(r->revision);
         hub__document_unref(r->tree);
         r->revision = r->tree = NULL;
-}
-
-/* ---- pins ---- */
-
-/* Whether the name is `start`, the repository and `end`, followed by *ret_rest. */
-static bool is_of(struct str name, struct str start, struct str repo, char end, struct str *ret_rest)
-{
-        struct str rest = str_skip(name, start.n);
-        *ret_rest = str_skip(rest, repo.n + 1);
-        return str_starts(name, start) && str_starts(rest, repo) && rest.n > repo.n && rest.p[repo.n] == end;
-}
-
-/* NOT_FOUND: the revision is not cached or, unless offline, does not exist. */
-static struct err *pin_needs(struct node *n, const struct bucket *b, const struct hub_name *pin, struct str name, bool offline, bool *ret)
-{
-        AUTO_HUB_REPO struct hub_repo r = { .node = n, .bucket = b, .caller.offline = offline, .name = pin->repo, .granted = true,
-                                            .token = backend_hub_token(n->backends) };
-        struct str rest;
-        *ret = is_of(name, STR(HUB_DOCUMENTS), pin->repo, '@', &rest);
-        if (*ret)
-                return NULL;
-        TRY(flow_hub_select(&r, pin->revision));
-        *ret = is_of(name, STR(HUB_DOCUMENTS), r.id, '@', &rest);
-        if (!is_of(name, STR(HUB_FILES), r.id, '/', &rest))
-                return NULL;
-        TRY(flow_hub_read_tree(&r));
-        struct str hash = str_cut(&rest, '.');
-        for (size_t i = 0; i < r.n && !*ret; i++)
-                *ret = str_eq(hub_entry_hash(&r.entries[i]), hash);
-        return NULL;
-}
-
-struct err *hub__is_pinned(struct node *n, const struct bucket *b, struct str name, bool *ret)
-{
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        AUTO_ARENA struct arena a;
-        struct str rest = str_of(config_str_at(s->config, CONFIG_O_HUB_PINS));
-        struct hub_name pin;
-        arena_init(&a, 256, 0);
-        *ret = false;
-        while (!*ret && hub_next_pin(&a, &rest, &b->bck, &pin)) {
-                struct err *e = pin_needs(n, b, &pin, name, true, ret);
-                struct str hash;
-                if (err_code(e) != ERR_NOT_FOUND)
-                        TRY(e);
-                bool unused = e != NULL;
-                err_free(e);
-                if (!unused || !is_of(name, STR(HUB_FILES), pin.repo, '/', &hash))
-                        continue;
-                /* Nobody has used this name of the revision yet. If it cannot be resolved, it may mean any file. */
-                AUTO_ERR struct err *unresolved = pin_needs(n, b, &pin, name, false, ret);
-                *ret = *ret || unresolved != NULL;
-        }
-        return NULL;
-}
-
-bool flow_hub_retains(struct node *n, const struct bucket *b, struct str name, int64_t age_ns)
-{
-        bool pinned = false;
-        if (!bck_is_hub(&b->bck))
-                return false;
-        if (str_starts(name, STR(HUB_DOCUMENTS)) && age_ns < DOCUMENT_LIFE_NS)
-                return true;
-        AUTO_ERR struct err *unknown = hub__is_pinned(n, b, name, &pinned);
-        return unknown != NULL || pinned;
 }
