@@ -477,6 +477,11 @@ struct remote {
         size_t cut;
 };
 
+static bool is_elsewhere(const struct orlop_bucket *b)
+{
+        return strcmp(b->provider, "ais") != 0 || (b->namespace_[0] == '@' && b->namespace_[1] != '#');
+}
+
 int cli__copy_object(struct cli_work *w, const struct orlop_bucket *from, const char *from_object, const struct orlop_bucket *to,
                      const char *to_object, uint64_t *bytes)
 {
@@ -490,8 +495,13 @@ int cli__copy_object(struct cli_work *w, const struct orlop_bucket *from, const 
                 *bytes = copied.bytes;
         if (!copied.lost_tags && !copied.lost_lock)
                 return CLI_OK;
-        cli__error("%s was copied without its %s, which the destination cannot store", uri,
-                   !copied.lost_lock ? "tags" : copied.lost_tags ? "tags and lock" : "lock");
+        const char *why = !copied.lost_tags || !is_elsewhere(from) ? "the destination cannot store" :
+                          copied.lost_lock || is_elsewhere(to)     ? "the source did not give or the destination cannot store" :
+                                                                     "the node's credentials cannot read at the source";
+        atomic_fetch_add(&w->incomplete, 1);
+        atomic_fetch_add(&w->progress.bytes, *bytes);
+        cli__error("%s was copied without its %s, which %s", uri,
+                   !copied.lost_lock ? "tags" : copied.lost_tags ? "tags and lock" : "lock", why);
         return CLI_PARTIAL;
 }
 

@@ -162,6 +162,7 @@ struct cli_work {
         struct cli_progress progress;
         struct cli_latency latency;
         atomic_int worst; /* exit code of the first failure */
+        _Atomic uint64_t incomplete; /* of the failures, the objects that were copied without their tags or lock */
         struct cli_pool *pool;
         bool durable; /* downloaded files are synced, because their source is deleted next */
 };

@@ -351,7 +351,7 @@ static int sync_item(struct cli_work *w, struct cli_item *item)
         } else {
                 code = copy(s, from);
         }
-        if (!code)
+        if (!code || code == CLI_PARTIAL) /* without its tags or lock */
                 atomic_fetch_add(&s->copied, 1);
         return code;
 }

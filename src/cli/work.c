@@ -200,15 +200,18 @@ void cli__work_refused(struct cli_work *w)
 
 static void summary_text(const struct cli_work *w, const char *verb, int64_t ns, double rate, int64_t p50, int64_t p99)
 {
-        uint64_t objects = atomic_load(&w->progress.done), failed = atomic_load(&w->progress.failed);
-        char count[32], size[32], speed[32], took[32], t50[32], t99[32], many[128] = "", bad[64] = "";
+        uint64_t incomplete = atomic_load(&w->incomplete);
+        uint64_t objects = atomic_load(&w->progress.done) + incomplete, failed = atomic_load(&w->progress.failed) - incomplete;
+        char count[32], size[32], speed[32], took[32], t50[32], t99[32], many[128] = "", bad[64] = "", partly[64] = "";
         if (objects > 1)
                 snprintf(many, sizeof(many), ", %.0f objects/s, latency p50 %s p99 %s", (double)objects * 1e9 / (double)ns,
                          cli__elapsed(p50, t50), cli__elapsed(p99, t99));
         if (failed)
                 snprintf(bad, sizeof(bad), ", %llu failed", (unsigned long long)failed);
-        cli__say(w->cli, "%s: %s object%s, %s in %s, %s/s%s%s\n", verb, cli__count(objects, count), objects == 1 ? "" : "s",
-                 cli__bytes(atomic_load(&w->progress.bytes), size), cli__elapsed(ns, took), cli__bytes((uint64_t)rate, speed), many, bad);
+        if (incomplete)
+                snprintf(partly, sizeof(partly), ", %llu of them incomplete", (unsigned long long)incomplete);
+        cli__say(w->cli, "%s: %s object%s, %s in %s, %s/s%s%s%s\n", verb, cli__count(objects, count), objects == 1 ? "" : "s",
+                 cli__bytes(atomic_load(&w->progress.bytes), size), cli__elapsed(ns, took), cli__bytes((uint64_t)rate, speed), many, partly, bad);
 }
 
 void cli__work_summary(struct cli_work *w, const char *verb)
@@ -227,6 +230,8 @@ void cli__work_summary(struct cli_work *w, const char *verb)
                 jw_uint(&j, "objects", objects);
                 jw_uint(&j, "bytes", bytes);
                 jw_uint(&j, "failed", failed);
+                if (atomic_load(&w->incomplete))
+                        jw_uint(&j, "incomplete", atomic_load(&w->incomplete));
                 jw_double(&j, "seconds", (double)ns / 1e9);
                 jw_double(&j, "bytes_per_second", rate);
                 jw_double(&j, "objects_per_second", (double)objects * 1e9 / (double)ns);

@@ -215,6 +215,8 @@ def tags(s: Place) -> None:
     s.cloud.once.append(("PUT .*/r", Refused(403, "AccessDenied")))  # as without the right to tag
     assert "without its tags" in orlop(s, "cp", "ais://tags-here/o", uri + "r", code=4)
     assert (there["r"].data, there["r"].tags) == (b"1", {})
+    s.cloud.once.append(("GET .*/p.*(tagging|comp=tags)", Refused(403, "AccessDenied")))
+    assert "cannot read at the source" in orlop(s, "cp", uri + "p", "ais://tags-here/s", code=4)
 
 
 def synced(s: Place) -> None:

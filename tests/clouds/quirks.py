@@ -153,6 +153,8 @@ def resumed(s: Place) -> None:
     assert there["o"].data == data and there["o"].headers == {"content-type": "image/jpeg"}
     s.cloud.once.append(("PUT .*upload_id", Refused(403, "no")))
     assert s.wire.request("PUT", s.at("resumed", "p"), data)[0] == 403 and "p" not in there and not s.cloud.uploads
+    s.cloud.once.append(("PUT .*upload_id", Refused(410, "the session is gone")))
+    assert s.wire.request("PUT", s.at("resumed", "p"), data)[0] == 503 and "p" not in there
 
 
 def reasons(s: Place) -> None:

@@ -3,6 +3,8 @@
 #include "api/objects/objects.h"
 #include "api/request/request.h"
 #include "flow/crypt/plaintext.h"
+#include "os/clock.h"
+#include "s3/when.h"
 
 #define CUSTOM_MAX 8192 /* bytes of packed pairs */
 
@@ -12,6 +14,28 @@ static void line(struct buf *out, const char *name, struct str value)
         buf_add(out, ": ", 2);
         buf_adds(out, value);
         buf_add(out, "\r\n", 2);
+}
+
+static void custom_line(struct buf *out, struct str key, struct str value)
+{
+        buf_add(out, "Ais-Custom-Md: ", 15);
+        buf_adds(out, key);
+        buf_addc(out, '=');
+        buf_adds(out, value);
+        buf_add(out, "\r\n", 2);
+}
+
+/* A cloud's date is stored as HTTP writes it. AIStore's SDK splits these headers at commas, so LastModified is sent in
+ * RFC 3339, as AIStore sends it. False: this is no such date. */
+static bool cloud_date_line(struct buf *out, struct str custom, struct str date)
+{
+        struct str source = store_custom_get(custom, STR("source"));
+        int64_t seconds;
+        char text[25];
+        if (source.n == 0 || str_eq(source, STR("web")) || !s3_when_http(date, &seconds) || seconds > INT64_MAX / NS_PER_SEC)
+                return false;
+        buf_printf(out, "Ais-Custom-Md: LastModified=%.19sZ\r\n", s3_when_iso_text(seconds * NS_PER_SEC, text));
+        return true;
 }
 
 void api__object_headers(const struct obj_meta *m, struct buf *out)
@@ -34,11 +58,10 @@ void api__object_headers(const struct obj_meta *m, struct buf *out)
         while (store_custom_next(&rest, &key, &value)) {
                 if (store_custom_is_content(key))
                         continue;
-                buf_add(out, "Ais-Custom-Md: ", 15);
-                buf_adds(out, key);
-                buf_addc(out, '=');
-                buf_adds(out, value);
-                buf_add(out, "\r\n", 2);
+                if (str_eq(key, STR("Last-Modified")) && store_custom_get(m->custom, STR("LastModified")).n == 0)
+                        cloud_date_line(out, m->custom, value);
+                if (!str_eq(key, STR("LastModified")) || !cloud_date_line(out, m->custom, value))
+                        custom_line(out, key, value);
         }
 }
 

@@ -40,6 +40,26 @@ static void test_out(void **state)
                           "Ais-Custom-Md: color=blue\r\n");
 }
 
+static void test_cloud_dates(void **state)
+{
+#define HTTP_DATE "Fri, 02 Jan 2026 03:04:05 GMT"
+#define ISO_LINE "Ais-Custom-Md: LastModified=2026-01-02T03:04:05Z\r\n"
+        static const char *const cases[][3] = {
+                { "source", "LastModified", "Ais-Atime: 0\r\nAis-Custom-Md: source=aws\r\n" ISO_LINE },
+                { "source", "Last-Modified",
+                  "Ais-Atime: 0\r\nAis-Custom-Md: source=aws\r\n" ISO_LINE "Ais-Custom-Md: Last-Modified=" HTTP_DATE "\r\n" },
+                { "own", "LastModified", "Ais-Atime: 0\r\nAis-Custom-Md: own=aws\r\nAis-Custom-Md: LastModified=" HTTP_DATE "\r\n" },
+        };
+        (void)state;
+        for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+                AUTO_BUF struct buf custom = BUF_INIT, out = BUF_INIT;
+                pair(&custom, cases[i][0], "aws");
+                pair(&custom, cases[i][1], HTTP_DATE);
+                api__object_headers(&(struct obj_meta){ .cksum_type = CKSUM_NONE, .custom = buf_str(&custom) }, &out);
+                assert_text(&out, cases[i][2]);
+        }
+}
+
 /* An object of a cloud has the version that the cloud gave it. */
 static void test_of_a_cloud(void **state)
 {
@@ -156,6 +176,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_out),
                 cmocka_unit_test(test_of_a_cloud),
+                cmocka_unit_test(test_cloud_dates),
                 cmocka_unit_test(test_sealed),
                 cmocka_unit_test_setup_teardown(test_checksums, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_custom, setup, teardown),

@@ -32,6 +32,14 @@ static void follow_sections(struct profiles *all)
         }
 }
 
+static void default_to_machine(struct profile *p, const struct backend_options *o)
+{
+        if (!aws_has_keys(p) && p->login_session.n == 0) {
+                p->container_url = o->container_url;
+                p->metadata_url = o->metadata;
+        }
+}
+
 /* The environment comes before the profile; a key and its secret come from one place. The texts of `o` are borrowed. */
 static struct err *set_own(struct identity *id, const struct backend_options *o)
 {
@@ -48,10 +56,7 @@ static struct err *set_own(struct identity *id, const struct backend_options *o)
                 p.token_file = o->token_file;
                 p.session_name = o->session_name;
         }
-        if (!aws_has_keys(&p) && p.login_session.n == 0) {
-                p.container_url = o->container_url;
-                p.metadata_url = o->metadata;
-        }
+        default_to_machine(&p, o);
         p.region = backend__first(o->region, p.region);
         p.endpoint = backend__first(o->endpoint, p.endpoint);
         id->own = p;
@@ -84,6 +89,8 @@ static struct err *identity_new(const struct backend_options *o, struct identity
         follow_sections(&id->files);
         if (e == NULL)
                 e = set_own(id, o);
+        for (unsigned i = 0; i < id->files.n; i++)
+                default_to_machine(&id->files.list[i], o);
         if (e == NULL)
                 *ret = id;
         else

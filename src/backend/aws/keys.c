@@ -32,6 +32,7 @@ static struct err *parent_of(const struct backend_options *o, const struct ident
         *ret = (struct profile){ .name = p->credential_source };
         if (named != NULL) {
                 *ret = *named;
+                ret->container_url = ret->metadata_url = STR(""); /* only credential_source selects these */
                 if (ret->access_key.n > 0 && ret->token_file.n == 0) /* so a profile can be its own source */
                         ret->role = STR("");
         } else if (str_eq_nocase(p->credential_source, STR("Environment"))) {

@@ -44,7 +44,8 @@ static struct err *refused(const struct cloud_call *c, struct http_reply *r, str
         struct str why = json_str(json_object_get(json_object_get(doc, "error"), "message"));
         if (root != NULL)
                 why = backend__first(xml_child_text(root, "Details"), backend__first(xml_child_text(root, "Message"), xml_child_text(root, "Code")));
-        return cloud_refusal(c, cloud_code(status), "Google", status, STR(""), why);
+        bool session_lost = status == 410 && c->resumable; /* the writer must start again */
+        return cloud_refusal(c, session_lost ? ERR_UNAVAILABLE : cloud_code(status), "Google", status, STR(""), why);
 }
 
 static struct err *send_once(const struct cloud_call *c, void *arg, struct arena *a, struct cloud_again *ret_again,

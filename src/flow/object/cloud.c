@@ -49,8 +49,12 @@ struct err *flow_fetch(struct node *n, const struct bucket *b, struct str name, 
 int64_t flow__cloud_mtime(struct str custom)
 {
         struct str date = store_custom_get(custom, STR("Last-Modified"));
-        int64_t seconds = 0;
-        return s3_when_http(date.n > 0 ? date : store_custom_get(custom, STR("LastModified")), &seconds) ? seconds * NS_PER_SEC : 0;
+        int64_t seconds = 0, ns = 0;
+        if (date.n == 0)
+                date = store_custom_get(custom, STR("LastModified"));
+        if (s3_when_iso(date, &ns)) /* from another cluster */
+                return ns;
+        return s3_when_http(date, &seconds) ? seconds * NS_PER_SEC : 0;
 }
 
 struct err *flow_cloud_head(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct obj_meta *ret)
