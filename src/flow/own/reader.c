@@ -31,6 +31,8 @@ struct flow_reader flow_content_reader(struct content *c)
 struct err *flow_object_select(struct flow_object *o, uint64_t offset, uint64_t length)
 {
         const struct flow_reader_ops *ops = flow_object_reader(o).ops;
+        if (ops == NULL) /* a HEAD has only the metadata */
+                return NULL;
         return length > 0 && ops->select != NULL ? ops->select(o, offset, length) : NULL;
 }
 
