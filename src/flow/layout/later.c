@@ -125,6 +125,7 @@ static struct item *take(struct queue *from)
 {
         struct item *t = first(from);
         list_remove(&t->link);
+        ASSERT(from->items.next != &t->link);
         from->n--;
         return t;
 }
