@@ -864,7 +864,7 @@ static const struct cli_command commands[] = {
           .min_args = 1, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_replication_verify },
         { .name = "replication resync", .synopsis = "BUCKET", .summary = "compare a bucket with its destination in the background, and repair the differences",
           .examples = "  orlop replication resync ais://data",
-          .min_args = 1, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_replication_resync },
+          .options = cli__replication_resync_options, .min_args = 1, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_replication_resync },
         { .name = "replication rm", .synopsis = "BUCKET", .summary = "stop replicating a bucket",
           .details = "Changes in the backlog are not sent. The destination keeps its objects, and stays read-only until it is\n"
                      "promoted.",

@@ -34,6 +34,12 @@ const struct cli_option cli__replication_set_options[] = {
           CLI_NOTHING },
         { 0 },
 };
+const struct cli_option cli__replication_resync_options[] = {
+        { 0, "allow-loss", NULL,
+          "also destroy the versions and locks that the source lacks and has no record of deleting",
+          CLI_NOTHING },
+        { 0 },
+};
 const struct cli_option cli__replication_failback_options[] = {
         { 0, "aws-profile", "NAME",
           "the nodes' AWS profile with the endpoint and keys of the former source", CLI_NOTHING },
@@ -263,8 +269,8 @@ int cli__run_replication_failback(struct cli *c, const struct cli_args *a)
         if (!code)
                 print_failback(c, a, json_object_get(request, "state"));
         else if (step[0] != '\0' && strcmp(step, "plan") != 0)
-                cli__error("the failback is incomplete, and both buckets may be read-only: run it "
-                           "again, or take writes here with orlop replication promote");
+                cli__error("the failback is incomplete: run it again. If this bucket is read-only "
+                           "meanwhile, orlop replication promote makes it writable");
         return code;
 }
 
@@ -275,7 +281,8 @@ int cli__run_replication_rm(struct cli *c, const struct cli_args *a)
 
 int cli__run_replication_resync(struct cli *c, const struct cli_args *a)
 {
-        return change(c, a, "POST", "resync", NULL, "comparing", "the whole bucket will be compared, and differences repaired");
+        return change(c, a, "POST", "resync", cli_has(a, "allow-loss") ? "{\"allow_loss\":true}" : NULL, "comparing",
+                      "the whole bucket will be compared, and differences repaired");
 }
 
 int cli__run_replication_promote(struct cli *c, const struct cli_args *a)
@@ -484,8 +491,8 @@ int cli__run_replication_verify(struct cli *c, const struct cli_args *a)
         cli__say(c, "%s names compared, %s differ%s\n", cli__count(compared, counts[0]),
                  cli__count(different, counts[1]),
                  different > 0 ? "; if that remains after orlop replication wait, orlop "
-                                 "replication resync repairs objects, and deletes the extra ones. "
-                                 "If this site has lost objects, copy them back first"
+                                 "replication resync repairs objects. This site may have lost the "
+                                 "extra ones"
                                : "");
         return different > 0 ? CLI_FAILED : CLI_OK;
 }

@@ -4,7 +4,8 @@
 
 #include "cli/priv.h"
 
-extern const struct cli_option cli__replication_set_options[], cli__replication_failback_options[];
+extern const struct cli_option cli__replication_set_options[], cli__replication_failback_options[],
+        cli__replication_resync_options[];
 typedef int cli_replication_fn(struct cli *c, const struct cli_args *a);
 cli_replication_fn cli__run_replication_set, cli__run_replication_show, cli__run_replication_wait,
         cli__run_replication_verify, cli__run_replication_resync, cli__run_replication_rm,

@@ -337,7 +337,7 @@ static struct err *verify(struct api_req *r)
 
 static struct err *resync(struct api_req *r)
 {
-        TRY(flow_site_resync(r->node, r->bucket));
+        TRY(flow_site_resync(r->node, r->bucket, site_flag(r->env.value, "allow_loss")));
         return done(r, "will be compared with its replica");
 }
 

@@ -8,6 +8,7 @@
 
 #define GAP_DOC "replication-gap/"
 #define COMPARISON_DOC "replication-comparison/"
+#define SPREAD_NS (2 * NS_PER_SEC) /* for an approval to reach the target that compares */
 
 struct str flow__replication_queue(uint64_t bid, char buf[static CHANGE_QUEUE_MAX + 1])
 {
@@ -45,6 +46,7 @@ struct err *flow__gap_get(struct node *n, uint64_t bid, struct flow_gap *ret)
         TRY(str_from_text(&a, json_str(json_object_get(comparison, "after")), &after));
         *ret = (struct flow_gap){ .since_ns = json_integer_value(json_object_get(gap, "since")),
                                   .until_ns = json_integer_value(json_object_get(gap, "until")),
+                                  .approved_ns = json_integer_value(json_object_get(gap, "approved")),
                                   .clean_ns = json_integer_value(json_object_get(comparison, "clean")),
                                   .started_ns = json_integer_value(json_object_get(comparison, "started")),
                                   .names = (uint64_t)json_integer_value(json_object_get(comparison, "names")) };
@@ -52,19 +54,31 @@ struct err *flow__gap_get(struct node *n, uint64_t bid, struct flow_gap *ret)
         return NULL;
 }
 
-struct err *flow__gap_mark(struct node *n, uint64_t bid, int64_t ahead_ns, int64_t since_ns)
+static struct err *mark(struct node *n, uint64_t bid, int64_t ahead_ns, int64_t since_ns, bool approve)
 {
         int64_t now = cluster_time_ns(n->cluster);
         struct flow_gap g;
-        char body[80];
+        char body[112];
         TRY(flow__gap_get(n, bid, &g));
         since_ns = since_ns != 0 ? since_ns : now;
-        if (g.until_ns > now + ahead_ns / 2 && g.since_ns <= since_ns)
+        if (!approve && g.until_ns > now + ahead_ns / 2 && g.since_ns <= since_ns)
                 return NULL;
         if (flow__gap_is_open(&g) && g.since_ns != 0)
                 since_ns = MIN(since_ns, g.since_ns);
-        snprintf(body, sizeof(body), "{\"since\":%ld,\"until\":%ld}", (long)since_ns, (long)MAX(g.until_ns, now + ahead_ns));
+        int64_t until_ns = MAX(g.until_ns, now + ahead_ns);
+        snprintf(body, sizeof(body), "{\"since\":%ld,\"until\":%ld,\"approved\":%ld}", (long)since_ns, (long)until_ns,
+                 (long)(approve ? until_ns : g.approved_ns));
         return flow__bucket_doc_put(n, GAP_DOC, bid, str_of(body));
+}
+
+struct err *flow__gap_mark(struct node *n, uint64_t bid, int64_t ahead_ns, int64_t since_ns)
+{
+        return mark(n, bid, ahead_ns, since_ns, false);
+}
+
+struct err *flow__gap_approve(struct node *n, uint64_t bid, int64_t since_ns)
+{
+        return mark(n, bid, SPREAD_NS, since_ns, true);
 }
 
 struct err *flow__gap_save(struct node *n, uint64_t bid, const struct flow_gap *g)

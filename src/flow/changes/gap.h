@@ -22,6 +22,7 @@ MUST_CHECK struct err *flow__bucket_doc_put(struct node *n, const char *prefix, 
 struct flow_gap {
         int64_t since_ns, until_ns; /* changes between these may be missing from the log */
         int64_t clean_ns;           /* when the last complete comparison began */
+        int64_t approved_ns;        /* the first comparison after this time may destroy what the source lacks */
         /* The comparison in progress: */
         int64_t started_ns; /* 0: none */
         uint64_t names;     /* compared so far */
@@ -35,6 +36,8 @@ static inline bool flow__gap_is_open(const struct flow_gap *g)
 MUST_CHECK struct err *flow__gap_get(struct node *n, uint64_t bid, struct flow_gap *ret);
 /* Requires a comparison that begins at least ahead_ns / 2 from now. since_ns: the oldest missing change; 0: now. */
 MUST_CHECK struct err *flow__gap_mark(struct node *n, uint64_t bid, int64_t ahead_ns, int64_t since_ns);
+/* The same for a comparison that may destroy what the source lacks. */
+MUST_CHECK struct err *flow__gap_approve(struct node *n, uint64_t bid, int64_t since_ns);
 /* Saves the progress of the comparison. */
 MUST_CHECK struct err *flow__gap_save(struct node *n, uint64_t bid, const struct flow_gap *g);
 

@@ -55,8 +55,17 @@ MUST_CHECK struct err *flow_change_log_read(struct node *n, struct str queue, st
 struct changed_name {
         struct str name;
         uint64_t made;                                        /* the time of its entry */
+        enum change_kind kind;
+        uint64_t version; /* as in struct object_change */
+        uint64_t time;    /* of the change; 0: the entry only asks to compare the name */
         enum { NAME_DONE, NAME_SOON, NAME_LATER } outcome; /* out: the entry is deleted, read by the next pass, or within a minute */
 };
+static inline bool change_kind_deletes(enum change_kind kind)
+{
+        return kind == CHANGE_DELETE || kind == CHANGE_DROP;
+}
+/* Identifies the delete of a version in the key of its entry. Never 0. */
+uint32_t flow_change_delete_hash(struct str name, uint64_t version);
 /* Takes a page. After an error all of its entries stay, and the next call reads them again. */
 typedef struct err *change_names_fn(void *arg, struct changed_name *names, unsigned n);
 /* All zero at first. */
@@ -69,9 +78,10 @@ struct change_pages {
 MUST_CHECK struct err *flow_change_log_page(struct node *n, struct str queue, struct change_pages *pages, change_names_fn *take,
                                             void *arg);
 /* Visits the times of the entries of a queue that this target stores, oldest first. *ret_horizon: no entry that this target
- * writes later is older. */
+ * writes later is older. deleted: flow_change_delete_hash(), or 0 for other changes. */
 MUST_CHECK struct err *flow_change_log_times(struct node *n, struct str queue, struct change_cursor *cursor,
-                                             void (*visit)(void *arg, uint64_t made, bool owned), void *arg, uint64_t *ret_horizon);
+                                             void (*visit)(void *arg, uint64_t made, bool owned, uint32_t deleted),
+                                             void *arg, uint64_t *ret_horizon);
 /* Replaces `queue` by the next queue that starts with `prefix` and has an entry here; "" is before the first and after the last. */
 MUST_CHECK struct err *flow_change_log_next_queue(struct node *n, struct str prefix, char queue[static CHANGE_QUEUE_MAX + 1]);
 

@@ -291,7 +291,10 @@ static struct err *load_names(struct pass *p, struct changed_name *names)
                         p->next_from = MIN(p->next_from, made.hlc);
                         continue;
                 }
-                names[p->ntaken] = (struct changed_name){ .name = entry.change.name, .made = made.hlc };
+                const struct object_change *c = &entry.change;
+                names[p->ntaken] = (struct changed_name){ .name = c->name, .made = made.hlc, .kind = c->kind, .version = c->version };
+                if (c->when_ns != 0)
+                        names[p->ntaken].time = c->sequence != 0 ? c->sequence : made.hlc;
                 p->taken[p->ntaken].key = p->keys[i];
                 p->taken[p->ntaken++].stamp = stamp;
         }
@@ -342,8 +345,17 @@ struct err *flow_change_log_page(struct node *n, struct str queue, struct change
         return e;
 }
 
+/* From "QUEUE/TIME-NODE-N.HASH"; 0 for another name. */
+static uint32_t delete_hash_of(struct str key)
+{
+        uint64_t hash;
+        (void)str_cut(&key, '.');
+        return str_hex64(key, &hash) ? (uint32_t)hash : 0;
+}
+
 struct err *flow_change_log_times(struct node *n, struct str queue, struct change_cursor *cursor,
-                                  void (*visit)(void *arg, uint64_t made, bool owned), void *arg, uint64_t *ret_horizon)
+                                  void (*visit)(void *arg, uint64_t made, bool owned, uint32_t deleted),
+                                  void *arg, uint64_t *ret_horizon)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         const struct bucket *log = snapshot_bucket_ais(s, STR(CHANGE_LOG_BUCKET));
@@ -365,7 +377,7 @@ struct err *flow_change_log_times(struct node *n, struct str queue, struct chang
                 bool owned = snapshot_owns(s, snapshot_digest(log, key));
                 from = MIN(from, made);
                 if (owned || !snapshot_bucket_is_settled(s, log->bid)) /* its owner may not have it yet */
-                        visit(arg, made, owned);
+                        visit(arg, made, owned, delete_hash_of(key));
         }
         TRY(store_scan_close(scan));
         cursor->from = from;

@@ -4,7 +4,7 @@
  * of its time. An intent stays in the log if this node dies or cannot tell the outcome; read.c then looks at the
  * object. A log that takes no write refuses no change: the subscriber is told directly.
  *
- * Replication to another site needs only the name, so its intent is its whole entry. A change that it cannot log is
+ * Replication to another site compares the name's versions, so its intent is its whole entry. A change that it cannot log is
  * recorded as a gap. */
 #define LOG_FOLDER "flow"
 #include "flow/changes/record.h"
@@ -64,12 +64,22 @@ uint64_t flow_change_log_size(struct node *n)
         return held.objects;
 }
 
-static struct err *choose_key(const struct snapshot *s, struct str queue, struct stamp made, struct arena *a, struct str *ret)
+uint32_t flow_change_delete_hash(struct str name, uint64_t version)
 {
-        char key[CHANGE_QUEUE_MAX + 48];
+        return (uint32_t)hash_xxh64(name.p, name.n, version) | 1u << 31;
+}
+
+static struct err *choose_key(const struct snapshot *s, struct str queue, const struct change_entry *entry, struct arena *a,
+                              struct str *ret)
+{
+        const struct object_change *c = &entry->change;
+        struct stamp made = entry->made;
+        char key[CHANGE_QUEUE_MAX + 48], suffix[10] = "";
+        if (change_kind_deletes(c->kind) && s->feature_level >= FEATURE_LEVEL_7 && str_starts(queue, STR(REPLICATION_QUEUE)))
+                snprintf(suffix, sizeof(suffix), ".%x", flow_change_delete_hash(c->name, c->version));
         ASSERT(queue.n <= CHANGE_QUEUE_MAX);
         for (unsigned i = 0; i < MIN(NAME_TRIES, 64 * s->placement.n); i++) {
-                snprintf(key, sizeof(key), STR_FMT "/%016lx-%x-%x", STR_ARG(queue), (unsigned long)made.hlc, made.node, i);
+                snprintf(key, sizeof(key), STR_FMT "/%016lx-%x-%x%s", STR_ARG(queue), (unsigned long)made.hlc, made.node, i, suffix);
                 if (!snapshot_owns(s, snapshot_digest(log_of(s), str_of(key))))
                         continue;
                 *ret = str_arena(a, str_of(key));
@@ -100,7 +110,7 @@ static struct err *put_entry(struct node *n, struct str queue, const struct chan
                 if (log_of(s) == NULL)
                         return err_static(ERR_NOT_FOUND);
                 if (key->p == NULL || !snapshot_owns(s, snapshot_digest(log_of(s), *key)))
-                        TRY(choose_key(s, queue, entry->made, a, key));
+                        TRY(choose_key(s, queue, entry, a, key));
                 struct err *e = put_bytes(n, log_of(s), *key, buf_str(&bytes));
                 if (err_code(e) != ERR_NOT_OWNER || tries == 2)
                         return e;
@@ -356,14 +366,18 @@ static void note_unlogged(const struct flow_change *c)
                         "a change may not be replicated: run orlop replication resync");
 }
 
-/* Another target that has taken the intent over waits only for a while, so a slow change writes its entry again. */
+/* Another target that has taken the intent over waits only for a while, so a slow change writes its entry again. So does
+ * a change that could not be logged, unless it only adds a version: a comparison deletes nothing without an entry. */
 static void finish_replicated(struct flow_change *c)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c->node->cluster);
         unsigned i = c->n - 1;
         const struct change_entry outcome = { false, c->intents[i], STR_NONE, c->change };
         bool moved = is_slow(c) && s->placement.epoch != c->epoch;
-        if (c->keys[i].p == NULL || (moved && !succeeded(c->node, put_entry(c->node, c->to[i].queue, &outcome, &c->arena, &c->keys[i]))))
+        bool adds = c->change.kind == CHANGE_WRITE || c->change.kind == CHANGE_MARKER, logged = c->keys[i].p != NULL;
+        if (logged ? moved : !adds)
+                logged = succeeded(c->node, put_entry(c->node, c->to[i].queue, &outcome, &c->arena, &c->keys[i]));
+        if (!logged)
                 note_unlogged(c);
 }
 

@@ -58,7 +58,7 @@ struct err *flow__site_checkpoint(const struct site_link *l, unsigned level, int
         if (l->dry)
                 return NULL;
         if (c.old_replica)
-                TRY(flow__gap_mark(l->node, l->bucket->bid, 0, MAX(c.received, 1)));
+                TRY(flow__gap_approve(l->node, l->bucket->bid, MAX(c.received, 1)));
         int64_t now = cluster_time_ns(l->node->cluster);
         return c.old_replica || now - max_age_ns > c.checkpoint ? advance(l, now) : NULL;
 }

@@ -142,7 +142,7 @@ struct err *flow__site_config_parse(const json_t *doc, struct arena *a, struct s
         return NULL;
 }
 
-struct err *flow__site_config_store(struct node *n, uint64_t bid, const struct site_config *c)
+struct err *flow__site_config_store(struct node *n, uint64_t bid, const struct site_config *c, bool approved)
 {
         AUTO_BUF struct buf b = BUF_INIT;
         struct json_w w;
@@ -163,7 +163,7 @@ struct err *flow__site_config_store(struct node *n, uint64_t bid, const struct s
         TRY(flow__site_remember(n, bid, json_pack("{s:n, s:n}", "sent", "confirmed")));
         TRY(flow__gap_mark(n, bid, SETTLE_NS, 0)); /* in case this node fails before the second mark */
         TRY(put_everywhere(n, REPLICATION_DOC, bid, buf_str(&b)));
-        return flow__gap_mark(n, bid, SETTLE_NS * 2, 0);
+        return approved ? flow__gap_approve(n, bid, 0) : flow__gap_mark(n, bid, SETTLE_NS * 2, 0);
 }
 
 struct err *flow__site_config_remove(struct node *n, uint64_t bid)
@@ -241,6 +241,8 @@ static struct err *note_claim(struct node *n, const struct bucket *b, struct str
                 return clear_history(n, b->bid);
         if (!str_eq(source, site_text(history, "source")))
                 TRY(flow__standby_forget(n, b));
+        if (site_number(history, "promoted") != 0 || json_object_get(history, "sent") != NULL)
+                TRY(flow__standby_note_policy(n, b));
         json_int_t now = inherited ? cluster_time_ns(n->cluster) : 0;
         return flow__site_remember(n, b->bid,
                                    json_pack("{s:I, s:n, s:n, s:n, s:n, s:n}", "claimed", now,

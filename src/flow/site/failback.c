@@ -30,6 +30,7 @@ struct failback {
         json_t *history, *replica, *peer;
         json_t *state, *config; /* borrowed; config: of the former replication, or null */
         bool sends;             /* `own` leads to the other site */
+        bool handed_over;       /* the other site may take writes */
 };
 
 static void failback_fini(struct failback *f)
@@ -95,6 +96,7 @@ static struct err *load(struct failback *f)
                 .promoted = (uint64_t)site_number(f->history, "promoted"),
                 .delivered = (uint64_t)MAX(received, in_step ? site_number(sent, "before") : 0)
         };
+        flow__deletes_merge(&f->merge.deletes, json_object_get(sent, "deletes"));
         f->link.merge = &f->merge;
         return flow__site_config_parse(f->config, &f->arena, &f->merge.rules);
 }
@@ -206,8 +208,7 @@ static struct err *plan(struct failback *f)
                                deleted, total);
         /* A site that lacks more than it has queued has lost data, or runs on an old copy of its disks. */
         if (f->merge.trust_deletes &&
-            site_number(pass, "deleted_there") >
-                    site_number(json_object_get(f->peer, "sent"), "pending")) {
+            (uint64_t)site_number(pass, "deleted_there") > f->merge.deletes.count) {
                 json_object_set(f->state, "copy_back", json_true());
                 flow__site_count(pass, "copied", (uint64_t)site_number(pass, "deleted_there"));
                 flow__site_count(pass, "conflicts", (uint64_t)site_number(pass, "deleted_there"));
@@ -220,6 +221,8 @@ static struct err *begin(struct failback *f)
 {
         AUTO_JSON json_t *empty = json_object();
         TRY(check_roles(f));
+        json_object_set_new(f->state, "was_writable",
+                            json_boolean(site_flag(f->replica, "promoted")));
         TRY(flow_replica_demote(f->node, f->bucket));
         TRY(flow__link_message(&f->link, "begin", empty, NULL));
         json_object_set_new(f->state, "frozen", json_integer(cluster_time_ns(f->node->cluster)));
@@ -267,6 +270,7 @@ static struct err *finish(struct failback *f)
         TRY(flow__standby_returned(f->node, f->bucket, message));
         TRY(flow__site_remember(f->node, f->bucket->bid,
                                 json_pack("{s:O}", "successor", json_object_get(f->peer, "id"))));
+        f->handed_over = true;
         TRY(flow__link_message(&f->link, "finish", message, NULL));
         TRY(flow__standby_suspend(f->node, f->bucket));
         return go_to(f, "done");
@@ -291,6 +295,17 @@ static struct err *step(struct failback *f)
         return str_eq(name, STR("finish")) ? finish(f) : err_new(ERR_INVALID, "unknown step");
 }
 
+/* After an error, this site takes writes again, unless the other site may already do so. */
+static bool resume_writes(const struct failback *f)
+{
+        if (!site_flag(f->state, "was_writable") || f->replica == NULL ||
+            site_text(f->replica, "source").n > 0 || site_text(f->history, "successor").n > 0 ||
+            f->handed_over)
+                return false;
+        AUTO_ERR struct err *e = flow_replica_promote(f->node, f->bucket);
+        return e == NULL;
+}
+
 struct err *flow_site_failback(struct node *n, const struct bucket *b, const struct site_config *to,
                                json_t *state)
 {
@@ -304,6 +319,7 @@ struct err *flow_site_failback(struct node *n, const struct bucket *b, const str
                 return err_new(ERR_INVALID, "a failback requires a state, and takes no filters");
         struct err *e = step(&f);
         return e == NULL ? NULL
-                         : err_recode(e, ERR_INVALID, "cannot fail back to s3://" STR_FMT,
-                                      STR_ARG(to->rules.bucket));
+                         : err_recode(e, ERR_INVALID, "cannot fail back to s3://" STR_FMT "%s",
+                                      STR_ARG(to->rules.bucket),
+                                      resume_writes(&f) ? " (this bucket takes writes again)" : "");
 }

@@ -5,6 +5,7 @@
 
 #include "backend/s3_call.h"
 #include "flow/site/config.h"
+#include "flow/site/evidence.h"
 #include "flow/site/plan.h"
 #include "s3/transfer.h"
 
@@ -16,6 +17,7 @@ struct site_flow {
         _Atomic int64_t quiet_ns;       /* clock_mono until which a request that had no response may still take effect */
         atomic_uint late;               /* how often entries have missed their deadline, which doubles it */
         _Atomic uint64_t changes, bytes; /* sent */
+        _Atomic int64_t items;           /* the digest of the settings and accounts at the last checkpoint */
 };
 /* Immutable. */
 struct site_link {
@@ -26,6 +28,7 @@ struct site_link {
         struct bucket remote; /* for backend/ */
         char source[64];      /* SITE_SOURCE */
         bool dry;             /* differences are only reported */
+        const struct site_evidence *evidence; /* null: the destination may lose anything */
         /* Not null: how the versions of a name are merged or counted, instead of replicated. */
         const struct site_merge *merge;
         struct site_losses *losses;
@@ -63,12 +66,21 @@ struct site_name {
         struct site_versions here; /* the same */
         enum site_difference { SITE_SAME, SITE_MISSING, SITE_DIFFERENT, SITE_EXTRA } found; /* the first difference */
         struct err *err;           /* why it is still different */
+        bool retained;             /* the only reason is data that the source may have lost */
         struct site_outcome merged;
 };
 static inline void flow__name_differs(struct site_name *name, enum site_difference how)
 {
         if (name->found == SITE_SAME)
                 name->found = how;
+}
+/* As flow__is_explained(). If not, the name is marked as retained. */
+static inline bool flow__may_harm(const struct site_link *l, struct site_name *name,
+                                  enum site_harm harm, uint64_t born, bool maybe_null)
+{
+        bool explained = flow__is_explained(l->evidence, name->name, harm, born, maybe_null);
+        name->retained = name->retained || !explained;
+        return explained;
 }
 /* What a kind of destination does. */
 struct site_kind {

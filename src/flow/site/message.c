@@ -48,8 +48,12 @@ struct err *flow__site_heartbeat(const struct site_link *l, bool fresh, json_t *
         if (!replicates_all_deletes(&c->rules))
                 json_object_del(items, "lifecycle");
         TRY(flow__bucket_doc_get(l->node, REPLICATION_DOC, l->bucket->bid, &config));
+        /* A checkpoint precedes changed items, so that a source which loses them cannot undo them. */
+        json_int_t digest = flow__standby_digest(items);
+        bool due = fresh || digest != atomic_load(&l->flow->items);
         if (config != NULL)
-                TRY(flow__site_checkpoint(l, level, fresh ? 0 : RECORD_EVERY_NS));
+                TRY(flow__site_checkpoint(l, level, due ? 0 : RECORD_EVERY_NS));
+        atomic_store(&l->flow->items, digest);
         err_free(flow__sites_progress(l->node, l->bucket->bid, fresh,
                                       &progress)); /* then 0 is sent */
         AUTO_JSON json_t *message = json_pack("{s:s, s:O*, s:O*, s:I, s:b, s:b, s:b}", "name",
@@ -76,11 +80,15 @@ struct receiving {
 
 bool flow_site_shares_policy(struct node *n, const struct bucket *b)
 {
-        AUTO_JSON json_t *history = NULL;
-        AUTO_ERR struct err *e = flow__site_history(n, b->bid, &history);
-        return e == NULL &&
-               (site_text(history, "returning").n > 0 || site_number(history, "promoted") != 0 ||
-                json_object_get(history, "sent") != NULL || flow__standby_shares_policy(n, b));
+        AUTO_JSON json_t *history = NULL, *replica = NULL;
+        AUTO_ERR struct err *e = err_first(flow__site_history(n, b->bid, &history),
+                                           flow_replica_state(n, b->bid, &replica));
+        /* A former source that has no source yet accepts nothing but a claim. */
+        bool awaits_claim =
+                site_text(replica, "source").n == 0 &&
+                (site_number(history, "promoted") != 0 || json_object_get(history, "sent") != NULL);
+        return e == NULL && (awaits_claim || site_text(history, "returning").n > 0 ||
+                             flow__standby_shares_policy(n, b));
 }
 
 static bool is_source(const struct receiving *r)

@@ -1,6 +1,7 @@
 /* flow/site/plan.c: see plan.h. Whenever the evidence is incomplete, a version is retained. */
 #include "flow/site/plan.h"
 
+#include "flow/changes/log.h"
 #include "flow/site/version.h"
 
 static int newest_first(const void *born, const void *version)
@@ -19,9 +20,8 @@ const struct s3_transfer *flow__version_find(const struct site_versions *in,
         return same ? found : NULL;
 }
 
-/* The version that shares the ID "null" with v. */
-static const struct s3_transfer *rival_of(const struct site_versions *in,
-                                          const struct s3_transfer *v)
+const struct s3_transfer *flow__version_rival(const struct site_versions *in,
+                                              const struct s3_transfer *v)
 {
         for (size_t i = 0; !v->has_id && i < in->n; i++)
                 if (!in->list[i].has_id)
@@ -29,8 +29,7 @@ static const struct s3_transfer *rival_of(const struct site_versions *in,
         return NULL;
 }
 
-/* When the version or its metadata was last written at its site. */
-static uint64_t written(const struct s3_transfer *v)
+uint64_t flow__version_written(const struct s3_transfer *v)
 {
         uint64_t time;
         return str_hex64(v->name, &time) ? time : v->born;
@@ -47,20 +46,63 @@ static bool replicates_deletes(const struct site_config *c, struct str name, boo
         return rule != NULL && (versioned ? rule->deletes : rule->markers);
 }
 
+/* ---- the deletes of a backlog ---- */
+
+static uint64_t bits_of(uint32_t hash)
+{
+        return UINT64_C(1) << (hash >> 8 & 63) | UINT64_C(1) << (hash >> 14 & 63) |
+               UINT64_C(1) << (hash >> 20 & 63);
+}
+
+void flow__deletes_add(struct site_deletes *d, uint32_t hash)
+{
+        d->count++;
+        d->bits[hash % ARRAY_LEN(d->bits)] |= bits_of(hash);
+}
+
+static bool has_delete(const struct site_deletes *d, struct str name, const struct s3_transfer *v)
+{
+        uint32_t hash = flow_change_delete_hash(name, v->has_id ? v->born : 0);
+        return (bits_of(hash) & ~d->bits[hash % ARRAY_LEN(d->bits)]) == 0;
+}
+
+json_t *flow__deletes_json(const struct site_deletes *d)
+{
+        json_t *array = d->count > 0 ? json_pack("[I]", (json_int_t)d->count) : NULL;
+        for (size_t i = 0; array != NULL && i < ARRAY_LEN(d->bits); i++)
+                json_array_append_new(array, json_integer((json_int_t)d->bits[i]));
+        return array;
+}
+
+void flow__deletes_merge(struct site_deletes *d, const json_t *array)
+{
+        d->count += (uint64_t)json_integer_value(json_array_get(array, 0));
+        for (size_t i = 0; array != NULL && i < ARRAY_LEN(d->bits); i++)
+                d->bits[i] |= (uint64_t)json_integer_value(json_array_get(array, i + 1));
+}
+
 /* ---- losses ---- */
+
+static bool is_own(const struct site_losses *l, const struct s3_transfer *v)
+{
+        return l->claimed != 0 && flow__version_written(v) >= l->claimed;
+}
 
 /* Returns a bit for each kind of loss. */
 static unsigned losses_of(const struct site_losses *l, const struct s3_transfer *v,
                           const struct s3_transfer *copy, bool removed)
 {
-        bool after_promotion = !l->going_back && l->promoted != 0 && written(v) >= l->promoted;
-        if (l->claimed != 0 && written(v) >= l->claimed)
+        bool after_promotion = !l->going_back && l->promoted != 0 &&
+                               flow__version_written(v) >= l->promoted && !is_own(l, v);
+        if (is_own(l, v) &&
+            (copy != NULL ? flow__version_written(copy) > flow__version_written(v) : !removed))
                 return 0;
         if (copy == NULL && !removed)
                 return l->going_back && v->born < (l->delivered != 0 ? l->delivered : l->promoted)
                                ? 1u << LOSS_REVIVED
                                : 0;
-        if (l->going_back && written(v) < l->delivered) /* the promoted site has changed it */
+        if (l->going_back &&
+            flow__version_written(v) < l->delivered) /* the promoted site has changed it */
                 return 0;
         bool unlocked = flow_weakens_lock(v->pairs, copy != NULL ? copy->pairs : STR_NONE);
         if (copy != NULL && !unlocked &&
@@ -79,7 +121,10 @@ bool flow__count_losses(struct site_losses *l, const struct site_config *c, bool
                 return false;
         atomic_fetch_add(&l->counts[LOSS_TOTAL], there->n);
         for (size_t i = 0; i < there->n; i++) {
-                const struct s3_transfer *v = &there->list[i], *rival = rival_of(here, v);
+                const struct s3_transfer *v = &there->list[i],
+                                         *rival = flow__version_rival(here, v);
+                if (is_own(l, v) && rival != NULL && rival->born > v->born) /* an overwrite */
+                        continue;
                 unsigned bits = losses_of(l, v, flow__version_find(here, v),
                                           deletes || (rival != NULL && selects(c, name, rival)));
                 for (unsigned k = 0; k < LOSS_KINDS; k++)
@@ -93,7 +138,8 @@ bool flow__count_losses(struct site_losses *l, const struct site_config *c, bool
                 bool revived = l->going_back
                                        ? i == 0 && v->marker && there->n > 0 &&
                                                  !there->list[0].marker && !selects(c, name, v)
-                                       : v->born < l->delivered && rival_of(there, v) == NULL &&
+                                       : v->born < l->delivered &&
+                                                 flow__version_rival(there, v) == NULL &&
                                                  selects(c, name, v);
                 atomic_fetch_add(&l->counts[LOSS_REVIVED], revived);
                 any = any || revived;
@@ -114,13 +160,13 @@ struct merging {
 
 static bool changed_here(const struct merging *g, const struct s3_transfer *v)
 {
-        return written(v) >= g->m->promoted;
+        return flow__version_written(v) >= g->m->promoted;
 }
 
 /* Whether the other site's version may never have reached this one as it is. */
 static bool is_unsent(const struct merging *g, const struct s3_transfer *v)
 {
-        return (g->m->rebuilt ? v->born : written(v)) >= g->m->delivered ||
+        return (g->m->rebuilt ? v->born : flow__version_written(v)) >= g->m->delivered ||
                !selects(&g->m->rules, g->name, v);
 }
 
@@ -165,11 +211,12 @@ static struct err *merge_missing(struct merging *g, const struct s3_transfer *v,
                 TRY(g->fn(g->arg, MERGE_SAVE, rival));
         }
         if (rival == NULL && !g->m->rebuilt && v->born < g->m->promoted) {
-                bool lost = g->m->rolled_back != 0 && written(v) >= g->m->rolled_back;
+                bool lost = g->m->rolled_back != 0 && flow__version_written(v) >= g->m->rolled_back;
                 if (unchanged && !lost && g->m->rules.rules.n > 0 &&
                     !replicates_deletes(&g->m->rules, g->name, g->m->versioned))
                         return NULL;
-                bool deleted = unchanged && !flow_weakens_lock(v->pairs, STR_NONE);
+                bool deleted = unchanged && !flow_weakens_lock(v->pairs, STR_NONE) &&
+                               has_delete(&g->m->deletes, g->name, v);
                 g->out->absent += deleted;
                 if (deleted && g->m->trust_deletes)
                         return NULL;
@@ -206,11 +253,11 @@ struct err *flow__merge_name(const struct site_merge *m, struct str name,
         for (size_t i = here->n; i-- > 0;) {
                 const struct s3_transfer *v = &here->list[i], *other = flow__version_find(there, v);
                 TRY(other != NULL ? merge_metadata(&g, v, other)
-                                  : merge_missing(&g, v, rival_of(there, v)));
+                                  : merge_missing(&g, v, flow__version_rival(there, v)));
         }
         for (size_t i = there->n; i-- > 0;)
                 if (flow__version_find(here, &there->list[i]) == NULL &&
-                    rival_of(here, &there->list[i]) == NULL)
+                    flow__version_rival(here, &there->list[i]) == NULL)
                         TRY(merge_extra(&g, &there->list[i]));
         if (g.added_there && ret->copied > 0 && ret->conflict == NULL)
                 ret->conflict = "both sites have added versions; all are retained, and the "

@@ -16,6 +16,22 @@ struct site_versions {
 /* The same version in a list, or null. */
 const struct s3_transfer *flow__version_find(const struct site_versions *in,
                                              const struct s3_transfer *v);
+/* The version of a list that shares the ID "null" with v, or null. */
+const struct s3_transfer *flow__version_rival(const struct site_versions *in,
+                                              const struct s3_transfer *v);
+/* When the version or its metadata was last written at its site. */
+uint64_t flow__version_written(const struct s3_transfer *v);
+
+/* A Bloom filter of the deletes in a backlog, by flow_change_delete_hash(). */
+struct site_deletes {
+        uint64_t count, bits[128];
+};
+/* Adds a delete. */
+void flow__deletes_add(struct site_deletes *d, uint32_t hash);
+/* The count and the bits as an array; null if there are no deletes. The caller json_decref()s. */
+json_t *flow__deletes_json(const struct site_deletes *d);
+/* Adds the deletes of such an array. */
+void flow__deletes_merge(struct site_deletes *d, const json_t *array);
 
 /* ---- what a new replication would destroy ---- */
 
@@ -25,6 +41,7 @@ enum site_loss {
         LOSS_LOCKED,    /* of those */
         LOSS_PROMOTED,  /* changes that the destination has made since its promotion */
         LOSS_REVIVED,   /* versions that a promoted site has deleted, and that would return */
+        LOSS_NEWER,     /* copies of another source that an older version would replace */
         LOSS_KINDS
 };
 struct site_losses {
@@ -43,8 +60,9 @@ bool flow__count_losses(struct site_losses *l, const struct site_config *c, bool
 /* ---- failback: "here" was promoted, and "there" is its former source ---- */
 
 struct site_merge {
-        bool rebuilt;       /* the other bucket is not the original */
-        bool trust_deletes; /* its backlog accounts for all old versions that it lacks */
+        bool rebuilt;                /* the other bucket is not the original */
+        bool trust_deletes;          /* its backlog accounts for all old versions that it lacks */
+        struct site_deletes deletes; /* in that backlog */
         bool versioned;
         uint64_t promoted, delivered;
         uint64_t rolled_back;     /* the other site may have lost the changes since then; 0: none */

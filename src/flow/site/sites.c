@@ -33,6 +33,7 @@ struct progress {
         unsigned nfailed;
         char error[SITE_ERROR_MAX];
         char warning[SITE_ERROR_MAX];
+        struct site_deletes deletes;
         uint64_t silent_ns; /* for how long the destination has not responded to a heartbeat */
 };
 struct site {
@@ -85,11 +86,13 @@ struct counting {
         unsigned nfailed;
 };
 
-static void count_entry(void *arg, uint64_t made, bool owned)
+static void count_entry(void *arg, uint64_t made, bool owned, uint32_t deleted)
 {
         struct counting *c = arg;
         struct progress *p = &c->progress;
         p->backlog += owned;
+        if (deleted != 0)
+                flow__deletes_add(&p->deletes, deleted);
         if (p->oldest == 0)
                 p->oldest = made;
         for (unsigned i = 0; i < c->nfailed; i++)
@@ -146,6 +149,9 @@ static void write_progress(struct json_w *w, const struct site *site)
         jw_cstr(w, "error", p->error);
         jw_cstr(w, "warning", p->warning);
         jw_uint(w, "silent", p->silent_ns);
+        AUTO_JSON json_t *deletes = flow__deletes_json(&p->deletes);
+        if (deletes != NULL)
+                jw_json(w, "deletes", deletes);
         jw_array(w, "failed");
         for (unsigned i = 0; i < p->nfailed; i++)
                 jw_int(w, NULL, (int64_t)p->failed[i]);
@@ -202,6 +208,7 @@ static void add_share(struct progress *sum, const json_t *share)
         const json_t *failed = json_object_get(share, "failed");
         uint64_t oldest = number(share, "oldest");
         sum->backlog += number(share, "backlog");
+        flow__deletes_merge(&sum->deletes, json_object_get(share, "deletes"));
         sum->compared += number(share, "compared");
         sum->silent_ns = MAX(sum->silent_ns, number(share, "silent"));
         if (site_text(share, "warning").n > 0)
@@ -341,8 +348,9 @@ struct err *flow__sites_progress(struct node *n, uint64_t bid, bool fresh, json_
                 before = MIN(before, MAX(gap.since_ns, 1) - 1);
         if (gap.clean_ns <= site->config.changed_ns)
                 before = 0;
-        *ret = json_pack("{s:I, s:I, s:O}", "before", (json_int_t)before, "pending",
-                         (json_int_t)site->all.backlog, "config", config);
+        *ret = json_pack("{s:I, s:I, s:O, s:o*}", "before", (json_int_t)before, "pending",
+                         (json_int_t)site->all.backlog, "config", config, "deletes",
+                         flow__deletes_json(&site->all.deletes));
         return *ret != NULL ? NULL : err_static(ERR_NO_MEMORY);
 }
 
@@ -550,9 +558,10 @@ static struct err *sweep(struct flow_sites *all, const struct snapshot *s, struc
                 TRY(flow_change_log_next_queue(all->node, STR(REPLICATION_QUEUE), queue));
                 if (queue[0] == '\0')
                         return NULL;
-                if (!str_hex64(str_of(queue + sizeof(REPLICATION_QUEUE) - 1), &bid) || snapshot_replicated_prefix(s, bid) != NULL)
+                struct str id = str_of(queue + sizeof(REPLICATION_QUEUE) - 1);
+                if (!str_hex64(str_cut(&id, '-'), &bid) || snapshot_replicated_prefix(s, bid) != NULL)
                         continue;
-                if (!str_starts(str_of(pages->after), str_of(queue)))
+                if (!str_starts(str_of(pages->after), str_of(queue)) || pages->after[strlen(queue)] != '/')
                         *pages = (struct change_pages){ .next_from = 0 };
                 TRY(flow_change_log_page(all->node, str_of(queue), pages, flow__discard_names, NULL));
                 *ret_more = pages->after[0] != '\0';

@@ -19,7 +19,7 @@ void flow_sites_free(struct node *n);
 MUST_CHECK struct err *flow_sites_report(struct node *n, bool fresh, json_t **ret);
 /* "PENDING", "COMPLETED", "FAILED" or "REPLICA"; null if the version is not replicated. Loops may call it. */
 const char *flow_site_status(struct node *n, const struct snapshot *s, uint64_t bid, struct str name, const struct obj_meta *m);
-/* {before, pending, config}: every change before that time has been replicated (0: the first copy
+/* {before, pending, deletes, config}: every change before that time has been replicated (0: the first copy
  * is incomplete), and so many are queued. UNAVAILABLE. The caller json_decref()s. */
 MUST_CHECK struct err *flow__sites_progress(struct node *n, uint64_t bid, bool fresh, json_t **ret);
 /* What this target has sent since it started. */

@@ -50,6 +50,11 @@ static json_int_t digest(const json_t *value)
         return n;
 }
 
+json_int_t flow__standby_digest(const json_t *items)
+{
+        return digest(items);
+}
+
 static struct err *read_ledger(struct node *n, const struct bucket *b, json_t **ret)
 {
         TRY(flow__bucket_doc_get(n, LEDGER_DOC, b->bid, ret));
@@ -77,13 +82,24 @@ struct err *flow__standby_items(struct node *n, const struct bucket *b, bool use
         return NULL;
 }
 
+struct err *flow__standby_note_policy(struct node *n, const struct bucket *b)
+{
+        AUTO_JSON json_t *ledger = NULL, *have = NULL;
+        TRY(read_ledger(n, b, &ledger));
+        TRY(flow_settings_get(n, b, &have));
+        json_object_set_new(ledger, "former_policy",
+                            json_integer(digest(json_object_get(have, "policy"))));
+        return flow__site_doc_put(n, LEDGER_DOC, b->bid, ledger);
+}
+
 bool flow__standby_shares_policy(struct node *n, const struct bucket *b)
 {
         AUTO_JSON json_t *ledger = NULL, *have = NULL;
         AUTO_ERR struct err *e =
                 err_first(read_ledger(n, b, &ledger), flow_settings_get(n, b, &have));
-        return e == NULL && site_number(json_object_get(ledger, "received"), "policy") ==
-                                    digest(json_object_get(have, "policy"));
+        json_int_t policy = digest(json_object_get(have, "policy"));
+        return e == NULL && (policy == site_number(json_object_get(ledger, "received"), "policy") ||
+                             policy == site_number(ledger, "former_policy"));
 }
 
 static void report(json_t *differences, const char *kind, const char *key, const char *why)

@@ -20,6 +20,8 @@ struct site_sender {
 /* This site's items. The caller json_decref()s. */
 MUST_CHECK struct err *flow__standby_items(struct node *n, const struct bucket *b, bool users,
                                            json_t **ret);
+/* A number that changes with the items; 0 for null. */
+json_int_t flow__standby_digest(const json_t *items);
 /* Takes the source's `items` from a message, and appends {kind, name, error} for each item that
  * still differs. With `dry` in the message it only compares. */
 MUST_CHECK struct err *flow__standby_follow(struct node *n, const struct bucket *b,
@@ -42,7 +44,9 @@ MUST_CHECK struct err *flow__standby_returned(struct node *n, const struct bucke
 MUST_CHECK struct err *flow__standby_suspend(struct node *n, const struct bucket *b);
 /* Makes all items the bucket's own, so that a new source cannot remove them. */
 MUST_CHECK struct err *flow__standby_forget(struct node *n, const struct bucket *b);
-/* Whether the bucket's policy is the one that its source has sent. */
+/* Records the policy that a bucket had for its own clients, when it becomes a replica. */
+MUST_CHECK struct err *flow__standby_note_policy(struct node *n, const struct bucket *b);
+/* Whether the bucket's policy is that one, or the one that its source has sent. */
 bool flow__standby_shares_policy(struct node *n, const struct bucket *b);
 
 #endif

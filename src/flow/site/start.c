@@ -9,8 +9,8 @@
 
 #define FEW 10 /* unreplicated versions, which going back may delete even from a tiny bucket */
 
-static const char *const count_names[LOSS_KINDS] = { "total", "destroyed", "locked", "promoted",
-                                                     "revived" };
+static const char *const count_names[LOSS_KINDS] = { "total",    "destroyed", "locked",
+                                                     "promoted", "revived",   "newer" };
 
 struct starting {
         struct arena arena;
@@ -95,15 +95,20 @@ static struct err *check_not_old(const struct starting *s)
         return is_claimed(s) && site_source_is_old(own, s->peer) ? flow__old_source_error() : NULL;
 }
 
+/* Whether the change log has every delete that the new rules replicate. */
+static bool continues(const struct starting *s)
+{
+        return s->same_destination && (!s->next.to_orlop || is_claimed(s)) &&
+               (str_eq(s->old.xml, s->next.xml) ||
+                (flow__site_is_mirror(&s->old) && s->next.to_orlop));
+}
+
 static bool needs_survey(const struct starting *s)
 {
-        bool unchanged = s->same_destination && str_eq(s->old.xml, s->next.xml);
-        if (s->link.absent)
+        if (s->link.absent || continues(s))
                 return false;
-        if (s->peer == NULL)
-                return s->next.to_orlop || !unchanged;
-        if (is_claimed(s))
-                return !unchanged && site_number(s->peer, "claimed") != 0;
+        if (s->peer == NULL || is_claimed(s))
+                return true;
         /* Only a demoted bucket accepts a claim while it has objects. */
         return json_object_get(s->peer, "replica_of") != NULL &&
                site_text(s->peer, "replica_of").n == 0;
@@ -131,7 +136,7 @@ static struct err *read_histories(const struct starting *s, struct site_losses *
         }
         ret->promoted = (uint64_t)site_number(promoted, "promoted");
         ret->delivered = (uint64_t)MAX(site_number(promoted, "received"), sent);
-        ret->claimed = is_claimed(s) ? (uint64_t)site_number(s->peer, "claimed") : 0;
+        ret->claimed = is_claimed(s) ? (uint64_t)MAX(site_number(s->peer, "claimed"), 1) : 0;
         return NULL;
 }
 
@@ -147,7 +152,7 @@ static struct err *judge(const struct starting *s, const json_t *survey, bool go
         bool last_copy = n[LOSS_DESTROYED] > 0 && !going_back && !is_claimed(s) && received != 0 &&
                          s->link.bucket->created_ns > received;
         if (!most && !last_copy && n[LOSS_LOCKED] == 0 && n[LOSS_PROMOTED] == 0 &&
-            n[LOSS_REVIVED] == 0)
+            n[LOSS_REVIVED] == 0 && n[LOSS_NEWER] == 0)
                 return NULL;
         return err_new(ERR_INVALID,
                        "it would destroy %ld of %ld versions there (%ld locked, %ld written after "
@@ -236,8 +241,9 @@ struct err *flow_site_set(struct node *n, const struct bucket *b, const struct s
                 return err_new(ERR_ACCESS, "the destination is not failing back to this bucket");
         if (how == SITE_RESUME)
                 s.next.since_ns = c->since_ns;
+        bool approved = how != SITE_CHECK || needs_survey(&s);
         TRY(explain(c, prepare_destination(&s, how)));
-        return flow__site_config_store(n, b->bid, &s.next);
+        return flow__site_config_store(n, b->bid, &s.next, approved || !s.same_destination);
 }
 
 struct err *flow_site_remove(struct node *n, uint64_t bid)

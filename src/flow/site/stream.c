@@ -2,7 +2,7 @@
  *
  * It alternates between a page of its queue and, on one target, a page of the comparison. A name that fails stays in the
  * queue and holds up no other. If the destination fails as a whole, the page is tried again after a pause. A backlog above
- * its limit is exchanged for a gap. */
+ * its limit is exchanged for a gap, and its deletes move to a second queue, hundreds to an entry. */
 #define LOG_FOLDER "flow"
 #include "flow/site/stream.h"
 
@@ -22,6 +22,8 @@
 #define HEARTBEAT_NS (5 * NS_PER_SEC)
 #define HEARTBEAT_S3_NS (15 * NS_PER_SEC) /* other services charge for requests */
 #define SAVE_EVERY_NS (10 * NS_PER_SEC)
+#define EVIDENCE_WAIT_NS (3 * NS_PER_SEC) /* for the entry that accounts for a missing version */
+#define PACK_BYTES ((size_t)12 << 10)
 #define FORGET_NS (300 * NS_PER_SEC) /* a failed name that is not tried again has become another target's */
 
 /* The task's own. */
@@ -30,11 +32,13 @@ struct running {
         struct site_config config;
         struct site_link link; /* of this step */
         struct arena arena;
-        char queue_name[CHANGE_QUEUE_MAX + 1];
+        char queue_name[CHANGE_QUEUE_MAX + 1], packed_queue[CHANGE_QUEUE_MAX + 8];
         struct str queue; /* empty until the first step */
         uint64_t news;    /* replication_news before the last step */
         int64_t due_ns;   /* of the next step, if there is no news */
         struct change_pages pages;
+        struct change_cursor packed;
+        struct site_evidence evidence;
         struct flow_gap comparison; /* started_ns 0: this target is making none */
         int64_t saved_ns, heartbeat_due_ns;
         json_t *settings; /* as of the snapshot `seq` */
@@ -56,10 +60,28 @@ struct err *flow__discard_names(void *arg, struct changed_name *names, unsigned 
         return NULL;
 }
 
+static struct err *pack_evidence(struct running *r, const struct changed_name *names, unsigned n)
+{
+        AUTO_BUF struct buf pack = BUF_INIT;
+        for (unsigned i = 0; i < n; i++) {
+                if (flow__is_evidence(&names[i]))
+                        flow__evidence_pack(&names[i], &pack);
+                TRY(buf_err(&pack));
+                if (pack.n == 0 || (pack.n < PACK_BYTES && i + 1 < n))
+                        continue;
+                const struct change_subscription to = { .queue = str_of(r->packed_queue), .detail = buf_str(&pack) };
+                TRY(flow_change_log_append(r->stream->node, &to, &(struct object_change){ .bid = r->stream->bid }));
+                buf_clear(&pack);
+        }
+        return NULL;
+}
+
 /* Every change is older than the deletion of its entry, so the gap must reach until then. */
 static struct err *exchange_for_gap(void *arg, struct changed_name *names, unsigned n)
 {
         struct running *r = arg;
+        if (r->link.evidence != NULL)
+                TRY(pack_evidence(r, names, n));
         TRY(flow__gap_mark(r->stream->node, r->stream->bid, 2 * NS_PER_SEC, (int64_t)names[0].made));
         return flow__discard_names(NULL, names, n);
 }
@@ -99,6 +121,26 @@ static bool is_quiet(const struct running *r)
         return clock_mono_ns() < atomic_load(&r->stream->flow.quiet_ns);
 }
 
+/* The entry that accounts for a retained version may come later in the queue, or be another target's. So the name goes to
+ * the end of the queue, and fails only if the version is still there a moment later. */
+static struct err *conclude(struct running *r, struct changed_name *c, const struct site_name *name, bool quiet)
+{
+        const struct err *e = name->err;
+        bool again = quiet;
+        if (name->retained && c->time != 0) {
+                if (!quiet)
+                        TRY(flow__site_log(&r->link, &(struct changed_name){ .name = c->name }));
+                e = NULL;
+        } else if (name->retained && cluster_time_ns(r->stream->node->cluster) - (int64_t)c->made < EVIDENCE_WAIT_NS) {
+                again = true;
+                e = NULL;
+        }
+        c->outcome = e != NULL && !is_passing(e) ? NAME_LATER : e != NULL || again ? NAME_SOON : NAME_DONE;
+        if (e != NULL || !name->retained)
+                note_outcome(r->stream, c, e);
+        return NULL;
+}
+
 static struct err *send_names(void *arg, struct changed_name *changed, unsigned n)
 {
         struct running *r = arg;
@@ -114,15 +156,35 @@ static struct err *send_names(void *arg, struct changed_name *changed, unsigned 
         r->tried = true;
         atomic_store(&r->stream->busy, true);
         TRY(flow__site_page_of(&page, names, count));
-        TRY(flow__site_sync(&r->link, &page));
+        r->evidence.changes = changed;
+        r->evidence.n = n;
+        struct err *e = flow__site_sync(&r->link, &page);
+        r->evidence.changes = NULL;
+        r->evidence.n = 0;
+        TRY(e);
         set_error(r->stream, NULL);
-        for (unsigned i = 0; i < n; i++) {
-                if (changed[i].name.n == 0)
-                        continue;
-                const struct err *e = flow__site_page_find(&page, changed[i].name)->err;
-                changed[i].outcome = e != NULL && !is_passing(e) ? NAME_LATER : e != NULL || quiet ? NAME_SOON : NAME_DONE;
-                note_outcome(r->stream, &changed[i], e);
-        }
+        for (unsigned i = 0; i < n; i++)
+                if (changed[i].name.n > 0)
+                        TRY(conclude(r, &changed[i], flow__site_page_find(&page, changed[i].name), quiet));
+        return NULL;
+}
+
+/* The changes that cannot be finished now return to the main queue. */
+static struct err *send_pack(void *arg, const struct object_change *unused, struct str pack)
+{
+        struct running *r = arg;
+        struct buf_reader in = buf_reader_of(pack);
+        AUTO_FREE struct changed_name *changed = calloc(CHANGE_NAMES_MAX, sizeof(*changed));
+        unsigned n = 0;
+        (void)unused;
+        if (changed == NULL)
+                return err_static(ERR_NO_MEMORY);
+        while (n < CHANGE_NAMES_MAX && flow__evidence_unpack(&in, &changed[n]))
+                n++;
+        TRY(send_names(r, changed, n));
+        for (unsigned i = 0; i < n; i++)
+                if (changed[i].outcome != NAME_DONE)
+                        TRY(flow__site_log(&r->link, &changed[i]));
         return NULL;
 }
 
@@ -143,6 +205,14 @@ static struct err *drop_backlog(struct running *r)
 }
 
 /* ---- the comparison ---- */
+
+static struct err *read_approval(struct running *r)
+{
+        struct flow_gap g;
+        TRY(flow__gap_get(r->stream->node, r->stream->bid, &g));
+        r->evidence.approved = g.clean_ns <= g.approved_ns ? (uint64_t)g.approved_ns : 0;
+        return NULL;
+}
 
 static bool makes_comparisons(const struct running *r, const struct snapshot *s)
 {
@@ -204,12 +274,20 @@ static struct err *compare_page(struct running *r)
         atomic_store(&r->stream->busy, true);
         if (next.after[0] == '\0') /* a comparison that has waited for the destination covers later gaps too */
                 next.started_ns = MAX(next.started_ns, cluster_time_ns(r->stream->node->cluster));
+        TRY(read_approval(r));
         TRY(flow__site_page_after(&r->link, str_of(next.after), &page));
         TRY(flow__site_sync(&r->link, &page));
         set_error(r->stream, NULL);
-        for (unsigned i = 0; i < page.n; i++)
+        struct changed_name failed = { .time = r->evidence.approved };
+        if (failed.time != 0) {
+                failed.kind = CHANGE_METADATA;
+                failed.version = SITE_APPROVED;
+        }
+        for (unsigned i = 0; i < page.n; i++) {
+                failed.name = page.names[i].name;
                 if (page.names[i].err != NULL)
-                        TRY(flow__site_log(&r->link, page.names[i].name));
+                        TRY(flow__site_log(&r->link, &failed));
+        }
         next.names += page.n;
         if (page.more)
                 (void)str_copy(next.after, sizeof(next.after), page.names[page.n - 1].name);
@@ -265,7 +343,7 @@ static struct err *send_settings(struct running *r, const struct snapshot *snap)
         return heartbeat(r, snap);
 }
 
-/* An old source must send nothing: it would delete the versions that it has lost. */
+/* An old source must send nothing: it would undo the settings and deletes that it has lost. */
 static struct err *check_sites(struct running *r)
 {
         unsigned level = 0;
@@ -288,11 +366,16 @@ static struct err *step(struct running *r, bool *ret_more)
         if (b == NULL)
                 return err_static(ERR_CANCELLED);
         TRY(flow__link_init(&r->link, s->node, snap, b, &r->config, &s->flow));
+        if (snap->feature_level >= FEATURE_LEVEL_7) /* older nodes drop deletes with their backlog */
+                r->link.evidence = &r->evidence;
+        TRY(read_approval(r));
         /* A comparison logs the names that fail, so it would never end if it dropped them again. */
         if (atomic_load(&s->backlog) > r->config.max_backlog && (r->failing || r->comparison.after[0] == '\0'))
                 TRY(drop_backlog(r));
         TRY(check_sites(r));
         TRY(send_settings(r, snap));
+        if (!is_quiet(r))
+                TRY(flow_change_log_read(s->node, str_of(r->packed_queue), &r->packed, send_pack, r));
         TRY(flow_change_log_page(s->node, r->queue, &r->pages, send_names, r));
         TRY(begin_comparison(r, snap, &compares));
         if (compares && !is_quiet(r))
@@ -310,6 +393,8 @@ static bool configure(struct running *r)
         struct site_stream *s = r->stream;
         err_free(backends_reload(s->node->backends)); /* a request reports a broken profile */
         r->queue = flow__replication_queue(s->bid, r->queue_name);
+        snprintf(r->packed_queue, sizeof(r->packed_queue), "%s-packed", r->queue_name);
+        r->evidence.started = (uint64_t)cluster_time_ns(s->node->cluster);
         AUTO_ERR struct err *e = flow_site_config(s->node, s->bid, &r->arena, &r->config);
         atomic_store(&s->flow.rate, r->config.bandwidth);
         return e == NULL && r->config.xml.p != NULL && r->config.changed_ns == s->changed_ns;

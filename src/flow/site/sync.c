@@ -95,11 +95,13 @@ struct err *flow__site_page_after(const struct site_link *l, struct str after, s
 
 /* ---- synchronizing ---- */
 
-struct err *flow__site_log(const struct site_link *l, struct str name)
+struct err *flow__site_log(const struct site_link *l, const struct changed_name *c)
 {
         char queue[CHANGE_QUEUE_MAX + 1];
         const struct change_subscription to = { .queue = flow__replication_queue(l->bucket->bid, queue) };
-        return flow_change_log_append(l->node, &to, &(struct object_change){ .bid = l->bucket->bid, .name = name });
+        const struct object_change change = { .kind = c->kind, .bid = l->bucket->bid, .name = c->name, .version = c->version,
+                                              .when_ns = (int64_t)c->time, .sequence = c->time };
+        return flow_change_log_append(l->node, &to, &change);
 }
 
 static struct err *read_source(const struct site_link *l, struct site_name *name, struct arena *a)
@@ -110,11 +112,33 @@ static struct err *read_source(const struct site_link *l, struct site_name *name
         return flow__versions_parse(buf_str(&name->listed), a, &name->here);
 }
 
-static struct err *check_source(const struct site_link *l, const struct site_name *name)
+/* Another target may have consumed the entry of a delete before the version arrived, so that entry is written again. */
+static struct err *check_source(const struct site_link *l, const struct site_name *name, struct arena *a)
 {
-        AUTO_BUF struct buf now = BUF_INIT;
-        TRY(flow__versions_of(l->node, l->bucket, name->name, &now));
-        return str_eq(buf_str(&now), buf_str(&name->listed)) ? NULL : flow__site_log(l, name->name);
+        AUTO_BUF struct buf listed = BUF_INIT;
+        struct site_versions now;
+        bool logged = false;
+        TRY(flow__versions_of(l->node, l->bucket, name->name, &listed));
+        if (str_eq(buf_str(&listed), buf_str(&name->listed)))
+                return NULL;
+        TRY(flow__versions_parse(buf_str(&listed), a, &now));
+        for (size_t i = 0; i < name->here.n; i++) {
+                const struct s3_transfer *sent = &name->here.list[i], *v = flow__version_find(&now, sent);
+                if (v != NULL && flow__same_pairs(v->pairs, sent->pairs))
+                        continue;
+                TRY(flow__site_log(l, &(struct changed_name){ .name = name->name, .kind = v != NULL ? CHANGE_METADATA : CHANGE_DROP,
+                                                              .version = sent->has_id ? sent->born : 0, .time = sent->born }));
+                logged = true;
+        }
+        return logged ? NULL : flow__site_log(l, &(struct changed_name){ .name = name->name });
+}
+
+static struct err *retained_error(const struct site_link *l)
+{
+        return err_new(ERR_EXISTS,
+                       "the destination has data that this site lacks and has no record of deleting. To get it back, %s. "
+                       "orlop replication resync --allow-loss destroys it",
+                       l->config->to_orlop ? "run orlop replication promote and failback there" : "copy it from there");
 }
 
 static struct err *sync_batch(const struct site_link *l, struct site_name *names, unsigned n)
@@ -137,7 +161,10 @@ static struct err *sync_batch(const struct site_link *l, struct site_name *names
         for (unsigned i = 0; i < n; i++) {
                 if (e == NULL && !l->dry && l->merge == NULL && names[i].found != SITE_SAME &&
                     names[i].err == NULL)
-                        names[i].err = check_source(l, &names[i]);
+                        names[i].err = check_source(l, &names[i], &a);
+                names[i].retained = names[i].retained && names[i].err == NULL;
+                if (names[i].retained)
+                        names[i].err = retained_error(l);
                 buf_fini(&names[i].listed);
         }
         return e;
@@ -207,10 +234,12 @@ static struct err *not_replicated(const struct bucket *b)
         return err_new(ERR_INVALID, "%s is not replicated: run this at the source of a replication", bck_text(&b->bck, text));
 }
 
-struct err *flow_site_resync(struct node *n, const struct bucket *b)
+struct err *flow_site_resync(struct node *n, const struct bucket *b, bool allow_loss)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        return snapshot_replicated_prefix(s, b->bid) != NULL ? flow__gap_mark(n, b->bid, 0, 0) : not_replicated(b);
+        if (snapshot_replicated_prefix(s, b->bid) == NULL)
+                return not_replicated(b);
+        return allow_loss ? flow__gap_approve(n, b->bid, 0) : flow__gap_mark(n, b->bid, 0, 0);
 }
 
 struct err *flow_site_confirm(struct node *n, const struct bucket *b, struct json_w *w)

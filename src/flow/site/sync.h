@@ -25,8 +25,8 @@ struct site_name *flow__site_page_find(const struct site_page *p, struct str nam
 MUST_CHECK struct err *flow__site_page_after(const struct site_link *l, struct str after, struct site_page *p);
 /* Sets `found` and `err` of each name. An error is one of the destination as a whole. */
 MUST_CHECK struct err *flow__site_sync(const struct site_link *l, struct site_page *p);
-/* Puts a name into the bucket's queue of the change log. */
-MUST_CHECK struct err *flow__site_log(const struct site_link *l, struct str name);
+/* Puts an entry into the bucket's queue of the change log. */
+MUST_CHECK struct err *flow__site_log(const struct site_link *l, const struct changed_name *c);
 
 /* Fills and synchronizes the page after `next` in a JSON object, and sets or removes `next`. Adds to `compared`. */
 MUST_CHECK struct err *flow__site_walk(const struct site_link *l, json_t *position,
@@ -36,8 +36,9 @@ void flow__site_count(json_t *counts, const char *name, uint64_t more);
 
 /* Sends a heartbeat now, and writes {differences}, or {error} if that fails. INVALID: the bucket is not replicated. */
 MUST_CHECK struct err *flow_site_confirm(struct node *n, const struct bucket *b, struct json_w *w);
-/* Has the whole bucket compared and repaired. INVALID: it is not replicated. */
-MUST_CHECK struct err *flow_site_resync(struct node *n, const struct bucket *b);
+/* Has the whole bucket compared and repaired. allow_loss: the destination also loses what the source lacks without a
+ * logged change. INVALID: it is not replicated. */
+MUST_CHECK struct err *flow_site_resync(struct node *n, const struct bucket *b, bool allow_loss);
 /* Compares the next page without changing anything, and writes {compared, differences: [{name, kind}], next}. */
 MUST_CHECK struct err *flow_site_verify(struct node *n, const struct bucket *b, struct str after, struct json_w *w);
 

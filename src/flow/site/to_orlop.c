@@ -243,6 +243,27 @@ static struct err *merge_name(struct sending *s, struct site_name *name,
         return NULL;
 }
 
+/* A delete marker has no data, and the destination's lifecycle rules create their own. */
+static bool may_remove(const struct site_link *l, struct site_name *name,
+                       const struct s3_transfer *copy)
+{
+        const struct s3_transfer *next = flow__version_rival(&name->here, copy);
+        return copy->marker || (next != NULL && next->born >= copy->born) ||
+               flow__may_harm(l, name, next != NULL ? HARM_REPLACE : HARM_DELETE, copy->born,
+                              !copy->has_id);
+}
+
+static bool may_update(const struct site_link *l, struct site_name *name,
+                       const struct s3_transfer *v, const struct s3_transfer *copy)
+{
+        if (l->evidence == NULL)
+                return true;
+        bool newer =
+                flow__version_written(v) > MIN(flow__version_written(copy), l->evidence->started);
+        return (newer && !flow_weakens_lock(copy->pairs, v->pairs)) ||
+               flow__may_harm(l, name, HARM_REVERT, v->born, !v->has_id);
+}
+
 /* Writes go first, oldest first, so that the name is never absent in between. */
 static struct err *sync_name(struct sending *s, struct site_name *name, const struct site_versions *there)
 {
@@ -253,16 +274,19 @@ static struct err *sync_name(struct sending *s, struct site_name *name, const st
         for (size_t i = name->here.n; rule != NULL && i-- > 0;) {
                 const struct s3_transfer *v = &name->here.list[i],
                                          *copy = flow__version_find(there, v);
-                if (copy != NULL && !v->marker && !flow__same_pairs(v->pairs, copy->pairs))
+                if (copy != NULL && !v->marker && !flow__same_pairs(v->pairs, copy->pairs) &&
+                    may_update(s->link, name, v, copy))
                         TRY(differs(s, name, SITE_DIFFERENT, *v));
                 if (copy != NULL || !flow__site_selects(c, name->name, v->born, v->marker, v->pairs))
                         continue;
                 null_written = null_written || !v->has_id;
-                TRY(differs(s, name, SITE_MISSING, *v));
+                const struct s3_transfer *replaced = flow__version_rival(there, v);
+                if (replaced == NULL || may_remove(s->link, name, replaced))
+                        TRY(differs(s, name, SITE_MISSING, *v));
         }
         for (size_t i = there->n; drops && i-- > 0;)
                 if (flow__version_find(&name->here, &there->list[i]) == NULL &&
-                    (there->list[i].has_id || !null_written))
+                    (there->list[i].has_id || !null_written) && may_remove(s->link, name, &there->list[i]))
                         TRY(differs(s, name, SITE_EXTRA, there->list[i]));
         return NULL;
 }

@@ -377,6 +377,7 @@ static struct err *sync_hold(struct copying *c, struct site_name *name, struct s
         struct str alias = STR_NONE;
         if (!f.ours || held == f.held || rule == NULL || (v == NULL && !rule->deletes))
                 return NULL;
+        uint64_t born = f.born;
         if (v == NULL) {
                 TRY(look(c, c->name, STR_NONE, &f));
                 TRY(find_alias(c, &f, &alias, &owns));
@@ -384,6 +385,8 @@ static struct err *sync_hold(struct copying *c, struct site_name *name, struct s
                     (name->here.n == 0 && !f.ours)) /* it may be the copy of another name */
                         return NULL;
         }
+        if (!held && !flow__may_harm(c->link, name, HARM_REVERT, born, true))
+                return NULL;
         flow__name_differs(name, SITE_DIFFERENT);
         return c->link->dry ? NULL
                             : flow__link_put_setting(
@@ -427,6 +430,19 @@ static struct err *sync_holds(struct copying *c, struct site_name *name)
         }
 }
 
+/* Whether the copy is of a version that the source lacks, and that no newer one has replaced. */
+static bool is_last_copy(const struct site_name *name, const struct found *f)
+{
+        return f->born != 0 && (name->here.n == 0 || name->here.list[0].born < f->born);
+}
+
+static bool may_remove(const struct site_link *l, struct site_name *name, const struct found *f)
+{
+        bool replaced = name->here.n > 0 && !name->here.list[0].has_id;
+        return !f->ours || !is_last_copy(name, f) ||
+               flow__may_harm(l, name, replaced ? HARM_REPLACE : HARM_DELETE, f->born, true);
+}
+
 /* Counts an object of another writer that would be replaced with other data. */
 static void count_loss(const struct site_link *l, struct site_name *name, const struct found *f)
 {
@@ -442,6 +458,7 @@ static void count_loss(const struct site_link *l, struct site_name *name, const 
         if ((uint64_t)f->size == v->size && (!comparable || str_find_str(f->etag, etag) >= 0))
                 return;
         atomic_fetch_add(&l->losses->counts[LOSS_DESTROYED], 1);
+        atomic_fetch_add(&l->losses->counts[LOSS_NEWER], is_last_copy(name, f));
         name->found = SITE_DIFFERENT;
 }
 
@@ -471,7 +488,7 @@ static struct err *sync_name(struct copying *c, struct site_name *name, const st
                 if (rule == NULL || !f->ours || !(by_version ? rule->deletes : rule->markers))
                         return NULL;
                 TRY(find_alias(c, f, &alias, &alias_owns));
-                if (alias.n > 0)
+                if (alias.n > 0 || !may_remove(l, name, f))
                         return NULL;
                 flow__name_differs(name, SITE_EXTRA);
                 return l->dry ? NULL : backend_delete(l->node->backends, &l->remote, name->name);
@@ -489,9 +506,23 @@ static struct err *sync_name(struct copying *c, struct site_name *name, const st
                                "the destination stores this name and \"" STR_FMT
                                "\" as one object: rename one of them",
                                STR_ARG(alias));
+        if (!may_remove(l, name, f))
+                return NULL;
         flow__name_differs(name, f->origin.p != NULL ? SITE_DIFFERENT : SITE_MISSING);
         TRY(origin_of(c, v, store_custom_get(v->pairs, STR(LOCK_HOLD)), &origin));
         return l->dry ? NULL : put_version(c, v, origin);
+}
+
+/* Counts a copy of this source that a comparison would delete, or replace with an older version. */
+static struct err *count_own_loss(struct copying *c, struct site_name *name, const struct found *f)
+{
+        if (!f->ours || !is_last_copy(name, f))
+                return NULL;
+        TRY(sync_name(c, name, f)); /* the link is dry */
+        bool lost = name->found != SITE_SAME;
+        atomic_fetch_add(&c->link->losses->counts[LOSS_DESTROYED], lost);
+        atomic_fetch_add(&c->link->losses->counts[LOSS_LOCKED], lost && f->held);
+        return NULL;
 }
 
 static struct err *sync_one(const struct site_link *l, struct site_name *name, unsigned n)
@@ -507,6 +538,7 @@ static struct err *sync_one(const struct site_link *l, struct site_name *name, u
         struct err *e = look(&c, c.name, STR_NONE, &found);
         if (e == NULL && l->losses != NULL) {
                 count_loss(l, name, &found);
+                e = count_own_loss(&c, name, &found);
         } else if (e == NULL) {
                 if (l->bucket->props.object_lock[0] != '\0')
                         name->err = sync_holds(&c, name);
