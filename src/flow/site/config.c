@@ -12,6 +12,7 @@
 
 #define HISTORY_DOC "replication-history/"
 #define SPREAD_NS (5 * NS_PER_SEC)
+#define LOG_WAIT_NS (20 * NS_PER_SEC)
 #define SETTLE_NS NS_PER_SEC /* from a new rule to its comparison, for writes that began without the rule */
 
 static struct err *put_everywhere(struct node *n, const char *prefix, uint64_t bid, struct str body)
@@ -142,6 +143,17 @@ struct err *flow__site_config_parse(const json_t *doc, struct arena *a, struct s
         return NULL;
 }
 
+/* A failback ends at any node, but only the primary creates the log (sites.c). */
+static struct err *await_change_log(struct node *n)
+{
+        for (int64_t end = clock_mono_ns() + LOG_WAIT_NS; clock_mono_ns() < end; clock_sleep_ns(50 * NS_PER_MS)) {
+                AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+                if (snapshot_bucket_ais(s, STR(CHANGE_LOG_BUCKET)) != NULL)
+                        return NULL;
+        }
+        return err_new(ERR_UNAVAILABLE, "the primary has not created the change log yet: try again");
+}
+
 struct err *flow__site_config_store(struct node *n, uint64_t bid, const struct site_config *c, bool approved)
 {
         AUTO_BUF struct buf b = BUF_INIT;
@@ -163,6 +175,7 @@ struct err *flow__site_config_store(struct node *n, uint64_t bid, const struct s
         TRY(flow__site_remember(n, bid, json_pack("{s:n, s:n}", "sent", "confirmed")));
         TRY(flow__gap_mark(n, bid, SETTLE_NS, 0)); /* in case this node fails before the second mark */
         TRY(put_everywhere(n, REPLICATION_DOC, bid, buf_str(&b)));
+        TRY(await_change_log(n));
         return approved ? flow__gap_approve(n, bid, 0) : flow__gap_mark(n, bid, SETTLE_NS * 2, 0);
 }
 

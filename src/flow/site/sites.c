@@ -534,7 +534,7 @@ static struct err *follow(struct flow_sites *all, const struct snapshot *s, bool
         for (size_t i = 0; all->n < SITE_BUCKETS_MAX && (bid = snapshot_replicated_bucket(s, i)) != 0; i++)
                 if (find(all, bid) == NULL)
                         TRY(add_site(all, bid));
-        return NULL;
+        return all->n > 0 ? flow_change_log_create(all->node) : NULL;
 }
 
 /* The targets that are sending share the bandwidth evenly. */
