@@ -1,6 +1,8 @@
 /* flow/object/rekey.c: see rekey.h. Both changes are conditional on the version's stamp, so a concurrent write wins. */
 #include "flow/object/rekey.h"
 
+#include "cluster/replication.h"
+#include "flow/changes/gap.h"
 #include "flow/crypt/data_key.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/object/etag.h"
@@ -17,6 +19,13 @@ bool flow_needs_rekey(struct node *n, struct str custom, const struct encryption
         return now.kind != ENCRYPTION_CUSTOMER && !flow_key_is_current(n, custom, to->kind != ENCRYPTION_NONE ? to : &now);
 }
 
+/* Encryption is not logged, so a comparison must bring it to another site. */
+static struct err *request_comparison(struct node *n, const struct bucket *b)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        return snapshot_replicated_prefix(s, b->bid) != NULL ? flow__gap_mark(n, b->bid, GAP_FOR_CHANGES_NS, 0) : NULL;
+}
+
 static struct err *encrypt(struct node *n, const struct bucket *b, struct str key, const struct encryption *to, struct flow_object *o)
 {
         AUTO_BUF struct buf custom = BUF_INIT;
@@ -30,7 +39,9 @@ static struct err *encrypt(struct node *n, const struct bucket *b, struct str ke
                                                   .custom = buf_str(&custom), .has_custom = true, .custom_replace = true,
                                                   .cond = { .kind = COND_STAMP, .stamp = o->meta.stamp },
                                                   .rewrites = true, .moves = true };
-        return flow__write_here(n, b, key, &options, &source, NULL);
+        TRY(request_comparison(n, b)); /* in case this node fails */
+        TRY(flow__write_here(n, b, key, &options, &source, NULL));
+        return request_comparison(n, b);
 }
 
 static struct err *rewrap(struct node *n, const struct bucket *b, struct str key, const struct encryption *to, const struct obj_meta *m)

@@ -173,8 +173,12 @@ static bool is_unsent(const struct merging *g, const struct s3_transfer *v)
 static struct err *merge_metadata(struct merging *g, const struct s3_transfer *v,
                                   const struct s3_transfer *other)
 {
-        if (v->marker || flow__same_pairs(v->pairs, other->pairs))
+        if (v->marker)
                 return NULL;
+        if (flow__same_pairs(v->pairs, other->pairs))
+                return flow__lacks_encryption(other->pairs, v->pairs)
+                               ? g->fn(g->arg, MERGE_UPDATE, v)
+                               : NULL;
         if (is_unsent(g, other) && !g->m->rebuilt && !changed_here(g, v)) {
                 g->out->kept++;
                 return NULL;

@@ -253,9 +253,11 @@ static bool may_remove(const struct site_link *l, struct site_name *name,
                               !copy->has_id);
 }
 
-static bool may_update(const struct site_link *l, struct site_name *name,
-                       const struct s3_transfer *v, const struct s3_transfer *copy)
+static bool needs_update(const struct site_link *l, struct site_name *name,
+                         const struct s3_transfer *v, const struct s3_transfer *copy)
 {
+        if (flow__same_pairs(v->pairs, copy->pairs))
+                return flow__lacks_encryption(copy->pairs, v->pairs);
         if (l->evidence == NULL)
                 return true;
         bool newer =
@@ -274,8 +276,7 @@ static struct err *sync_name(struct sending *s, struct site_name *name, const st
         for (size_t i = name->here.n; rule != NULL && i-- > 0;) {
                 const struct s3_transfer *v = &name->here.list[i],
                                          *copy = flow__version_find(there, v);
-                if (copy != NULL && !v->marker && !flow__same_pairs(v->pairs, copy->pairs) &&
-                    may_update(s->link, name, v, copy))
+                if (copy != NULL && !v->marker && needs_update(s->link, name, v, copy))
                         TRY(differs(s, name, SITE_DIFFERENT, *v));
                 if (copy != NULL || !flow__site_selects(c, name->name, v->born, v->marker, v->pairs))
                         continue;

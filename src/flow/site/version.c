@@ -10,6 +10,7 @@
 #include "flow/crypt/data_key.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/object/etag.h"
+#include "flow/object/rekey.h"
 #include "flow/object/retention.h"
 #include "flow/object/versions.h"
 #include "flow/object/write.h"
@@ -98,6 +99,12 @@ void flow__portable_pairs(const struct obj_meta *m, struct buf *ret)
         add_pair(&changes, STR(CUSTOM_PLAIN_CKSUM), STR(""));
         store_custom_merge(m->custom, buf_str(&changes), ret);
         ret->bad = ret->bad || changes.bad;
+}
+
+bool flow__lacks_encryption(struct str copy, struct str original)
+{
+        return flow_object_encryption(copy).kind == ENCRYPTION_NONE &&
+               flow_object_encryption(original).kind != ENCRYPTION_NONE && !has_customer_key(original);
 }
 
 static bool next_compared(struct str *pairs, struct str *ret_name, struct str *ret_value)
@@ -228,7 +235,14 @@ static struct err *change_version(struct applying *v)
         bool found = m.born != 0 && (v->t->born == 0 || v->t->born == m.born);
         if (v->t->op == TRANSFER_DROP)
                 return found ? drop(v, &m) : NULL;
-        return found ? set_pairs(v->node, v->bucket, key, &m, v->t->pairs) : err_new(ERR_NOT_FOUND, "the version does not exist");
+        if (!found)
+                return err_new(ERR_NOT_FOUND, "the version does not exist");
+        TRY(set_pairs(v->node, v->bucket, key, &m, v->t->pairs));
+        if (m.marker || flow_cause().via != VIA_REPLICATION || !flow__lacks_encryption(m.custom, v->t->pairs))
+                return NULL;
+        const struct encryption by = flow_object_encryption(v->t->pairs);
+        uint64_t unused;
+        return flow_rekey(v->node, v->bucket, key, &by, &unused);
 }
 
 static void return_checksum(struct applying *v, const struct obj_meta *stored)

@@ -27,6 +27,8 @@ MUST_CHECK struct err *flow__transfer_names(struct node *n, const struct bucket 
 void flow__portable_pairs(const struct obj_meta *m, struct buf *ret);
 /* Whether two results of that are equal, apart from server-side encryption, which is each cluster's own. */
 bool flow__same_pairs(struct str a, struct str b);
+/* Whether, by their pairs, a copy is plaintext although its original has server-side encryption. */
+bool flow__lacks_encryption(struct str copy, struct str original);
 
 /* Whether a version would lose a legal hold, or retention that is in force, if it got the metadata `next`. */
 bool flow_weakens_lock(struct str pairs, struct str next);
