@@ -8,6 +8,9 @@
  * ret_text may be null. The caller frees the text. */
 int cli__authn_call(struct cli *c, const char *method, const char *place, const char *name,
                     struct buf *body, char **ret_text);
+/* The same with the body {"token"}, from the text of a token file. */
+int cli__authn_send_token(struct cli *c, const char *method, const char *place, const char *name,
+                          struct str token, char **ret_text);
 
 /* The commands of these names. */
 int cli__run_issuer_add(struct cli *c, const struct cli_args *a);

@@ -143,18 +143,13 @@ static struct err *read_token(const char *path, struct buf *ret)
 
 int cli__run_token_explain(struct cli *c, const struct cli_args *a)
 {
-        AUTO_BUF struct buf token = BUF_INIT, body = BUF_INIT;
+        AUTO_BUF struct buf token = BUF_INIT;
         AUTO_FREE char *text = NULL;
         AUTO_JSON json_t *answer = NULL;
-        struct json_w w;
         struct err *e = read_token(a->pos[0], &token);
         if (e != NULL)
                 return cli__fail_err(e);
-        jw_init(&w, &body, false);
-        jw_object(&w, NULL);
-        jw_str(&w, "token", text_value(buf_str(&token)));
-        jw_object_end(&w);
-        int code = cli__authn_call(c, "POST", "/v1/authn", "explain", &body, &text);
+        int code = cli__authn_send_token(c, "POST", "/v1/authn", "explain", buf_str(&token), &text);
         if (code)
                 return code;
         if ((e = json_parse(str_of(text), SIZE_MAX, &answer)) != NULL)

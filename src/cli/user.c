@@ -82,6 +82,20 @@ int cli__authn_call(struct cli *c, const char *method, const char *place, const 
         return CLI_OK;
 }
 
+int cli__authn_send_token(struct cli *c, const char *method, const char *place, const char *name,
+                          struct str token, char **ret_text)
+{
+        AUTO_BUF struct buf body = BUF_INIT;
+        struct json_w w;
+        jw_init(&w, &body, false);
+        jw_object(&w, NULL);
+        jw_str(&w, "token", text_value(token));
+        jw_object_end(&w);
+        int code = cli__authn_call(c, method, place, name, &body, ret_text);
+        wipe(&body);
+        return code;
+}
+
 int cli__run_login(struct cli *c, const struct cli_args *a)
 {
         AUTO_BUF struct buf password = BUF_INIT, body = BUF_INIT;
@@ -116,16 +130,11 @@ int cli__run_login(struct cli *c, const struct cli_args *a)
 
 int cli__run_logout(struct cli *c, const struct cli_args *a)
 {
-        AUTO_BUF struct buf token = BUF_INIT, body = BUF_INIT;
-        struct json_w w;
+        AUTO_BUF struct buf token = BUF_INIT;
         struct err *e = a->npos > 0 ? secret_read(a->pos[0], (size_t)64 * 1024, &token) : cli_login_forget(&token);
         if (e != NULL)
                 return cli__fail_err(e);
-        jw_init(&w, &body, false);
-        jw_object(&w, NULL);
-        jw_str(&w, "token", text_value(buf_str(&token)));
-        jw_object_end(&w);
-        int code = cli__authn_call(c, "DELETE", "/v1/authn/tokens", NULL, &body, NULL);
+        int code = cli__authn_send_token(c, "DELETE", "/v1/authn/tokens", NULL, buf_str(&token), NULL);
         if (!code)
                 cli__done(c, a->npos > 0 ? a->pos[0] : "login", "revoked");
         else if (a->npos == 0)
@@ -222,10 +231,12 @@ int cli__run_can(struct cli *c, const struct cli_args *a)
                         printf(" (Sid %s)", cli__field(one, "sid"));
                 printf("\n");
         }
-        if (c->json)
+        if (c->json) {
                 cli__json_line(answer);
-        else
+        } else {
+                print_list("a request is still refused if it includes ", json_object_get(answer, "denied_effects"));
                 print_list("a real request may be decided differently, because a policy depends on ", json_object_get(answer, "unknown"));
+        }
         return all ? CLI_OK : CLI_FAILED;
 }
 

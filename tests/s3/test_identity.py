@@ -5,13 +5,14 @@ import os
 import pty
 import ssl
 import subprocess
+import time
 
 import pytest
 from botocore.exceptions import ClientError
 
 from blackbox.issuer import Issuer
 from lib import tokens
-from lib.node import StartFailed
+from lib.node import StartFailed, until
 from lib.orlop import Cluster, Node, make_cert
 from test_teams import ORLOP, Site, policy, says
 
@@ -130,6 +131,24 @@ def test_keys_follow_their_source(site, issuers):
     assert [reads(site, k) for k in keys] == [False, True, True]
     site.orlop("issuer", "rm", "short")
     assert not any(reads(site, k) for k in keys) and "short:" not in site.orlop("role", "ls").stdout
+
+
+def test_keys_get_the_groups_of_the_newest_token(site, issuers):
+    def sign_in(age, **claims):
+        bearer = token(issuers[0], "mover", iat=int(time.time()) - age, **claims)
+        assert explain(site, bearer)["accepted"]
+        return bearer
+
+    first = sign_in(3000, groups=["ml"])
+    key = own_key(site, first)
+    keys = [assume(site, first), key, site.sts(key).get_session_token()]
+    sign_in(2500, azp="another client")
+    assert all(reads(site, k) for k in keys)
+    sign_in(2000)  # issuers omit an empty claim
+    until("the keys to lose the group", lambda: not any(reads(site, k) for k in keys))
+    assert not site.allowed(first, "GET", "data", "o") and not reads(site, own_key(site, first))
+    sign_in(1000, groups=["ml", "other"])
+    until("the keys to regain it", lambda: all(reads(site, k) for k in keys))
 
 
 def test_an_assumed_role_keeps_other_bucket_rules(site):

@@ -117,34 +117,19 @@ struct err *authn_issuer_set(struct api_req *r)
         return NULL;
 }
 
-/* Without its issuer, "NAME:GROUP" would be a group of the default issuer. */
-static struct err *take_from_roles(struct cluster *c, struct str prefix)
+/* A key names its user, and other documents have the user's name. */
+static struct err *delete_of_users(struct cluster *c, enum users_kind kind, struct str prefix)
 {
-        AUTO_JSON json_t *roles = NULL;
+        AUTO_JSON json_t *all = NULL;
         const char *name;
-        json_t *role;
-        TRY(users_all(c, USERS_ROLE, &roles));
-        json_object_foreach (roles, name, role) {
-                AUTO_JSON json_t *old = json_deep_copy(role);
-                json_t *groups = json_object_get(role, "groups");
-                for (size_t i = json_array_size(groups); i-- > 0;)
-                        if (str_starts(json_str(json_array_get(groups, i)), prefix))
-                                json_array_remove(groups, i);
-                if (!json_equal(old, role))
-                        TRY(users_swap(c, USERS_ROLE, str_of(name), old, role));
+        json_t *doc;
+        TRY(users_all(c, kind, &all));
+        json_object_foreach (all, name, doc) {
+                struct str user =
+                        kind == USERS_S3KEY ? json_str(json_object_get(doc, "user")) : str_of(name);
+                if (str_starts(user, prefix))
+                        TRY(users_put(c, kind, str_of(name), NULL));
         }
-        return NULL;
-}
-
-static struct err *delete_keys(struct cluster *c, struct str prefix)
-{
-        AUTO_JSON json_t *keys = NULL;
-        const char *access;
-        json_t *key;
-        TRY(users_all(c, USERS_S3KEY, &keys));
-        json_object_foreach (keys, access, key)
-                if (str_starts(json_str(json_object_get(key, "user")), prefix))
-                        TRY(users_put(c, USERS_S3KEY, str_of(access), NULL));
         return NULL;
 }
 
@@ -167,8 +152,10 @@ struct err *authn_issuer_remove(struct api_req *r)
             strcmp(api__tokens_source(r->api->tokens, r->snap), "configuration") == 0)
                 return err_new(ERR_FORBIDDEN, "this issuer may have the only administrators: first "
                                               "run `orlop user add NAME --admin`");
-        TRY(delete_keys(c, prefix));
-        TRY(take_from_roles(c, prefix));
+        TRY(delete_of_users(c, USERS_S3KEY, prefix));
+        TRY(delete_of_users(c, USERS_GROUPS, prefix));
+        /* Without its issuer, "NAME:GROUP" would be a group of the default issuer. */
+        TRY(users_remove_items(c, USERS_ROLE, "groups", str_starts, prefix));
         TRY(users_swap(c, USERS_ISSUER, r->items[2], old, NULL));
         api_reply_empty(r, 200);
         return NULL;

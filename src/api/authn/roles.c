@@ -114,26 +114,6 @@ struct err *authn_role_set(struct api_req *r)
         return NULL;
 }
 
-/* A role that comes again under the same name must not be somebody's by accident. */
-static struct err *take_from_users(struct cluster *c, struct str role)
-{
-        AUTO_JSON json_t *users = NULL;
-        const char *name;
-        json_t *user;
-        TRY(users_all(c, USERS_USER, &users));
-        json_object_foreach(users, name, user) {
-                AUTO_JSON json_t *old = json_deep_copy(user);
-                json_t *roles = json_object_get(user, "roles");
-                size_t n = json_array_size(roles);
-                for (size_t i = n; i-- > 0;)
-                        if (str_eq(json_str(json_array_get(roles, i)), role))
-                                json_array_remove(roles, i);
-                if (json_array_size(roles) < n)
-                        TRY(users_swap(c, USERS_USER, str_of(name), old, user));
-        }
-        return NULL;
-}
-
 struct err *authn_role_remove(struct api_req *r)
 {
         AUTO_JSON json_t *role = NULL;
@@ -141,7 +121,8 @@ struct err *authn_role_remove(struct api_req *r)
         TRY(users_get(r->node->cluster, USERS_ROLE, r->items[2], &role));
         if (role == NULL)
                 return unknown(r->items[2]);
-        TRY(take_from_users(r->node->cluster, r->items[2]));
+        /* A role that comes again under the same name must not be somebody's by accident. */
+        TRY(users_remove_items(r->node->cluster, USERS_USER, "roles", str_eq, r->items[2]));
         TRY(users_put(r->node->cluster, USERS_ROLE, r->items[2], NULL));
         api_reply_empty(r, 200);
         return NULL;

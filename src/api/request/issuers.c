@@ -346,6 +346,8 @@ static enum auth_fault check_parts(struct issuers *s, const struct api *api,
         if ((e = credentials_check_enabled(c, json_str(json_object_get(description, "sub")))) !=
             NULL)
                 return AUTH_DISABLED;
+        log_err(LOG_WARN, LOG_FOLDER, external_record_groups(c, description, false),
+                "cannot record the changed groups of an issuer's user");
         if ((e = credentials_grant(c, description, ret)) != NULL)
                 return AUTH_CLAIMS;
         (*ret)->expires_s = expires_s;

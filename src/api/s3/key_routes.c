@@ -240,7 +240,7 @@ static struct err *put_user(struct api_req *r, struct str user, struct str displ
         return cluster_doc_swap(r->node->cluster, key, str_eq(have, key) ? body : STR_NONE, buf_str(&b));
 }
 
-/* Orlop does not learn when somebody leaves a group or the company, so such a key expires. It has the roles of the
+/* Orlop learns of changed groups only when the user signs in again, so such a key expires. It has the roles of the
  * groups, and no rights from the token's own claims. */
 static struct err *bind_to_issuer(struct api_req *r, struct wanted *w)
 {
@@ -266,7 +266,7 @@ static struct err *bind_to_issuer(struct api_req *r, struct wanted *w)
                 return err_new(ERR_INVALID, "keys of this issuer's users last at most %s",
                                str_duration_text(most_ns, text));
         w->life_ns = w->life_ns != 0 ? w->life_ns : most_ns;
-        return NULL;
+        return external_record_groups(r->node->cluster, w->external, true);
 }
 
 static struct err *check_count(struct api_req *r, unsigned most)

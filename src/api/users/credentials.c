@@ -249,12 +249,17 @@ struct err *credentials_grant(struct cluster *c, const json_t *description, stru
 {
         struct auth_grant *g = NULL;
         struct err *e = NULL;
+        AUTO_JSON json_t *external = NULL;
+        if (json_object_get(description, AUTH_CLAIM_JWT) != NULL) {
+                if ((description = external = json_deep_copy(description)) == NULL)
+                        return err_static(ERR_NO_MEMORY);
+                TRY(external_update_groups(c, external));
+        }
         TRY(make_grant(c, description, &g));
         if (json_object_get(description, CLAIM_USER) != NULL)
                 e = users_has(c, USERS_USER, str_of(g->user), &g->is_user);
-        else if (json_object_get(description, AUTH_CLAIM_JWT) != NULL &&
-                 (g->external = json_deep_copy(description)) == NULL)
-                e = err_static(ERR_NO_MEMORY);
+        else
+                g->external = json_incref(external);
         if (e == NULL && json_object_get(description, AUTH_CLAIM_ROLE) != NULL) {
                 e = set_ceiling(c, description, g->whole != NULL ? g->whole : g);
                 const struct auth_grant *ceiling = (g->whole != NULL ? g->whole : g)->ceiling;

@@ -9,6 +9,7 @@ static const char *const prefixes[USERS_KINDS] = {
         [USERS_USER] = "authn/user:",       [USERS_ROLE] = "authn/role:",   [USERS_CLUSTER] = "authn/cluster:",
         [USERS_KEY] = "authn/token-key:", [USERS_S3KEY] = USERS_S3KEY_DOC,   [USERS_OPTIONS] = "authn/options:",
         [USERS_REMOVED] = "authn/removed:", [USERS_ISSUER] = "authn/issuer:", [USERS_DISABLED] = "authn/disabled:",
+        [USERS_GROUPS] = "authn/groups:",
 };
 
 static struct str key_of(struct arena *a, enum users_kind kind, struct str name)
@@ -93,6 +94,25 @@ struct err *users_swap(struct cluster *c, enum users_kind kind, struct str name,
         if (current != old && !json_equal(current, old))
                 return err_static(ERR_CONFLICT);
         return cluster_doc_swap(c, key, stored, str_of(text));
+}
+
+struct err *users_remove_items(struct cluster *c, enum users_kind kind, const char *member,
+                               bool (*matches)(struct str item, struct str text), struct str text)
+{
+        AUTO_JSON json_t *all = NULL;
+        const char *name;
+        json_t *doc;
+        TRY(users_all(c, kind, &all));
+        json_object_foreach (all, name, doc) {
+                AUTO_JSON json_t *old = json_deep_copy(doc);
+                json_t *list = json_object_get(doc, member);
+                for (size_t i = json_array_size(list); i-- > 0;)
+                        if (matches(json_str(json_array_get(list, i)), text))
+                                json_array_remove(list, i);
+                if (!json_equal(old, doc))
+                        TRY(users_swap(c, kind, str_of(name), old, doc));
+        }
+        return NULL;
 }
 
 bool users_any(struct cluster *c, enum users_kind kind)

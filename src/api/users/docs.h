@@ -18,6 +18,7 @@ enum users_kind {
         USERS_REMOVED, /* {keys: [ACCESS KEY…]}: a removed user had these keys in a file of --s3-keys */
         USERS_ISSUER,   /* external.h */
         USERS_DISABLED, /* {}: the user of this name, of the cluster or of an issuer, is disabled */
+        USERS_GROUPS,   /* {CLIENT: claims}: the newest known groups of an issuer's user who has had a key */
         USERS_KINDS,
 };
 
@@ -33,6 +34,9 @@ MUST_CHECK struct err *users_put(struct cluster *c, enum users_kind kind, struct
 /* The same, if the document still equals `old` (null: there is none); otherwise the error of cluster_doc_swap(). Whatever
  * depends on an earlier read uses this. */
 MUST_CHECK struct err *users_swap(struct cluster *c, enum users_kind kind, struct str name, const json_t *old, const json_t *doc);
+/* Removes the items for which matches(item, text) holds from the list `member` of every document of a kind. */
+MUST_CHECK struct err *users_remove_items(struct cluster *c, enum users_kind kind, const char *member,
+                                          bool (*matches)(struct str item, struct str text), struct str text);
 /* Whether there is a document of this kind; false also where that can not be known. */
 bool users_any(struct cluster *c, enum users_kind kind);
 

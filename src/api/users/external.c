@@ -183,16 +183,22 @@ static void add_kubernetes_groups(json_t *groups, struct str subject)
         add_groups(groups, list);
 }
 
-json_t *external_groups(const json_t *issuer, const json_t *claims)
+/* The name of an issuer's i-th claim for groups; STR_NONE after the last. */
+static struct str groups_claim(const json_t *issuer, size_t i)
 {
         static const char *const usual[] = { "groups", "roles", "cognito:groups",
                                              "realm_access.roles" };
         const json_t *chosen = json_object_get(issuer, "groups_claims");
+        if (json_array_size(chosen) > 0)
+                return i < json_array_size(chosen) ? json_str(json_array_get(chosen, i)) : STR_NONE;
+        return i < ARRAY_LEN(usual) ? str_of(usual[i]) : STR_NONE;
+}
+
+json_t *external_groups(const json_t *issuer, const json_t *claims)
+{
         json_t *groups = json_object();
-        for (size_t i = 0; i < json_array_size(chosen); i++)
-                add_groups(groups, s3_claim(claims, json_str(json_array_get(chosen, i))));
-        for (size_t i = 0; json_array_size(chosen) == 0 && i < ARRAY_LEN(usual); i++)
-                add_groups(groups, s3_claim(claims, str_of(usual[i])));
+        for (size_t i = 0; groups_claim(issuer, i).p != NULL; i++)
+                add_groups(groups, s3_claim(claims, groups_claim(issuer, i)));
         add_kubernetes_groups(groups, text(claims, "sub"));
         return groups;
 }
@@ -269,4 +275,90 @@ struct err *external_add_roles(struct cluster *c, const json_t *description, jso
         if (!valid)
                 return err_new(ERR_UNAUTHORIZED, "the user has another name now: sign in again");
         return add_roles(c, issuers, issuer, claims, roles);
+}
+
+/* ---- groups that have changed since a key was created ---- */
+
+static bool holds_groups(const json_t *issuer, struct str claim)
+{
+        struct str path;
+        for (size_t i = 0; (path = groups_claim(issuer, i)).p != NULL; i++)
+                if (str_starts(path, claim) && (path.n == claim.n || path.p[claim.n] == '.'))
+                        return true;
+        return false;
+}
+
+static bool is_newer(const json_t *claims, const json_t *than)
+{
+        return json_number_value(json_object_get(claims, "iat")) >
+               json_number_value(json_object_get(than, "iat"));
+}
+
+/* An issuer may give each of its clients other groups. */
+static const char *client_of(const json_t *claims)
+{
+        const char *client = json_string_value(json_object_get(claims, "azp"));
+        if (client == NULL)
+                client = json_string_value(item(json_object_get(claims, "aud"), 0));
+        return client != NULL ? client : "";
+}
+
+static struct err *swap_groups(struct cluster *c, const json_t *description, bool for_key)
+{
+        AUTO_JSON json_t *old = NULL, *issuers = NULL;
+        json_t *claims = json_object_get(description, AUTH_CLAIM_JWT), *value;
+        const char *name;
+        TRY(users_get(c, USERS_GROUPS, text(description, "sub"), &old));
+        const json_t *known = json_object_get(old, client_of(claims));
+        if (known != NULL ? !is_newer(claims, known) : !for_key)
+                return NULL;
+        TRY(external_issuers(c, &issuers));
+        const json_t *issuer = external_issuer(issuers, text(claims, "iss"));
+        AUTO_JSON json_t *next =
+                json_pack("{s:o*}", "iat", json_deep_copy(json_object_get(claims, "iat")));
+        json_object_foreach (claims, name, value)
+                if (holds_groups(issuer, str_of(name)))
+                        json_object_set_new(next, name, json_deep_copy(value));
+        AUTO_JSON json_t *had = external_groups(issuer, known),
+                         *has = external_groups(issuer, next);
+        if (json_equal(had, has))
+                return NULL;
+        AUTO_JSON json_t *doc = old != NULL ? json_deep_copy(old) : json_object();
+        if (json_object_set(doc, client_of(claims), next) != 0)
+                return err_static(ERR_NO_MEMORY);
+        return users_swap(c, USERS_GROUPS, text(description, "sub"), old, doc);
+}
+
+struct err *external_record_groups(struct cluster *c, const json_t *description, bool for_key)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
+        unsigned tries = 0;
+        struct err *e;
+        if (s->feature_level < FEATURE_LEVEL_7)
+                return NULL;
+        do
+                e = swap_groups(c, description, for_key);
+        while (cluster_doc_retry(c, &tries, &e));
+        return e;
+}
+
+/* A token that was issued without a claim for groups does not gain it. */
+struct err *external_update_groups(struct cluster *c, json_t *description)
+{
+        AUTO_JSON json_t *doc = NULL, *issuers = NULL;
+        json_t *claims = json_object_get(description, AUTH_CLAIM_JWT), *value;
+        const char *name;
+        TRY(users_get(c, USERS_GROUPS, text(description, "sub"), &doc));
+        const json_t *known = json_object_get(doc, client_of(claims));
+        if (known == NULL || !is_newer(known, claims))
+                return NULL;
+        TRY(external_issuers(c, &issuers));
+        const json_t *issuer = external_issuer(issuers, text(claims, "iss"));
+        json_object_foreach (claims, name, value) {
+                json_t *now = json_object_get(known, name);
+                if (holds_groups(issuer, str_of(name)) &&
+                    json_object_set(claims, name, now != NULL ? now : json_null()) != 0)
+                        return err_static(ERR_NO_MEMORY);
+        }
+        return NULL;
 }

@@ -39,4 +39,11 @@ json_t *external_groups(const json_t *issuer, const json_t *claims);
 MUST_CHECK struct err *external_roles_of_groups(struct cluster *c, const json_t *claims,
                                                 json_t **ret);
 
+/* Records the groups of a description, if they are newer than those that are known. That is done
+ * only for users who get a key now (for_key), or have had one. */
+MUST_CHECK struct err *external_record_groups(struct cluster *c, const json_t *description,
+                                              bool for_key);
+/* Replaces the groups in a description if a newer token for the same client had others. */
+MUST_CHECK struct err *external_update_groups(struct cluster *c, json_t *description);
+
 #endif

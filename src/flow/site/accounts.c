@@ -22,6 +22,7 @@ static const struct kind {
         { "authn/disabled:", "disabled user", ABOUT_USER },
         { "authn/removed:", "removed user", ABOUT_USER },
         { "authn/issuer:", "issuer", OTHER },
+        { "authn/groups:", "groups of user", ABOUT_USER },
         { "user/", "key owner", ABOUT_USER },
         { "s3key/", "access key", ACCESS_KEY },
         { "authn/s3key:", "access key", ACCESS_KEY },
