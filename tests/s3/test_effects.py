@@ -241,7 +241,8 @@ SIDE_EFFECTS = {
     "s3:GetObject": [("GET", "/s3/@B/o?attributes")],
     "s3:GetObjectVersion": [("GET", "/s3/@B/o?attributes&versionId=@V")],
     "s3:GetObjectTagging": [COPY, *MOVES, native("POST buckets copy-bck"), native("POST buckets copy-listrange")],
-    "s3:GetObjectVersionTagging": [VERSIONS[1]],
+    "s3:GetObjectVersionTagging": [VERSIONS[1], native("POST versions")],
+    "s3:ListBucketVersions": [("POST", "/s3/@B?orlop-versions")],
     "s3:AbortMultipartUpload": [("DELETE", "/v1/objects/@B/new?uploadId=@U", {"action": "mpt-abort"})],
     "s3:PutBucketObjectLockConfiguration": [NEW_LOCKED],
     "s3:PutBucketVersioning": [NEW_LOCKED],
@@ -339,6 +340,53 @@ def test_unfinished_uploads_have_a_quota(bed, copies):
     for path in uploads:
         assert bed.ask(bed.root, "DELETE", path)[0] == 204
     assert [bed.ask(bed.root, "PUT", f"/v1/objects/{name}/{i}?append_type=append", bytes(60000))[0] for i in range(4)] == [200] * 2 + [507] * 2
+
+
+def test_can_includes_side_effects(bed):
+    def can(user, action):
+        return json.loads(bed.orlop("--json", "can", user, action, bed.fill("ais://@B/o"), check=False).stdout)
+
+    bed.fresh()
+    bed.deny(["s3:GetObject", "s3:PutObjectTagging"])
+    assert can("boss", "PUT")["denied_effects"] == ["s3:PutObjectTagging"] and can("root", "PUT")["denied_effects"] == []
+    for user, action in ("boss", "s3:GetObjectAttributes"), ("power", "s3:PutReplicationConfiguration"), ("power", "s3:PutBucketLogging"):
+        assert can("root", action)["s3"]["allowed"] and not can(user, action)["s3"]["allowed"], action
+
+
+def test_a_replica_obeys_a_policy_that_is_set_later(bed):
+    def set_policy(prefix):
+        bed.must("PUT", "/s3/@B?policy", policy(says("Deny", "s3:DeleteObject", f"@B/{prefix}/*", Principal="*")))
+
+    transfer = "POST", "/s3/@B?orlop-versions", None, {"x-orlop-source": "other/1", "x-orlop-claim": "true"}
+    bed.fresh()
+    set_policy("as-a-source")
+    for action in "demote", "promote", "demote":
+        bed.must(*native(f"POST replication {action}"))
+    for _ in range(2):  # the claim, and a change
+        bed.must(*transfer)
+    set_policy("as-a-replica")
+    assert bed.refused(transfer, bed.root)
+
+
+def test_rules_of_every_bucket_in_a_request(tmp_path):
+    """The bucket "other" is not in the path of these requests."""
+    write = "PUT", "/v1/objects/@B/o?object_to=ais/@%23/other/new"
+    requests = [write, ("PUT", "/s3/@B/new", None, {"x-amz-copy-source": "other/o"}),
+                ("PUT", "/s3/@B/new?uploadId=@U&partNumber=1", None, {"x-amz-copy-source": "other/o"}),
+                ("GET", "/v1/ml/moss/@B", {"in": [{"objname": "o"}, {"bucket": "other", "objname": "o"}]})]
+    with Node() as node:
+        bed = Bed(node.port, folder=tmp_path).close()
+        bed.fresh()
+        bed.must("PUT", "/s3/other")
+        bed.must("PUT", "/s3/other/o", "x" * 100000)
+        bed.orlop("quota", "set", "ais://other", "--objects", "1")
+        assert [bed.send(bed.root, *request)[0] for request in requests] == [507, 200, 200, 200]
+        bed.orlop("quota", "set", "ais://other", "--traffic", "10")
+        until("the traffic to be used up", lambda: bed.send(bed.root, "GET", "/v1/objects/other/o")[0] == 429)
+        assert [bed.send(bed.root, *request)[0] for request in requests] == [429, 503, 503, 429]
+        bed.orlop("quota", "rm", "ais://other")
+        bed.must("PATCH", "/v1/buckets/other", {"action": "set-bprops", "value": {"access": "2"}})
+        assert [bed.send(bed.root, *request)[0] for request in requests] == [403] * 4
 
 
 def test_audit_log_and_rate_limits(tmp_path):

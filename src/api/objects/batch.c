@@ -91,22 +91,6 @@ static struct err *find_buckets_anew(struct api_req *r, struct batch_msg *m)
         return find_buckets(r, m);
 }
 
-static struct err *check_limits(struct api_req *r, const struct batch_msg *m)
-{
-        const struct bucket **buckets = arena_alloc(r->arena, (m->n + 1) * sizeof(*buckets));
-        unsigned n = 0;
-        if (buckets == NULL)
-                return err_static(ERR_NO_MEMORY);
-        for (unsigned i = 0; i < m->n; i++) {
-                unsigned k = n;
-                while (k > 0 && buckets[k - 1]->bid != m->items[i].bucket->bid)
-                        k--;
-                if (k == 0)
-                        buckets[n++] = m->items[i].bucket;
-        }
-        return api__limit_check_all(r, buckets, n);
-}
-
 /* ---- which target ---- */
 
 static int owner_of_most(const struct snapshot *s, const struct batch_msg *m, struct arena *a)
@@ -254,7 +238,9 @@ static struct err *serve(struct api_req *r, struct batch_msg *m)
         TRY(api__batch_read(r, m));
         check_sum(r);
         TRY(find_buckets_anew(r, m));
-        TRY(check_limits(r, m));
+        if (r->bucket != NULL)
+                TRY(api__rate_check(r));
+        TRY(api__limit_check(r));
         if (!anywhere)
                 TRY(route(r, m, &away));
         if (away)

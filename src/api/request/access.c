@@ -268,6 +268,7 @@ static struct err *permit(struct api_req *r, struct policies_question q, uint64_
                                 (d.reason == AUTH_GRANTED && !auth_has_policies(r->grant) && !policies_name_roles(r));
                 r->asked |= any_name ? bits : bits & ~(uint64_t)ACCESS_MOVE_OBJ;
                 r->why = d.reason == AUTH_VOUCHED && r->may != ACCESS_ALL ? ACCESS_BY_NODE : auth_reason_text(d.reason);
+                TRY(effects_use(r, q.bck, bits));
                 return note_permitted(r, &q, bits);
         }
         const struct asking *a = q.arg;

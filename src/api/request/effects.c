@@ -21,6 +21,7 @@ struct effects {
         struct str values[S3_C_COUNT];
         struct effect_source source;
         struct str source_custom;
+        struct effect_bucket *buckets;
         struct noted *first, *last;
         size_t noted_bytes;
         unsigned omitted;
@@ -216,6 +217,30 @@ bool effects_value(const struct api_req *r, enum s3_condition key, struct str ta
                 return source_value(r, i, ret);
         *ret = values[key];
         return i == 0 && ret->p != NULL;
+}
+
+/* ---- for bucket rules and rate limits ---- */
+
+struct err *effects_use(struct api_req *r, const struct bck *bck, uint64_t rights)
+{
+        rights &= ACCESS_GET | ACCESS_PUT | ACCESS_APPEND | ACCESS_DELETE_OBJ;
+        if (rights == 0 || bck == NULL || bck == &r->bck || bck_eq(bck, &r->bck))
+                return NULL;
+        if (effects_of(r) == NULL)
+                return err_static(ERR_NO_MEMORY);
+        struct effect_bucket **at = &r->effects->buckets;
+        while (*at != NULL && !bck_eq(&(*at)->bck, bck))
+                at = &(*at)->next;
+        if (*at == NULL && (*at = arena_new(r->arena, struct effect_bucket)) == NULL)
+                return err_static(ERR_NO_MEMORY);
+        (*at)->bck = *bck;
+        (*at)->rights |= rights;
+        return NULL;
+}
+
+const struct effect_bucket *effects_buckets(const struct api_req *r)
+{
+        return r->effects != NULL ? r->effects->buckets : NULL;
 }
 
 /* ---- for the audit log ---- */

@@ -1,5 +1,6 @@
 /* api/request/effects.h (inside api): what a request does, whichever API carries it
- * (docs/adr/0074-effects.md). Conditions of policies and the audit log read it. Workers.
+ * (docs/adr/0074-effects.md). Conditions of policies, the admission of a request (rate.h) and the
+ * audit log read it. Workers.
  *
  * Each effect is one question to policies_decide(). This file holds what the questions share: the
  * details that are not in the request's head, but in its body, its source or its upload. */
@@ -55,6 +56,19 @@ struct str effects_retention_days(struct arena *a, int64_t until_ns);
 struct encryption;
 /* The value of one of EFFECT_SSE_KEYS for this encryption. */
 struct str effects_encryption(struct arena *a, enum s3_condition key, const struct encryption *by);
+
+/* ---- for bucket rules and rate limits ---- */
+
+/* A bucket other than the request's own whose objects it reads, writes or deletes. */
+struct effect_bucket {
+        struct effect_bucket *next;
+        struct bck bck;
+        uint64_t rights;
+};
+/* Records that the request uses these rights in a bucket, which may be null. */
+MUST_CHECK struct err *effects_use(struct api_req *r, const struct bck *bck, uint64_t rights);
+/* The list of what was recorded, or null. */
+const struct effect_bucket *effects_buckets(const struct api_req *r);
 
 /* ---- for the audit log ---- */
 

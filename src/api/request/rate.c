@@ -4,7 +4,9 @@
  * Each proxy allows its share; a request that it has sent on to a target was counted here. */
 #include "api/request/rate.h"
 
+#include "api/request/access.h"
 #include "api/request/author.h"
+#include "api/request/effects.h"
 #include "api/request/lend.h"
 #include "api/request/loop.h"
 #include "api/request/request.h"
@@ -125,20 +127,37 @@ static struct err *check_limits(struct api_req *r, const struct bucket *const *b
         return NULL;
 }
 
-struct err *api__limit_check(struct api_req *r)
+static struct err *check_effects(struct api_req *r)
 {
-        bool counted = r->rq->about.charge != NULL;
-        return r->bucket != NULL && !counted && is_limited(r, r->bucket)
-                       ? check_limits(r, &r->bucket, 1)
-                       : NULL;
+        unsigned most = 1, n = 0;
+        for (const struct effect_bucket *x = effects_buckets(r); x != NULL; x = x->next)
+                most++;
+        const struct bucket **buckets = arena_alloc(r->arena, most * sizeof(*buckets));
+        if (buckets == NULL)
+                return err_static(ERR_NO_MEMORY);
+        bool limited = r->bucket != NULL && is_limited(r, r->bucket);
+        if (r->bucket != NULL)
+                buckets[n++] = r->bucket;
+        for (const struct effect_bucket *x = effects_buckets(r); x != NULL; x = x->next) {
+                const struct bucket *b = NULL;
+                if (snapshot_bucket(r->snap, &x->bck) == NULL) /* the operation creates it, or fails */
+                        continue;
+                TRY(api_find_bucket(r, &x->bck, &b));
+                TRY(api__bucket_allows(r, b, x->rights));
+                if (r->bucket != NULL && b->bid == r->bucket->bid) /* by backend_bck */
+                        continue;
+                TRY(check_frontend(r, b));
+                limited = limited || is_limited(r, b);
+                buckets[n++] = b;
+        }
+        return limited ? check_limits(r, buckets, n) : NULL;
 }
 
-struct err *api__limit_check_all(struct api_req *r, const struct bucket *const *buckets, unsigned n)
+struct err *api__limit_check(struct api_req *r)
 {
-        bool any = false;
-        for (unsigned i = 0; i < n; i++) {
-                TRY(check_frontend(r, buckets[i]));
-                any = any || is_limited(r, buckets[i]);
-        }
-        return any ? check_limits(r, buckets, n) : NULL;
+        if (r->rq->about.charge != NULL) /* it has been counted */
+                return NULL;
+        if (r->effects != NULL)
+                return check_effects(r);
+        return r->bucket != NULL && is_limited(r, r->bucket) ? check_limits(r, &r->bucket, 1) : NULL;
 }

@@ -9,12 +9,10 @@
 /* Counts a client's request for an object of r->bucket, if that has a limit and was not counted
  * where it came from. RATE_LIMIT. */
 MUST_CHECK struct err *api__rate_check(struct api_req *r);
-/* Counts a client's request for r->bucket within what is laid down for the bucket and for who asks: requests where they
- * come in, bytes where they pass (rates_charge()). May ask other nodes (lend.h). RATE_LIMIT; then r->retry_s
- * says when to come again. */
+/* Admits an authorized request by its effects (effects.h). It counts for the limits of its user, of r->bucket (which may
+ * be null) and of every other bucket that it uses: requests where they come in, bytes where they pass (rates_charge()).
+ * The properties `access` and `rate_limit` of those other buckets apply too. May ask other nodes (lend.h). ACCESS.
+ * RATE_LIMIT; then r->retry_s says when to come again. */
 MUST_CHECK struct err *api__limit_check(struct api_req *r);
-/* Both checks for a request that reads objects of these distinct buckets. All of its bytes count for each. */
-MUST_CHECK struct err *api__limit_check_all(struct api_req *r, const struct bucket *const *buckets,
-                                            unsigned n);
 
 #endif

@@ -293,6 +293,8 @@ static struct err *judge_carried(struct s3_req *q, const struct place *at, enum 
 static struct err *describe_source(struct s3_req *q, const struct place *from, uint64_t carried)
 {
         const struct api_front *front = api_front_of(q->r, &from->bucket->bck);
+        if (from->source)
+                TRY(effects_use(q->r, front != NULL ? &front->name : &from->bucket->bck, ACCESS_GET));
         return effects_set_source(
                 q->r, &(struct effect_source){ front != NULL ? front->name : from->bucket->bck,
                                                from->key, from->version, carried, q->r->bck });
@@ -354,13 +356,27 @@ static struct err *judge_copy(struct s3_req *q, const struct place *to)
         return judge_carried(q, to, S3_OP_PUT_OBJECT_TAGGING, S3_PAIR_TAGS);
 }
 
-/* Whether the requester is an administrator, or has a key of no user that owns the bucket. */
-static bool has_full_control(const struct s3_req *q, enum auth_reason why)
+/* native_versions.c copies an older version with its tags. */
+static struct err *judge_restored_tags(struct s3_req *q, const struct place *to)
 {
-        const struct auth_grant *g = q->r->grant;
-        if (g == NULL)
+        const struct place from = { to->bucket, to->key, api_param(q->r, "version"), .source = true };
+        TRY(judge_carried(q, &from, S3_OP_GET_OBJECT_TAGGING, S3_PAIR_TAGS));
+        return judge_carried(q, to, S3_OP_PUT_OBJECT_TAGGING, S3_PAIR_TAGS);
+}
+
+/* Whether the requester is an administrator, or has a key of no user that owns the bucket. */
+static bool has_full_control(const struct api_req *r, const struct auth_grant *g, enum auth_reason why)
+{
+        if (g == NULL || why == AUTH_VOUCHED)
                 return why == AUTH_VOUCHED || why == AUTH_OWNER;
-        return auth_allows(g->whole != NULL ? g->whole : g, q->r->snap->uuid, NULL, ACCESS_ADMIN);
+        return auth_allows(g->whole != NULL ? g->whole : g, r->snap->uuid, NULL, ACCESS_ADMIN);
+}
+
+bool s3_reaches_too_far(const struct api_req *r, const struct auth_grant *g, enum s3_op op, enum auth_reason why)
+{
+        if (op == S3_OP_PUT_LOGGING)
+                return why == AUTH_ALLOWED;
+        return op == S3_OP_PUT_REPLICATION && auth_is_yes(why) && !has_full_control(r, g, why);
 }
 
 /* A lifecycle rule deletes on behalf of whoever sets it. */
@@ -401,17 +417,19 @@ static bool is_exempt_from_policy(struct s3_req *q)
                 flow_site_shares_policy(q->r->node, q->r->bucket));
 }
 
-/* A transfer can write and delete any version, so whatever forbids that for some object forbids the transfer. */
+/* A transfer can list, write, unlock and delete any version, so whatever forbids that for some object forbids the transfer. */
 static struct err *judge_transfer(struct s3_req *q)
 {
-        const struct place all = { .bucket = q->r->bucket,
-                                   .key = STR(""),
-                                   .prefix = true,
-                                   .without_policy = is_exempt_from_policy(q) };
+        bool exempt = is_exempt_from_policy(q), locks = q->r->bucket->props.object_lock[0] != '\0';
         const struct auth_action actions[] = { s3_action_of(S3_OP_PUT_OBJECT, false), s3_action_of(S3_OP_DELETE_OBJECT, false),
-                                               s3_action_of(S3_OP_DELETE_OBJECT, true),
+                                               s3_action_of(S3_OP_DELETE_OBJECT, true), s3_action_of(S3_OP_LIST_VERSIONS, false),
+                                               s3_action_of(S3_OP_PUT_RETENTION, false), s3_action_of(S3_OP_PUT_LEGAL_HOLD, false),
                                                { .rights = ACCESS_ADMIN, .name = "s3:BypassGovernanceRetention" } };
         for (size_t i = 0; i < ARRAY_LEN(actions); i++) {
+                if (!locks && (actions[i].op == S3_OP_PUT_RETENTION || actions[i].op == S3_OP_PUT_LEGAL_HOLD))
+                        continue;
+                bool objects = actions[i].op != S3_OP_LIST_VERSIONS;
+                const struct place all = { q->r->bucket, objects ? STR("") : STR_NONE, .prefix = objects, .without_policy = exempt };
                 struct auth_decision d;
                 struct policies_read *cached =
                         q->r->policies; /* these include the bucket's policy */
@@ -443,25 +461,21 @@ struct err *s3_authorize(struct s3_req *q)
                 return judge_copy(q, &at);
         if (op == S3_OP_PUT_OBJECT || op == S3_OP_CREATE_UPLOAD) {
                 TRY(judge_write(q, &at));
-                bool restores = q->r->effects != NULL; /* native_versions.c */
-                return restores ? judge_carried(q, &at, S3_OP_PUT_OBJECT_TAGGING, S3_PAIR_TAGS)
-                                : NULL;
+                return q->r->effects != NULL ? judge_restored_tags(q, &at) : NULL;
         }
         const struct auth_action action = s3_action_of(op, at.version.n > 0);
         TRY(decide(q, &at, action, &d));
         if (at.version.n > 0)
                 note(q, &at, action.name, d.reason);
-        /* Access logs are written to another bucket, which a policy for this one says nothing about. */
-        if (op == S3_OP_PUT_LOGGING && d.reason == AUTH_ALLOWED)
-                d.reason = AUTH_NO_RIGHT;
         TRY(conclude(q, d.reason));
-        if (op == S3_OP_PUT_REPLICATION && !has_full_control(q, d.reason))
-                return s3_refuse(q, S3_ACCESS_DENIED,
-                                 "Access Denied: replication uses the nodes' credentials, so it "
-                                 "requires an administrator");
+        if (s3_reaches_too_far(q->r, q->r->grant, op, d.reason))
+                return op == S3_OP_PUT_LOGGING ? conclude(q, AUTH_NO_RIGHT)
+                                               : s3_refuse(q, S3_ACCESS_DENIED,
+                                                           "Access Denied: replication uses the nodes' credentials, so it "
+                                                           "requires an administrator");
         if (op == S3_OP_GET_ATTRIBUTES) /* it returns what HeadObject does */
                 TRY(judge_denial(q, &at, s3_action_of(S3_OP_HEAD_OBJECT, at.version.n > 0)));
-        if (op == S3_OP_PUT_LIFECYCLE && !has_full_control(q, d.reason))
+        if (op == S3_OP_PUT_LIFECYCLE && !has_full_control(q->r, q->r->grant, d.reason))
                 return judge_expirations(q);
         if (op == S3_OP_DELETE_OBJECT || op == S3_OP_PUT_RETENTION)
                 TRY(judge_bypass(q, &at));

@@ -13,6 +13,10 @@ MUST_CHECK struct err *s3_authorize(struct s3_req *q);
  * AccessDenied. */
 MUST_CHECK struct err *s3_authorize_delete(struct s3_req *q, struct str key, struct str version);
 
+/* Whether an operation is refused although its action is allowed for this reason. Access logs are written to another
+ * bucket, and replication uses the nodes' credentials. */
+bool s3_reaches_too_far(const struct api_req *r, const struct auth_grant *g, enum s3_op op, enum auth_reason why);
+
 /* Whether a response must omit what this operation would return for an object of q's bucket: a
  * policy denies the operation, or that cannot be decided. */
 bool s3_is_withheld(struct s3_req *q, enum s3_op op, struct str key, struct str version);

@@ -1,17 +1,19 @@
 /* api/s3/can.c: whether a user may do something to a bucket or an object, and why, by both APIs.
  *
  *   GET /v1/orlop/can?user=NAME&access=GET&bucket=NAME[&provider=…][&object=NAME][&from=ADDRESS][&tls=BOOL]
- *   {"user", "bucket", "object", "access", "native": ANSWER, "s3": ANSWER, "unknown": [CONDITION KEY…]}
+ *   {"user", "bucket", "object", "access", "native": ANSWER, "s3": ANSWER, "unknown": [CONDITION KEY…], "denied_effects": [ACTION…]}
  *   ANSWER: {"allowed", "reason"}, and if a policy decided also {"policy", "statement", "sid"}
  *
  * Only administrators ask about others. Without an object the question is about all objects; for a listing the object is
  * the prefix. `access` may also be an action of S3; "native" is then left out unless the native API has that action.
- * There is no request, so other condition keys have no value. "unknown" lists those that a policy asked for. */
+ * There is no request, so other condition keys have no value. "unknown" lists those that a policy asked for.
+ * "denied_effects" lists what such a request may include, such as tags, and a policy denies. */
 #include "api/s3/can.h"
 
 #include <arpa/inet.h>
 
 #include "api/request/access.h"
+#include "api/request/effects.h"
 #include "api/request/reply.h"
 #include "api/request/tokens.h"
 #include "api/s3/authorize.h"
@@ -24,6 +26,7 @@ struct question {
         enum s3_op op;           /* S3_OP_NONE: S3 has none */
         bool of_version;
         struct str prefix, from, tls; /* values of condition keys; n 0: none */
+        const struct api_req *native_write; /* the request, while a native write is decided */
         uint64_t unknown;        /* bits 1 << enum s3_condition */
 };
 
@@ -31,6 +34,10 @@ static bool value(void *arg, enum s3_condition c, struct str tag, unsigned i, st
 {
         struct question *q = arg;
         (void)tag;
+        if (q->native_write != NULL && (EFFECT_SSE_KEYS >> c & 1) != 0) {
+                *ret = api_encryption_value(q->native_write, q->native_write->bucket, c);
+                return i == 0 && ret->n > 0;
+        }
         *ret = c == S3_C_PREFIX ? q->prefix : c == S3_C_SOURCE_IP ? q->from : c == S3_C_SECURE_TRANSPORT ? q->tls : STR_NONE;
         if (ret->n == 0 && c != S3_C_PREFIX)
                 q->unknown |= UINT64_C(1) << c;
@@ -130,7 +137,11 @@ static struct err *decide_native(struct api_req *r, struct policies_question q, 
         *ret = (struct auth_decision){ .reason = AUTH_NO_RIGHT };
         if (q.who.grant == NULL && q.who.vouched == 0) /* a key of no user works only with S3 */
                 return NULL;
-        return api_decide_rights(r, q, bits, ret);
+        struct question *about = q.arg;
+        about->native_write = (bits & (ACCESS_PUT | ACCESS_APPEND)) != 0 ? r : NULL;
+        struct err *e = api_decide_rights(r, q, bck_is_system(q.bck) ? bits | ACCESS_ADMIN : bits, ret);
+        about->native_write = NULL;
+        return e;
 }
 
 static struct err *decide_s3(struct api_req *r, struct policies_question q, const struct question *about, struct auth_decision *ret)
@@ -147,7 +158,52 @@ static struct err *decide_s3(struct api_req *r, struct policies_question q, cons
         q.action = s3_action_of(about->op, about->of_version);
         q.prefix = of_object && q.key.p == NULL;
         q.key = of_object ? q.key : STR_NONE;
-        return policies_decide(r, &q, ret, NULL);
+        TRY(policies_decide(r, &q, ret, NULL));
+        if (s3_reaches_too_far(r, q.who.grant, about->op, ret->reason))
+                *ret = (struct auth_decision){ .reason = AUTH_NO_RIGHT };
+        if (about->op != S3_OP_GET_ATTRIBUTES)
+                return NULL;
+        struct auth_decision head;
+        q.action = s3_action_of(S3_OP_HEAD_OBJECT, about->of_version);
+        TRY(policies_decide(r, &q, &head, NULL));
+        if (auth_is_denied(head.reason))
+                *ret = head;
+        return NULL;
+}
+
+/* Whether a request has these effects depends on its headers, its body or its object. */
+static struct err *write_denied_effects(struct api_req *r, struct policies_question q, const struct question *about,
+                                        struct json_w *w)
+{
+        bool moves = (about->bits & ACCESS_MOVE_OBJ) != 0, puts = (about->bits & ACCESS_PUT) != 0;
+        bool locks = r->bucket->props.object_lock[0] != '\0', expires = about->op == S3_OP_PUT_LIFECYCLE;
+        const struct {
+                bool possible;
+                const char *action;
+        } effects[] = {
+                { puts || moves, "s3:PutObjectTagging" },
+                { puts, "s3:PutObjectAcl" },
+                { puts, "s3:AbortMultipartUpload" },
+                { (puts || moves) && locks, "s3:PutObjectRetention" },
+                { (puts || moves) && locks, "s3:PutObjectLegalHold" },
+                { moves || about->op == S3_OP_GET_OBJECT, s3_op_action(S3_OP_GET_OBJECT_TAGGING, about->of_version) },
+                { locks && (about->op == S3_OP_DELETE_OBJECT || about->op == S3_OP_PUT_RETENTION), "s3:BypassGovernanceRetention" },
+                { expires, "s3:DeleteObject" },
+                { expires, "s3:DeleteObjectVersion" },
+        };
+        q.prefix = q.key.p == NULL;
+        jw_array(w, "denied_effects");
+        for (size_t i = 0; i < ARRAY_LEN(effects); i++) {
+                struct auth_decision d;
+                if (!effects[i].possible)
+                        continue;
+                q.action = (struct auth_action){ .rights = ACCESS_ADMIN, .name = effects[i].action };
+                TRY(policies_decide(r, &q, &d, NULL));
+                if (auth_is_denied(d.reason))
+                        jw_cstr(w, NULL, effects[i].action);
+        }
+        jw_array_end(w);
+        return NULL;
 }
 
 static struct err *answer(struct api_req *r, struct str user, const struct auth_grant *grant, struct question *about)
@@ -175,6 +231,8 @@ static struct err *answer(struct api_req *r, struct str user, const struct auth_
         if (about->bits != 0)
                 write_answer(&w, "native", &native);
         write_answer(&w, "s3", &s3);
+        if (auth_is_yes(s3.reason) && s3.reason != AUTH_VOUCHED)
+                TRY(write_denied_effects(r, q, about, &w));
         write_unknown(&w, about->unknown);
         jw_object_end(&w);
         return api_reply_json(r, &b);
