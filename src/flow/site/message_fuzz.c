@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 
+#include "flow/own/owner.h"
 #include "flow/site/accounts.h"
 #include "flow/site/message.h"
 #include "os/file.h"
@@ -91,7 +92,7 @@ static size_t remove_accounts(void)
         json_t *value;
         ASSERT(flow_accounts_get(&node, ACCOUNTS_STORED, accounts) == NULL);
         json_object_foreach (accounts, key, value)
-                ASSERT(flow_account_put(&node, key, json_null()) == NULL);
+                ASSERT(cluster_doc_put(node.cluster, str_of(key), STR_NONE) == NULL);
         return json_object_size(accounts);
 }
 
