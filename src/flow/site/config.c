@@ -251,7 +251,7 @@ static struct err *note_claim(struct node *n, const struct bucket *b, struct str
         AUTO_JSON json_t *history = NULL;
         TRY(flow__site_history(n, b->bid, &history));
         if (str_eq(source, site_text(history, "successor"))) /* a failback has merged both sides */
-                return clear_history(n, b->bid);
+                return NULL;
         if (!str_eq(source, site_text(history, "source")))
                 TRY(flow__standby_forget(n, b));
         if (site_number(history, "promoted") != 0 || json_object_get(history, "sent") != NULL)
@@ -263,6 +263,14 @@ static struct err *note_claim(struct node *n, const struct bucket *b, struct str
                                              "checkpoint"));
 }
 
+/* An interrupted failback needs the history until the bucket is a replica again. */
+static struct err *end_failback(struct node *n, const struct bucket *b, struct str source)
+{
+        AUTO_JSON json_t *history = NULL;
+        TRY(flow__site_history(n, b->bid, &history));
+        return str_eq(source, site_text(history, "successor")) ? clear_history(n, b->bid) : NULL;
+}
+
 struct err *flow_replica_admit(struct node *n, const struct bucket *b, struct str source, bool claim)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
@@ -271,7 +279,7 @@ struct err *flow_replica_admit(struct node *n, const struct bucket *b, struct st
         TRY(flow_replica_state(n, b->bid, &state));
         struct str known = json_str(json_object_get(state, "source"));
         if (str_eq(source, known))
-                return NULL;
+                return claim ? end_failback(n, b, source) : NULL;
         if (str_eq(source, flow_site_source(s, b->bid, own)))
                 return err_new(ERR_ACCESS, "%s cannot be its own replica", bck_text(&b->bck, text));
         if (json_object_get(state, "promoted") != NULL)
@@ -290,7 +298,8 @@ struct err *flow_replica_admit(struct node *n, const struct bucket *b, struct st
         if (state == NULL)
                 TRY(check_empty(n, b));
         TRY(note_claim(n, b, source, state != NULL));
-        return become_replica(n, b, source);
+        TRY(become_replica(n, b, source));
+        return end_failback(n, b, source);
 }
 
 /* A bucket that is demoted and promoted again retains the time at which it left its source. */

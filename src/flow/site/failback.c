@@ -152,6 +152,8 @@ static struct err *check(struct failback *f)
                 message = json_pack("{s:O*}", "config", f->config);
                 if (!dry && names_us(f, "returning"))
                         TRY(flow__link_message(&f->link, "finish", message, NULL));
+                if (!dry)
+                        TRY(flow__standby_suspend(f->node, f->bucket));
                 return go_to(f, "done");
         }
         TRY(check_roles(f));

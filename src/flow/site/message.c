@@ -186,16 +186,23 @@ static struct err *on_begin(struct receiving *r)
         TRY(flow__site_remember(r->node, r->bucket->bid,
                                 json_pack("{s:s%}", "returning", r->source.p, r->source.n)));
         clock_sleep_ns(NS_PER_SEC); /* for writes that were admitted before, at either site */
-        return is_source(r) ? flow_site_remove(r->node, r->bucket->bid) : NULL;
+        if (!is_source(r))
+                return NULL;
+        /* Unlike flow_site_remove(), this fails without the backlog, which the merge requires. */
+        json_t *sent = NULL;
+        TRY(flow__sites_progress(r->node, r->bucket->bid, true, &sent));
+        TRY(flow__site_remember(r->node, r->bucket->bid, json_pack("{s:o}", "sent", sent)));
+        return flow__site_config_remove(r->node, r->bucket->bid);
 }
 
 /* Replication starts before the bucket becomes writable, so that a failure leaves nothing new to merge. */
 static struct err *on_finish(struct receiving *r)
 {
         struct site_config config;
+        bool returning = str_eq(site_text(r->history, "returning"), r->source);
         if (!snapshot_is_replica(r->snapshot, r->bucket->bid))
-                return NULL;
-        if (!str_eq(site_text(r->history, "returning"), r->source))
+                return returning ? flow__replica_end(r->node, r->bucket) : NULL;
+        if (!returning)
                 return err_new(ERR_ACCESS, "no failback is in progress");
         TRY(flow__site_config_parse(json_object_get(r->message, "config"), r->arena, &config));
         if (config.users && !r->by->admin)
