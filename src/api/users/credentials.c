@@ -78,16 +78,22 @@ static struct err *check_token(struct cluster *c, const json_t *description)
                        : err_new(ERR_UNAUTHORIZED, "the token that it came from has been revoked");
 }
 
+/* Every signed request comes here, and json_pack() is slow. */
 json_t *credentials_of_key(struct str user, const json_t *key)
 {
         json_t *external = json_object_get(key, "external"),
                *policy = json_object_get(key, "policy");
-        if (external == NULL)
-                return json_pack("{s:s%, s:b, s:b, s:O*}", "sub", user.p, user.n, CLAIM_USER, 1,
-                                 AUTH_CLAIM_KEY, 1, AUTH_CLAIM_LIMIT, policy);
-        AUTO_JSON json_t *description =
-                json_pack("{s:b, s:O*}", AUTH_CLAIM_KEY, 1, AUTH_CLAIM_LIMIT, policy);
-        return json_object_update(description, external) == 0 ? json_incref(description) : NULL;
+        AUTO_JSON json_t *description = json_object();
+        int failed = json_object_set_new_nocheck(description, AUTH_CLAIM_KEY, json_true());
+        if (policy != NULL)
+                failed |= json_object_set_nocheck(description, AUTH_CLAIM_LIMIT, policy);
+        if (external != NULL) {
+                failed |= json_object_update(description, external);
+        } else {
+                failed |= json_object_set_new_nocheck(description, "sub", json_stringn(user.p, user.n));
+                failed |= json_object_set_new_nocheck(description, CLAIM_USER, json_true());
+        }
+        return failed == 0 ? json_incref(description) : NULL;
 }
 
 struct err *credentials_check_enabled(struct cluster *c, struct str name)
