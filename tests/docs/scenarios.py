@@ -110,7 +110,7 @@ SCENARIOS = {
          "orlop bucket removed": "store old/a; orlop bucket rm --force ais://b ais://old; orlop bucket removed",
          "purge ais://b": "purge --force ais://old"}),
     "operate/managing-a-cluster": Scenario(
-        "", "orlop cluster nodes | grep -c target | has '^1$'",
+        "", "until orlop cluster nodes | grep -c target | has '^1$'; do sleep 0.2; done",
         {"TOKEN /data": "$(orlop cluster token) second",
          "orlop cluster decommission NODE": "orlop cluster rebalance status --wait; orlop cluster decommission "
          """$(orlop --json cluster nodes | jq -rs 'map(select(.url | test("0.2:")))[0].member')"""},
