@@ -160,6 +160,13 @@ class Blocks(Selection):
             self._format = (_formats.Rows if frozen.unit == "rows" else _formats.Lines)(columns)
         super().__init__(table, digest_of(frozen.digest, window, stride))
 
+    def stored_tokens(self) -> Blocks | None:
+        if not isinstance(self._format, _formats.Windows):
+            return None
+        stored = copy.copy(self)
+        stored._format = self._format.as_stored()
+        return stored
+
     def _checked(self, columns: Sequence[str]) -> list[str]:
         if isinstance(columns, str) or not columns:
             raise Invalid(f"columns must be a list of one or more names, not {columns!r}")

@@ -41,6 +41,10 @@ def stack(samples: list[Any]) -> Any:
     return default_collate(samples)
 
 
+def stack_as_int64(windows: list[Any]) -> Any:
+    return torch.from_numpy(sys.modules["numpy"].array(windows, "int64"))
+
+
 def by_column(values: list[Any]) -> Any:
     """The default `collate` of a corpus. A column is a tensor if its values form one, and otherwise a list of them."""
     first = values[0]

@@ -338,14 +338,19 @@ def index_tokens(version: Version, file: File, bucket: Bucket, raw: str | None) 
 
 
 class Windows:
-    def __init__(self, window: int, stride: int) -> None:
-        self._window, self._stride = window, stride
+    def __init__(self, window: int, stride: int, widen: bool = True) -> None:
+        self._window, self._stride, self._widen = window, stride, widen
+
+    def as_stored(self) -> Windows:
+        return Windows(self._window, self._stride, widen=False)
 
     def divide(self, arrays: Any) -> Any:
         """Turns the table of the arrays into a table of blocks of windows."""
         import numpy
 
-        target, tables = block_bytes(int(arrays[:, 2].sum())), []
+        # Tokens need no parsing, so the requests are a large part of the cost. 1,024 blocks are enough to shuffle.
+        total, tables = int(arrays[:, 2].sum()), []
+        target = max(block_bytes(total), min(total >> 10, 4 * BLOCK_BYTES))
         for file, start, stop, tokens, _ in arrays.tolist():
             step = (stop - start) // tokens * self._stride
             windows, rows = (tokens - self._window) // self._stride + 1, max(target // step, 1)
@@ -369,8 +374,6 @@ class Windows:
             for run in runs:
                 start, stop = int(run[0]) * step, int(run[-1]) * step + size
                 version.read_into(block.start + start, data.data[start:stop])
-            yield _widen(numpy.ndarray((block.rows, window), dtype, data, 0, (step, dtype.itemsize)), rows)
-
-
-def _widen(windows: Any, rows: Any) -> Iterator[Any]:
-    return (windows[row].astype("int64") for row in rows.tolist())
+            windows = numpy.ndarray((block.rows, window), dtype, data, 0, (step, dtype.itemsize))
+            views = map(windows.__getitem__, rows.tolist())
+            yield (view.astype("int64") for view in views) if self._widen else views

@@ -41,6 +41,10 @@ class Order(ABC):
     def read(self, span: range, deals: list[Progress], reader: Reader) -> Iterator[Any]:
         """The samples that the reader has yet to deliver, if the span was divided by these deals."""
 
+    def stored_tokens(self) -> Order | None:
+        """If the samples are token windows: the same order, with views of the stored type instead of int64 copies."""
+        return None
+
 
 def read(
     order: Order, seed: int | None, epoch: int, deals: list[Progress], number: int, options: dict[str, Any]

@@ -26,6 +26,9 @@ class Reading:
     def __init__(self, data: Samples, cursor: Cursor, shuffle: bool) -> None:
         self._data, self._cursor = data, cursor
         self._seed = cursor.seed if shuffle else None
+        # Windows that no function of the program sees are copied only once, into their batch.
+        is_plain = data.batch_size and data.decode is copy_out and data.collate is default_collate
+        self._tokens = data._corpus.stored_tokens() if is_plain and data._corpus is not None else None
         self._options: dict[str, Any] = {
             "verify": data.verify,
             "skip_bad": bool(data.skip_bad),
@@ -51,6 +54,9 @@ class Reading:
         good: list[Any] = []  # the latest decoded samples
         for item in range(cursor.taken, items):
             size = batch if item < items - 1 else len(cursor.places(item))
+            if self._tokens is not None:
+                yield _collation.stack_as_int64(list(islice(samples, size)))
+                continue
             good = self._decode(islice(samples, size)) or good[-1:] or self._substitute()
             yield collate(good) if data.batch_size else good[0]
 
@@ -84,7 +90,8 @@ class Reading:
 
     def _from_corpus(self, deals: list[Progress], reader: int) -> Iterator[Any]:
         assert self._data._corpus is not None
-        return _orders.read(self._data._corpus, self._seed, self._cursor.epoch, deals, reader, self._options)
+        order = self._tokens or self._data._corpus
+        return _orders.read(order, self._seed, self._cursor.epoch, deals, reader, self._options)
 
     def _first(self, n: int) -> Iterator[Any]:
         if self._data._corpus is None:

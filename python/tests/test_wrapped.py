@@ -158,6 +158,8 @@ def test_ranks_of_a_corpus_take_the_same_number_of_steps(corpora):
 def test_a_frozen_set_of_tokens_gives_tensors(corpora, node):
     batches = list(Samples("ais://corpora/tokens.frozen", window=4, batch_size=45, shuffle=False, endpoint=node.url))
     assert torch.equal(torch.stack(batches), torch.arange(1000, 1360).view(2, 45, 4))
+    plain, decoded = (Samples(corpora["tokens"][0], batch_size=11, rank=3, world=4, **o) for o in ({}, {"decode": abs}))
+    assert [(b.dtype, b.tolist()) for b in plain] == [(torch.int64, b.tolist()) for b in decoded]
 
 
 @pytest.mark.parametrize("unit,name,write", [("rows", "a.parquet", parquet), ("lines", "a.jsonl", jsonl)])
