@@ -35,6 +35,7 @@ const struct cli_option cli__replication_set_options[] = {
         { 0 },
 };
 const struct cli_option cli__replication_resync_options[] = {
+        { 0, "dry-run", NULL, "only list the differences, as verify does", CLI_NOTHING },
         { 0, "allow-loss", NULL,
           "also destroy the versions and locks that the source lacks and has no record of deleting",
           CLI_NOTHING },
@@ -281,6 +282,8 @@ int cli__run_replication_rm(struct cli *c, const struct cli_args *a)
 
 int cli__run_replication_resync(struct cli *c, const struct cli_args *a)
 {
+        if (cli_has(a, "dry-run"))
+                return cli__run_replication_verify(c, a);
         return change(c, a, "POST", "resync", cli_has(a, "allow-loss") ? "{\"allow_loss\":true}" : NULL, "comparing",
                       "the whole bucket will be compared, and differences repaired");
 }
