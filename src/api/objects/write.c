@@ -65,7 +65,7 @@ static struct err *copy_object(struct api_req *r, struct str uname)
         if (latest || synchronize)
                 TRY(flow_refresh(r->node, r->bucket, r->object));
         uint64_t bytes = 0;
-        struct flow_copy_loss lost = { false, false };
+        struct flow_copy_loss lost = { .tags = false };
         if (api__object_is_transformed(r))
                 TRY(api__object_copy_transformed(r, to, name, &bytes));
         else if (to->bid != r->bucket->bid || !str_eq(name, r->object))

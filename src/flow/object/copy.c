@@ -120,6 +120,8 @@ static struct err *copy(struct node *n, const struct bucket *from, struct str fr
         bool tags_required = loss == NULL && store_custom_get(o.custom, STR(S3_PAIR_TAGS)).n > 0, lost_tags = false;
         if (e == NULL)
                 e = flow_resolve_tags(n, from, from_name, &a, &o.custom, &lost_tags);
+        if (loss != NULL)
+                loss->unreadable = lost_tags;
         if (e == NULL)
                 e = tags_required ? flow__write_anywhere(n, to, to_name, &o, &source, NULL)
                                   : write_what_fits(n, to, to_name, &o, &source, &a, &lost_tags);
@@ -140,7 +142,7 @@ struct err *flow_copy(struct node *n, const struct bucket *from, struct str from
 struct err *flow_copy_what_fits(struct node *n, const struct bucket *from, struct str from_name, const struct bucket *to,
                                 struct str to_name, uint64_t *ret_bytes, struct flow_copy_loss *ret_loss)
 {
-        *ret_loss = (struct flow_copy_loss){ false, false };
+        *ret_loss = (struct flow_copy_loss){ .tags = false };
         return copy(n, from, from_name, to, to_name, ret_bytes, ret_loss);
 }
 

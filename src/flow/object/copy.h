@@ -7,6 +7,7 @@
 /* What the source has, and its copy has not. */
 struct flow_copy_loss {
         bool tags, lock;
+        bool unreadable; /* the tags were lost because the source did not give them */
 };
 /* As flow_copy(). Tags and locks that a cloud cannot store are left out instead of failing the copy. A lock is also
  * lost in a bucket without object lock. */

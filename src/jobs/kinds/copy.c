@@ -72,9 +72,7 @@ static struct err *copy_object(struct job *j, const struct bucket *from, struct 
         struct flow_copy_loss lost;
 
         TRY(flow_copy_what_fits(job_node(j), from, name, to, to_name, ret_bytes, &lost));
-        const char *why = !lost.tags || !bck_is_remote(&from->bck) ? "the destination cannot store" :
-                          lost.lock || bck_is_remote(&to->bck)     ? "the source did not give or the destination cannot store" :
-                                                                     "the node's credentials cannot read at the source";
+        const char *why = lost.unreadable ? "the node's credentials cannot read at the source" : "the destination cannot store";
         if (lost.tags || lost.lock)
                 job_note_error(j, err_new(ERR_UNSUPPORTED, "\"" STR_FMT "\" was copied without its %s, which %s",
                                           STR_ARG(name), !lost.lock ? "tags" : lost.tags ? "tags and lock" : "lock", why));
