@@ -96,6 +96,17 @@ static struct err *await_membership(struct job *j, uint64_t *ret_epoch)
         return job__cancelled();
 }
 
+/* An earlier release records only its wall clock, which may differ from this node's. That decides
+ * only for downloads and promotes, as in that release. */
+static uint64_t start_time(struct job *j, const struct job_plan *p)
+{
+        if (p->since != 0)
+                return p->since;
+        if (!p->kind->work->stores || job__change(p) == JOB_CHANGE_ENDS)
+                return INT64_MAX;
+        return (uint64_t)(cluster_time_ns(job_node(j)->cluster) - (clock_wall_ns() - p->start_ns));
+}
+
 static bool started_before_this_process(struct job *j)
 {
         struct node *n = job_node(j);
@@ -172,7 +183,7 @@ struct err *job__run_attempts(struct job *j, void *plan)
 {
         struct job_plan *p = plan;
         j->plan = p;
-        j->since = p->since != 0 ? p->since : (uint64_t)p->start_ns;
+        j->since = start_time(j, p);
         for (bool first = true;; first = false) {
                 uint64_t epoch;
                 bool ended = false;

@@ -35,7 +35,7 @@
 struct err *jobs__start_part(struct jobs *js, struct job_plan *plan, bool again)
 {
         AUTO_BUF struct buf message = BUF_INIT;
-        bool fenced = js->peers && job__change(plan) != JOB_CHANGE_NOTHING;
+        bool fenced = js->peers && (job__change(plan) != JOB_CHANGE_NOTHING || (plan->kind->work->stores && job__has_document(plan)));
         struct job_spec spec = { .kind = plan->kind->name,
                                  .bck = plan->bck,
                                  .src = plan->src,

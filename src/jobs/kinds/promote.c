@@ -428,7 +428,7 @@ static struct err *walk_shared(struct walk *w, const struct job_plan *plan, bool
 
         if (!found)
                 return err_static(ERR_NO_MEMORY);
-        if (plan->node[0] == '\0' && snap->target_count > 1 && snapshot_owners_epoch(snap) == job__epoch(w->job))
+        if (plan->node[0] == '\0' && snap->target_count > 1 && snapshot_owners_epoch(snap) == (plan->resumes ? job__epoch(w->job) : plan->epoch))
                 w->snap = snap;
         w->found = found;
         arena_init(&w->arena, 16384, 0);
