@@ -170,7 +170,8 @@ static struct err *prefix_page(struct job *j, const struct job_walk *walk, struc
                 TRY(page_begin(j, walk, &snap, &p.bucket));
                 p.snap = snap;
                 struct err *e = read_page(j, &p);
-                if (err_code(e) == ERR_UNAVAILABLE && snap->earlier_count > 0 && clock_mono_ns() < deadline &&
+                bool may_recover = snap->earlier_count > 0 || !flow_is_at_owners(job_node(j), snap, walk->bid);
+                if (err_code(e) == ERR_UNAVAILABLE && may_recover && clock_mono_ns() < deadline &&
                     !job__is_outdated(j) && job__sleep(j, RETRY_NS)) {
                         err_free(e);
                         continue;

@@ -63,7 +63,12 @@ static struct err *check_uploads(struct job *j, uint64_t bid, struct rekey *r)
         char text[192];
         arena_init(&a, 16 * 1024, 0);
         TRY(job__bucket_kept(j, bid, &snap, &b));
-        TRY(flow_uploads(r->node, b, &a, &uploads, &n));
+        unsigned tries = 0;
+        struct err *listed;
+        do
+                listed = flow_uploads(r->node, b, &a, &uploads, &n);
+        while (b->props.redundancy > 1 && job__try_again(j, &listed, &tries));
+        TRY(listed);
         for (unsigned i = 0; i < n; i++) {
                 struct str custom;
                 struct err *e = flow_upload_custom(r->node, b, uploads[i].name, uploads[i].id, &a, &custom);

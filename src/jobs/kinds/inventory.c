@@ -45,7 +45,12 @@ static struct err *make(struct job *j, void *plan)
         if (!job__is_ours(same, in, str_of(flow_inventory_object(&of->bck, object))))
                 return NULL;
         struct inventory_maker m = { .title = g.name, .prefix = g.prefix, .full = g.full, .go_on = go_on, .arg = &done };
-        return flow_inventory_make(job_node(j), of, in, &m);
+        unsigned tries = 0;
+        struct err *e;
+        do
+                e = flow_inventory_make(job_node(j), of, in, &m);
+        while (done.names > 0 && job__try_again(j, &e, &tries)); /* the cloud responds, so the write has failed */
+        return e;
 }
 
 struct err *job_start_inventory(struct jobs *js, const struct bucket *of, const struct bucket *in, struct str name,

@@ -104,7 +104,11 @@ static void note_error(struct life *l, struct err *e)
 static struct err *carry_out(struct life *l, const struct seen *s, enum s3_life_action action)
 {
         CAUSE_SCOPE(flow_cause_via(VIA_LIFECYCLE));
-        struct err *e = action == S3_LIFE_EXPIRE ? expire(l, s) : end_version(l, s);
+        unsigned tries = 0;
+        struct err *e;
+        do
+                e = action == S3_LIFE_EXPIRE ? expire(l, s) : end_version(l, s);
+        while (l->may_list && !l->moving && job__try_again(l->job, &e, &tries));
         switch (err_code(e)) {
         case ERR_NONE:
                 job_progress(l->job, 1, s->meta.size);
@@ -216,7 +220,13 @@ static struct err *listed_page(struct life *l, struct buf *after, bool *ret_more
         if (p == NULL)
                 return err_static(ERR_NO_MEMORY);
         p->arena = &a;
-        TRY(flow_list(job_node(l->job), l->bucket, &o, add_listed, p, &a, ret_more, &last));
+        unsigned tries = 0;
+        struct err *e;
+        do {
+                p->n = 0;
+                e = flow_list(job_node(l->job), l->bucket, &o, add_listed, p, &a, ret_more, &last);
+        } while (job__try_again(l->job, &e, &tries));
+        TRY(e);
         if (p->no_memory)
                 return err_static(ERR_NO_MEMORY);
         for (unsigned i = 0; i < p->n; i++)
@@ -273,7 +283,12 @@ static struct err *abort_uploads(struct life *l)
         unsigned n;
         arena_init(&a, 16 * 1024, 0);
         TRY(job__bucket(l->job, l->bid, &snap, &b));
-        TRY(flow_uploads(job_node(l->job), b, &a, &up, &n));
+        unsigned tries = 0;
+        struct err *listed;
+        do
+                listed = flow_uploads(job_node(l->job), b, &a, &up, &n);
+        while (l->may_list && !l->moving && job__try_again(l->job, &listed, &tries));
+        TRY(listed);
         for (unsigned i = 0; i < n; i++) {
                 if (!s3_life_aborts(&l->rules, up[i].name, up[i].created_ns, l->now_ns, l->day_ns))
                         continue;

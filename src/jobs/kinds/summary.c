@@ -105,7 +105,12 @@ static struct err *count_share(struct job *j, const struct snapshot *s, const st
         if (bck_is_remote(&b->bck) || (!a->lists && (b->props.redundancy <= 1 || snapshot_bucket_is_settled(s, b->bid))))
                 return flow_summary(job_node(j), b, prefix, go_on, a, ret);
         *ret = (struct flow_summary){ .objects = 0 };
-        return job__is_ours(s, b, STR("")) ? flow_summary_by_list(job_node(j), b, prefix, go_on, a, ret) : NULL;
+        unsigned tries = 0;
+        struct err *e;
+        do
+                e = job__is_ours(s, b, STR("")) ? flow_summary_by_list(job_node(j), b, prefix, go_on, a, ret) : NULL;
+        while (job__try_again(j, &e, &tries));
+        return e;
 }
 
 static struct err *summary(struct job *j, void *plan)
