@@ -77,6 +77,11 @@ struct err *flow_head_for_change(struct node *n, const struct bucket *b, struct 
         return (bck_is_remote(&b->bck) ? flow_cloud_head : flow_head_anywhere)(n, b, name, a, ret);
 }
 
+bool flow_is_authoritative(const struct bucket *b)
+{
+        return !bck_is_remote(&b->bck);
+}
+
 struct obj_cond flow_unchanged(const struct bucket *b, const struct obj_meta *m)
 {
         if (bck_is_remote(&b->bck))

@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "flow/crypt/plaintext.h"
+#include "flow/object/condition.h"
 #include "jobs/core/disks.h"
 #include "jobs/core/docs.h"
 #include "jobs/core/name_docs.h"
@@ -56,7 +57,7 @@ void job__run_threads(struct job *j, unsigned n, void (*fn)(void *arg), void *ar
 struct err *job__check_unwritten(struct job *j, const struct bucket *b, struct str name,
                                  uint64_t *ret_size)
 {
-        if (!job__repeats() || bck_is_remote(&b->bck))
+        if (!job__repeats() || !flow_is_authoritative(b))
                 return NULL;
         AUTO_ARENA struct arena a;
         struct obj_meta m;
@@ -77,7 +78,7 @@ struct err *job__delete(struct job *j, const struct bucket *b, struct str name)
 {
         const struct obj_cond older = { .kind = COND_PRESENT, .since = j->since };
         return flow_delete_if(job_node(j), b, name,
-                              job__repeats() && !bck_is_remote(&b->bck) ? &older : NULL);
+                              job__repeats() && flow_is_authoritative(b) ? &older : NULL);
 }
 
 /* ---- before an attempt ---- */

@@ -1,6 +1,7 @@
 /* jobs/core/disks.c: see disks.h. */
 #include "jobs/core/disks.h"
 
+#include "flow/object/condition.h"
 #include "jobs/core/job.h"
 #include "jobs/core/names.h"
 #include "store/slices.h"
@@ -24,7 +25,7 @@ struct err *job__check_disks(struct node *n)
 
 bool job__has_one_copy(const struct snapshot *s, const struct bucket *b)
 {
-        return b != NULL && !bck_is_remote(&b->bck) && !b->props.mirror.enabled &&
+        return b != NULL && flow_is_authoritative(b) && !b->props.mirror.enabled &&
                (s->target_count == 1 || (b->props.redundancy <= 1 && !bucket_is_coded(b)));
 }
 

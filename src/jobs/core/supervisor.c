@@ -11,6 +11,7 @@
 #include <stdio.h>
 
 #include "base/log.h"
+#include "flow/object/condition.h"
 #include "flow/own/tombstones.h"
 #include "jobs/core/docs.h"
 #include "jobs/core/launch.h"
@@ -90,7 +91,7 @@ static void note_tombstones(struct look *l, const struct job_plan *p)
 {
         const struct bucket *to = snapshot_bucket(l->snap, p->dst.name[0] != '\0' ? &p->dst : &p->bck);
 
-        if (!p->kind->work->stores || p->since == 0 || (to && bck_is_remote(&to->bck)))
+        if (!p->kind->work->stores || p->since == 0 || (to && !flow_is_authoritative(to)))
                 return;
         l->held_since = l->held_since != 0 ? MIN(l->held_since, p->since) : p->since;
         l->held_unreplicated |= !to || to->props.redundancy <= 1 || l->snap->target_count == 1;

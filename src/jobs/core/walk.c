@@ -6,6 +6,7 @@
  *
  * While a target is down or a rebalance runs, this node may own names of which it has no record. A page then comes from
  * the cluster's listing, which is complete or fails. */
+#include "flow/object/condition.h"
 #include "flow/replica/health.h"
 #include "jobs/core/attempt.h"
 #include "jobs/core/names.h"
@@ -149,7 +150,7 @@ static struct err *read_page(struct job *j, struct page *p)
                 if (flow_is_at_owners(n, p->snap, p->bucket->bid)) /* else a disk has just failed */
                         return e;
                 err_free(e);
-        } else if (bck_is_remote(&p->bucket->bck) && snapshot_misses_target(p->snap)) {
+        } else if (!flow_is_authoritative(p->bucket) && snapshot_misses_target(p->snap)) {
                 if (p->after.n == 0)
                         job_note_error(j, err_new(ERR_UNAVAILABLE, "a target is down, so its cached objects were left out: "
                                                                    "run the job again when it is back"));

@@ -8,6 +8,7 @@
 
 #include <stdio.h>
 
+#include "flow/object/condition.h"
 #include "jobs/core/attempt.h"
 #include "jobs/core/walk.h"
 
@@ -235,7 +236,7 @@ static struct err *put_shard(const struct writing *w, const struct item *item, c
                 hash = hash_xxh64(list[i].m.name.p, list[i].m.name.n, hash + list[i].m.size);
         snprintf(origin, sizeof(origin), "%s %016lx", w->d->id, (unsigned long)hash);
         TRY(check_unwritten(w, item->name, str_of(origin), &a));
-        if (!bck_is_remote(&w->out->bck)) {
+        if (flow_is_authoritative(w->out)) {
                 buf_add_lstr(&custom, STR(ORIGIN));
                 buf_add_lstr(&custom, str_of(origin));
                 TRY(buf_err(&custom));

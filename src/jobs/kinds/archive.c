@@ -8,6 +8,7 @@
 
 #include <stdio.h>
 
+#include "flow/object/condition.h"
 #include "flow/own/owner.h"
 #include "flow/shard/shard.h"
 #include "jobs/core/attempt.h"
@@ -215,7 +216,7 @@ static struct err *begin(struct archiving *a, const struct bucket *to)
         const struct archive_args *g = a->args;
         struct node *n = job_node(a->job);
         enum archive_format f = (enum archive_format)g->format;
-        bool once = g->append && jobs__has_peers(job__jobs(a->job)) && !bck_is_remote(&to->bck);
+        bool once = g->append && jobs__has_peers(job__jobs(a->job)) && flow_is_authoritative(to);
 
         if (!g->append)
                 TRY(job__check_unwritten(a->job, to, g->name, NULL));

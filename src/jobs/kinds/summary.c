@@ -2,6 +2,7 @@
  * What a cloud has of a bucket that lives in one is counted by one target, if that was asked for.
  * The rows found so far are the job's result; they are replaced as the walk goes on, and stay with the job's history.
  * While cached objects move between targets, one may be counted twice or not at all. */
+#include "flow/object/condition.h"
 #include "jobs/core/ask.h"
 #include "jobs/core/job.h"
 #include "jobs/core/launch.h"
@@ -78,7 +79,7 @@ static struct err *check_countable(const struct snapshot *s, const struct bucket
 {
         if (b->props.redundancy > 1) /* see count_share() */
                 return NULL;
-        for (unsigned k = 0; k < s->earlier_count && !bck_is_remote(&b->bck); k++) {
+        for (unsigned k = 0; k < s->earlier_count && flow_is_authoritative(b); k++) {
                 const struct placement *p = &s->earlier[k];
 
                 for (unsigned i = 0; i < p->n && placement_concerns(p, b->bid); i++) {
@@ -102,7 +103,7 @@ static struct err *count_share(struct job *j, const struct snapshot *s, const st
 {
         TRY(check_countable(s, b));
         /* All targets must count in the same way, so the choice must not change when the rebalance completes. */
-        if (bck_is_remote(&b->bck) || (!a->lists && (b->props.redundancy <= 1 || snapshot_bucket_is_settled(s, b->bid))))
+        if (!flow_is_authoritative(b) || (!a->lists && (b->props.redundancy <= 1 || snapshot_bucket_is_settled(s, b->bid))))
                 return flow_summary(job_node(j), b, prefix, go_on, a, ret);
         *ret = (struct flow_summary){ .objects = 0 };
         unsigned tries = 0;
