@@ -9,6 +9,7 @@
 
 #include "base/log.h"
 #include "net/priv.h"
+#include "os/guard.h"
 
 #define RETRY_NS (50 * NS_PER_MS)
 #define BURST 4u /* requests of one loop with workers */
@@ -206,9 +207,9 @@ void net__conn_push(struct conn *c, enum net_sent r)
         case NET_SENT_WORKER:
                 if (to_worker(c, worker_send))
                         return;
-                /* Every worker is taken. A cold file is read here rather than not at all; what is yet to be made must wait: see
+                /* Every worker is taken. A cold file is read here rather than not at all; what is yet to be made or verified must wait: see
                  * on_timer. */
-                c->cold_ok = c->x->rs.kind == BODY_PARTS && net__part(c->x);
+                c->cold_ok = c->x->rs.kind == BODY_PARTS && net__part(c->x) && !guard_of(net__part(c->x)->fd);
                 if (c->cold_ok)
                         net__conn_again(c);
                 retry = !c->cold_ok;

@@ -4,7 +4,8 @@
  * sendmsg; MSG_MORE joins a piece of memory with the file behind it. TLS connections: through memory, a piece at a time,
  * however small the parts are, so that records are full; but between nodes larger pieces of memory are encrypted where they lie.
  *
- * A file that is not in memory is left to a worker; so is asking for the next parts (send.c). */
+ * A file that is not in memory is left to a worker; so is asking for the next parts (send.c).
+ * Bytes that the file's guard does not trust are read and verified by that guard (os/guard.h). */
 #define LOG_FOLDER "net"
 #include <errno.h>
 #include <sys/sendfile.h>
@@ -14,6 +15,7 @@
 #include "net/priv.h"
 #include "os/bulk.h"
 #include "os/file.h"
+#include "os/guard.h"
 
 #define PARTS_IOV 512u                /* pieces of memory in one call */
 #define TLS_ALONE ((int64_t)4 * 1024) /* a part of so many bytes is worth records of its own */
@@ -59,13 +61,21 @@ static enum net_sent count_sent(struct conn *c, size_t n, size_t *budget)
         return NET_SENT_ALL;
 }
 
+static enum net_sent fill_piece(struct conn *c, bool on_worker);
+
 static enum net_sent send_file(struct conn *c, const struct body_part *part, bool on_worker, size_t *budget)
 {
         struct exchange *x = c->x;
         off_t at = part->offset + x->out.part_off;
         size_t n = (size_t)MIN(part->length - x->out.part_off, (int64_t)*budget);
-        if (!on_worker && !c->cold_ok && !slice_is_warm(x, part, n))
+        struct file_guard *guard = guard_of(part->fd);
+        if (guard) {
+                n = MIN(n, NET_SLICE);
+                if (!guard_trusts(guard, (uint64_t)at, n))
+                        return on_worker ? fill_piece(c, true) : NET_SENT_WORKER;
+        } else if (!on_worker && !c->cold_ok && !slice_is_warm(x, part, n)) {
                 return NET_SENT_WORKER;
+        }
         ssize_t k;
         do
                 k = sendfile(c->w.fd, part->fd, &at, n);
@@ -110,10 +120,20 @@ static enum net_sent send_memory_run(struct conn *c, size_t *budget)
 }
 
 /* Reads up to n bytes of a file part. 0: it would have to wait for the disk; -1: it can not be read. */
-static ssize_t read_part(const struct body_part *part, int64_t off, char *p, size_t n, bool may_wait)
+static ssize_t read_part(const struct body_part *part, int64_t off, char *p, size_t n, bool on_worker, bool cold_ok)
 {
         struct iovec iov = { p, (size_t)MIN(part->length - off, (int64_t)n) };
-        int flags = may_wait ? 0 : RWF_NOWAIT;
+        struct file_guard *guard = guard_of(part->fd);
+        if (guard && !guard_trusts(guard, (uint64_t)(part->offset + off), iov.iov_len)) {
+                if (!on_worker)
+                        return 0;
+                struct err *e = guard->read(guard, (uint64_t)(part->offset + off), p, iov.iov_len);
+                if (!e)
+                        return (ssize_t)iov.iov_len;
+                log_err(LOG_WARN, LOG_FOLDER, e, "read the body of a response");
+                return -1;
+        }
+        int flags = on_worker || cold_ok ? 0 : RWF_NOWAIT;
         ssize_t k;
         do {
                 k = preadv2(part->fd, &iov, 1, part->offset + off, flags);
@@ -142,12 +162,12 @@ static enum net_sent fill_piece(struct conn *c, bool on_worker)
         if (!to)
                 return NET_SENT_LOST;
         size_t n = 0;
-        for (const struct body_part *p; n < most && (p = net__part(x)) != NULL && !leaves_as_it_lies(c, p);) {
+        for (const struct body_part *p; n < most && (p = net__part(x)) != NULL && (n == 0 || !leaves_as_it_lies(c, p));) {
                 ssize_t k = MIN((ssize_t)(most - n), (ssize_t)(p->length - o->part_off));
                 if (p->mem)
                         memcpy(to + n, p->mem + o->part_off, (size_t)k);
                 else
-                        k = read_part(p, o->part_off, to + n, most - n, on_worker || c->cold_ok);
+                        k = read_part(p, o->part_off, to + n, most - n, on_worker, c->cold_ok);
                 if (k < 0) {
                         log_warn("request %llu: file body cannot be read", (unsigned long long)x->rq.id);
                         return NET_SENT_LOST;

@@ -14,6 +14,7 @@
 #ifndef ORLOP_STORE_CACHE_H
 #define ORLOP_STORE_CACHE_H
 
+#include "os/guard.h"
 #include "store/engine.h"
 
 
@@ -25,6 +26,8 @@ struct content_slot {
         uint64_t offset, size; /* within the object */
         uint64_t group;        /* number of its first group */
         _Atomic(struct content_file *) file; /* opened when first needed, under content.lock; closed with the content */
+        struct content *content;
+        struct file_guard guard; /* attached while the file is open */
 };
 /* One version of one object. Immutable but for what says otherwise. */
 struct content {

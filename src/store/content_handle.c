@@ -2,7 +2,8 @@
  * of them has been verified.
  *
  * Files are opened when they are first needed (an object of 10,000 chunks costs one descriptor at first) and verified
- * by groups of 1 MiB; a group counts as verified until the expiry, counted from the first. Bytes in memory were
+ * by groups of 1 MiB; a group counts as verified until the expiry, counted from the first, and only while it stays in
+ * the page cache (os/guard.h). Bytes in memory were
  * verified when they were read and do not expire. A content that proves corrupt leaves the cache.
  *
  * A content with very many files is streamed: it closes each one when it opens another, and reads only under its lock.
@@ -20,6 +21,9 @@
 #include <stdio.h>
 
 #define FILES_SHARE 8u /* one content keeps at most this part of all data files open */
+/* A read can bring in this much around its range: a large page before it, and read-ahead behind it. */
+#define READ_BEFORE ((uint64_t)2 << 20)
+#define READ_AHEAD ((uint64_t)32 << 20)
 
 static int64_t expiry_ns(const struct content *c)
 {
@@ -40,6 +44,7 @@ static struct err *make_slots(struct content *c, const struct record *r)
                 struct record_chunk chunk = { r->id, r->size };
                 if (r->where == RECORD_CHUNKS && !record_chunk_next(&rest, &chunk))
                         return err_new(ERR_CORRUPT, "metadata record: chunks");
+                c->slots[i].content = c;
                 c->slots[i].id = chunk.id;
                 c->slots[i].offset = offset;
                 c->slots[i].size = chunk.size;
@@ -110,18 +115,24 @@ struct err *content__new(struct store *s, struct mountpath *mp, const struct obj
         return NULL;
 }
 
+static void close_slot(struct content_slot *s)
+{
+        struct content_file *f = atomic_exchange(&s->file, NULL);
+        if (!f)
+                return;
+        guard_detach(&s->guard);
+        content_file_close(f);
+        atomic_fetch_sub(&s->content->store->content_files, 1);
+}
+
 void content__free(struct content *c)
 {
         struct list waited;
         readers_leave(&c->store->readers, c, &waited);
         if (!list_empty(&waited))
                 store__discard_waited(c->store, &waited);
-        for (unsigned i = 0; i < c->nslots && c->slots; i++) {
-                struct content_file *f = atomic_load(&c->slots[i].file);
-                if (f)
-                        atomic_fetch_sub(&c->store->content_files, 1);
-                content_file_close(f);
-        }
+        for (unsigned i = 0; i < c->nslots && c->slots; i++)
+                close_slot(&c->slots[i]);
         for (unsigned i = 0; c->spares && i < STORE_MOUNTPATHS_MAX; i++)
                 if (c->spares[i])
                         content_unref(c->spares[i]);
@@ -189,6 +200,43 @@ static bool group_verified(const struct content *c, uint64_t g)
         return atomic_load_explicit(&c->verified[g / 64], memory_order_acquire) >> g % 64 & 1;
 }
 
+static bool slot_is_verified(struct file_guard *guard, uint64_t offset, uint64_t n)
+{
+        const struct content_slot *s = CONTAINER_OF(guard, struct content_slot, guard);
+        for (uint64_t g = offset / CONTENT_GROUP; g * CONTENT_GROUP < offset + n; g++)
+                if (!group_verified(s->content, s->group + g))
+                        return false;
+        return true;
+}
+
+static struct err *slot_read(struct file_guard *guard, uint64_t offset, void *p, size_t n)
+{
+        const struct content_slot *s = CONTAINER_OF(guard, struct content_slot, guard);
+        return content_read(s->content, s->offset + offset, p, n);
+}
+
+static void forget_groups(struct content *c, uint64_t word, uint64_t bits)
+{
+        bits &= atomic_fetch_and(&c->verified[word], ~bits);
+        atomic_fetch_sub(&c->verified_groups, (uint64_t)__builtin_popcountll(bits));
+}
+
+/* Precedes each read of an open file: afterwards, evicted groups would look as if they had never left the page cache. */
+static void forget_evicted(struct content_slot *s, uint64_t offset, uint64_t n)
+{
+        struct content *c = s->content;
+        uint64_t from = offset / CONTENT_BLOCK * CONTENT_BLOCK;
+        uint64_t to = MIN((offset + n + CONTENT_BLOCK - 1) / CONTENT_BLOCK * CONTENT_BLOCK, s->size);
+        if (slot_is_verified(&s->guard, from, to - from) && guard_is_cached(&s->guard, from, to - from))
+                return;
+        to = MIN(to + READ_AHEAD, s->size);
+        for (uint64_t g = (from - MIN(from, READ_BEFORE)) / CONTENT_GROUP; g * CONTENT_GROUP < to; g++) {
+                uint64_t start = g * CONTENT_GROUP, bit = s->group + g;
+                if (group_verified(c, bit) && !guard_is_cached(&s->guard, start, MIN(CONTENT_GROUP, s->size - start)))
+                        forget_groups(c, bit / 64, UINT64_C(1) << bit % 64);
+        }
+}
+
 bool content_is_streamed(const struct content *c)
 {
         return c->nslots > 1 && c->nslots > c->store->content_files_max / FILES_SHARE;
@@ -240,12 +288,11 @@ bool content_range_ready(const struct content *c, uint64_t offset, uint64_t leng
         if (atomic_load_explicit(&c->verified_groups, memory_order_acquire) == c->ngroups)
                 return true;
         for (unsigned i = slot_at(c, offset); i < c->nslots && c->slots[i].offset < offset + length; i++) {
-                const struct content_slot *s = &c->slots[i];
+                struct content_slot *s = &c->slots[i];
                 uint64_t from = MAX(offset, s->offset) - s->offset,
                          to = MIN(offset + length, s->offset + s->size) - s->offset;
-                for (uint64_t g = from / CONTENT_GROUP; g * CONTENT_GROUP < to; g++)
-                        if (!group_verified(c, s->group + g))
-                                return false;
+                if (!slot_is_verified(&s->guard, from, to - from))
+                        return false;
         }
         return true;
 }
@@ -258,7 +305,10 @@ void content_will_need(struct content *c, uint64_t offset, uint64_t length)
                 struct content_slot *s = &c->slots[i];
                 struct content_file *f = atomic_load(&s->file);
                 uint64_t from = MAX(offset, s->offset), to = MIN(offset + length, s->offset + s->size);
-                if (f && !file_is_warm(content_file_fd(f), (int64_t)(from - s->offset)))
+                if (!f)
+                        continue;
+                forget_evicted(s, from - s->offset, to - from);
+                if (!file_is_warm(content_file_fd(f), (int64_t)(from - s->offset)))
                         file_will_need(content_file_fd(f), (int64_t)(from - s->offset), (int64_t)(to - from));
         }
 }
@@ -272,6 +322,13 @@ struct err *content__open_slot(struct content *c, struct content_slot *s, struct
         if (!e)
                 e = c->may_pass ? content_file_open_passing(c->mp->contents, s->id, s->size, ret) :
                                   content_file_open(c->mp->contents, s->id, s->size, ret);
+        if (!e) {
+                s->guard = (struct file_guard){ .fd = content_file_fd(*ret), .size = s->size,
+                                                .is_verified = slot_is_verified, .read = slot_read };
+                e = guard_attach(&s->guard);
+                if (e)
+                        content_file_close(*ret);
+        }
         if (e)
                 atomic_fetch_sub(&st->content_files, 1);
         else
@@ -284,8 +341,7 @@ static struct err *open_slot_locked(struct content *c, struct content_slot *s, s
         struct content_file *f = atomic_load(&s->file);
         if (!f) {
                 if (c->current) {
-                        content_file_close(atomic_exchange(&c->current->file, NULL));
-                        atomic_fetch_sub(&c->store->content_files, 1);
+                        close_slot(c->current);
                         c->current = NULL;
                 }
                 if (!mountpath_enter(c->mp))
@@ -305,9 +361,8 @@ static void expire_locked(struct content *c)
 {
         if (!expired(c))
                 return;
-        atomic_store(&c->verified_groups, 0);
         for (uint64_t i = 0; i * 64 < c->ngroups; i++)
-                atomic_store(&c->verified[i], 0);
+                forget_groups(c, i, UINT64_MAX);
         atomic_store(&c->verified_ns, clock_mono_coarse_ns());
 }
 
@@ -324,6 +379,7 @@ static struct err *verify_locked(struct content *c, uint64_t offset, uint64_t le
                         if (group_verified(c, s->group + g))
                                 continue;
                         uint64_t start = g * CONTENT_GROUP, n = MIN(CONTENT_GROUP, s->size - start);
+                        forget_evicted(s, start, n);
                         TRY(content_file_verify(f, start, n));
                         atomic_fetch_add(&c->store->stat_verify_bytes, n);
                         atomic_fetch_or(&c->verified[(s->group + g) / 64], UINT64_C(1) << (s->group + g) % 64);
@@ -384,7 +440,8 @@ static struct err *parts_of(struct content *c, uint64_t offset, uint64_t length,
 {
         if (content_is_streamed(c))
                 return err_new(ERR_UNSUPPORTED, "the object has too many parts to be sent from descriptors");
-        TRY(content__verify(c, offset, length));
+        if (thread_role() != THREAD_LOOP) /* a loop has found the range ready, and the guards cover later changes */
+                TRY(content__verify(c, offset, length));
         unsigned first = slot_at(c, offset), end = first, n = 0;
         while (end < c->nslots && c->slots[end].offset < offset + length)
                 end++;
@@ -435,6 +492,7 @@ static struct err *read_slot(struct content *c, struct content_slot *s, uint64_t
                 if (content_is_streamed(c))
                         return content_file_read(f, offset, p, n);
         }
+        forget_evicted(s, offset, n);
         return content_file_read(f, offset, p, n);
 }
 

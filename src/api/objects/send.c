@@ -18,8 +18,6 @@ struct err *api__object_body(struct http_req *rq, struct http_resp *rs, struct c
                 http_resp_mem(rs, part, content_release, c);
                 return NULL;
         }
-        if (!content_range_ready(c, offset, length))
-                return err_static(ERR_CORRUPT);
         const struct content_part *parts;
         unsigned n;
         TRY(content_parts(c, offset, length, rq->arena, &parts, &n));

@@ -10,6 +10,7 @@
 #include "flow/own/owner.h"
 #include "os/clock.h"
 #include "os/file.h"
+#include "os/guard.h"
 
 #define HOLD_MAX 1024u
 #define HOLD_BYTES ((size_t)16 << 20)
@@ -152,7 +153,7 @@ static struct err *take_joined(const struct content_part *parts, unsigned count,
                 char *p = flow_parts_reserve(to, n);
                 if (!p)
                         return err_static(ERR_NO_MEMORY);
-                TRY(file_pread_full(parts[i].fd, p, n, parts[i].offset));
+                TRY(guard_pread(parts[i].fd, p, n, parts[i].offset));
                 flow_parts_commit(to, n);
                 done += n;
                 if (n < (uint64_t)parts[i].length)

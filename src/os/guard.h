@@ -1,0 +1,38 @@
+/* os/guard.h: descriptors whose bytes may be used directly only while they are in the page cache.
+ *
+ * A verification says nothing about the next read from the disk, and a slow client can receive a
+ * file long after it was verified. The owner of such a file attaches a guard to its descriptor.
+ * Code that borrows the descriptor consults the guard just before it takes bytes.
+ * Threads: any. Only reads block. */
+#ifndef ORLOP_OS_GUARD_H
+#define ORLOP_OS_GUARD_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/err.h"
+
+struct file_guard {
+        int fd;
+        uint64_t size;
+        /* Whether the range was verified after it was last read from the disk. Must not block. */
+        bool (*is_verified)(struct file_guard *g, uint64_t offset, uint64_t n);
+        /* Reads and verifies exactly n bytes. */
+        struct err *(*read)(struct file_guard *g, uint64_t offset, void *p, size_t n);
+        _Atomic(void *) map; /* private; initially null */
+};
+
+/* Attaches g to g->fd. BUSY: the descriptor's number is too large. */
+MUST_CHECK struct err *guard_attach(struct file_guard *g);
+/* Detaches it. Call this before the descriptor is closed. */
+void guard_detach(struct file_guard *g);
+/* The guard of a descriptor, or null. */
+struct file_guard *guard_of(int fd);
+/* Whether the page cache has the whole range. Starts no read. False if that is unknown. */
+bool guard_is_cached(struct file_guard *g, uint64_t offset, uint64_t n);
+/* Whether the range is verified and cached, so that it may be used without a check. */
+bool guard_trusts(struct file_guard *g, uint64_t offset, uint64_t n);
+/* file_pread_full() that respects the descriptor's guard, if it has one. */
+MUST_CHECK struct err *guard_pread(int fd, void *p, size_t n, int64_t offset);
+
+#endif
