@@ -338,6 +338,7 @@ static const struct cli_option log_options[] = {
 static const struct cli_option fsck_options[] = {
         { 0, "repair", NULL, "repair what can be repaired without loss, and quarantine corrupt data", CLI_NOTHING },
         { 0, "rebuild", NULL, "rebuild lost metadata records from the data files", CLI_NOTHING },
+        { 0, "accept-loss", NULL, "with --rebuild: continue a rebuild that was refused because metadata is lost", CLI_NOTHING },
         { 0 },
 };
 
@@ -1072,7 +1073,7 @@ static const struct cli_command commands[] = {
         { .name = "fsck", .synopsis = "DIR...", .summary = "check the disks of a stopped node",
           .section = "Offline repair",
           .details = "Requires orlopd on this machine. Nothing is changed without --repair or --rebuild.\n"
-                     "Exit codes: 0 clean or fully repaired, 1 something is corrupt or missing, 2 the check could not run.",
+                     "Exit codes: 0 clean or fully repaired, 1 something is corrupt, missing or lost, 2 the check could not run or was refused.",
           .examples = "  orlop fsck /data/disk1 /data/disk2",
           .options = fsck_options, .min_args = 1, .max_args = 1000, .complete = CLI_DIR, .offline = true, .run = cli__run_fsck },
         { .name = "control inspect", .synopsis = "STATE-DIR", .summary = "show a stopped node's Raft state",

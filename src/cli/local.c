@@ -82,7 +82,7 @@ static int run_daemon(const struct cli *c, const struct cli_args *a, const char 
                 return cli__fail_err(err_static(ERR_NO_MEMORY));
         for (unsigned i = 0; i < 2 && words[i]; i++)
                 argv[n++] = words[i];
-        for (unsigned i = 0; i < 2 && flags[i]; i++)
+        for (unsigned i = 0; flags[i]; i++)
                 if (cli_has(a, flags[i] + 2))
                         argv[n++] = flags[i];
         if (c->json)
@@ -94,7 +94,7 @@ static int run_daemon(const struct cli *c, const struct cli_args *a, const char 
 
 int cli__run_fsck(struct cli *c, const struct cli_args *a)
 {
-        static const char *const words[] = { "fsck", NULL }, *const flags[] = { "--repair", "--rebuild" };
+        static const char *const words[] = { "fsck", NULL }, *const flags[] = { "--repair", "--rebuild", "--accept-loss", NULL };
         return run_daemon(c, a, words, flags);
 }
 

@@ -29,22 +29,36 @@ static void say(void *arg, bool progress, const char *line)
 
 static void usage(FILE *f)
 {
-        fputs("usage: orlopd fsck [--repair | --rebuild] [--json] DIR [DIR...]\n\n"
+        fputs("usage: orlopd fsck [--repair | --rebuild [--accept-loss]] [--json] DIR [DIR...]\n\n"
               "Verifies everything that is stored in each DIR. Stop the daemon first.\n\n"
               "  --repair   move corrupt data to quarantine/, delete orphaned files, and repair the metadata database\n"
               "  --rebuild  rebuild lost metadata records from the data files\n"
+              "  --accept-loss\n"
+              "             continue a rebuild that was refused because metadata is lost\n"
               "  --json     print the totals as JSON\n\n"
-              "Exit code: 0 clean (or all repaired), 1 something is corrupt or missing, 2 the check could not be done.\n", f);
+              "Exit code: 0 clean (or all repaired), 1 something is corrupt, missing or lost, 2 the check could not be done or was refused.\n", f);
 }
 
 static void print_report(const struct output *o, const struct fsck_report *r)
 {
         if (o->tty)
                 fputs("\r\033[K", stderr);
-        printf(o->json ? "{\"objects\":%lu,\"bytes\":%lu,\"contents\":%lu,\"corrupt\":%lu,\"missing\":%lu,\"orphans\":%lu,\"repaired\":%lu,\"rebuilt\":%lu}\n"
+        printf(o->json ? "{\"objects\":%lu,\"bytes\":%lu,\"contents\":%lu,\"corrupt\":%lu,\"missing\":%lu,\"orphans\":%lu,\"repaired\":%lu,\"rebuilt\":%lu,"
                        : "objects %lu, bytes %lu, data files %lu\ncorrupt %lu, missing %lu, orphans %lu, repaired %lu, rebuilt %lu\n",
                (unsigned long)r->objects, (unsigned long)r->bytes, (unsigned long)r->contents, (unsigned long)r->corrupt, (unsigned long)r->missing,
                (unsigned long)r->orphans, (unsigned long)r->repaired, (unsigned long)r->rebuilt);
+        if (o->json) {
+                printf("\"removed\":%lu,\"lost\":%lu,\"incomplete\":%s}\n", (unsigned long)r->removed, (unsigned long)r->lost,
+                       r->incomplete ? "true" : "false");
+                return;
+        }
+        if (r->removed > 0)
+                printf("%lu damaged objects were moved to quarantine/. They are lost unless they were rebuilt or have another copy.\n",
+                       (unsigned long)r->removed);
+        if (r->lost > 0)
+                printf("%lu small objects have no metadata record. They are lost unless another node has a copy.\n", (unsigned long)r->lost);
+        if (r->incomplete)
+                puts("Some metadata was unreadable. Buckets with one copy may lack small objects and delete markers that are not named above.");
 }
 
 int fsck_command(int argc, char **argv)
@@ -52,12 +66,15 @@ int fsck_command(int argc, char **argv)
         const char *dirs[DIRS_MAX];
         unsigned n = 0;
         enum fsck_mode mode = FSCK_CHECK;
+        bool accept_loss = false;
         struct output out = { false, isatty(STDERR_FILENO) };
         for (int i = 1; i < argc; i++) {
                 if (strcmp(argv[i], "--repair") == 0) {
                         mode = FSCK_REPAIR;
                 } else if (strcmp(argv[i], "--rebuild") == 0) {
                         mode = FSCK_REBUILD;
+                } else if (strcmp(argv[i], "--accept-loss") == 0) {
+                        accept_loss = true;
                 } else if (strcmp(argv[i], "--json") == 0) {
                         out.json = true;
                 } else if (strcmp(argv[i], "--help") == 0) {
@@ -74,6 +91,10 @@ int fsck_command(int argc, char **argv)
                 usage(stderr);
                 return 2;
         }
+        if (accept_loss && mode != FSCK_REBUILD) {
+                fputs("orlopd fsck: --accept-loss requires --rebuild\n", stderr);
+                return 2;
+        }
         struct fsck_report report = { 0 };
         char *paths[DIRS_MAX] = { NULL };
         struct err *e = NULL;
@@ -85,7 +106,7 @@ int fsck_command(int argc, char **argv)
         if (e == NULL)
                 e = owner_become((const char *const *)paths, n);
         if (e == NULL)
-                e = store_fsck((const char *const *)paths, n, mode, say, &out, &report);
+                e = store_fsck((const char *const *)paths, n, accept_loss ? FSCK_ACCEPT_LOSS : mode, say, &out, &report);
         for (unsigned i = 0; i < n; i++)
                 free(paths[i]);
         if (e != NULL) {
@@ -95,5 +116,5 @@ int fsck_command(int argc, char **argv)
                 return 2;
         }
         print_report(&out, &report);
-        return report.corrupt + report.missing > report.repaired + report.rebuilt ? 1 : 0;
+        return report.lost > 0 || report.incomplete || report.corrupt + report.missing > report.repaired + report.rebuilt ? 1 : 0;
 }

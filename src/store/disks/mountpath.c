@@ -44,7 +44,7 @@ static struct err *open_parts(struct mountpath *mp)
         TRY(store__reserve_begin(mp));
         TRY(mountpath_lacks(mp->orlop_fd, &lacks));
         if (lacks == LACKS_UNKNOWN)
-                return err_new(ERR_CORRUPT, "the rebuild of its metadata was interrupted; orlop fsck --rebuild completes it");
+                return err_new(ERR_CORRUPT, "the rebuild of its metadata was interrupted or refused; orlop fsck --rebuild completes it");
         if (records_missing(mp->orlop_fd) && !store__contents_missing(mp)) /* the database is created first */
                 return err_new(ERR_CORRUPT, "its metadata database, or that database's file CURRENT, is missing; orlop fsck "
                                             "--rebuild restores what it can");

@@ -6,14 +6,13 @@
  * several contents of one name the largest stamp wins, in whatever order they are met. */
 #include "store/fsck/fsck_priv.h"
 
-/* Whether a record with this key on any mountpath is as new as this stamp. */
-static struct err *is_superseded(const struct fsck *f, struct str key, struct stamp stamp, bool *ret)
+struct err *fsck_is_superseded(const struct fsck *f, struct str key, struct stamp stamp, bool *ret)
 {
         *ret = false;
         for (unsigned i = 0; i < f->n && !*ret; i++) {
                 AUTO_RECORDS_VALUE struct records_value v = { STR_NONE, NULL };
                 struct record r;
-                struct err *e = fsck_get(f->disk[i].records, RECORDS_OBJECTS, key, &v);
+                struct err *e = f->disk[i].records ? fsck_get(f->disk[i].records, RECORDS_OBJECTS, key, &v) : err_static(ERR_NOT_FOUND);
 
                 if (!e)
                         e = record_decode_brief(key, v.data, &r);
@@ -60,7 +59,7 @@ static struct err *rebuild(struct fsck_disk *d, struct content_file *file, struc
         } else {
                 return err_new(ERR_INVALID, "does not describe a data file");
         }
-        TRY(is_superseded(d->fsck, k, r.stamp, &superseded));
+        TRY(fsck_is_superseded(d->fsck, k, r.stamp, &superseded));
         if (superseded)
                 return NULL;
         record_encode(k, &r, &value);
@@ -106,6 +105,7 @@ static struct err *rebuild_one(void *arg, struct content_id id, const struct sta
                 return NULL;
         }
         d->unread |= err_code(e) == ERR_IO;
+        d->fsck->report.incomplete = true;
         bool damaged = err_code(e) == ERR_CORRUPT;
         fsck_say_err(d->fsck, e, "%s: data file %016llx%016llx cannot be rebuilt", d->path, (unsigned long long)id.hi,
                      (unsigned long long)id.lo);
@@ -121,11 +121,11 @@ static struct err *orphan(void *arg, struct content_id id, const struct stat *st
         if (id_set_find(&d->named, id) >= 0)
                 return NULL;
         f->report.orphans++;
-        if (f->mode == FSCK_CHECK || d->lossy) {
-                fsck_say(f, "%s: data file %016llx%016llx of %lld bytes has no metadata record", d->path,
-                         (unsigned long long)id.hi, (unsigned long long)id.lo, (long long)st->st_size);
+        bool stays = f->mode == FSCK_CHECK || d->lossy;
+        fsck_say(f, "%s: data file %016llx%016llx of %lld bytes has no metadata record%s", d->path,
+                 (unsigned long long)id.hi, (unsigned long long)id.lo, (long long)st->st_size, stays ? "" : " and is deleted");
+        if (stays)
                 return NULL;
-        }
         TRY(content_remove(d->contents, id));
         f->report.repaired++;
         return NULL;
@@ -133,7 +133,7 @@ static struct err *orphan(void *arg, struct content_id id, const struct stat *st
 
 struct err *fsck_orphans(struct fsck_disk *d)
 {
-        if (d->fsck->mode == FSCK_REBUILD && d->lossy) {
+        if (d->rebuilds && d->lossy) {
                 TRY(content_each(d->contents, rebuild_one, d));
                 TRY(fsck_versions(d));
                 TRY(fsck_name_contents(d));

@@ -105,14 +105,14 @@ static struct err *is_lacking(struct fsck_disk *d, struct str key, struct conten
         lost = e;
         named = !lost && r.where == RECORD_SMALL && content_id_eq(r.id, id);
         err_free(e);
-        if (!lost && !named)
+        if (lost ? (!d->lost_rows && !d->lacked) || fsck_was_deleted(d, key) : !named) /* deleted or replaced */
                 return NULL;
         e = fsck_get(d->records, RECORDS_SMALL, key, &small);
         if (!e)
                 e = record_small_decode(key, small.data, &have, &data);
         if (e && err_code(e) != ERR_NOT_FOUND)
                 return e;
-        *ret = e ? named || d->fsck->mode == FSCK_REBUILD : stamp_cmp(fsck_small_stamp(have), fsck_small_stamp(id)) < 0;
+        *ret = e || stamp_cmp(fsck_small_stamp(have), fsck_small_stamp(id)) < 0;
         err_free(e);
         return NULL;
 }
@@ -165,7 +165,8 @@ static struct err *begin_anew(struct fsck_disk *d)
         TRY(file_sync(d->quarantine_fd));
         TRY(records_open(d->fsck->env, d->records_dir, true, &d->records));
         TRY(file_sync(d->orlop_fd));
-        fsck_say(d->fsck, "%s: created an empty metadata database", d->path);
+        d->lost_rows = d->fsck->report.incomplete = true;
+        fsck_say(d->fsck, "%s: created an empty metadata database; the small objects of this disk were in the lost one", d->path);
         return NULL;
 }
 
@@ -191,6 +192,8 @@ static struct err *copy_family(struct fsck_disk *d, struct records *from, enum r
         struct err *e = NULL;
         TRY(records_iter_new(from, f, STR_NONE, STR_NONE, true, &it));
         for (records_iter_seek(it, STR_NONE); !e && records_iter_valid(it); records_iter_next(it)) {
+                if (f == RECORDS_OBJECTS && fsck_is_outdated(d, records_iter_key(it), records_iter_value(it)))
+                        continue;
                 e = fsck_put_row_unsynced(d, f, records_iter_key(it), records_iter_value(it));
                 if (!e && f == RECORDS_OBJECTS)
                         e = copy_small(d, from, records_iter_key(it));
@@ -249,6 +252,9 @@ static struct err *copy_unnamed(struct fsck_disk *d, struct records *from)
 static struct err *take_over(struct fsck_disk *d, struct records *from, const char *aside)
 {
         TRY(copy_family(d, from, RECORDS_OBJECTS));
+        TRY(fsck_refuse_uncertain(d));
+        TRY(fsck_each_salvaged(d, fsck_restore_record));
+        TRY(fsck_each_salvaged(d, bring_back));
         TRY(copy_family(d, from, RECORDS_UPLOADS));
         TRY(copy_family(d, from, RECORDS_META));
         TRY(salvage(d, aside));
@@ -264,19 +270,25 @@ static struct err *drop_copies(struct fsck_disk *d)
 
 /* The engine's rescue forgets which blob files there are; the first compaction that meets one of their rows would end all writes. So it works on a copy, and what
  * can be read there goes into records that are begun anew, which take the place of the damaged ones when they are whole. */
-static struct err *renew(struct fsck_disk *d, const char *aside)
+static struct err *renew_with(struct fsck_disk *d, const char *aside, struct records_env *copy_env)
 {
         char rescued[sizeof(d->records_dir) + 16], renewed[sizeof(d->records_dir) + 16];
+        struct tables_salvage damage;
         struct records *from;
         (void)snprintf(rescued, sizeof(rescued), "%s/orlop/" RESCUED, d->path);
         (void)snprintf(renewed, sizeof(renewed), "%s/orlop/" RENEWED, d->path);
         TRY(drop_copies(d));
         TRY(copy_files(d, d->orlop_fd, RESCUED));
-        TRY(records_repair(d->fsck->env, rescued));
-        TRY(records_open(d->fsck->env, rescued, false, &from));
-        struct err *e = records_open(d->fsck->env, renewed, true, &d->records);
+        TRY(fsck_salvage_tables(d, rescued, &damage));
+        TRY(records_repair(copy_env, rescued));
+        TRY(records_open(copy_env, rescued, false, &from));
+        struct err *e = fsck_assess_damage(d, RESCUED "/lost", &damage);
+        if (!e)
+                e = records_open(d->fsck->env, renewed, true, &d->records);
         if (!e)
                 e = take_over(d, from, aside);
+        records_close_abruptly(d->original);
+        d->original = NULL;
         records_close_abruptly(from);
         records_close(d->records);
         d->records = NULL;
@@ -285,6 +297,16 @@ static struct err *renew(struct fsck_disk *d, const char *aside)
         TRY(file_sync(d->orlop_fd));
         TRY(drop_copies(d));
         return records_open(d->fsck->env, d->records_dir, false, &d->records);
+}
+
+/* The copy's tables have the identities of the originals but other blocks, so they must not share a block cache. */
+static struct err *renew(struct fsck_disk *d, const char *aside)
+{
+        struct records_env *copy_env;
+        TRY(records_env_new(0, &copy_env));
+        struct err *e = renew_with(d, aside, copy_env);
+        records_env_free(copy_env);
+        return e;
 }
 
 /* What fails for the disk is done again: an error that passes must not cost the records. */
@@ -306,15 +328,18 @@ static struct err *repair(struct fsck_disk *d)
         struct err *e = twice(renew, d, name);
         if (!e) {
                 fsck_say(d->fsck, "%s: metadata records were repaired; objects may be missing%s", d->path,
-                         d->fsck->mode == FSCK_REPAIR ? " until --rebuild restores them from their data files" : "");
+                         !d->rebuilds ? " until --rebuild restores them from their data files" : "");
                 d->fsck->report.repaired++;
                 return NULL;
         }
         if (!fsck_is_finding(e))
                 return e;
         fsck_say_err(d->fsck, e, "%s: metadata records could not be repaired", d->path);
-        if (d->fsck->mode != FSCK_REBUILD)
+        if (!d->rebuilds)
                 return NULL;
+        if (d->fsck->mode != FSCK_ACCEPT_LOSS)
+                return err_new(ERR_PRECONDITION, "%s: a new metadata database would lack all small objects. The disk stays out of "
+                               "service. Fix the cause and try again, or run fsck --rebuild --accept-loss", d->path);
         TRY(begin_anew(d));
         return twice(salvage, d, name);
 }
@@ -368,9 +393,10 @@ struct err *fsck_open_records(struct fsck_disk *d)
                 err_free(e);
                 fsck_say(d->fsck, "%s: there are no metadata records", d->path);
         } else {
+                d->lacks_table = strstr(e->msg, "No such file") && (strstr(e->msg, ".sst") || strstr(e->msg, ".ldb"));
                 fsck_say_err(d->fsck, e, "%s: metadata records cannot be read", d->path);
         }
-        if (d->fsck->mode == FSCK_REBUILD || (d->fsck->mode == FSCK_REPAIR && !absent)) {
+        if (d->rebuilds || (d->fsck->mode == FSCK_REPAIR && !absent)) {
                 TRY(fsck_note_loss(d));
                 TRY(absent ? begin_anew(d) : repair(d));
         }

@@ -171,7 +171,7 @@ static bool fails_anew(enum fsck_mode mode, bool memory)
         atomic_store(&calls_fail, false);
         failed = memory ? test_alloc_end() : atomic_load(&failed_calls) > 0;
         assert_ok(fault_set(STR_NONE));
-        if (e && (!failed || (memory && err_code(e) != ERR_NO_MEMORY)))
+        if (e && err_code(e) != ERR_PRECONDITION && (!failed || (memory && err_code(e) != ERR_NO_MEMORY)))
                 assert_ok(e);
         err_free(e);
         return failed;
@@ -191,7 +191,7 @@ static unsigned left_after(const char saved[static 80], void (*damage)(void), en
         while (failures && fails_anew(mode, memory))
                 ++*failures;
         (void)check(mode);
-        (void)check(FSCK_REBUILD);
+        (void)check(FSCK_ACCEPT_LOSS);
         return what_is_left();
 }
 
@@ -215,10 +215,9 @@ static void test_any_failure(void **state)
                 (void)snprintf(to, sizeof(to), "%.79s%u", saved, i);
                 copy_tree(paths[i], to);
         }
-        custom_lost = true;
         for (unsigned i = (unsigned)(clock_wall_ns() / NS_PER_SEC) % step; i < ARRAY_LEN(rows) * 6; i += step) {
                 void (*damage)(void) = rows[i / 6].damage;
-                enum fsck_mode mode = (enum fsck_mode)(i / 2 % 3);
+                enum fsck_mode mode = i / 2 % 3 == 2 ? FSCK_ACCEPT_LOSS : (enum fsck_mode)(i / 2 % 3);
                 bool memory = i % 2;
                 unsigned expected, left, n;
 
@@ -232,7 +231,6 @@ static void test_any_failure(void **state)
                         sum += n;
                 } while (n > 0);
         }
-        custom_lost = false;
         print_message("%u failures\n", sum);
         assert_true(sum > 100 / step);
 }

@@ -118,11 +118,12 @@ static struct err *open_disk(struct fsck *f, struct fsck_disk *d)
                 return err_new(ERR_INVALID, "path %s is too long", d->path);
         TRY(content_dir_open(d->orlop_fd, &d->contents));
         TRY(mountpath_lacks(d->orlop_fd, &d->lacks));
-        d->lossy = d->lacks != LACKS_NOTHING;
-        if (d->lossy && f->mode != FSCK_REBUILD)
+        d->rebuilds = f->mode >= FSCK_REBUILD;
+        d->lossy = d->lacked = d->lacks != LACKS_NOTHING;
+        if (d->lossy && !d->rebuilds)
                 fsck_say(f, "%s: metadata records were lost before; --rebuild rebuilds them from the data files", d->path);
         TRY(fsck_open_records(d));
-        bool incomplete = f->mode == FSCK_REBUILD || (f->mode != FSCK_CHECK && (d->fresh || d->lossy));
+        bool incomplete = d->rebuilds || (f->mode != FSCK_CHECK && (d->fresh || d->lossy));
         return d->records && incomplete ? fsck_note_doubt(d) : NULL;
 }
 
@@ -137,6 +138,8 @@ static void close_disk(struct fsck_disk *d)
         cleanup_fd(&d->quarantine_fd);
         cleanup_fd(&d->orlop_fd);
         id_set_fini(&d->named);
+        buf_fini(&d->rows);
+        buf_fini(&d->changed);
 }
 
 /* ---- phases ---- */
@@ -205,6 +208,9 @@ static struct err *run(struct fsck *f)
                 TRY(fsck_uploads(d));
                 id_set_sort(&d->named);
         }
+        for (unsigned i = 0; i < f->n; i++)
+                if (f->disk[i].rebuilds && f->disk[i].stranded > 0)
+                        TRY(fsck_note_loss(&f->disk[i]));
         if (f->n > 1)
                 TRY(fsck_duplicates(f));
         for (unsigned i = 0; i < f->n; i++)
@@ -217,10 +223,11 @@ static struct err *run(struct fsck *f)
                         continue;
                 TRY(write_meta(&f->disk[i]));
                 TRY(clean_work(&f->disk[i]));
-                if (f->mode == FSCK_REBUILD && f->disk[i].lacks != LACKS_NOTHING)
+                bool refused = f->disk[i].stranded > 0 && f->mode != FSCK_ACCEPT_LOSS;
+                if (f->disk[i].rebuilds && !refused && f->disk[i].lacks != LACKS_NOTHING)
                         TRY(mountpath_set_lacks(f->disk[i].orlop_fd, f->disk[i].unread ? LACKS_SOME : LACKS_NOTHING));
         }
-        return NULL;
+        return fsck_refuse_stranded(f);
 }
 
 struct err *store_fsck(const char *const *paths, unsigned n, enum fsck_mode mode,

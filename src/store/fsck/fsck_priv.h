@@ -4,6 +4,7 @@
 
 #include "store/fsck/fsck.h"
 #include "store/content/id_set.h"
+#include "store/records/tables.h"
 #include "store/upload/upload.h"
 
 struct fsck;
@@ -20,6 +21,13 @@ struct fsck_disk {
         struct id_set named;          /* contents that records, uploads and appends name */
         bool lossy; /* records are missing or could not be read: what nobody names may still be somebody's */
         enum mountpath_lacks lacks;   /* as noted on the disk */
+        bool rebuilds;                /* by the mode, or because the repair of the database lost records */
+        bool lacked, lost_rows;       /* records were lost before this run; by its repair of the database */
+        bool lacks_table;             /* a table file of the database is missing */
+        struct records *original;     /* during such a repair: the damaged database, if it opens */
+        struct buf rows, changed;     /* damage.c: the intact rows of damaged blocks; all keys that they seem to have */
+        uint64_t uncertain;           /* records that such a block may have replaced */
+        uint64_t stranded, stranded_bytes; /* see stranded.c */
         bool unread;                  /* there is a content that may be an object, and the disk does not give it */
         bool fresh;                   /* the records were begun anew or repaired by the engine */
         uint64_t salvaged;            /* small contents that came back from the engine's files */
@@ -77,6 +85,34 @@ MUST_CHECK struct err *fsck_duplicates(struct fsck *f);
 
 /* Contents that nothing names: garbage, or, when rebuilding, the objects that they describe. */
 MUST_CHECK struct err *fsck_orphans(struct fsck_disk *d);
+/* Whether a record with this key on any mountpath is as new as this stamp. */
+MUST_CHECK struct err *fsck_is_superseded(const struct fsck *f, struct str key, struct stamp stamp, bool *ret);
+
+/* ---- damage.c ---- */
+
+/* tables_salvage() on a copy of the database. Collects the rows of damaged blocks. */
+MUST_CHECK struct err *fsck_salvage_tables(struct fsck_disk *d, const char *dir, struct tables_salvage *ret);
+/* If rows are lost, starts a rebuild and opens d->original. `rejected` is the directory of the tables that RocksDB's repair
+ * could not read. PRECONDITION: the affected keys are unknown, and the loss was not accepted. */
+MUST_CHECK struct err *fsck_assess_damage(struct fsck_disk *d, const char *rejected, struct tables_salvage *s);
+/* Whether the damaged database knows that this key has no inline data. */
+bool fsck_was_deleted(struct fsck_disk *d, struct str key);
+/* Whether a record from an intact block must be left out. Reports and counts the uncertain cases. */
+bool fsck_is_outdated(struct fsck_disk *d, struct str key, struct str value);
+/* PRECONDITION if there were such cases, and the loss was not accepted. */
+MUST_CHECK struct err *fsck_refuse_uncertain(const struct fsck_disk *d);
+/* Calls fn for each intact row of the damaged blocks. */
+MUST_CHECK struct err *fsck_each_salvaged(struct fsck_disk *d, struct err *(*fn)(void *d, struct str key, struct str value));
+/* Stores such a row, if it is the newest record of its key. */
+MUST_CHECK struct err *fsck_restore_record(void *disk, struct str key, struct str value);
+
+/* ---- stranded.c ---- */
+
+/* Handles inline data whose record may have been lost. *ret_stays: its row must not be removed. */
+MUST_CHECK struct err *fsck_stranded(struct fsck_disk *d, const struct obj_key *k, struct str key, struct str value,
+                                     bool *ret_stays);
+/* PRECONDITION if a rebuild has met such data, and the loss was not accepted. */
+MUST_CHECK struct err *fsck_refuse_stranded(const struct fsck *f);
 
 /* ---- versions.c ---- */
 

@@ -137,7 +137,7 @@ static void test_corrupt_records(void **state)
         assert_int_equal(readable("small", 20, SMALL), 18);
         assert_ok(store_cleanup(store, 0, &files, &bytes));
         close_store();
-        assert_int_equal(check(FSCK_REBUILD).rebuilt, 1);
+        assert_int_equal(check(FSCK_ACCEPT_LOSS).rebuilt, 1);
         assert_clean();
         open_store();
         assert_int_equal(readable("large", 10, LARGE), 10);
@@ -249,15 +249,14 @@ static void test_rebuild_one(void **state)
         change_record("large4", RECORDS_OBJECTS, false, 9);
         change_record("chunks0", RECORDS_OBJECTS, false, 9);
         change_record("small4", RECORDS_OBJECTS, false, 9);
-        r = check(FSCK_REBUILD);
+        r = check(FSCK_ACCEPT_LOSS);
         assert_int_equal(r.corrupt, 3);
-        assert_int_equal(r.rebuilt, 3);
+        assert_int_equal(r.rebuilt, 2);
+        assert_int_equal(r.lost, 1);
         assert_clean();
         open_store();
         assert_int_equal(readable("large", 10, LARGE), 10);
-        custom_lost = true;
-        assert_int_equal(readable("small", 20, SMALL), 20);
-        custom_lost = false;
+        assert_int_equal(readable("small", 20, SMALL), 19);
         assert_ok(get("chunks0", 500000));
         assert_ok(get("chunks1", 70000));
 }
@@ -357,13 +356,11 @@ static void test_engine_files(void **state)
                         cut |= strstr(said, "records from here on") != NULL;
                         if (r.corrupt == 0)
                                 assert_int_equal(r.objects, OBJECTS); /* a bit that means nothing */
-                        r = check(FSCK_REBUILD);
+                        r = check(FSCK_ACCEPT_LOSS);
                         open_store();
                         assert_int_equal(readable("large", 10, LARGE), 10);
                         assert_ok(get("chunks0", 500000));
-                        custom_lost = true;
-                        assert_true(readable("small", 20, SMALL) >= 19); /* one blob may be damaged */
-                        custom_lost = false;
+                        assert_true(readable("small", 20, SMALL) >= 19 || r.lost == 20); /* a blob, or a whole table */
                         close_store();
                         (void)check(FSCK_REPAIR); /* what uploads in progress left */
                         assert_clean();
@@ -425,39 +422,170 @@ static void test_repair_small(void **state)
         }
 }
 
-/* Of a small content whose record is lost the newest version is made an object again, in whatever order the engine's files are read. */
-static void test_rebuild_small(void **state)
-{
-        char name[32];
+enum { MANY = 400 }; /* records for several blocks */
 
-        (void)state;
-        for (unsigned version = 0; version < 3; version++) {
-                for (unsigned i = 0; i < 8; i++) { /* some in blob files, some with their rows */
-                        (void)snprintf(name, sizeof(name), "%s%u", i % 2 ? "tiny" : "small", i / 2);
-                        put(name, (i % 2 ? 100 : SMALL) + version);
-                }
-                close_store();
-                open_store();
-        }
-        close_store();
-        for (unsigned i = 0; i < 8; i++) {
-                (void)snprintf(name, sizeof(name), "%s%u", i % 2 ? "tiny" : "small", i / 2);
-                change_record(name, RECORDS_OBJECTS, true, 0);
-        }
-        damage_manifest();
-        (void)check(FSCK_REBUILD);
-        open_store();
-        custom_lost = true;
-        assert_int_equal(readable("small", 4, SMALL + 2), 4);
-        assert_int_equal(readable("tiny", 4, 102), 4);
-        custom_lost = false;
+static void hold(const char *name, size_t n)
+{
+        struct obj_key key = key_of(name);
+        AUTO_BUF struct buf custom = BUF_INIT;
+        char text[64];
+
+        (void)snprintf(text, sizeof(text), "hold of %s, %zu", name, n);
+        buf_add_lstr(&custom, STR("hold"));
+        buf_add_lstr(&custom, str_of(text));
+        assert_ok(store_set_custom(store, &key, buf_str(&custom), false, true));
 }
 
-/* Where the engine's files can not be repaired, all is made from what there is. */
+static bool is_held(const char *name)
+{
+        struct obj_key key = key_of(name);
+        struct content *c;
+        AUTO_ERR struct err *e = store_open_object(store, &key, &c);
+
+        if (e)
+                return false;
+        assert_true(store_custom_get(content_meta(c)->custom, STR("hold")).n > 0); /* never without it */
+        content_unref(c);
+        return true;
+}
+
+/* An older table has the records without their holds. */
+static void populate_held(void)
+{
+        struct obj_key deleted = key_of("deleted");
+        char name[32];
+
+        put("deleted", SMALL);
+        for (unsigned round = 0; round < 2; round++) {
+                for (unsigned i = 0; i < MANY; i++) {
+                        (void)snprintf(name, sizeof(name), "dir/o%u", i);
+                        (round ? hold : put)(name, i == 7 ? LARGE : i % 2 ? SMALL : 100);
+                }
+                if (round)
+                        assert_ok(store_delete(store, &deleted, NULL, false));
+                close_store();
+                if (!round)
+                        open_store();
+        }
+}
+
+static off_t find_in_tables(const char *text, char path[static 512])
+{
+        for (unsigned i = 0; record_file(".sst", i, path); i++) {
+                AUTO_BUF struct buf b = BUF_INIT;
+
+                assert_ok(file_read_all(AT_FDCWD, path, 1 << 24, &b));
+                const char *at = memmem(b.p, b.n, text, strlen(text));
+                if (at)
+                        return at - b.p;
+        }
+        fail_msg("no table has %s", text);
+        return 0;
+}
+
+static void damage_table(const char *text, unsigned bytes)
+{
+        char path[512];
+        off_t at = find_in_tables(text, path);
+
+        for (unsigned i = 0; i < bytes; i++)
+                flip(path, at + i);
+}
+
+static void assert_refused(enum fsck_mode mode, const char *text)
+{
+        struct store_options o = { .paths = path_list, .npaths = 1, .cluster_uuid = "c", .target_id = "t", .node = 1 };
+        struct fsck_report r;
+        said_n = 0;
+        struct err *e = store_fsck(path_list, 1, mode, say, NULL, &r);
+
+        if (!e || !strstr(e->msg, text))
+                fail_msg("%s%s", said, e ? e->msg : "no refusal");
+        assert_err(e, ERR_PRECONDITION);
+        assert_err(store_open(&o, &store), ERR_CORRUPT);
+}
+
+/* Only the damaged record of a small object is lost, and only when the operator accepts that. */
+static void test_damaged_table(void **state)
+{
+        AUTO_BUF struct buf saved = BUF_INIT;
+        char name[256], want[SMALL];
+
+        (void)state;
+        populate_held();
+        damage_table("hold of dir/o1,", 2);
+        damage_table("hold of dir/o300,", 1);
+        damage_table("hold of dir/o7,", 2);
+        assert_refused(FSCK_REPAIR, "1 small objects");
+        assert_refused(FSCK_REBUILD, "1 small objects");
+        assert_int_equal(check(FSCK_ACCEPT_LOSS).lost, 1);
+        assert_clean();
+        (void)snprintf(name, sizeof(name), "%s/orlop/quarantine/objects/%016llx/dir/o1", paths[0], (unsigned long long)BUCKET);
+        assert_ok(file_read_all(AT_FDCWD, name, SMALL, &saved));
+        fill("dir/o1", want, SMALL);
+        assert_true(str_eq(buf_str(&saved), (struct str){ want, SMALL }));
+        open_store();
+        for (unsigned i = 0; i < MANY; i++) {
+                (void)snprintf(name, sizeof(name), "dir/o%u", i);
+                assert_int_equal(is_held(name), i != 1);
+        }
+        assert_err(get("deleted", SMALL), ERR_NOT_FOUND);
+}
+
+/* The second record cannot be identified any more, so its earlier state is only suspect. */
+static void test_unreadable_key(void **state)
+{
+        (void)state;
+        populate_held();
+        damage_table("hold of dir/o201,", 2);
+        damage_table("hold of dir/o202,", 2);
+        assert_refused(FSCK_REBUILD, "1 objects may lack");
+        assert_int_equal(check(FSCK_ACCEPT_LOSS).lost, 1);
+        assert_non_null(strstr(said, "dir/o202 of bucket 0000000000000007 may lack"));
+}
+
+static void test_missing_table(void **state)
+{
+        char path[512];
+
+        (void)state;
+        populate_held();
+        (void)find_in_tables("hold of", path);
+        assert_int_equal(unlink(path), 0);
+        assert_refused(FSCK_REPAIR, "1 tables are lost");
+        assert_refused(FSCK_REBUILD, "1 tables are lost");
+        assert_true(check(FSCK_ACCEPT_LOSS).incomplete);
+        open_store();
+        assert_ok(get("dir/o1", SMALL));
+}
+
+/* The metadata does not fit the footer of the data file. */
+static void test_long_metadata(void **state)
+{
+        static const char bytes[LARGE];
+        struct obj_key key = key_of("long");
+        AUTO_BUF struct buf custom = BUF_INIT;
+        struct put_result r;
+        struct put *w;
+
+        (void)state;
+        buf_add_lstr(&custom, STR("hold"));
+        buf_add_lstr(&custom, (struct str){ bytes, RECORD_SELF_MAX });
+        assert_ok(store_put_begin(store, &key, -1, &w));
+        assert_ok(store_put_write(w, bytes, LARGE));
+        assert_ok(store_put_commit(w, &(struct put_attrs){ .custom = buf_str(&custom) }, &r));
+        close_store();
+        lose_records(0);
+        assert_true(check(FSCK_REBUILD).incomplete);
+        open_store();
+        assert_true(is_held("long"));
+}
+
+/* A repair of the database that fails does not cost the small objects. */
 static void test_rebuild_unrepaired(void **state)
 {
         char spec[64];
-        unsigned anew = 0;
+        unsigned refused = 0;
 
         (void)state;
         populate();
@@ -469,16 +597,14 @@ static void test_rebuild_unrepaired(void **state)
                 else /* the second time, too, but then no more */
                         (void)snprintf(spec, sizeof(spec), "rename:%u:EIO;rename:%u:EIO", n / 2, n / 2 + 1);
                 (void)fails_with(FSCK_REBUILD, spec);
-                anew += strstr(said, "created an empty metadata database") != NULL;
+                refused += strstr(said, "could not be repaired") != NULL;
                 (void)check(FSCK_REBUILD);
                 open_store();
-                custom_lost = true;
                 assert_int_equal(readable("large", 10, LARGE), 10);
                 assert_int_equal(readable("small", 20, SMALL), 20);
-                custom_lost = false;
                 close_store();
         }
-        assert_int_equal(anew, 1);
+        assert_true(refused > 0);
 }
 
 /* A lost file that the engine begins with must not pass for an empty store. */
@@ -502,9 +628,7 @@ static void test_lost_current(void **state)
         (void)check(FSCK_REBUILD);
         open_store();
         assert_int_equal(readable("large", 10, LARGE), 10);
-        custom_lost = true;
         assert_int_equal(readable("small", 20, SMALL), 20);
-        custom_lost = false;
 }
 
 /* Older records on another disk than the newest are found and removed. */
@@ -733,9 +857,9 @@ static void test_rebuild_current(void **state)
                 (void)snprintf(name, sizeof(name), "small%u", n);
                 change_record(name, RECORDS_OBJECTS, false, 9); /* so that there is something to rebuild */
                 (void)snprintf(spec, sizeof(spec), "records:%u:EIO", n);
-                assert_true(fails_with(FSCK_REBUILD, spec) == met_fault);
+                assert_true(fails_with(FSCK_ACCEPT_LOSS, spec) == met_fault);
                 if (met_fault)
-                        (void)check(FSCK_REBUILD);
+                        (void)check(FSCK_ACCEPT_LOSS);
                 assert_clean();
                 open_store();
                 assert_ok(store_open_object(store, &key, &c));
@@ -819,7 +943,10 @@ int main(void)
                 TEST(test_engine_files),
                 TEST(test_repaired_records_go_on),
                 TEST(test_repair_small),
-                TEST(test_rebuild_small),
+                TEST(test_damaged_table),
+                TEST(test_unreadable_key),
+                TEST(test_missing_table),
+                TEST(test_long_metadata),
                 TEST(test_damaged_blob),
                 TEST(test_rebuild_unrepaired),
                 TEST(test_lost_current),

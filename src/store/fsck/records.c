@@ -146,6 +146,7 @@ static struct err *bad_object(struct fsck_disk *d, struct str key, struct str va
         if (d->fsck->mode == FSCK_CHECK)
                 return NULL;
         TRY(fsck_note_loss(d));
+        d->fsck->report.removed++;
         return quarantine_object(d, key, value, bad, small);
 }
 
@@ -206,31 +207,6 @@ struct err *fsck_records(struct fsck_disk *d)
 
 /* ---- small contents ---- */
 
-/* A small content whose record was lost: its id is the stamp of its write, so that a record can be made; custom
- * metadata is gone. */
-static struct err *rebuild_small(struct fsck_disk *d, const struct obj_key *k, struct str key, struct str value)
-{
-        struct record r = { .where = RECORD_SMALL, .version = 1, .cksum_type = CKSUM_XXHASH };
-        AUTO_BUF struct buf b = BUF_INIT;
-        struct str data;
-        char name[256];
-
-        TRY(record_small_decode(key, value, &r.id, &data));
-        r.stamp = fsck_small_stamp(r.id);
-        r.has_id = object_is_older(k->name);
-        r.size = data.n;
-        r.mtime_ns = r.atime_ns = (int64_t)r.id.hi;
-        cksum_of(CKSUM_XXHASH, data.p, data.n, r.cksum);
-        record_encode(key, &r, &b);
-        TRY(buf_err(&b));
-        TRY(fsck_put_row(d, RECORDS_OBJECTS, key, buf_str(&b)));
-        d->max_hlc = MAX(d->max_hlc, r.stamp.hlc);
-        d->fsck->report.rebuilt++;
-        fsck_say(d->fsck, "%s: rebuilt %s of bucket %016llx without its custom metadata", d->path, fsck_name(k->name, name),
-                 (unsigned long long)k->bid);
-        return NULL;
-}
-
 static struct err *check_small(struct fsck_disk *d, struct str key, struct str value)
 {
         AUTO_RECORDS_VALUE struct records_value v = { STR_NONE, NULL };
@@ -238,7 +214,7 @@ static struct err *check_small(struct fsck_disk *d, struct str key, struct str v
         struct err *e = fsck_get(d->records, RECORDS_OBJECTS, key, &v);
         struct obj_key k;
         char name[256];
-        bool lost;
+        bool lost, stays = false;
 
         if (!e) {
                 e = record_decode(key, v.data, &r);
@@ -249,16 +225,13 @@ static struct err *check_small(struct fsck_disk *d, struct str key, struct str v
         }
         lost = e;
         err_free(e);
-        if (names_object(key, &k) && lost && d->fsck->mode == FSCK_REBUILD && d->lossy) {
-                e = rebuild_small(d, &k, key, value);
-                if (err_code(e) != ERR_CORRUPT)
-                        return e;
-                err_free(e); /* it is damaged itself */
-        }
+        lost = names_object(key, &k) && lost && d->lossy;
         d->fsck->report.orphans++;
         fsck_say(d->fsck, "%s: inline data without a metadata record: %s of bucket %016llx", d->path, fsck_name(k.name, name),
                  (unsigned long long)k.bid);
-        if (d->fsck->mode == FSCK_CHECK)
+        if (lost)
+                TRY(fsck_stranded(d, &k, key, value, &stays));
+        if (stays || d->fsck->mode == FSCK_CHECK)
                 return NULL;
         return fsck_quarantine_row(d, RECORDS_SMALL, key, value);
 }

@@ -27,7 +27,7 @@ struct err *fsck_open_quarantine(struct fsck_disk *d)
 
 struct err *fsck_note_loss(struct fsck_disk *d)
 {
-        enum mountpath_lacks lacks = d->fsck->mode == FSCK_REBUILD ? LACKS_UNKNOWN : LACKS_SOME;
+        enum mountpath_lacks lacks = d->rebuilds ? LACKS_UNKNOWN : LACKS_SOME;
 
         d->lossy = true;
         if (d->lacks >= lacks)

@@ -151,8 +151,6 @@ static inline void put_chunks(const char *name, size_t n, unsigned chunks)
         assert_ok(test_complete(store, &key, str_of(id), parts, chunks, &attrs, &r));
 }
 
-static bool custom_lost; /* a rebuilt small content has none */
-
 static inline struct err *get(const char *name, size_t n)
 {
         struct obj_key key = key_of(name);
@@ -166,8 +164,7 @@ static inline struct err *get(const char *name, size_t n)
         cksum_of(CKSUM_XXHASH, want, n, hex);
         assert_int_equal(content_meta(c)->size, n);
         assert_true(str_eq(content_meta(c)->cksum, str_of(hex)));
-        if (!custom_lost)
-                assert_true(str_eq(store_custom_get(content_meta(c)->custom, STR("k")), STR("v")));
+        assert_true(str_eq(store_custom_get(content_meta(c)->custom, STR("k")), STR("v")));
         e = content_read(c, 0, got, n);
         if (!e)
                 assert_memory_equal(want, got, n);

@@ -1,9 +1,11 @@
 /* The end of a table file (RocksDB's wiki page "BlockBasedTable Format", format versions 2 to 5) is a footer of 53 bytes: kind of checksum, place of the block "metaindex",
  * place of the index, zeros, version, magic number. The metaindex is a sorted row of {shared, new and value length, rest of the key, value}; the value of
- * "rocksdb.properties" is that block's place. Behind each block stand its compression and a checksum of both. */
+ * "rocksdb.properties" is that block's place. Behind each block stand its compression and a checksum of both.
+ * The index has two levels. Each entry is {0, key length, key, place}. */
 #include "store/records/tables.h"
 
 #include <dirent.h>
+#include <endian.h>
 #include <unistd.h>
 
 #include "base/buf.h"
@@ -23,7 +25,7 @@ struct table {
         int fd;
         uint64_t size;
         enum checksum checksum;
-        struct place properties;
+        struct place properties, index;
         struct buf block; /* with its trailer */
 };
 
@@ -94,6 +96,8 @@ static struct err *read_table(struct table *t, bool *ret_known)
         t->checksum = (enum checksum)buf_get_u8(&r);
         metaindex.offset = buf_get_varint(&r);
         metaindex.size = buf_get_varint(&r);
+        t->index.offset = buf_get_varint(&r);
+        t->index.size = buf_get_varint(&r);
         uint32_t version = buf_get_u32(&end);
         if (buf_get_u64(&end) != MAGIC || version > VERSION_LAST || (t->checksum != CHECKSUM_CRC32C && t->checksum != CHECKSUM_XXH3))
                 return NULL;
@@ -144,32 +148,45 @@ static void table_fini(struct table *t)
 struct checking {
         int dirfd;
         bool mend;
-        unsigned lost;
+        unsigned lost, corrected;
+        struct tables_salvage *salvage; /* may be null */
 };
 
-/* Whether one other bit makes it whole. */
-static bool set_right(struct table *t)
+/* Whether one other bit makes a block whole. `size` includes its trailer. */
+static bool set_right(enum checksum kind, char *p, size_t size)
 {
-        size_t n = t->block.n - TRAILER + 1;
-        if (t->properties.size == 0 || t->block.n > MEND_MAX)
-                return false;
-        for (size_t i = 0; i < 8 * t->block.n; i++) {
-                t->block.p[i / 8] = (char)(t->block.p[i / 8] ^ 1 << i % 8);
-                if (is_good(t->checksum, t->block.p, n))
+        for (size_t i = 0; size <= MEND_MAX && i < 8 * size; i++) {
+                p[i / 8] = (char)(p[i / 8] ^ 1 << i % 8);
+                if (is_good(kind, p, size - TRAILER + 1))
                         return true;
-                t->block.p[i / 8] = (char)(t->block.p[i / 8] ^ 1 << i % 8);
+                p[i / 8] = (char)(p[i / 8] ^ 1 << i % 8);
         }
         return false;
 }
 
+/* The whole file with the properties of `t`. Pages that the disk cannot read are zero. */
+static struct err *load(const struct table *t, struct buf *ret)
+{
+        char *p = buf_reserve(ret, (size_t)t->size);
+        if (p == NULL)
+                return err_static(ERR_NO_MEMORY);
+        ret->n = (size_t)t->size;
+        AUTO_ERR struct err *e = file_pread_full(t->fd, p, ret->n, 0);
+        for (size_t at = 0; e != NULL && at < ret->n; at += FILE_ALIGN) {
+                size_t n = MIN(FILE_ALIGN, ret->n - at);
+                AUTO_ERR struct err *unreadable = file_pread_full(t->fd, p + at, n, (int64_t)at);
+                if (unreadable != NULL)
+                        memset(p + at, 0, n);
+        }
+        memcpy(p + t->properties.offset, t->block.p, t->block.n);
+        return NULL;
+}
+
 /* In a new file: the old one may have another name. */
-static struct err *replace(const struct checking *c, const char *name, const struct table *t)
+static struct err *replace(const struct checking *c, const char *name, struct str all)
 {
         static const char fresh[] = "mended.tmp";
-        AUTO_BUF struct buf all = BUF_INIT;
         AUTO_FD int fd = -1;
-        TRY(file_read_all(c->dirfd, name, (size_t)t->size + 1, &all));
-        memcpy(all.p + t->properties.offset, t->block.p, t->block.n);
         TRY(file_open(c->dirfd, fresh, O_CREAT | O_TRUNC | O_WRONLY, 0600, &fd));
         TRY(file_pwrite_full(fd, all.p, all.n, 0));
         TRY(file_sync(fd));
@@ -178,10 +195,132 @@ static struct err *replace(const struct checking *c, const char *name, const str
 
 static struct err *mend(struct checking *c, const char *name, struct table *t)
 {
-        if (set_right(t))
-                return replace(c, name, t);
+        AUTO_BUF struct buf all = BUF_INIT;
+        if (t->properties.size > 0 && set_right(t->checksum, t->block.p, t->block.n)) {
+                c->corrected++;
+                TRY(load(t, &all));
+                return replace(c, name, buf_str(&all));
+        }
         c->lost++;
+        t->properties.size = 0;
         return file_unlink(c->dirfd, name);
+}
+
+/* ---- damaged blocks ---- */
+
+enum { KEY_MAX = 2048, KEY_TAIL = 8 /* type and sequence number */, INDEX_LEVELS = 2, SEARCHES_MAX = 64 };
+
+/* After a damaged row, the next one is searched for byte by byte. It shares a prefix with the damaged row's key. */
+void tables_salvage_rows(struct str block, const struct tables_salvage *s)
+{
+        char previous[KEY_MAX] = { 0 }, key[KEY_MAX];
+        for (bool in_step = true; block.n > 0;) {
+                struct buf_reader r = buf_reader_of(block);
+                uint64_t shared = buf_get_varint(&r), fresh = buf_get_varint(&r), length = buf_get_varint(&r);
+                struct str rest = buf_get_bytes(&r, (size_t)fresh), value = buf_get_bytes(&r, (size_t)length);
+                bool good = !r.bad && shared <= KEY_MAX && fresh > 0 && fresh <= KEY_MAX - shared && shared + fresh > KEY_TAIL;
+                if (good) {
+                        size_t n = (size_t)(shared + fresh);
+                        memcpy(key, previous, (size_t)shared);
+                        memcpy(key + shared, rest.p, rest.n);
+                        bool deletion = in_step && length == 0 && key[n - KEY_TAIL] == 0;
+                        good = deletion || s->row(s->arg, (struct str){ key, n - KEY_TAIL }, value);
+                        if (in_step && (deletion || !good) && s->changed != NULL)
+                                s->changed(s->arg, (struct str){ key, n - KEY_TAIL });
+                        if (good || in_step)
+                                memcpy(previous, key, n);
+                }
+                in_step = good;
+                block = str_skip(block, good ? block.n - (size_t)(r.end - r.p) : 1);
+        }
+}
+
+static const char empty_block[] = { 0, 0, 0, 0, 1, 0, 0, 0, 0 }; /* one restart point, and no compression */
+#define EMPTY_SIZE (sizeof(empty_block) - 1)
+
+struct walk {
+        struct tables_salvage *salvage;
+        enum checksum checksum;
+        struct buf *file;
+        unsigned damaged, intact; /* blocks; data blocks */
+};
+
+static void put_checksum(const struct walk *w, struct place at)
+{
+        char *p = w->file->p + at.offset;
+        uint32_t sum = htole32(sum_of(w->checksum, p, (size_t)at.size + 1));
+        memcpy(p + at.size + 1, &sum, sizeof(sum));
+}
+
+/* Returns the block if it is intact or could be corrected. */
+static struct str restore_block(struct walk *w, struct place at, bool has_rows)
+{
+        struct tables_salvage *s = w->salvage;
+        char *p = w->file->p + at.offset;
+        struct str block = { p, (size_t)at.size };
+        if (is_good(w->checksum, p, block.n + 1))
+                return block;
+        bool corrected = s->blocks < SEARCHES_MAX && set_right(w->checksum, p, block.n + TRAILER);
+        w->damaged++;
+        if (has_rows)
+                tables_salvage_rows(block, s);
+        if (corrected) {
+                s->corrected++;
+                return block;
+        }
+        s->blocks++;
+        return STR_NONE;
+}
+
+static bool is_inside(const struct walk *w, struct place at)
+{
+        return at.size >= EMPTY_SIZE && at.size <= BLOCK_MAX && at.offset <= w->file->n && at.size + TRAILER <= w->file->n - at.offset;
+}
+
+/* `size` is the block's size in its index entry, a varint that keeps its n bytes. */
+static void make_empty(const struct walk *w, struct place at, char *size, size_t n)
+{
+        memcpy(w->file->p + at.offset, empty_block, sizeof(empty_block));
+        put_checksum(w, (struct place){ at.offset, EMPTY_SIZE });
+        for (size_t i = 0; i < n; i++)
+                size[i] = (char)((i == 0 ? EMPTY_SIZE : 0) | (i + 1 < n ? 0x80u : 0));
+}
+
+/* Restores a block and those below it. Level 0 is a data block. False: this block is lost. */
+static bool restore(struct walk *w, struct place at, unsigned level)
+{
+        struct str block = restore_block(w, at, level == 0);
+        w->intact += level == 0 && block.n > 0;
+        if (level == 0 || block.n == 0)
+                return block.n > 0;
+        struct buf_reader end = buf_reader_of(str_skip(block, block.n - sizeof(uint32_t)));
+        size_t restarts = ((size_t)buf_get_u32(&end) + 1) * sizeof(uint32_t);
+        struct buf_reader r = buf_reader_of((struct str){ block.p, block.n - MIN(restarts, block.n) });
+        while (buf_get_varint(&r) == 0 && !r.bad) {
+                (void)buf_get_bytes(&r, (size_t)buf_get_varint(&r));
+                struct place child = { .offset = buf_get_varint(&r) };
+                char *size = w->file->p + ((const char *)r.p - w->file->p);
+                child.size = buf_get_varint(&r);
+                if (!r.bad && is_inside(w, child) && !restore(w, child, level - 1))
+                        make_empty(w, child, size, (size_t)((const char *)r.p - size));
+        }
+        put_checksum(w, at);
+        return true;
+}
+
+static struct err *salvage(const struct checking *c, const char *name, const struct table *t)
+{
+        static const char two_levels[] = "partitions"; /* the end of a property's name */
+        AUTO_BUF struct buf all = BUF_INIT;
+        struct walk w = { .salvage = c->salvage, .checksum = t->checksum, .file = &all };
+        if (memmem(t->block.p, t->block.n, two_levels, sizeof(two_levels) - 1) == NULL)
+                return NULL;
+        TRY(load(t, &all));
+        if (is_inside(&w, t->index))
+                (void)restore(&w, t->index, INDEX_LEVELS);
+        if (w.damaged == 0)
+                return NULL;
+        return w.intact > 0 ? replace(c, name, buf_str(&all)) : file_unlink(c->dirfd, name);
 }
 
 static struct err *visit(void *arg, const char *name, unsigned char type)
@@ -196,6 +335,8 @@ static struct err *visit(void *arg, const char *name, unsigned char type)
                 e = check(&t, &bad);
         if (e == NULL && bad)
                 e = c->mend ? mend(c, name, &t) : err_new(ERR_CORRUPT, "%s is damaged", name);
+        if (e == NULL && c->salvage != NULL && t.properties.size > 0)
+                e = salvage(c, name, &t);
         table_fini(&t);
         return e;
 }
@@ -223,5 +364,14 @@ struct err *tables_mend(const char *dir, unsigned *ret_lost)
         struct checking c = { .mend = true };
         TRY(each(dir, &c));
         *ret_lost = c.lost;
+        return NULL;
+}
+
+struct err *tables_salvage(const char *dir, struct tables_salvage *s)
+{
+        struct checking c = { .mend = true, .salvage = s };
+        TRY(each(dir, &c));
+        s->tables += c.lost;
+        s->corrected += c.corrected;
         return NULL;
 }
