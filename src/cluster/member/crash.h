@@ -11,7 +11,7 @@
 
 /* At the primary: records the crash that `self` reports, unless `x` has it already. `began` is the
  * epoch before this change, so that one change begins at most one epoch for crashes.
- * CONFLICT: the crash is recorded, but too many placements are unsettled for another epoch. */
+ * After an error, the crash is not recorded, and the target gets no lease. */
 MUST_CHECK struct err *cluster__crash_record(struct state *s, uint64_t began, struct member *x,
                                              const struct member *self);
 /* At the target: whether it may take a lease. */

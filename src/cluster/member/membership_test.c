@@ -1,6 +1,7 @@
 /* A primary with 1,000 targets in simulated time: the real lease table, batches, placements and documents. The targets are
  * simulated: they send heartbeats, confirm epochs and report their rebalance. Epochs, changes and published bytes are held to
  * budgets (docs/adr/0012-scale.md). */
+#include "cluster/member/crash.h"
 #include "cluster/member/membership.h"
 #include "cluster/test_util.h"
 
@@ -328,12 +329,37 @@ static void test_return_after_a_crash_loop(void **state)
         run_until_open(NODES, 6 * NS_PER_SEC);
 }
 
+static void test_crash_at_the_limit(void **state)
+{
+        (void)state;
+        struct bucket b = { .bck = { .provider = PROVIDER_AIS, .name = "data" }, .bid = BID_AIS | 1 };
+        struct state s = begin();
+        b.props.redundancy = 3;
+        assert_ok(cluster__buckets_put(&s.buckets, &b));
+        for (unsigned i = 0; i < EPOCHS_EARLIER_HARD; i++) {
+                struct member *x = &s.members[i], self = { .crash = 1 };
+                uint64_t epoch = s.epochs.current.epoch;
+                bool fits = i < EPOCHS_EARLIER_HARD - 1;
+                AUTO_ERR struct err *e = cluster__crash_record(&s, epoch, x, &self);
+                assert_int_equal(e == NULL, fits);
+                assert_int_equal(x->crash, fits);
+                assert_int_equal(s.epochs.current.epoch, epoch + fits);
+                assert_int_equal(x->m.up, i < CLUSTER_EARLIER_MAX || !fits);
+                for (unsigned k = 0; fits && k < s.epochs.earlier[0].n; k++) {
+                        const struct epoch_target *t = &s.epochs.earlier[0].targets[k];
+                        assert_int_equal(t->crashed, strcmp(t->id, x->m.target) == 0);
+                }
+        }
+        cluster__state_fini(&s);
+}
+
 int main(void)
 {
 #define T(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
         const struct CMUnitTest tests[] = {
                 T(test_rack_at_once), T(test_rack_is_shut_down), T(test_rack_within_a_minute), T(test_one_failure_is_not_delayed),
                 T(test_reports), T(test_outdated_reports), T(test_return_at_the_limit), T(test_return_after_a_crash_loop),
+                T(test_crash_at_the_limit),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }
