@@ -10,6 +10,7 @@
 #include "cluster/state/instance.h"
 #include "cluster/state/redundancy.h"
 #include "cluster/state/state.h"
+#include "cluster/unknown.h"
 #include "os/clock.h"
 
 static struct err *bucket_missing(const struct bck *bck)
@@ -103,6 +104,7 @@ static struct err *bucket_create(struct cluster *c, const struct bck *bck, const
 {
         AUTO_CHANGE struct change ch = { .c = NULL };
         TRY(check_new_name(bck));
+        TRY(cluster_unknown_adopt(c)); /* their IDs must not be issued */
         TRY(cluster__change_begin(c, &ch));
         struct state *s = &ch.next;
         if (cluster__buckets_get(&s->buckets, bck))

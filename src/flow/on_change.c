@@ -7,6 +7,7 @@
 #define LOG_FOLDER "flow"
 #include "base/log.h"
 #include "cluster/buckets.h"
+#include "cluster/unknown.h"
 #include "cluster/coding.h"
 #include "flow/layout/later.h"
 #include "flow/layout/sweep.h"
@@ -521,6 +522,11 @@ struct err *flow_keep_buckets(struct node *n, int64_t deadline_mono_ns)
                 uint64_t id = bid & ~BID_SLICES;
                 const struct bucket *b = snapshot_bucket_by_id(s, id);
                 if (again || bid == FLOW_SHARD_BID || (b != NULL && (bid == id ? b->bid : b->coding.id) == id))
+                        continue;
+                bool keep = false;
+                if (b == NULL)
+                        TRY(cluster_unknown_report(n->cluster, id, &keep));
+                if (keep)
                         continue;
                 if (bid != id) {
                         TRY(store_slices_drop(n->store, id));

@@ -7,6 +7,7 @@
 
 #include "base/log.h"
 #include "cluster/removed.h"
+#include "cluster/unknown.h"
 #include "os/background.h"
 #include "os/clock.h"
 
@@ -221,7 +222,7 @@ static struct err *look(struct removed_care *c, bool count_too)
         struct err *e = NULL;
         forget_others(c, list, n);
         if (cluster_is_leader(c->node->cluster))
-                e = end_some(c, list, n);
+                e = err_first(end_some(c, list, n), cluster_unknown_adopt(c->node->cluster));
         if (c->node->store != NULL)
                 make_room(c, list, n);
         for (unsigned i = 0; i < n && count_too && c->node->store != NULL; i++)
