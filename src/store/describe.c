@@ -1,6 +1,7 @@
 /* store/describe.c: see describe.h. */
 #include "store/describe.h"
 
+#include "store/disks/calls.h"
 #include "store/mirror/mirror.h"
 
 #define ROUNDS_MAX 16
@@ -17,7 +18,7 @@ struct err *store__describe(struct mountpath *mp, const struct obj_key *key, con
         buf_add_lstr(&self, key->name);
         record_encode(record_key_bound(key->bid, key->name, raw), r, &self);
         TRY(buf_err(&self));
-        return content_file_set_self(mp->contents, id, buf_str(&self), fast);
+        return disk_set_self(mp, id, buf_str(&self), fast);
 }
 
 static bool is_described(struct mountpath *mp, const struct record *r)
@@ -51,7 +52,7 @@ static struct err *refresh(struct mountpath *mp, const struct obj_key *key)
                 TRY(records_get(mp->records, RECORDS_OBJECTS, k, &v));
                 TRY(record_decode(k, v.data, &r));
                 bool has_file = r.where == RECORD_FILE || r.where == RECORD_CHUNKS;
-                if (!has_file || !r.born || is_described(mp, &r))
+                if (!has_file || (!r.born && !store__footer_may_lack(r.custom)) || is_described(mp, &r))
                         return NULL;
                 r.copy = false;
                 TRY(store__describe(mp, key, &r, record_first_id(&r), false));

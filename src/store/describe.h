@@ -8,6 +8,11 @@
 
 #include "store/engine.h"
 
+/* Whether this metadata may have been too long for the footer of its data file. */
+static inline bool store__footer_may_lack(struct str custom)
+{
+        return custom.n > RECORD_SELF_MAX - 2 * RECORD_KEY_MAX;
+}
 /* Replaces the description of the file `id` with the whole record. */
 MUST_CHECK struct err *store__describe(struct mountpath *mp, const struct obj_key *key,
                                        const struct record *r, struct content_id id, bool fast);

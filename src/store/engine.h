@@ -33,6 +33,7 @@ struct content;
 struct committer;
 struct cache;
 struct background;
+struct pool;
 struct space;   /* disks/space.c: watermarks and samples */
 struct uploads; /* upload/upload.c, upload/append.c: what is open in memory */
 struct mirror;  /* mirror/set.c: numbers of copies, locks of keys that have some */
@@ -86,7 +87,6 @@ struct mountpath {
         _Atomic bool unopened;  /* asked for, and could not be opened, or has failed: what it holds is not known */
         _Atomic int fault;      /* enum disk_fault, except DISK_HUNG; until it is opened again */
         _Atomic unsigned missed;  /* checks in a row that missed its files */
-        _Atomic unsigned syncing; /* puts that sync their data file, while their callers hold the key's write lock */
         _Atomic bool resumes;   /* it was taken out because it hung, and returns when it responds */
         unsigned resumed;       /* how often it has; under store.lock */
         _Atomic unsigned io_errors; /* since the start */
@@ -135,6 +135,7 @@ struct store {
         struct readers readers;
         _Atomic unsigned content_files; /* open in contents, cached or not */
         unsigned content_files_max;     /* beyond it reads are refused, so that the records never lack a descriptor */
+        struct pool *helpers; /* disks/calls.h */
         struct background *background;
         struct space *space;
         _Atomic(struct mountpath *) starved; /* one whose reserve is used, or null: puts are refused */

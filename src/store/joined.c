@@ -2,12 +2,13 @@
 #include "store/joined.h"
 
 #include "store/cache.h"
+#include "store/disks/calls.h"
 #include "store/disks/room.h"
 #include "store/upload/upload.h"
 
 #define COPY_STEP ((uint64_t)256 * 1024)
 
-static struct err *copy_bytes(struct content *from, struct content_writer *w)
+static struct err *copy_bytes(struct content *from, struct mountpath *mp, struct content_writer **w)
 {
         uint64_t size = content_meta(from)->size;
         AUTO_FREE char *step = malloc((size_t)MIN(size, COPY_STEP));
@@ -16,7 +17,7 @@ static struct err *copy_bytes(struct content *from, struct content_writer *w)
         for (uint64_t at = 0; at < size; at += COPY_STEP) {
                 size_t n = (size_t)MIN(size - at, COPY_STEP);
                 TRY(content_read(from, at, step, n));
-                TRY(content_writer_write(w, step, n));
+                TRY(disk_writer_write(mp, w, (struct str){ step, n }));
         }
         return NULL;
 }
@@ -29,12 +30,12 @@ static struct err *copy(struct mountpath *mp, const struct obj_key *key, unsigne
         part_self_encode(key, STR(""), index + 1, &self);
         TRY(buf_err(&self));
         TRY(store__space_take(mp, content_meta(from)->size));
-        TRY(content_writer_new(mp->contents, (int64_t)content_meta(from)->size, &w));
+        TRY(disk_writer_new(mp, (int64_t)content_meta(from)->size, &w));
         *ret = content_writer_id(w);
-        struct err *e = copy_bytes(from, w);
+        struct err *e = copy_bytes(from, mp, &w);
         if (!e)
-                return content_writer_finish(w, buf_str(&self), false);
-        content_writer_abort(w);
+                return disk_writer_finish(mp, w, buf_str(&self), false);
+        disk_writer_abort(mp, w);
         return e;
 }
 
@@ -43,13 +44,13 @@ static bool try_link(struct mountpath *mp, const struct content *from, struct co
 {
         if (from->mp != mp || from->record.where != RECORD_FILE)
                 return false;
-        AUTO_ERR struct err *e = content_link(mp->contents, from->record.id, ret);
+        AUTO_ERR struct err *e = disk_link(mp, from->record.id, ret);
         return e == NULL;
 }
 
 static void remove_file(struct mountpath *mp, struct content_id id)
 {
-        log_err(LOG_WARN, LOG_FOLDER, content_remove(mp->contents, id), "%s: an unused data file stays until the next cleanup",
+        log_err(LOG_WARN, LOG_FOLDER, disk_remove(mp, id), "%s: an unused data file stays until the next cleanup",
                 mp->path);
 }
 
@@ -80,7 +81,7 @@ struct err *joined_sync(const struct joined *j, struct mountpath *mp)
         struct record_chunk chunk;
         for (struct str rest = buf_str(&j->chunks); record_chunk_next(&rest, &chunk);) {
                 if (!synced[chunk.id.hi >> 56])
-                        TRY(content_sync_name(mp->contents, chunk.id));
+                        TRY(disk_sync_name(mp, chunk.id));
                 synced[chunk.id.hi >> 56] = true;
         }
         return NULL;

@@ -5,6 +5,7 @@
 #include "store/commit/commit.h"
 #include "store/commit/staged.h"
 #include "store/describe.h"
+#include "store/disks/calls.h"
 #include "store/disks/room.h"
 #include "store/mirror/mirror.h"
 #include "store/mirror/move.h"
@@ -84,7 +85,7 @@ struct err *store_stage_lost(struct store *s, const struct obj_key *key, const s
         struct staged *d;
         TRY(store_put_begin(s, key, 0, &put));
         TRY(store_put_stage(put, meta, true, &d));
-        struct err *e = content_remove(d->mp->contents, d->id);
+        struct err *e = disk_remove(d->mp, d->id);
         if (e)
                 store_staged_free(d);
         else
@@ -101,7 +102,7 @@ void store_staged_free(struct staged *d)
         else if (d->mp && d->used)
                 content_settled(d->mp->contents, d->id);
         else if (d->mp)
-                log_err(LOG_WARN, LOG_FOLDER, content_remove(d->mp->contents, d->id),
+                log_err(LOG_WARN, LOG_FOLDER, disk_remove(d->mp, d->id),
                         "%s: an unused file stays until the next cleanup", d->mp->path);
         if (d->mp)
                 mountpath_leave(d->mp);
@@ -160,7 +161,7 @@ struct err *store_name_replace(struct store *s, uint64_t bid, struct revision ex
                                 .name_rows = rows, .nname_rows = n, .set = set };
         struct err *e = replace_in(set, &op);
         for (size_t i = 0; !e && i < n; i++)
-                if (!rows[i].remove && !rows[i].data && rows[i].meta.born != rows[i].meta.stamp.hlc)
+                if (!rows[i].remove && (rows[i].data ? store__footer_may_lack(rows[i].meta.custom) : rows[i].meta.born != rows[i].meta.stamp.hlc))
                         store__refresh_descriptions(set, &(struct obj_key){ bid, rows[i].key });
         store__set_leave(set);
         for (size_t i = 0; !e && i < n; i++)

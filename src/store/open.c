@@ -8,11 +8,13 @@
  * threads end their queues, what they discarded is removed, and the mountpaths are closed. Callers have given all
  * contents, puts and scans back before. */
 #include "os/sysinfo.h"
+#include "os/pool.h"
 #include "store/cache.h"
 #include "store/change.h"
 #include "store/commit/commit.h"
 #include "store/commit/counts.h"
 #include "store/disks/background.h"
+#include "store/disks/calls.h"
 #include "store/disks/health.h"
 #include "store/disks/openings.h"
 #include "store/disks/outdated.h"
@@ -188,6 +190,7 @@ static struct err *open_store(struct store *s, const struct store_options *o)
         TRY(records_env_new(0, &s->env));
         records_env_set_files(s->env, store__database_files(max_files(), o->npaths));
         TRY(cache_new(s->o.cache_bytes, s->o.cache_files, &s->cache));
+        TRY(disk_helpers_new(&s->helpers));
         TRY(background_new(s, &work, &s->background));
         TRY(store__space_new(s, &s->space));
         TRY(store__uploads_new(s, &s->uploads));
@@ -241,6 +244,8 @@ void store_close(struct store *s)
                 mp->committer = NULL;
         }
         background_free(s->background);
+        if (s->helpers)
+                pool_free(s->helpers);
         cache_free(s->cache);
         store__windows_release(s);
         store__uploads_free(s->uploads);

@@ -9,10 +9,13 @@
  * key must pass one commit thread at a time; if it is another one, the file is copied. */
 #include "store/commit/commit.h"
 #include "store/commit/staged.h"
+#include "store/describe.h"
+#include "store/disks/calls.h"
 #include "store/disks/health.h"
 #include "store/disks/reserve.h"
 #include "store/disks/room.h"
 #include "store/engine.h"
+#include "store/faults.h"
 #include "store/mirror/mirror.h"
 #include "store/put.h"
 
@@ -91,7 +94,7 @@ void store__put_free(struct put *p)
 {
         if (p->ext_end)
                 p->ext_end(p);
-        content_writer_abort(p->writer);
+        disk_writer_abort(p->mp, p->writer);
         joined_end(&p->joined, p->mp, false);
         put_copies_free(p->copies);
         release(p, p->promised);
@@ -124,10 +127,26 @@ struct err *store_put_begin_replacement(struct store *s, const struct obj_key *k
         return e;
 }
 
+void store_put_under_lock(struct put *p)
+{
+        p->under_lock = true;
+}
+
+bool store_put_disk_has_left(const struct put *p)
+{
+        return atomic_load(&p->mp->unopened);
+}
+
+static struct err *create_file(struct put *p, int64_t size_hint)
+{
+        return p->under_lock ? disk_writer_new(p->mp, size_hint, &p->writer) : content_writer_new(p->mp->contents, size_hint, &p->writer);
+}
+
 static struct err *write_all(struct put *p, const void *data, size_t n)
 {
         TRY(put_copies_write(p->copies, data, n));
-        struct err *e = content_writer_write(p->writer, data, n);
+        struct err *e = p->under_lock ? disk_writer_write(p->mp, &p->writer, (struct str){ data, n })
+                                      : content_writer_write(p->writer, data, n);
         release(p, n);
         if (err_code(e) == ERR_IO)
                 store__io_error(p->mp);
@@ -140,7 +159,7 @@ struct err *store_put_write(struct put *p, const void *data, size_t n)
                 TRY(promise(p, p->small.n + n - p->promised));
         if (!p->writer && p->size + n > p->small_max) {
                 int64_t hint = p->size_hint >= 0 ? MAX(p->size_hint, (int64_t)(p->size + n)) : -1;
-                TRY(content_writer_new(p->mp->contents, hint, &p->writer));
+                TRY(create_file(p, hint));
                 TRY(put_copies_new(p, hint, &p->copies));
                 if (p->small.n)
                         TRY(write_all(p, p->small.p, p->small.n));
@@ -255,7 +274,7 @@ static struct err *finish_file(struct put *p, const struct put_attrs *a, struct 
         describe(p, a, *ret_id, false, self);
         TRY(buf_err(self));
         p->writer = NULL; /* ended by finish, whatever the outcome */
-        struct err *e = content_writer_finish(w, buf_str(self), a->fast);
+        struct err *e = disk_writer_finish(p->mp, w, buf_str(self), a->fast);
         if (err_code(e) == ERR_IO)
                 store__io_error(p->mp);
         else if (err_code(e) == ERR_NO_SPACE)
@@ -270,7 +289,7 @@ static struct err *follow(struct put *p, struct mountpath *mp, struct str self, 
 {
         struct content_id copy;
         TRY(content_copy(p->mp->contents, *id, p->size, mp->contents, self, fast, &copy));
-        struct err *e = content_remove(p->mp->contents, *id);
+        struct err *e = disk_remove(p->mp, *id);
         if (e)
                 log_err(LOG_WARN, LOG_FOLDER, e, "%s: the moved data file stays until the next cleanup", p->mp->path);
         *id = copy;
@@ -305,7 +324,7 @@ static void settle(struct mountpath *mp, struct content_id id, const struct err 
 {
         bool unknown = store__may_have_happened(e);
         if ((e && !unknown) || unused) {
-                struct err *e2 = content_remove(mp->contents, id);
+                struct err *e2 = disk_remove(mp, id);
                 if (e2)
                         log_err(LOG_WARN, LOG_FOLDER, e2, "%s: an unused data file stays until the next cleanup", mp->path);
         } else
@@ -354,18 +373,15 @@ static struct err *commit_put(struct put *p, const struct put_attrs *a, struct p
                 return commit_joined(p, a, ret);
         if (p->kind == PUT_ADOPTION && !a->layout)
                 return upload_commit_adoption(p, a, ret);
-        if (file) {
-                atomic_fetch_add(&mp->syncing, 1);
-                struct err *unfinished = finish_file(p, a, &self, &id);
-                atomic_fetch_sub(&mp->syncing, 1);
-                TRY(unfinished);
-        }
+        if (file)
+                TRY(finish_file(p, a, &self, &id));
         struct mp_set *set = store__set_enter(p->store);
         struct err *e = commit_in(p, set, a, buf_str(&self), file, &id, &mp, &result);
         if (file)
                 settle(mp, id, e, result.noop || result.superseded);
         store__set_leave(set);
-        if (!e && file && (a->keep != VERSIONS_OFF || a->rewrites) && !result.noop) /* its id is known only now; for rebuilds */
+        /* For rebuilds. A version's ID is known only now. */
+        if (!e && file && (a->keep != VERSIONS_OFF || a->rewrites || store__footer_may_lack(a->custom)) && !result.noop)
                 upload_describe(p->store, &p->key, result.stamp, id, true);
         if (!e)
                 *ret = result;
@@ -410,7 +426,7 @@ static struct err *stage(struct put *p, const struct obj_meta *m, bool to_file, 
                 return NULL;
         }
         if (!p->writer) {
-                TRY(content_writer_new(p->mp->contents, (int64_t)p->size, &p->writer));
+                TRY(create_file(p, (int64_t)p->size));
                 TRY(write_all(p, p->small.p, p->small.n));
         }
         put_copies_free(p->copies); /* mirror copies are made from the file when its record is written */

@@ -21,6 +21,7 @@ struct put {
         struct put_copies *copies; /* mirror/put_copies.c: what is written to further mountpaths along the way; null: nothing */
         struct joined joined; /* in place of small and writer */
         bool elsewhere;       /* it has a size, but no data */
+        bool under_lock;      /* see store_put_under_lock() */
         void *ext;          /* of parts and appends */
         void (*ext_end)(struct put *p); /* called before a put of that kind ends, whatever the outcome */
 };

@@ -1,7 +1,7 @@
 /* flow/object/decrypt.c: the reader that decrypts another reader. */
 #include "flow/object/decrypt.h"
 
-#include "os/file.h"
+#include "os/guard.h"
 #include "os/random.h"
 
 #define VERIFY_EACH                                                                                \
@@ -15,7 +15,7 @@ static struct err *read_verified(struct content *c, uint64_t offset, char *p, si
         arena_init(&a, 256, 0);
         TRY(content_parts(c, offset, n, &a, &parts, &count));
         for (unsigned i = 0; i < count; p += parts[i++].length)
-                TRY(file_pread_full(parts[i].fd, p, (size_t)parts[i].length, parts[i].offset));
+                TRY(guard_pread(parts[i].fd, p, (size_t)parts[i].length, parts[i].offset));
         return NULL;
 }
 

@@ -14,6 +14,7 @@
 #include "flow/replica/stage.h"
 #include "os/bulk.h"
 #include "os/clock.h"
+#include "store/faults.h"
 #include "store/space.h"
 
 #define STEP ((size_t)128 * 1024) /* fits a bulk buffer */
@@ -72,6 +73,7 @@ static struct err *fetch(struct installing *in, const struct parcel *row, const 
         struct put *put;
         TRY((str_eq(row->name, in->o->damaged) ? store_put_begin_replacement : store_put_begin)(
                 n->store, &(struct obj_key){ row->bid, row->name }, (int64_t)row->meta.size, &put));
+        store_put_under_lock(put);
         struct cksum_ctx *sum = cksum_new(row->meta.cksum_type);
         char *step = bulk_take();
         struct err *e = sum != NULL && step != NULL

@@ -11,6 +11,7 @@
 #include "flow/work.h"
 #include "os/bulk.h"
 #include "os/random.h"
+#include "store/faults.h"
 
 #define STEP ((size_t)128 * 1024) /* fits a bulk buffer */
 #define KEEP_NS (120 * NS_PER_SEC)
@@ -156,7 +157,8 @@ static struct kept take(struct flow_stripe *stripe, unsigned kinds, uint64_t tic
         LIST_FOREACH(at, &stripe->staged) {
                 struct staged_put *entry = LIST_ENTRY(at, struct staged_put, link);
                 struct kept kept = entry->kept;
-                if ((entry->ticket != ticket && entry->expires_ns > now) || !(kinds & (kept.put != NULL ? PUTS : PREFETCHES)))
+                bool expired = entry->expires_ns <= now || (ticket == 0 && kept.put != NULL && store_put_disk_has_left(kept.put));
+                if ((entry->ticket != ticket && !expired) || !(kinds & (kept.put != NULL ? PUTS : PREFETCHES)))
                         continue;
                 list_remove(&entry->link);
                 free(entry);

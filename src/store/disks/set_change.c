@@ -316,7 +316,7 @@ struct err *store_mountpath_fail(struct store *s, const char *path, bool *ret_ch
 struct err *store_mountpath_abandon(struct store *s, unsigned index)
 {
         struct mountpath *mp = s->mp[index];
-        bool changed, possible = atomic_load(&mp->state) == MOUNTPATH_ACTIVE && count_active(s) > 1 && !atomic_load(&mp->syncing);
+        bool changed, possible = atomic_load(&mp->state) == MOUNTPATH_ACTIVE && count_active(s) > 1;
         for (unsigned i = 0; i < atomic_load(&s->nmp); i++) /* all others must record the change */
                 possible = possible && (i == index || store_mountpath_fault(s, i) != DISK_HUNG);
         if (!possible || !mountpath_enter(mp))

@@ -1,6 +1,7 @@
 /* store/mirror/put_copies.c: the files of an object's further copies, written along with its own: one pass over the bytes, one
  * buffer, n files. */
 #include "store/commit/commit.h"
+#include "store/disks/calls.h"
 #include "store/disks/health.h"
 #include "store/disks/room.h"
 #include "store/engine.h"
@@ -22,7 +23,7 @@ static void failed(struct copy *c, struct err *e)
 {
         enum err_code code = err_code(e);
         log_err(LOG_WARN, LOG_FOLDER, e, "%s: a mirror copy could not be written", c->mp->path);
-        content_writer_abort(c->writer);
+        disk_writer_abort(c->mp, c->writer);
         c->writer = NULL;
         if (code == ERR_IO)
                 store__io_error(c->mp);
@@ -32,7 +33,7 @@ struct err *put_copies_new(const struct put *p, int64_t size_hint, struct put_co
 {
         struct mountpath *at[MIRROR_MAX];
         *ret = NULL;
-        if (p->kind != PUT_OBJECT)
+        if (p->kind != PUT_OBJECT || p->under_lock) /* the commit then makes the copies */
                 return NULL;
         struct mp_set *set = store__set_enter(p->store);
         struct mirror_number number = mirror__number(set, p->key.bid);
@@ -44,7 +45,7 @@ struct err *put_copies_new(const struct put *p, int64_t size_hint, struct put_co
                         continue;
                 copy->mp = at[i];
                 c->n++;
-                struct err *e = content_writer_new(at[i]->contents, size_hint, &copy->writer);
+                struct err *e = disk_writer_new(at[i], size_hint, &copy->writer);
                 if (e)
                         failed(copy, e);
         }
@@ -73,7 +74,7 @@ void put_copies_finish(struct put_copies *c, struct str self, bool fast)
                         continue;
                 copy->id = content_writer_id(w);
                 copy->writer = NULL; /* ended by finish, whatever the outcome */
-                struct err *e = content_writer_finish(w, self, fast);
+                struct err *e = disk_writer_finish(copy->mp, w, self, fast);
                 if (e)
                         failed(copy, e);
                 else
@@ -90,9 +91,9 @@ void put_copies_free(struct put_copies *c)
 {
         for (unsigned i = 0; c && i < c->n; i++) {
                 struct copy *copy = &c->copy[i];
-                content_writer_abort(copy->writer);
+                disk_writer_abort(copy->mp, copy->writer);
                 if (c->file[i].mp)
-                        err_free(content_remove(copy->mp->contents, copy->id)); /* else cleanup's */
+                        err_free(disk_remove(copy->mp, copy->id)); /* else cleanup's */
                 mountpath_leave(copy->mp);
         }
         free(c);

@@ -1,0 +1,37 @@
+/* store/disks/calls.h (inside store): writes to data files that stop waiting when their disk hangs.
+ *
+ * A thread that waits inside the kernel cannot release its key's write lock or its epoch fence, so
+ * its whole node would have to leave service. Where a disk can be taken out alone, these calls
+ * therefore run on a helper thread. Each does what its namesake in content.h does, and returns
+ * UNAVAILABLE once the disk counts as hung. The helper cleans up when the disk responds again.
+ * The caller has entered the mountpath or its set. Threads: workers. */
+#ifndef ORLOP_STORE_DISKS_CALLS_H
+#define ORLOP_STORE_DISKS_CALLS_H
+
+#include "store/engine.h"
+
+/* Creates the store's pool of helpers, which has no threads yet. */
+MUST_CHECK struct err *disk_helpers_new(struct pool **ret);
+/* See content_writer_new(). */
+MUST_CHECK struct err *disk_writer_new(struct mountpath *mp, int64_t size_hint,
+                                       struct content_writer **ret);
+/* See content_writer_write(). Copies the data. *w becomes null if the helper keeps the writer. */
+MUST_CHECK struct err *disk_writer_write(struct mountpath *mp, struct content_writer **w,
+                                         struct str data);
+/* See content_writer_finish(). */
+MUST_CHECK struct err *disk_writer_finish(struct mountpath *mp, struct content_writer *w,
+                                          struct str self, bool fast);
+/* See content_writer_abort(). */
+void disk_writer_abort(struct mountpath *mp, struct content_writer *w);
+/* See content_file_set_self(). */
+MUST_CHECK struct err *disk_set_self(struct mountpath *mp, struct content_id id, struct str self,
+                                     bool fast);
+/* See content_link(). */
+MUST_CHECK struct err *disk_link(struct mountpath *mp, struct content_id id,
+                                 struct content_id *ret);
+/* See content_sync_name(). */
+MUST_CHECK struct err *disk_sync_name(struct mountpath *mp, struct content_id id);
+/* See content_remove(). */
+MUST_CHECK struct err *disk_remove(struct mountpath *mp, struct content_id id);
+
+#endif
