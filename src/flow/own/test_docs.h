@@ -8,6 +8,7 @@
 #include "cluster/document.h"
 #include "cluster/encryption.h"
 #include "cluster/replication.h"
+#include "cluster/unknown.h"
 #include "cluster/unreachable.h"
 
 struct err *cluster_doc_each(struct cluster *c, struct str prefix, struct err *(*fn)(void *arg, struct str key, struct str body), void *arg)
@@ -21,6 +22,11 @@ bool cluster_has_unrecorded_crash(struct cluster *c)
         return (void)c, false;
 }
 #endif
+
+struct err *cluster_unknown_report(struct cluster *c, uint64_t bid, bool *ret_keep)
+{
+        return (void)c, (void)bid, *ret_keep = false, NULL;
+}
 
 bool snapshot_is_encoding(const struct snapshot *s, uint64_t bid)
 {
