@@ -102,7 +102,7 @@ static struct err *do_fetch(struct rpc_req *rq)
         const struct bucket *b;
         struct question q;
         TRY(read_about(rq, &q, &s, &b));
-        TRY(flow_fetch(rq->ctx, b, q.name, NULL));
+        TRY(flow_fetch(rq->ctx, b, q.name, &(struct flow_fetch_options){ .above = 0 }));
         return rpc_reply_bytes(rq, STR(""));
 }
 

@@ -44,6 +44,13 @@ struct flow_work {
         struct flow_pace pace;
         _Atomic uint64_t range_bytes; /* in buffers of object/cloud_read.c */
         struct flow_grant grants[FLOW_GRANTS]; /* by the index in the placement */
+        _Atomic uint64_t cache_reserved; /* object/cloud_cache.c, as are the next two members */
+        atomic_bool cache_refused;
+        struct flow_cache_use {
+                _Atomic uint64_t reserved, refused_bid, refused_size;
+                _Atomic uint64_t for_disks, for_quota, refusals, idle_hits; /* see struct flow_cache_demand */
+                _Atomic int64_t longest_idle_ns;
+        } caches[256]; /* by bucket ID; buckets may share an entry */
         struct shard_cache shards;
         struct flow_hub *hub;               /* hub/hub.h */
         const struct flow_aliases *aliases; /* own/alias.h */

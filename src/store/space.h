@@ -15,6 +15,9 @@ MUST_CHECK struct err *store_put_begin_replacement(struct store *s, const struct
                                                    int64_t size, struct put **ret);
 /* How many more bytes this node accepts if they are spread evenly over its disks, as of the last sample. */
 uint64_t store_room(struct store *s);
+/* The same if a further `pct` percent of each disk must stay free. It can be negative. It is measured now, unless the last
+ * sample has far more room than `wanted`. */
+int64_t store_room_below(struct store *s, int pct, uint64_t wanted);
 /* Deletes the unfinished appends whose last piece was added before this time (wall clock). */
 MUST_CHECK struct err *store_expire_appends(struct store *s, int64_t before_ns);
 

@@ -13,6 +13,7 @@
 
 #include "backend/hub.h"
 #include "flow/object/blob.h"
+#include "flow/object/cloud_cache.h"
 #include "flow/object/cloud_read.h"
 #include "flow/object/cold_range.h"
 #include "flow/object/pieces.h"
@@ -43,6 +44,8 @@ struct flow_arrival {
         const struct bucket *bucket; /* of snap */
         struct flow_claim claim;
         struct flow_fetch_options how;
+        bool optional;     /* a full cache may refuse the copy */
+        uint64_t reserved; /* in the cache */
         struct cloud_read *in;
         int64_t begun_ns;
         struct pool_task task;
@@ -193,12 +196,33 @@ static struct err *begin_put(struct flow_arrival *v, const struct backend_object
         return flow_put_begin(v->node, v->bucket, v->name, &how, ret);
 }
 
+static struct err *reserve(struct flow_arrival *v, uint64_t size)
+{
+        if (!v->optional || !flow_is_cache(v->bucket) || size <= v->reserved)
+                return NULL;
+        TRY(flow__cache_reserve(v->node, v->bucket, size - v->reserved));
+        v->reserved = size;
+        return NULL;
+}
+
+/* Saves the download of an object that will be refused. */
+static struct err *reserve_early(struct flow_arrival *v)
+{
+        struct backend_object o;
+        if (!v->optional || !flow__cache_is_tight(v->node, v->bucket))
+                return NULL;
+        TRY(backend_head(v->node->backends, v->bucket, v->name, &v->arena, &o));
+        return reserve(v, o.size);
+}
+
 static struct err *begin(struct flow_arrival *v)
 {
         struct flow_put *put;
         v->begun_ns = clock_mono_ns();
+        TRY(reserve_early(v));
         TRY(cloud_read_open(v->node, v->bucket, v->name, &v->how, &v->in));
         const struct backend_object *o = cloud_read_object(v->in);
+        TRY(reserve(v, o->size));
         TRY(begin_put(v, o, &put));
         LOCK_SCOPE(&v->lock);
         v->put = put;
@@ -340,6 +364,7 @@ static void land(struct flow_arrival *v, const struct err *e)
 {
         struct flow_work *w = v->node->work;
         undo(v);
+        flow__cache_release(v->node, v->bucket, v->reserved);
         mutex_lock(&w->lock);
         list_remove(&v->link);
         mutex_unlock(&w->lock);
@@ -389,8 +414,10 @@ struct err *flow__arrival_wait(struct node *n, const struct bucket *b, struct st
         struct flow_arrival *v;
         bool mine;
         TRY(join(n, b, name, &v, &mine));
-        if (mine && o != NULL)
+        if (mine && o != NULL) {
                 v->how = *o;
+                v->optional = true;
+        }
         struct err *e = mine ? do_all(v) : wait_end(v, o);
         close_arrival(v);
         return e;
@@ -501,8 +528,10 @@ static struct err *follow(struct node *n, const struct bucket *b, struct str nam
         struct flow_arrival *v;
         bool mine, coming;
         TRY(join(n, b, name, &v, &mine));
-        if (mine && o != NULL)
+        if (mine && o != NULL) {
                 v->how = *o;
+                v->optional = true;
+        }
         struct err *e = mine ? start(v, &coming) : catch_up(v, &coming);
         if (!coming) {
                 close_arrival(v);

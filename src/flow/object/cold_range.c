@@ -1,11 +1,14 @@
 /* flow/object/cold_range.c: see cold_range.h. */
 #include "flow/object/cold_range.h"
 
+#include "flow/object/cloud_cache.h"
 #include "flow/object/cloud_read.h"
 #include "flow/object/pieces.h"
 #include "os/clock.h"
 
 #define RUN_MAX 256u /* the most missing pieces that one request fetches */
+#define WINDOW ((uint64_t)1 << 20) /* the least that is requested without a selection, and the most that is skipped */
+#define WINDOW_GROWTH 4u
 
 struct flow_cold_range {
         struct node *node;
@@ -20,6 +23,8 @@ struct flow_cold_range {
         uint64_t end;
         int64_t begun_ns;
         uint64_t wanted_end;      /* 0: no range has been selected */
+        struct cksum_ctx *sum;    /* with checksum.validate_cold_get: of all bytes before `at` */
+        bool keeps;               /* pieces that are fetched are cached */
         struct flow_pieces pieces;
         char *piece;              /* null: nothing is cached */
         uint64_t index;           /* of the piece that `piece` holds */
@@ -39,6 +44,32 @@ static void end_request(struct flow_cold_range *r)
         r->in = NULL;
 }
 
+/* Only a read from the start can be compared with the cloud's checksum. */
+static struct err *restart_checksum(struct flow_cold_range *r, bool whole)
+{
+        if (!whole)
+                return err_new(ERR_NO_SPACE, "the cache has no room for the object, and checksum.validate_cold_get cannot verify a part of it");
+        cksum_free(r->sum);
+        r->sum = cksum_new(r->meta.cksum_type);
+        return r->sum != NULL ? NULL : err_static(ERR_NO_MEMORY);
+}
+
+static bool validates(const struct flow_cold_range *r)
+{
+        return r->bucket->props.checksum.validate_cold_get && r->meta.cksum.n > 0;
+}
+
+/* A large object then comes in parallel ranges. */
+static struct err *request_whole(struct flow_cold_range *r, struct str etag)
+{
+        TRY(cloud_read_open(r->node, r->bucket, r->name, NULL, &r->in));
+        const struct backend_object *o = cloud_read_object(r->in);
+        if (o->size == r->meta.size && str_eq(store_custom_get(o->custom, STR("ETag")), etag))
+                return NULL;
+        end_request(r);
+        return err_new(ERR_UNAVAILABLE, "the object changed in the cloud while it was being opened");
+}
+
 static struct err *request(struct flow_cold_range *r, uint64_t offset, uint64_t end)
 {
         struct backend_object of = { .size = r->meta.size, .etag = store_custom_get(r->meta.custom, STR("ETag")), .custom = r->meta.custom };
@@ -47,6 +78,11 @@ static struct err *request(struct flow_cold_range *r, uint64_t offset, uint64_t 
         r->end = end;
         r->received = STR("");
         r->begun_ns = clock_mono_ns();
+        bool whole = offset == 0 && end == r->meta.size;
+        if (validates(r))
+                TRY(restart_checksum(r, whole));
+        if (whole && r->piece == NULL)
+                return request_whole(r, of.etag);
         return changed(cloud_read_open_range(r->node, r->bucket, r->name, &of, offset, end - offset, &r->in));
 }
 
@@ -56,15 +92,36 @@ static bool is_next(const struct flow_cold_range *r, uint64_t offset)
         return r->in != NULL && offset == r->at && offset < r->end;
 }
 
+/* p null: the bytes are skipped. */
 static struct err *receive(struct flow_cold_range *r, void *p, size_t n, size_t *ret_n)
 {
+        char hex[CKSUM_HEX_MAX];
         if (r->received.n == 0)
                 TRY(changed(cloud_read_next(r->in, &r->received)));
         ASSERT(r->received.n > 0);
         *ret_n = MIN(n, r->received.n);
-        memcpy(p, r->received.p, *ret_n);
+        if (p != NULL)
+                memcpy(p, r->received.p, *ret_n);
+        if (r->sum != NULL)
+                cksum_update(r->sum, r->received.p, *ret_n);
         r->received = str_skip(r->received, *ret_n);
         r->at += *ret_n;
+        if (r->sum == NULL || r->at < r->meta.size)
+                return NULL;
+        cksum_final(r->sum, hex);
+        return str_eq(str_of(hex), r->meta.cksum) ? NULL : err_new(ERR_BAD_CHECKSUM, "the data does not match the cloud's checksum");
+}
+
+/* Makes this byte the next one. Requests grow while the reader moves forward. */
+static struct err *seek(struct flow_cold_range *r, uint64_t offset)
+{
+        bool ahead = r->in != NULL && offset >= r->at && offset - r->at <= WINDOW;
+        if (!ahead || offset >= r->end) {
+                uint64_t length = MAX(WINDOW, ahead ? (r->end - r->start) * WINDOW_GROWTH : 0);
+                return request(r, offset, validates(r) ? r->meta.size : MIN(offset + length, r->meta.size));
+        }
+        for (size_t n; r->at < offset;)
+                TRY(receive(r, NULL, (size_t)(offset - r->at), &n));
         return NULL;
 }
 
@@ -90,7 +147,8 @@ static struct err *load_piece(struct flow_cold_range *r, uint64_t index)
         }
         for (size_t have = 0; have < size; have += n)
                 TRY(receive(r, r->piece + have, size - have, &n));
-        flow__piece_keep(&r->pieces, index, (struct str){ r->piece, size });
+        if (r->keeps)
+                flow__piece_keep(&r->pieces, index, (struct str){ r->piece, size });
         return NULL;
 }
 
@@ -99,10 +157,17 @@ static struct err *load_piece(struct flow_cold_range *r, uint64_t index)
 static struct err *select_range(struct flow_object *o, uint64_t offset, uint64_t length)
 {
         struct flow_cold_range *r = o->reader.arg;
-        ASSERT(r->wanted_end == 0 && length > 0);
+        if (length == 0 || (is_next(r, offset) && offset + length <= r->end))
+                return NULL;
         r->wanted_end = offset + length;
         if (!flow_keeps_pieces(r->bucket))
                 return request(r, offset, r->wanted_end);
+        if (r->piece != NULL)
+                return NULL;
+        AUTO_ERR struct err *full = flow__cache_reserve(r->node, r->bucket, length);
+        r->keeps = full == NULL;
+        if (r->keeps)
+                flow__cache_release(r->node, r->bucket, length);
         flow__pieces_init(&r->pieces, r->node, r->bucket, r->name, &r->meta);
         r->piece = malloc(FLOW_PIECE_SIZE);
         return r->piece != NULL ? load_piece(r, offset / FLOW_PIECE_SIZE) : err_static(ERR_NO_MEMORY);
@@ -111,10 +176,12 @@ static struct err *select_range(struct flow_object *o, uint64_t offset, uint64_t
 static struct err *read_range(void *reader, uint64_t offset, void *p, size_t n, size_t *ret_n)
 {
         struct flow_cold_range *r = reader;
-        if (offset >= r->wanted_end || (r->piece == NULL && !is_next(r, offset)))
-                return err_new(ERR_UNSUPPORTED, "a range of an uncached object can only be read in order");
-        if (r->piece == NULL)
+        if (offset >= r->meta.size)
+                return err_new(ERR_RANGE, "a read begins behind the end of the object");
+        if (r->piece == NULL) {
+                TRY(seek(r, offset));
                 return receive(r, p, n, ret_n);
+        }
         if (offset / FLOW_PIECE_SIZE != r->index)
                 TRY(load_piece(r, offset / FLOW_PIECE_SIZE));
         size_t skip = (size_t)(offset % FLOW_PIECE_SIZE);
@@ -127,10 +194,19 @@ static void close_range(void *reader)
 {
         struct flow_cold_range *r = reader;
         end_request(r);
+        cksum_free(r->sum);
         free(r->piece);
         cluster_unpin(r->snap);
         arena_fini(&r->arena);
         free(r);
+}
+
+/* Shard indexes, batches and cached transformations identify an object's data by its stamp. */
+static struct stamp stamp_of(uint64_t bid, struct str name, const struct obj_meta *m)
+{
+        struct str etag = store_custom_get(m->custom, STR("ETag"));
+        uint64_t key = hash_xxh64(name.p, name.n, bid), version = hash_mix(key ^ m->size) ^ (uint64_t)m->mtime_ns;
+        return (struct stamp){ hash_xxh64(etag.p, etag.n, version) | UINT64_C(1) << 63, (uint32_t)key };
 }
 
 struct err *flow__cold_range_open(struct node *n, const struct bucket *b, struct str name, const struct obj_meta *m, struct flow_object *ret)
@@ -147,6 +223,7 @@ struct err *flow__cold_range_open(struct node *n, const struct bucket *b, struct
         r->meta = *m;
         r->meta.custom = str_arena(&r->arena, m->custom);
         r->meta.cksum = str_arena(&r->arena, m->cksum.n > 0 ? m->cksum : STR(""));
+        r->meta.stamp = stamp_of(b->bid, name, m);
         r->bid = b->bid;
         bool gone = r->bucket == NULL;
         if (gone || r->name.p == NULL || r->meta.custom.p == NULL || r->meta.cksum.p == NULL) {

@@ -1,4 +1,4 @@
-/* flow/object/cold_range.h (inside flow): a range of an uncached object, read straight from its cloud (docs/adr/0045-cold-ranges.md).
+/* flow/object/cold_range.h (inside flow): an uncached object or a range of it, read straight from its cloud (docs/adr/0045-cold-ranges.md).
  *
  * Nothing is stored, unless the bucket caches pieces (pieces.h). The range is requested on condition that the object still matches the metadata that the reader got.
  * Threads: one worker at a time. */
@@ -7,8 +7,8 @@
 
 #include "flow/flow.h"
 
-/* Opens the cloud object with this metadata. It copies its arguments and sends no request yet. Select one range, and read
- * it in order. A changed object is UNAVAILABLE, not PRECONDITION. After an error the reader can only be closed. */
+/* Opens the cloud object with this metadata. It copies its arguments and sends no request yet. Reads are cheapest in order, and within a
+ * selected range. The object's stamp is derived from the cloud's version. A changed object is UNAVAILABLE, not PRECONDITION. After an error the reader can only be closed. */
 MUST_CHECK struct err *flow__cold_range_open(struct node *n, const struct bucket *b, struct str name, const struct obj_meta *m,
                                              struct flow_object *ret);
 

@@ -3,6 +3,7 @@
  * A failure keeps the store's code and gets the text that clients parse: `<provider>://<bucket>/<object> does not
  * exist`. */
 #include "flow/object/arrival.h"
+#include "flow/object/cloud_cache.h"
 #include "flow/object/cold_range.h"
 #include "flow/object/nearby.h"
 #include "flow/object/peer_reader.h"
@@ -133,18 +134,41 @@ static struct err *open_stored(struct node *n, const struct bucket *b, struct st
         }
 }
 
+static struct err *open_uncached(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct flow_object *ret)
+{
+        struct obj_meta m;
+        TRY(flow_cloud_head(n, b, name, a, &m));
+        return flow__cold_range_open(n, b, name, &m, ret);
+}
+
+/* Takes `e`, the result of an attempt to cache the object. A full cache is bypassed. */
+static struct err *unless_full(struct node *n, const struct bucket *b, struct str name, struct err *e, struct arena *a,
+                               struct flow_object *ret)
+{
+        if (err_code(e) != ERR_NO_SPACE || !flow_is_cache(b))
+                return e;
+        err_free(e);
+        return open_uncached(n, b, name, a, ret);
+}
+
 /* Opens an object that is not cached. If *ret has no reader afterwards, the object is cached now. */
 static struct err *open_cold(struct node *n, const struct bucket *b, struct str name, const struct flow_fetch_options *how,
                              struct arena *a, struct flow_object *ret)
 {
-        struct obj_meta m;
         *ret = (struct flow_object){ .content = NULL };
-        if (how == NULL)
-                return flow_fetch(n, b, name, NULL);
-        if (!how->partial || (!flow_keeps_pieces(b) && strcmp(b->props.extra.cold_range, "none") != 0))
-                return flow__object_err(flow__arrival_open(n, b, name, how, ret), b, name);
-        TRY(flow_cloud_head(n, b, name, a, &m));
-        return flow__cold_range_open(n, b, name, &m, ret);
+        if (how != NULL && how->partial && (flow_keeps_pieces(b) || strcmp(b->props.extra.cold_range, "none") == 0))
+                return open_uncached(n, b, name, a, ret);
+        if (flow__cache_is_tight(n, b)) { /* one HEAD request then serves both the decision and the reader */
+                struct obj_meta m;
+                TRY(flow_cloud_head(n, b, name, a, &m));
+                AUTO_ERR struct err *full = flow__cache_reserve(n, b, m.size);
+                if (full != NULL)
+                        return flow__cold_range_open(n, b, name, &m, ret);
+                flow__cache_release(n, b, m.size);
+        }
+        struct err *e = how != NULL ? flow__object_err(flow__arrival_open(n, b, name, how, ret), b, name)
+                                    : flow_fetch(n, b, name, &(struct flow_fetch_options){ .above = 0 });
+        return unless_full(n, b, name, e, a, ret);
 }
 
 static struct err *open_owned(struct node *n, const struct bucket *b, struct str name, const struct flow_open_options *o,
@@ -158,6 +182,8 @@ static struct err *open_owned(struct node *n, const struct bucket *b, struct str
                 return flow__aliases(n)->open(n, b, name, o->arriving, a, ret);
         for (unsigned times = 0;;) {
                 struct err *e = open_stored(n, b, name, !o->cached && validates(b, times), a, ret);
+                if (e == NULL)
+                        flow__cache_hit(n, b, name, &ret->meta);
                 if (o->cached || !may_bring(b, &times, e))
                         return e;
                 err_free(e);
@@ -175,7 +201,7 @@ static struct err *open_anywhere(struct node *n, const struct bucket *b, struct 
                 if (err_code(e) != ERR_NOT_OWNER)
                         return e;
                 err_free(e);
-                e = flow__open_away(n, b, name, a, ret);
+                e = unless_full(n, b, name, flow__open_away(n, b, name, a, ret), a, ret);
                 if (!flow__ask_again(&deadline, &e))
                         return e;
         }

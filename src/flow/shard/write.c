@@ -130,7 +130,9 @@ static struct err *begin(struct node *n, const struct bucket *b, struct str name
                 return create(n, b, name, f, false, w);
         arena_init(&a, 1024, 0);
         TRY(take_turn(w));
-        struct err *e = flow_shard_open_plain(n, b, name, str_of(archive_format_ext(f)), &a, &old);
+        struct err *e = flow_fetch(n, b, name, NULL); /* the write's condition refers to the cached copy */
+        if (e == NULL)
+                e = flow_shard_open_plain(n, b, name, str_of(archive_format_ext(f)), &a, &old);
         if (e == NULL)
                 return flow__archive_err(go_on(n, b, name, old, w), old);
         if (mode == FLOW_SHARD_APPEND || err_code(e) != ERR_NOT_FOUND)

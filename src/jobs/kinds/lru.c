@@ -6,18 +6,25 @@
  * within the bucket's dont_evict_time, nor what has changed since it was looked at.
  *
  * Two walks: the first counts sizes by age for each disk, and finds from which age on enough would go; the second
- * removes what is as old, until enough is gone. Starts by itself when a disk is that full. */
+ * removes what is as old, until enough is gone. Starts by itself when a disk is that full.
+ *
+ * Cached copies of cloud objects are also evicted below that mark, by the same walks (flow/object/cloud_cache.h): unused
+ * ones for copies that were refused, and any when writes are about to run out of space. */
 #include "jobs/kinds/lru_plan.h"
 
 #include "flow/hub/hub.h"
+#include "flow/object/cloud_cache.h"
 #include "flow/object/pieces.h"
 #include "flow/replica/health.h"
 #include "jobs/core/launch.h"
 #include "jobs/core/walk.h"
+#include "meta/features.h"
 #include "os/clock.h"
 #include "os/thread.h"
 
 #define MOUNTPATHS_MAX 64
+#define YIELD_EVERY_NS (5 * NS_PER_SEC)
+#define IDLE_HITS_SHARE 32u /* fewer idle hits than this part of the refusals are strays */
 
 struct wishes {
         json_t *bids; /* of strings; null: all buckets */
@@ -31,6 +38,8 @@ static const struct json_field fields[] = {
 struct lru {
         struct wishes wishes;
         int64_t now_ns;
+        const int64_t *min_idle_ns; /* replaces the bucket's dont_evict_time; may be null */
+        bool by_size;               /* objects count as for a quota */
         unsigned disk_of[MOUNTPATHS_MAX]; /* by index of the mountpath */
         unsigned n;
         struct lru_disk *disks;
@@ -116,7 +125,7 @@ static struct err *look_at(struct job *j, const struct bucket *b, struct str nam
         }
         TRY(e);
         *ret_age = l->now_ns - ret->atime_ns;
-        if (*ret_age >= b->props.lru.dont_evict_time_ns && ret->mountpath < MOUNTPATHS_MAX &&
+        if (*ret_age >= (l->min_idle_ns ? *l->min_idle_ns : b->props.lru.dont_evict_time_ns) && ret->mountpath < MOUNTPATHS_MAX &&
             !flow_hub_retains(job_node(j), b, name, *ret_age))
                 *ret_disk = &l->disks[l->disk_of[ret->mountpath]];
         return NULL;
@@ -147,7 +156,7 @@ static struct err *count(struct job *j, const struct bucket *b, struct str name,
 
         TRY(look_at(j, b, name, l, &meta, &age, &disk));
         if (disk) {
-                uint64_t size = stored_size(j, b, &meta);
+                uint64_t size = l->by_size ? meta.size : stored_size(j, b, &meta);
                 LOCK_SCOPE(&l->lock);
                 lru_count(disk, age, size);
         }
@@ -174,7 +183,7 @@ static struct err *evict(struct job *j, const struct bucket *b, struct str name,
         struct err *e;
 
         TRY(look_at(j, b, name, l, &meta, &age, &disk));
-        if (!disk || !claim(l, disk, age, stored_size(j, b, &meta)))
+        if (!disk || !claim(l, disk, age, l->by_size ? meta.size : stored_size(j, b, &meta)))
                 return NULL;
         e = flow_evict(job_node(j), b, name, meta.stamp);
         if (err_code(e) == ERR_NOT_FOUND || err_code(e) == ERR_PRECONDITION || err_code(e) == ERR_NOT_OWNER) {
@@ -188,20 +197,25 @@ static struct err *evict(struct job *j, const struct bucket *b, struct str name,
         return NULL;
 }
 
+static struct err *walk_bucket(struct job *j, struct lru *l, const struct bucket *b, job_visit_fn *fn)
+{
+        struct err *e = job__each(j, &(struct job_walk){ .bid = b->bid, .fn = fn, .arg = l, .here = true });
+
+        if (err_code(e) != ERR_BUCKET_NOT_FOUND)
+                return e;
+        err_free(e);
+        return NULL;
+}
+
 static struct err *walk(struct job *j, struct lru *l, job_visit_fn *fn)
 {
         AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(job_node(j)->cluster);
 
         for (size_t i = 0; i < snap->bucket_count; i++) {
                 const struct bucket *b = snapshot_bucket_at(snap, i);
-                struct err *e = NULL;
 
                 if (is_wanted(l, b))
-                        e = job__each(j, &(struct job_walk){ .bid = b->bid, .fn = fn, .arg = l, .here = true });
-                if (err_code(e) != ERR_BUCKET_NOT_FOUND)
-                        TRY(e);
-                else
-                        err_free(e);
+                        TRY(walk_bucket(j, l, b, fn));
         }
         return NULL;
 }
@@ -258,6 +272,84 @@ static struct err *make_room(struct job *j, struct lru *l)
         return walk(j, l, evict);
 }
 
+/* ---- caches of cloud buckets ---- */
+
+struct cache {
+        const struct bucket *bucket;
+        struct flow_cache_demand demand;
+        int64_t min_idle_ns; /* INT64_MAX: nothing is evicted */
+};
+
+/* Whether the bucket's copies may be evicted for writes. They must be readable from the cloud afterwards. */
+static bool yields(struct node *n, const struct bucket *b)
+{
+        struct store_held held;
+
+        if (!flow_is_cache(b) || !(b->props.access & ACCESS_DELETE_OBJ) || (b->props.features & FEATURE_DISABLE_COLD_GET))
+                return false;
+        store_held(n->store, b->bid, &held);
+        return held.objects > 0;
+}
+
+/* Copies are spread evenly over the disks, so all disks count as one here. */
+static struct err *shrink(struct job *j, struct lru *l, const struct cache *caches, size_t n, uint64_t bytes)
+{
+        memset(l->disk_of, 0, sizeof(l->disk_of));
+        memset(l->disks, 0, sizeof(*l->disks));
+        l->disks->want = bytes;
+        for (unsigned round = 0; round < 2 && bytes > 0; round++) {
+                for (size_t i = 0; i < n; i++) {
+                        l->min_idle_ns = &caches[i].min_idle_ns;
+                        if (*l->min_idle_ns != INT64_MAX)
+                                TRY(walk_bucket(j, l, caches[i].bucket, round == 0 ? count : evict));
+                }
+                lru_choose(l->disks);
+        }
+        return NULL;
+}
+
+/* When an epoch takes longer than dont_evict_time, idle copies are still going to be read. */
+static int64_t unused_after(const struct cache *c, uint64_t refusals)
+{
+        bool reread = c->demand.idle_hits * IDLE_HITS_SHARE >= refusals;
+
+        return MAX(c->bucket->props.lru.dont_evict_time_ns, reread ? 2 * c->demand.longest_idle_ns : 0);
+}
+
+static struct err *shrink_caches(struct job *j, struct lru *l)
+{
+        struct node *node = job_node(j);
+        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(node->cluster);
+        AUTO_FREE struct cache *caches = calloc(snap->bucket_count + 1, sizeof(*caches));
+        uint64_t wanted = 0, refusals = 0;
+        size_t n = 0;
+
+        if (!caches)
+                return err_static(ERR_NO_MEMORY);
+        for (size_t i = 0; i < snap->bucket_count; i++) {
+                const struct bucket *b = snapshot_bucket_at(snap, i);
+
+                if (!flow_is_cache(b) || (l->wishes.bids && !is_named(l, b->bid)))
+                        continue;
+                caches[n] = (struct cache){ b, flow_cache_take_demand(node, b), yields(node, b) ? INT64_MIN : INT64_MAX };
+                wanted += caches[n].demand.for_disks;
+                refusals += caches[n++].demand.refusals;
+        }
+        if (flow_cache_must_yield(node))
+                return shrink(j, l, caches, n, flow_cache_excess(node));
+        l->by_size = true;
+        for (struct cache *c = caches; c < caches + n; c++) {
+                c->min_idle_ns = is_wanted(l, c->bucket) ? unused_after(c, refusals) : INT64_MAX;
+                TRY(shrink(j, l, c, 1, c->demand.for_quota));
+        }
+        l->by_size = false;
+        if (wanted == 0)
+                return NULL;
+        l->disks->want = wanted + flow_cache_excess(node);
+        TRY(evict_pieces(j, l));
+        return shrink(j, l, caches, n, l->disks->want);
+}
+
 static struct err *lru(struct job *j, void *plan)
 {
         AUTO_JSON json_t *doc = NULL;
@@ -267,6 +359,8 @@ static struct err *lru(struct job *j, void *plan)
         TRY(job__plan_args(plan, fields, ARRAY_LEN(fields), &l.wishes, &doc));
         mutex_init(&l.lock, "lru", RANK_LEAF);
         e = make_room(j, &l);
+        if (!e)
+                e = shrink_caches(j, &l);
         mutex_fini(&l.lock);
         free(l.disks);
         return e;
@@ -305,20 +399,27 @@ static struct err *start(struct jobs *js, const struct job_start_args *a, char r
 
 static struct err *look(struct jobs *js, const struct snapshot *snap)
 {
+        struct node *n = jobs__node(js);
         struct store_usage u;
         char why[40];
-        bool any = false, recent;
+        bool any = false, urgent = false, recent, short_of_space = flow_cache_must_yield(n);
 
-        store_usage(jobs__node(js)->store, &u);
-        if (u.state < SPACE_HIGH)
+        store_usage(n->store, &u);
+        if (u.state < SPACE_HIGH && !short_of_space && !flow_cache_has_refused(n))
                 return NULL;
-        for (size_t i = 0; i < snap->bucket_count; i++)
-                any = any || may_evict(snapshot_bucket_at(snap, i));
-        if (!any)
+        for (size_t i = 0; i < snap->bucket_count; i++) {
+                const struct bucket *b = snapshot_bucket_at(snap, i);
+
+                any = any || (may_evict(b) && (u.state >= SPACE_HIGH || flow_is_cache(b)));
+                urgent = urgent || (short_of_space && yields(n, b));
+        }
+        if (!any && !urgent)
                 return NULL;
-        TRY(jobs__ran_within(js, "lru", config_int(snap->config, "lru.capacity_upd_time"), &recent));
+        TRY(jobs__ran_within(js, "lru", urgent ? YIELD_EVERY_NS : config_int(snap->config, "lru.capacity_upd_time"), &recent));
         if (recent)
                 return NULL;
+        if (u.state < SPACE_HIGH)
+                return jobs__start_here(js, snap, "lru", "the cache is full");
         snprintf(why, sizeof(why), "a disk is %d%% full", u.pct_max);
         return jobs__start_here(js, snap, "lru", why);
 }

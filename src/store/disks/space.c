@@ -382,6 +382,26 @@ uint64_t store_room(struct store *s)
         return store_is_full(s) ? 0 : atomic_load(&s->space->room);
 }
 
+int64_t store_room_below(struct store *s, int pct, uint64_t wanted)
+{
+        unsigned mp_of[STORE_MOUNTPATHS_MAX + 1], sharing[STORE_MOUNTPATHS_MAX + 1] = { 0 };
+        int64_t least = INT64_MAX, mountpaths = 0;
+        struct store_usage u;
+
+        store_usage(s, &u);
+        int64_t estimate = (int64_t)store_room(s) - (int64_t)((u.used + u.avail) / 100) * pct;
+        if (estimate > (int64_t)(wanted + LITTLE_LEFT))
+                return estimate;
+        AUTO_FREE struct fs_usage *fs = calloc(STORE_MOUNTPATHS_MAX + 1, sizeof(*fs));
+        unsigned n = fs ? ask_all(s, fs, mp_of, sharing) : 0;
+        for (unsigned i = 0; i < n; i++) {
+                int64_t room = (int64_t)room_of(s->space, &fs[i], reserve_of(&fs[i])) - (int64_t)((fs[i].used + fs[i].avail) / 100) * pct;
+                least = MIN(least, room / MAX(sharing[i], 1u));
+                mountpaths += sharing[i];
+        }
+        return n > 0 ? least * mountpaths : estimate;
+}
+
 void store_set_watermarks(struct store *s, const struct watermarks *w)
 {
         struct space *sp = s->space;

@@ -1,0 +1,138 @@
+/* flow/object/cloud_cache.c: see cloud_cache.h. */
+#include "flow/object/cloud_cache.h"
+
+#include "flow/own/limits.h"
+#include "flow/own/limits_priv.h"
+#include "flow/work.h"
+#include "meta/hub.h"
+#include "os/clock.h"
+#include "store/space.h"
+
+#define BELOW_HIGH_PCT 2 /* a full cache must not raise the alarms of space.highwm */
+#define YIELD_PCT 4      /* below the limit for writes */
+#define TIGHT ((uint64_t)32 << 20)
+
+bool flow_is_cache(const struct bucket *b)
+{
+        return bck_is_remote(&b->bck) && !bck_is_hub(&b->bck);
+}
+
+static struct flow_cache_use *use_of(struct node *n, const struct bucket *b)
+{
+        return &n->work->caches[b->bid % ARRAY_LEN(n->work->caches)];
+}
+
+/* The room on the disks for copies. It is exact unless it is far above `wanted`. */
+static int64_t disk_room(struct node *n, uint64_t wanted)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        int64_t gap =
+                config_int(s->config, "space.out_of_space") - config_int(s->config, "space.highwm");
+        return store_room_below(n->store, (int)MAX(gap, (int64_t)YIELD_PCT) + BELOW_HIGH_PCT,
+                                wanted);
+}
+
+/* The room in this target's equal share of the bucket's quota. */
+static int64_t quota_room(struct node *n, const struct bucket *b)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        struct flow_amount most, held;
+        if (!flow_is_limited(n, s, b->bid, STR_NONE, LIMITED_SPACE))
+                return INT64_MAX;
+        err_free(flow__limits_follow(n)); /* the last known quota applies */
+        if (!flow_quota_of(n, b->bid, &most, &held) || most.bytes == 0)
+                return INT64_MAX;
+        return (int64_t)(most.bytes / MAX(s->placement.n, 1u)) - (int64_t)held.bytes;
+}
+
+static uint64_t on_disks(const struct bucket *b, uint64_t size)
+{
+        return size * (b->props.mirror.enabled ? (uint64_t)b->props.mirror.copies : 1);
+}
+
+bool flow__cache_is_tight(struct node *n, const struct bucket *b)
+{
+        if (!flow_is_cache(b))
+                return false;
+        uint64_t size = MAX(atomic_load(&use_of(n, b)->refused_size), TIGHT);
+        return quota_room(n, b) < (int64_t)size || disk_room(n, size) < (int64_t)size;
+}
+
+struct err *flow__cache_reserve(struct node *n, const struct bucket *b, uint64_t size)
+{
+        struct flow_cache_use *use = use_of(n, b);
+        uint64_t of_all =
+                atomic_fetch_add(&n->work->cache_reserved, on_disks(b, size)) + on_disks(b, size);
+        uint64_t of_bucket = atomic_fetch_add(&use->reserved, size) + size;
+        bool by_quota = quota_room(n, b) < (int64_t)of_bucket;
+        if (!by_quota && disk_room(n, of_all) >= (int64_t)of_all)
+                return NULL;
+        flow__cache_release(n, b, size);
+        atomic_store(&use->refused_size, size);
+        atomic_store(&use->refused_bid, b->bid);
+        atomic_fetch_add(&use->refusals, 1);
+        atomic_fetch_add(by_quota ? &use->for_quota : &use->for_disks,
+                         by_quota ? size : on_disks(b, size));
+        atomic_store(&n->work->cache_refused, true);
+        return err_new(ERR_NO_SPACE, "the cache has no room for %llu bytes: %s",
+                       (unsigned long long)size,
+                       by_quota ? "raise the bucket's quota, or evict objects"
+                                : "a disk is near space.highwm; evict objects, or add disks");
+}
+
+void flow__cache_release(struct node *n, const struct bucket *b, uint64_t size)
+{
+        atomic_fetch_sub(&n->work->cache_reserved, on_disks(b, size));
+        atomic_fetch_sub(&use_of(n, b)->reserved, size);
+}
+
+void flow__cache_hit(struct node *n, const struct bucket *b, struct str name,
+                     const struct obj_meta *m)
+{
+        int64_t limit = b->props.lru.dont_evict_time_ns;
+        if (!flow_is_cache(b) || clock_wall_ns() - m->atime_ns < limit)
+                return;
+        AUTO_ARENA struct arena a;
+        struct flow_cache_use *use = use_of(n, b);
+        struct obj_meta now; /* `m` lacks the reads since the object was loaded into memory */
+        arena_init(&a, 1024, 0);
+        AUTO_ERR struct err *e = store_head(n->store, &(struct obj_key){ b->bid, name }, &a, &now);
+        int64_t idle = e == NULL ? clock_wall_ns() - now.atime_ns : 0;
+        if (idle < limit)
+                return;
+        atomic_fetch_add(&use->idle_hits, 1);
+        if (idle > atomic_load(&use->longest_idle_ns))
+                atomic_store(&use->longest_idle_ns, idle);
+}
+
+struct flow_cache_demand flow_cache_take_demand(struct node *n, const struct bucket *b)
+{
+        struct flow_cache_use *use = use_of(n, b);
+        struct flow_cache_demand d = { .idle_hits = atomic_exchange(&use->idle_hits, 0),
+                                       .longest_idle_ns =
+                                               atomic_exchange(&use->longest_idle_ns, 0) };
+        atomic_store(&n->work->cache_refused, false);
+        if (atomic_load(&use->refused_bid) != b->bid)
+                return d;
+        d.for_disks = atomic_exchange(&use->for_disks, 0);
+        d.for_quota = atomic_exchange(&use->for_quota, 0);
+        d.refusals = atomic_exchange(&use->refusals, 0);
+        if (d.for_quota > 0) /* the quota may have been lowered */
+                d.for_quota += (uint64_t)-MIN(quota_room(n, b), (int64_t)0);
+        return d;
+}
+
+bool flow_cache_has_refused(struct node *n)
+{
+        return atomic_load(&n->work->cache_refused);
+}
+
+uint64_t flow_cache_excess(struct node *n)
+{
+        return (uint64_t)-MIN(disk_room(n, 0), (int64_t)0);
+}
+
+bool flow_cache_must_yield(struct node *n)
+{
+        return store_room_below(n->store, YIELD_PCT, 0) < 0;
+}

@@ -1,0 +1,39 @@
+/* flow/object/cloud_cache.h: how much this target caches of cloud buckets.
+ *
+ * A full cache admits nothing, and reads bypass it. Replacing copies at each miss would be the worst
+ * policy for epochs over a larger data set. The job lru makes room for what was refused, but only
+ * by evicting unused copies. The hub's buckets are exempt. Threads: workers. */
+#ifndef ORLOP_FLOW_OBJECT_CLOUD_CACHE_H
+#define ORLOP_FLOW_OBJECT_CLOUD_CACHE_H
+
+#include "flow/flow.h"
+
+/* Whether these rules apply to the bucket. */
+bool flow_is_cache(const struct bucket *b);
+/* Whether a refusal is so likely that the object's size should be requested before its data. */
+bool flow__cache_is_tight(struct node *n, const struct bucket *b);
+/* Reserves room for a copy until flow__cache_release(). NO_SPACE. */
+MUST_CHECK struct err *flow__cache_reserve(struct node *n, const struct bucket *b, uint64_t size);
+/* Ends a reservation, when the copy is stored or has failed. */
+void flow__cache_release(struct node *n, const struct bucket *b, uint64_t size);
+/* Counts a read of a cached copy, before its access time is updated. */
+void flow__cache_hit(struct node *n, const struct bucket *b, struct str name,
+                     const struct obj_meta *m);
+
+/* What the reads of a bucket have met since its demand was last taken. */
+struct flow_cache_demand {
+        uint64_t for_disks, for_quota; /* bytes to evict so that the refused copies would fit */
+        uint64_t refusals;
+        uint64_t idle_hits;      /* reads of copies that were unused for lru.dont_evict_time */
+        int64_t longest_idle_ns; /* of those */
+};
+/* Returns the demand, and resets it. */
+struct flow_cache_demand flow_cache_take_demand(struct node *n, const struct bucket *b);
+/* Whether any copy was refused since a demand was last taken. */
+bool flow_cache_has_refused(struct node *n);
+/* The bytes by which the disks are beyond the limit for cached copies. */
+uint64_t flow_cache_excess(struct node *n);
+/* Whether writes are about to run out of space, so that copies must go whatever their age. */
+bool flow_cache_must_yield(struct node *n);
+
+#endif
