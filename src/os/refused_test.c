@@ -12,6 +12,7 @@
 #include <linux/seccomp.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
@@ -19,6 +20,7 @@
 #include <unistd.h>
 
 #include "base/macros.h"
+#include "os/guard.h"
 #include "os/sandbox.h"
 #include "os/sock.h"
 
@@ -91,8 +93,31 @@ static void test_sandbox(void **state)
         assert_int_equal(alone(sandbox_without_capset), 0);
 }
 
+/* Only the second page of the file is in the page cache. */
+static int page_cache_without_cachestat(void)
+{
+        enum { CACHESTAT = 451 };
+        uint64_t page = (uint64_t)getpagesize(), far = (uint64_t)1 << 30; /* beyond a huge page */
+        struct file_guard g = { .fd = memfd_create("sparse", MFD_CLOEXEC), .size = far + page };
+        if (ftruncate(g.fd, (off_t)g.size) != 0 || pwrite(g.fd, "x", 1, (off_t)page) != 1)
+                return 2;
+        for (int i = 0; i < 2; i++) {
+                if (!guard_is_cached(&g, page + 1, page - 1) || guard_is_cached(&g, page, far) || guard_is_cached(&g, far, 1))
+                        return 3 + i;
+                if (!refuse(i == 0 ? CACHESTAT : SYS_mincore, 0))
+                        return 77;
+        }
+        return guard_is_cached(&g, page, 1);
+}
+
+static void test_page_cache(void **state)
+{
+        (void)state;
+        assert_int_equal(alone(page_cache_without_cachestat), 0);
+}
+
 int main(void)
 {
-        const struct CMUnitTest tests[] = { cmocka_unit_test(test_address), cmocka_unit_test(test_sandbox) };
+        const struct CMUnitTest tests[] = { cmocka_unit_test(test_address), cmocka_unit_test(test_sandbox), cmocka_unit_test(test_page_cache) };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }
