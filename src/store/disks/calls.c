@@ -5,6 +5,7 @@
 #include "os/trace.h"
 
 #define HELPERS_MAX 4096u /* so many that a hung disk leaves enough for the others */
+#define GROUPS 8u         /* so that large writes do not share one lock */
 #define LOOK_NS (NS_PER_SEC / 4)
 
 /* The arguments and results of a call. */
@@ -31,9 +32,9 @@ struct handover {
 
 struct err *disk_helpers_new(struct pool **ret)
 {
-        struct pool_limits limits = { .max_running[POOL_JOBS] = HELPERS_MAX,
-                                      .max_queued[POOL_JOBS] = HELPERS_MAX };
-        return pool_new(&limits, ret);
+        struct pool_limits limits = { .max_running[POOL_UPLOAD] = HELPERS_MAX,
+                                      .max_queued[POOL_UPLOAD] = HELPERS_MAX };
+        return pool_new_groups(&limits, GROUPS, ret);
 }
 
 static struct err *perform(struct call *c)
@@ -104,7 +105,7 @@ static struct handover *hand_over(const struct call *c)
         mutex_init(&h->lock, "disk call", RANK_LEAF);
         cond_init(&h->ended);
         atomic_fetch_add(&c->mp->users, 1); /* also if it is closing: the caller keeps it open */
-        if (pool_submit(c->mp->store->helpers, POOL_JOBS, &h->task))
+        if (pool_submit(c->mp->store->helpers, POOL_UPLOAD, &h->task))
                 return h;
         handover_free(h);
         return NULL;
