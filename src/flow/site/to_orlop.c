@@ -11,6 +11,7 @@
 #define REQUEST_BYTES ((size_t)1 << 20)
 #define REQUEST_AGE_NS NS_PER_SEC
 #define DEADLINE_NS (10 * NS_PER_SEC)
+#define CLOCK_WAIT_MAX_NS (30 * NS_PER_SEC)
 #define DOUBLINGS_MAX 6u
 #define RESPONSE_MAX ((size_t)256 << 20)
 #define ARENA_MAX ((size_t)256 << 20)
@@ -197,6 +198,18 @@ static struct err *send_version(struct sending *s, struct site_name *name, const
         return e;
 }
 
+/* A version from the destination's future would look like a write after a promotion (plan.h). */
+static struct err *await_clock(struct sending *s, uint64_t born)
+{
+        int64_t due = (int64_t)born - s->clock_offset, wait = due - clock_mono_ns();
+        if (wait <= 0 || wait > CLOCK_WAIT_MAX_NS)
+                return NULL;
+        TRY(flush(s));
+        while ((wait = due - clock_mono_ns()) > 0 && !atomic_load(&s->link->flow->stopping))
+                clock_sleep_ns(MIN(wait, 100 * NS_PER_MS));
+        return NULL;
+}
+
 static struct err *differs(struct sending *s, struct site_name *name, enum site_difference how, struct s3_transfer t)
 {
         static const enum s3_transfer_op ops[] = { [SITE_MISSING] = TRANSFER_WRITE, [SITE_DIFFERENT] = TRANSFER_PAIRS, [SITE_EXTRA] = TRANSFER_DROP };
@@ -205,6 +218,8 @@ static struct err *differs(struct sending *s, struct site_name *name, enum site_
         t.name = name->name;
         if (how == SITE_EXTRA)
                 t.pairs = STR_NONE;
+        if (how == SITE_MISSING && !s->link->dry)
+                TRY(await_clock(s, t.born));
         return s->link->dry || name->err != NULL ? NULL : send_version(s, name, &t);
 }
 
