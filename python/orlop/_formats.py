@@ -348,9 +348,7 @@ class Windows:
         """Turns the table of the arrays into a table of blocks of windows."""
         import numpy
 
-        # Tokens need no parsing, so the requests are a large part of the cost. 1,024 blocks are enough to shuffle.
-        total, tables = int(arrays[:, 2].sum()), []
-        target = max(block_bytes(total), min(total >> 10, 4 * BLOCK_BYTES))
+        target, tables = block_bytes(int(arrays[:, 2].sum())), []
         for file, start, stop, tokens, _ in arrays.tolist():
             step = (stop - start) // tokens * self._stride
             windows, rows = (tokens - self._window) // self._stride + 1, max(target // step, 1)
