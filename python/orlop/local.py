@@ -35,13 +35,16 @@ kill $! 2>/dev/null
 rm -rf "$0"
 """
 _START_SECONDS = 300
+_defaults: list[Node] = []  # The running nodes that start() returned, oldest first.
 
 
 def _program(name: str) -> str:
     with contextlib.suppress(importlib.metadata.PackageNotFoundError):
-        for file in importlib.metadata.files("orlop-server") or ():
-            if file.name == name and os.access(str(file.locate()), os.X_OK):
-                return str(file.locate())
+        wheel = importlib.metadata.distribution("orlop-server")
+        # `pip install --target` moves the programs to bin/ without updating the list of files.
+        for file in (f"bin/{name}", *map(str, wheel.files or ())):
+            if os.path.basename(file) == name and os.access(found := str(wheel.locate_file(file)), os.X_OK):
+                return found
     if path := shutil.which(name):
         return path
     raise FileNotFoundError(f"{name} is not installed: install the wheel orlop_server-*.whl, "
@@ -63,6 +66,10 @@ class Node:
     secret_key: str
 
     def __init__(self, directory: str | os.PathLike[str] | None = None, *, options: Sequence[str] = ()) -> None:
+        if isinstance(options, str):
+            raise TypeError(f"options must be a list of arguments, such as {options.split()}")
+        if directory is not None:
+            directory = os.path.abspath(os.path.expanduser(directory))
         daemon, command = _program("orlopd"), _program("orlop")
         self.access_key, self.secret_key = secrets.token_hex(10), secrets.token_hex(20)
         self._replaced: dict[str, str | None] = {}
@@ -77,7 +84,7 @@ class Node:
         env = {name: value for name, value in os.environ.items() if not name.startswith(("ORLOP_", "AIS_"))}
         self._process = subprocess.Popen(
             ["/bin/sh", "-c", _SUPERVISOR, work, daemon, "--listen", "127.0.0.1:0", "--s3-listen", "127.0.0.1:0",
-             "--token-key", key, *options, work / "data" if directory is None else os.path.abspath(directory)],
+             "--token-key", key, *options, work / "data" if directory is None else directory],
             env={**env, "ORLOP_ACCESS_KEY": self.access_key, "ORLOP_SECRET_KEY": self.secret_key},
             stdin=subprocess.PIPE, stdout=self._log, stderr=self._log,
             start_new_session=True)  # Interrupting a notebook's cell must not stop the node.
@@ -121,7 +128,12 @@ class Node:
         self._last_log = self.log()
         self._log.close()
         atexit.unregister(self.stop)
+        if self in _defaults:
+            _defaults.remove(self)
         for name, before in self._replaced.items():
+            for other in _defaults:  # A node that started later must not restore this node's values.
+                if other._replaced[name] == self._variables()[name]:
+                    other._replaced[name] = before
             if os.environ.get(name) == self._variables()[name]:
                 del os.environ[name]
                 if before is not None:
@@ -142,4 +154,5 @@ def start(directory: str | os.PathLike[str] | None = None, *, options: Sequence[
     node = Node(directory, options=options)
     node._replaced = {name: os.environ.get(name) for name in node._variables()}
     os.environ.update(node._variables())
+    _defaults.append(node)
     return node

@@ -59,7 +59,33 @@ def test_nothing_outlives_python(tmp_path, end):
     until("the removal that follows the daemon's exit", lambda: not os.listdir(tmp_path))
 
 
+def test_nodes_stop_in_any_order(monkeypatch):
+    monkeypatch.setenv("ORLOP_ENDPOINT", "before")
+    with orlop.local.start() as first, orlop.local.start() as second:
+        first.stop()
+        assert os.environ["ORLOP_ENDPOINT"] == second.endpoint
+    assert os.environ["ORLOP_ENDPOINT"] == "before" and "ORLOP_TOKEN" not in os.environ
+
+
+def test_a_tilde_is_the_home_directory(tmp_path, monkeypatch):
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.chdir(tmp_path)
+    orlop.local.Node("~/data").stop()
+    assert (tmp_path / "data").is_dir() and not (tmp_path / "~").exists()
+
+
+def test_programs_after_pip_install_target(tmp_path, monkeypatch):
+    (info := tmp_path / "orlop_server-1.dist-info").mkdir()
+    (info / "RECORD").write_text("../../bin/orlopd,,\n")
+    (tmp_path / "bin").mkdir()
+    (tmp_path / "bin/orlopd").touch(0o755)
+    monkeypatch.syspath_prepend(tmp_path)
+    assert orlop.local._program("orlopd") == str(tmp_path / "bin/orlopd")
+
+
 def test_errors_name_the_cause(monkeypatch):
+    with pytest.raises(TypeError, match="list of arguments"):
+        orlop.local.start(options="--sandbox strict")
     with pytest.raises(RuntimeError, match="no-such-option"):
         orlop.local.start(options=["--no-such-option"])
     monkeypatch.setenv("PATH", "/nonexistent")
