@@ -15,6 +15,7 @@ GIT = "git -c user.name=test -c user.email=test@example.org -c commit.gpgsign=fa
 @pytest.fixture
 def tree(tmp_path):
     shutil.copytree(ROOT / "dist", tmp_path / "dist")
+    shutil.copytree(ROOT / "tests/demo", tmp_path / "tests/demo")
     for name in ("dev", "CMakeLists.txt", "pyproject.toml", ".gitattributes", ".gitignore"):
         shutil.copy(ROOT / name, tmp_path)
     return tmp_path
@@ -38,10 +39,21 @@ def test_without_apt(tree):
         (tree / "bin" / tool).symlink_to(shutil.which(tool))
     dev = f"PATH={tree}/bin ./dev"
     assert "use Debian 12 or 13" in sh(tree, f"{dev} bench", 1)
+    for command in ("demo", "package", "release"):
+        assert "unknown option --port " in sh(tree, f"{dev} {command} --port", 1)
+    for command in ("image", "package --all", "release --portable"):
+        assert "requires a git checkout" in sh(tree, f"{dev} {command}", 1)
+    assert "exec: name a command" in sh(tree, f"{dev} exec", 1)
     assert not (tree / "build").exists()
     assert re.search("(?s)no libraft.*no apt-get.*podman.*--portable", sh(tree, f"{dev} demo", 1))
     stand_in(tree / "bin/podman", 'echo "podman $*"')
     assert re.search(f"podman run .* --volume {tree}:{tree} .* ./dev demo --once$", sh(tree, f"{dev} demo --once"))
+
+
+def test_portable_files_without_git(tree):
+    stand_in(tree / "dist/portable/make", 'echo "time $SOURCE_DATE_EPOCH"; exit 3')
+    os.utime(tree / "CMakeLists.txt", (1000, 1000))
+    assert "time 1000" in sh(tree, "dist/package --portable", 3)
 
 
 def test_version_and_release(tree):
@@ -52,6 +64,7 @@ def test_version_and_release(tree):
     commit = sh(tree, f"git init -q && git add . && {GIT} commit -qm first && git rev-parse HEAD")
     exported = "git archive HEAD | tar -xC build && build/dist/version"
     assert sh(tree, "dist/version") == sh(tree, exported) == f"{number}.dev0+g{commit[:8]}"
+    assert sh(tree, "dist/version --time") == sh(tree, f"{exported} --time") == sh(tree, "git log -1 --format=%ct")
     assert f"the tag v{number}" in sh(tree, "dist/release --publish", 1)
     sh(tree, f"git tag v{number}")
     assert sh(tree, "dist/version") == sh(tree, exported) == number
