@@ -367,6 +367,8 @@ static struct err *commit_put(struct put *p, const struct put_attrs *a, struct p
         struct put_result result = { .noop = false };
         bool file = p->writer && !a->layout;
         TRY(check_attrs(a));
+        if (store_put_disk_has_left(p)) /* its client has probably timed out, and may have written the key since */
+                return err_new(ERR_UNAVAILABLE, "disk %s hung during the upload", mp->path);
         if (p->elsewhere && !a->layout)
                 return err_new(ERR_CONFLICT, "the data was to be stored as slices, but is not");
         if (p->joined.n > 0 && !a->layout)
