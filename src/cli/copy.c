@@ -642,6 +642,17 @@ int cli__run_cat(struct cli *c, const struct cli_args *a)
         return CLI_OK;
 }
 
+/* Users of mc write "data/b" for "ais://data/b". */
+static void warn_if_scheme_forgotten(const char *from, const char *to)
+{
+        struct cli_uri u;
+        if (orlop_uri_parse(from, &u.bucket, u.object, NULL))
+                return;
+        struct str bucket = str_of(u.bucket.name);
+        if (str_starts(str_of(to), bucket) && to[bucket.n] == '/' && access(u.bucket.name, F_OK) != 0)
+                cli__error("warning: %s is a local path; a destination in the bucket requires a scheme, like ais://%s", to, to);
+}
+
 /* Without a scheme on either side nobody can tell which is local. */
 static int copy_or_move(struct cli *c, const struct cli_args *a, bool remove)
 {
@@ -654,6 +665,8 @@ static int copy_or_move(struct cli *c, const struct cli_args *a, bool remove)
                 return cli__usage(a, err_new(ERR_INVALID, "%s: source or destination must be a URI with a scheme, like ais://bucket/object", c->command));
         if (!from_remote)
                 return upload(c, a, remove);
+        if (remove && !to_remote)
+                warn_if_scheme_forgotten(a->pos[0], to);
         AUTO_JSON json_t *claims = json_object();
         const struct transfer t = { a, remove, a->npos > 2, claims };
         for (unsigned i = 0; i + 1 < a->npos; i++) {

@@ -22,6 +22,24 @@ static struct err *check(const char *option, const char *pattern)
         return NULL;
 }
 
+/* Users of tar and rsync write "src/tmp" for "tmp" in the directory "src". */
+static struct err *check_relative(const char *pattern, const char *argument)
+{
+        const char *scheme = strstr(argument, "://");
+        const char *p = str_starts(str_of(pattern), STR("./")) ? pattern + 2 : pattern;
+        struct str dir = str_of(scheme ? scheme + 3 : argument);
+        if (scheme)
+                (void)str_cut(&dir, '/'); /* the bucket */
+        dir.n -= str_ends(dir, STR("/"));
+        for (; dir.n > 0; (void)str_cut(&dir, '/'))
+                if (str_starts(str_of(p), dir) && p[dir.n] == '/' && p[dir.n + 1])
+                        return err_new(ERR_INVALID,
+                                       "--exclude %s: patterns are relative to %s; write '%s', or "
+                                       "'**/%s' for a subdirectory of the same name",
+                                       pattern, argument, p + dir.n, p + (p[0] == '/'));
+        return NULL;
+}
+
 struct err *cli_filter_of(const struct cli_args *a, struct cli_filter *ret)
 {
         const char *p;
@@ -32,6 +50,9 @@ struct err *cli_filter_of(const struct cli_args *a, struct cli_filter *ret)
         }
         for (unsigned i = 0; (p = cli_opt_nth(a, "exclude", i)) != NULL; i++) {
                 TRY(check("exclude", p));
+                for (unsigned k = 0; k < a->npos; k++)
+                        if (k == 0 || k + 1 < a->npos || cli_has(a, "delete"))
+                                TRY(check_relative(p, a->pos[k]));
                 /* Users of aws and rsync write --exclude '*' for "all that is not included". */
                 if (ret->includes == 0 || p[strspn(p, "*")] != '\0')
                         ret->exclude[ret->excludes++] = p;

@@ -21,6 +21,7 @@ struct removal {
         bool force, person; /* somebody can be asked */
         bool warned;        /* about names outside the directory */
         atomic_bool absent; /* an object did not exist */
+        atomic_bool absent_folder; /* and its name ends in "/" */
 };
 
 static int remove_item(struct cli_work *w, struct cli_item *item)
@@ -42,6 +43,8 @@ static int remove_item(struct cli_work *w, struct cli_item *item)
         bool ok = !code || (code == ORLOP_NOT_FOUND && r->force && !strstr(e.tcode, "Bck"));
         if (code == ORLOP_NOT_FOUND)
                 atomic_store(&r->absent, true);
+        if (code == ORLOP_NOT_FOUND && str_ends(str_of(item->from), STR("/")))
+                atomic_store(&r->absent_folder, true);
         cli__work_done(w, ok, start);
         if (ok)
                 atomic_fetch_add(&w->progress.bytes, item->size);
@@ -172,6 +175,32 @@ static int remove_arg(struct removal *r, const char *text, bool recursive, bool 
         return code ? code : remove_many(r, text);
 }
 
+static bool note_found(void *arg, const struct orlop_entry *e)
+{
+        bool *found = arg;
+        *found = !str_ends(str_of(e->name), STR("/"));
+        return !*found;
+}
+
+/* Without -r, the objects in a directory stay. Says so, and returns whether an argument has any. */
+static bool report_directories(struct removal *r, const struct cli_args *a)
+{
+        bool any = false, only_absent = a->npos == 1 && atomic_load(&r->absent);
+        for (unsigned i = 0; i < a->npos && !cli__interrupted(); i++) {
+                struct cli_uri u;
+                char prefix[ORLOP_OBJECT_MAX + 2];
+                bool found = false, slash = str_ends(str_of(a->pos[i]), STR("/"));
+                if (!(slash || only_absent) || orlop_uri_parse(a->pos[i], &u.bucket, u.object, NULL) || !u.object[0])
+                        continue;
+                snprintf(prefix, sizeof(prefix), "%s%s", u.object, slash ? "" : "/");
+                (void)orlop_list(r->cli->h, &u.bucket, prefix, NULL, ORLOP_LIST_RECURSIVE, note_found, &found, NULL);
+                if (found)
+                        cli__error("%s is a directory: deleting its objects requires -r%s", a->pos[i], slash ? "" : " and a final \"/\"");
+                any = any || found;
+        }
+        return any;
+}
+
 int cli__run_rm(struct cli *c, const struct cli_args *a)
 {
         unsigned jobs;
@@ -200,6 +229,8 @@ int cli__run_rm(struct cli *c, const struct cli_args *a)
         int code = cli__work_finish(&r->work);
         if (atomic_load(&r->absent) && patterns && !recursive && !glob)
                 cli__error("hint: add --glob to use \"*\" and \"?\" as wildcards");
+        if (!recursive && !glob && report_directories(r, a) && !code && atomic_load(&r->absent_folder))
+                code = CLI_FAILED;
         if ((recursive || glob) && !code)
                 cli__work_summary(&r->work, "rm");
         return code;

@@ -82,7 +82,7 @@ static int share(const struct cli *c, struct arena *a, const struct cli_uri *u,
                 return code;
         if (orlop_call_stream(c->h, &call, NULL, NULL, NULL, &e) && e.code != ORLOP_RANGE) {
                 cli__error("share %s: the link does not work: %s", u->object, e.message);
-                if (e.code == ORLOP_DENIED)
+                if (e.code == ORLOP_DENIED || (!is_signed && e.code == ORLOP_CONNECTION))
                         cli__error("hint: run \"orlop login USER\", or set AWS_ACCESS_KEY_ID and "
                                    "AWS_SECRET_ACCESS_KEY to a key of this cluster");
                 return cli__exit_code(e.code);
@@ -104,6 +104,15 @@ static int share(const struct cli *c, struct arena *a, const struct cli_uri *u,
         else if (!c->json && !c->quiet)
                 cli__error("note: anyone with this link can read the object until %s", when);
         return CLI_OK;
+}
+
+/* A client certificate would authenticate an unsigned link for us, but not for its recipient. */
+static void unset_certificate(void)
+{
+        unsetenv("ORLOP_CERT");
+        unsetenv("ORLOP_CERT_KEY");
+        unsetenv("AIS_CRT");
+        unsetenv("AIS_CRT_KEY");
 }
 
 int cli__run_share(struct cli *c, const struct cli_args *a)
@@ -138,6 +147,8 @@ int cli__run_share(struct cli *c, const struct cli_args *a)
                                          .ca_file = cli_opt(a, "ca-file"),
                                          .insecure = cli_has(a, "insecure") };
         cli_profile_unset_token();
+        if (str_of(token).n == 0 && cli_s3_key_of_environment().access.n == 0)
+                unset_certificate();
         if (orlop_open(&o, &anonymous.h, &error))
                 return cli__fail(&error, "open");
         code = choose_key(&anonymous, &arena, str_of(token), &life_s, &key);

@@ -492,6 +492,14 @@ static bool overlap(const struct side *a, const struct side *b)
                (str_starts(str_of(a->at.object), str_of(b->at.object)) || str_starts(str_of(b->at.object), str_of(a->at.object)));
 }
 
+static bool names_object(const struct cli *c, const char *text)
+{
+        struct cli_uri u;
+        struct orlop_info info;
+        return !str_ends(str_of(text), STR("/")) && !orlop_uri_parse(text, &u.bucket, u.object, NULL) && u.object[0] &&
+               !orlop_head(c->h, &u.bucket, u.object, &info, NULL);
+}
+
 static int sync_sides(struct sync *s, const struct cli_args *a, unsigned jobs)
 {
         int64_t start = clock_mono_ns();
@@ -499,8 +507,12 @@ static int sync_sides(struct sync *s, const struct cli_args *a, unsigned jobs)
         bool whole = code == CLI_OK, remove = cli_has(a, "delete");
         if (to || (code && code != CLI_FAILED))
                 return to ? to : code;
+        if (!s->from.local && s->from.n == 0 && names_object(s->cli, a->pos[0])) {
+                cli__error("%s is an object, not a directory: copy it with \"orlop cp\"", a->pos[0]);
+                return CLI_USAGE;
+        }
         if (remove && s->from.n == 0 && s->to.n > 0 && !cli_has(a, "force") && !s->cli->dry) {
-                cli__error("%s is empty: use --force to delete everything in %s", a->pos[0], a->pos[1]);
+                cli__error("%s is empty or does not exist: check the name; --force would delete everything in %s", a->pos[0], a->pos[1]);
                 return CLI_FAILED;
         }
         int copies = run_phase(s, a, jobs, sync_item, queue_copies);

@@ -93,7 +93,7 @@ SCENARIOS = {
     "secure/tokens-and-certificates": Scenario(
         "", "orlop --token-file admin.token whoami | has root",
         {"orlop config set auth.signature": "orlopd --listen 127.0.0.1:8080 data; orlop config set auth.signature"},
-        {"--tls-client-ca": "requires a CA", "ais auth": "requires AIStore's command"}),
+        {"alice.pem": "requires a CA", "ais auth": "requires AIStore's command"}),
     "secure/encryption": Scenario(
         NODE + "store data/a bucket/a; key ann", "aws s3api head-object --bucket data --key a | has AES256; orlop cat ais://bucket/key | has hello"),
     "secure/audit-log": Scenario(
