@@ -325,6 +325,7 @@ static const struct cli_option import_options[] = {
         { 0, "no-encryption", NULL, "do not carry over the source's server-side encryption", CLI_NOTHING },
         OPT_DRY_RUN,
         { 0, "allow-loss", NULL, "let --delete and --final delete locked versions, or most of a bucket or of the users", CLI_NOTHING },
+        { 0, "in-use", NULL, "import again although clients have written to the buckets in Orlop", CLI_NOTHING },
         OPT_JOBS,
         OPT_PROGRESS,
         { 0 },

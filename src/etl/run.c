@@ -108,6 +108,13 @@ static struct err *load(struct transformer *t)
         return e == NULL ? NULL : has_failed(t, late ? "was not ready in time (timeout)" : "cannot load its library");
 }
 
+/* A relative path, and one with the client's argument, is resolved only when the command runs. */
+static struct err *find_command(struct transformer *t)
+{
+        struct str program = str_of(t->spec.command.p);
+        return str_find(program, '/') > 0 || str_find(program, '{') >= 0 ? NULL : etl__warden_find(t->warden, program);
+}
+
 static struct err *watch(struct transformer *t, bool (*go_on)(void *arg), void *arg)
 {
         int64_t late = clock_mono_ns() + t->spec.init_ns, next = 0;
@@ -120,6 +127,8 @@ static struct err *watch(struct transformer *t, bool (*go_on)(void *arg), void *
                 if (!atomic_load(&t->ready) && clock_mono_ns() >= next) {
                         if (t->spec.way == ETL_FUNCTION)
                                 TRY(load(t));
+                        if (t->spec.way == ETL_COMMAND)
+                                TRY(find_command(t));
                         if (t->spec.way == ETL_FUNCTION || t->spec.way == ETL_COMMAND || probe(t)) {
                                 atomic_store(&t->ready, true);
                                 log_info("ETL \"" STR_FMT "\" is ready", STR_ARG(t->spec.name));

@@ -208,6 +208,25 @@ static struct err *answer_forget(const char *path)
         return answer_fds(STR("K"), NULL, 0);
 }
 
+static struct err *answer_find(const char *program)
+{
+        struct str folders = STR("");
+        char path[4096];
+        for (struct str env = w.start->env; env.n > 0;) {
+                struct str one = str_cut(&env, '\0');
+                if (str_starts(one, STR("PATH=")) && program[0] != '/')
+                        folders = str_skip(one, 5);
+        }
+        do {
+                struct str folder = str_cut(&folders, ':');
+                snprintf(path, sizeof(path), STR_FMT "/%s", STR_ARG(folder), program);
+                if (access(path, X_OK) == 0)
+                        return answer_fds(STR("K"), NULL, 0);
+        } while (folders.n > 0);
+        return err_new(ERR_INVALID, "the sandbox has no program %s: install it on every target, and add its folder to \"see\" in the --etl file",
+                       program);
+}
+
 static struct run *free_run(void)
 {
         for (unsigned i = 0; i < RUNS_MAX; i++)
@@ -386,6 +405,8 @@ static struct err *answer(struct str m)
                 return answer_file(rest);
         case 'U':
                 return answer_forget(rest.p);
+        case 'X':
+                return answer_find(rest.p);
         case 'R':
                 return answer_run(rest, false);
         case 'L':

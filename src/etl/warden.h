@@ -29,6 +29,8 @@ MUST_CHECK struct err *etl__warden_connect(struct etl_warden *w, uint16_t port, 
  * bytes) is what it calls it. etl__warden_forget() removes it. */
 MUST_CHECK struct err *etl__warden_file(struct etl_warden *w, struct str name, int *ret_fd, char ret_path[static 4096]);
 void etl__warden_forget(struct etl_warden *w, const char *path);
+/* Checks that it has a program with this absolute path, or with this name in its PATH. INVALID. */
+MUST_CHECK struct err *etl__warden_find(struct etl_warden *w, struct str program);
 struct etl_run {
         int in, out, err; /* pipes; the caller's ends */
         int tray;         /* memory that is shared with what calls functions; else -1 */

@@ -136,6 +136,13 @@ struct err *etl__warden_file(struct etl_warden *w, struct str name, int *ret_fd,
         return NULL;
 }
 
+struct err *etl__warden_find(struct etl_warden *w, struct str program)
+{
+        char text[ANSWER_MAX];
+        int fds[ETL_FDS_MAX];
+        return ask(w, 'X', program, text, fds, 0);
+}
+
 void etl__warden_forget(struct etl_warden *w, const char *path)
 {
         char text[ANSWER_MAX];

@@ -52,7 +52,8 @@ static struct err *refresh(struct mountpath *mp, const struct obj_key *key)
                 TRY(records_get(mp->records, RECORDS_OBJECTS, k, &v));
                 TRY(record_decode(k, v.data, &r));
                 bool has_file = r.where == RECORD_FILE || r.where == RECORD_CHUNKS;
-                if (!has_file || (!r.born && !store__footer_may_lack(r.custom)) || is_described(mp, &r))
+                if (!has_file || (!r.born && !store__footer_may_lack(r.custom)) ||
+                    is_described(mp, &r))
                         return NULL;
                 r.copy = false;
                 TRY(store__describe(mp, key, &r, record_first_id(&r), false));

@@ -47,6 +47,7 @@ ALLOWED = {
 
 BRANCHES = {
     "cloud": re.compile(r"\bbck_is_remote\("),
+    "authoritative": re.compile(r"\bflow_is_authoritative\("),  # the same question, as jobs ask it
     "coded": re.compile(r"\b(?:flow__|bucket_)is_coded(?:_now)?\(|\bcoding\.id\b|\bec\.enabled\b"),
 }
 OWN_MODULES = ("backend/", "ec/", "meta/", "flow/coded", "flow/object/cloud", "flow/protocol/",
@@ -55,7 +56,7 @@ OWN_MODULES = ("backend/", "ec/", "meta/", "flow/coded", "flow/object/cloud", "f
                "cluster/state/coding_state.c")
 # Let flow decide instead of raising these: flow_fetch(), flow_refresh(), flow_head_for_change() and flow_tags_of() work in
 # every bucket.
-BUDGETS = {"cloud": 55, "coded": 92}
+BUDGETS = {"cloud": 55, "authoritative": 10, "coded": 75}
 
 
 def sources() -> Iterator[tuple[str, str]]:

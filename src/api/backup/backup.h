@@ -8,8 +8,9 @@
 
 #include "api/request/request.h"
 
-/* One version of an object, as a JSON object without line ends. name: a key of the store. */
-void api__backup_record(struct json_w *w, struct str name, const struct obj_meta *m);
+/* One version of an object, as a JSON object without line ends. name: a key of the store.
+ * `with_stamp` adds when its record last changed, which backups do not store. */
+void api__backup_record(struct json_w *w, struct str name, const struct obj_meta *m, bool with_stamp);
 /* The packed pairs of what api__backup_record() wrote; in the arena. MALFORMED. */
 MUST_CHECK struct err *api__backup_pairs(struct arena *a, const json_t *custom, struct str *ret);
 

@@ -23,12 +23,13 @@
 struct page {
         struct json_w w;
         struct buf b;
+        bool stamps;
 };
 
 static void visit(void *arg, const struct flow_list_entry *e)
 {
         struct page *p = arg;
-        api__backup_record(&p->w, e->name, e->meta);
+        api__backup_record(&p->w, e->name, e->meta, p->stamps);
 }
 
 static bool is_large(void *arg)
@@ -40,6 +41,7 @@ static bool is_large(void *arg)
 struct after {
         struct str name, older, prefix;
         uint64_t max;
+        bool stamps;
 };
 
 static struct err *list(struct api_req *r)
@@ -49,6 +51,7 @@ static struct err *list(struct api_req *r)
                 JSON_FIELD(struct after, "older", JSON_F_STR, older),
                 JSON_FIELD(struct after, "prefix", JSON_F_STR, prefix),
                 JSON_FIELD(struct after, "max", JSON_F_U64S, max),
+                JSON_FIELD(struct after, "stamps", JSON_F_BOOL, stamps),
         };
         struct after a = { .max = PAGE };
         struct flow_list_options o = { .full = true, .versions = true, .stop = is_large };
@@ -64,6 +67,7 @@ static struct err *list(struct api_req *r)
                 return err_new(ERR_INVALID, "backup-list: invalid continuation position");
         if (born != 0)
                 o.start_after = object_version_key(o.start_after, born, key);
+        p.stamps = a.stamps;
         o.page_size = (size_t)MIN(MAX(a.max, 1u), (uint64_t)PAGE);
         api__json(r, &p.w, &p.b);
         jw_object(&p.w, NULL);

@@ -71,7 +71,7 @@ static struct err *read_stored(struct api_req *r)
         TRY(version.n > 0 ? open_version(r, version, &v->object)
                           : flow_open(r->node, r->bucket, r->object, FLOW_OPEN(.stored = true), r->arena, &v->object));
         jw_init(&w, &line, false);
-        api__backup_record(&w, r->object, &v->object.meta);
+        api__backup_record(&w, r->object, &v->object.meta, false);
         buf_addc(&line, '\n');
         struct err *e = buf_err(&line);
         if (e == NULL)

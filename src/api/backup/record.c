@@ -4,13 +4,15 @@
 #include "api/backup/backup.h"
 #include "store/object.h"
 
-void api__backup_record(struct json_w *w, struct str name, const struct obj_meta *m)
+void api__backup_record(struct json_w *w, struct str name, const struct obj_meta *m, bool with_stamp)
 {
         struct str custom = m->custom, key, value;
         AUTO_BUF struct buf text = BUF_INIT;
         jw_object(w, NULL);
         jw_str(w, "name", object_name_of(name));
         jw_strf(w, "born", "%016lx", (unsigned long)m->born);
+        if (with_stamp)
+                jw_uint(w, "stamp", m->stamp.hlc);
         if (m->has_id)
                 jw_bool(w, "id", true);
         jw_int(w, "time", m->mtime_ns);

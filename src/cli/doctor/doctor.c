@@ -3,6 +3,9 @@
  * A part that cannot be fetched becomes a finding of the level "unchecked", and the other parts are still checked. */
 #include "cli/doctor/doctor.h"
 
+#include <errno.h>
+#include <unistd.h>
+
 #include "cli/doctor/bundle.h"
 #include "cli/doctor/checks.h"
 #include "cli/hosts.h"
@@ -25,7 +28,7 @@ static struct err *add_dir(json_t *facts, const char *path)
         TRY(file_open(AT_FDCWD, path, O_RDONLY | O_DIRECTORY, 0, &fd));
         TRY(fs_usage(fd, &fs));
         machine_add_dir(facts, path, &fs);
-        return NULL;
+        return access(path, W_OK | X_OK) == 0 ? NULL : err_sys(errno, "cannot write to %s", path);
 }
 
 static void examine_machine(struct run *r, const struct cli_args *a)
@@ -44,7 +47,7 @@ static void examine_machine(struct run *r, const struct cli_args *a)
                 AUTO_FREE char *real = realpath(a->pos[i], NULL);
                 AUTO_ERR struct err *e = add_dir(facts, real != NULL ? real : a->pos[i]);
                 if (e != NULL)
-                        doctor_say(&r->doctor, DOCTOR_ERROR, "directory", "Name an existing directory, and run this as the daemon's user.",
+                        doctor_say(&r->doctor, DOCTOR_ERROR, "directory", "Name a writable directory, and run this as the daemon's user.",
                                    "%s", err_text(e, text, sizeof(text)));
         }
         doctor_check_machine(&r->doctor, facts);

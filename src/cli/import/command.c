@@ -1,5 +1,6 @@
 /* cli/import/command.c: `orlop import`: its arguments, and the order of its steps. */
 #include "cli/import/import.h"
+#include "cli/import/range.h"
 #include "net/http_client.h"
 #include "os/clock.h"
 
@@ -128,11 +129,30 @@ static void report_minio_differences(struct import *m)
                 import_report(m, IMPORT_NOTE, str_of(notes[i][0]), STR_NONE, "%s", notes[i][1]);
 }
 
+/* After the cut-over, another run would undo the deletes, tags, locks, settings and keys of Orlop's clients. */
+static struct err *check_unused(struct import *m, const struct choice *c)
+{
+        struct import_bucket b = { .import = m, .from = c->from, .to = c->to, .exists = true };
+        bool in_use = false;
+        struct err *e = import_range_is_in_use(&b, &in_use);
+        if (err_code(e) != ERR_NOT_FOUND)
+                TRY(e);
+        err_free(e);
+        if (!in_use)
+                return NULL;
+        return err_new(ERR_CONFLICT,
+                       "clients have written to ais://%s since its import, so nothing was changed. Another run would bring back what "
+                       "they deleted, and reset tags, locks, settings and keys. --dry-run counts the objects, and --in-use accepts that",
+                       c->to.name);
+}
+
 static struct err *run(struct import *m, struct buf *chosen)
 {
         const char *file = cli_opt(m->args, "iam-file");
         TRY(check_cluster(m));
         TRY(check_source(m, chosen));
+        for (size_t at = 0; at < chosen->n && !m->dry_run && !cli_has(m->args, "in-use"); at += sizeof(struct choice))
+                TRY(check_unused(m, (const struct choice *)(const void *)(chosen->p + at)));
         if (file != NULL || cli_has(m->args, "iam"))
                 TRY(import_iam(m, file));
         for (size_t at = 0; at < chosen->n && !import_stopped(m); at += sizeof(struct choice))

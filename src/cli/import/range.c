@@ -51,6 +51,7 @@ static struct err *cursor_load(struct cursor *c)
         struct orlop_error error;
         json_int_t max = c->page == NULL ? (json_int_t)MIN(import_range_count(r) + 8, (size_t)PAGE) : PAGE;
         if (json_object_set_new(c->next, "prefix", text_of(c->prefix)) != 0 ||
+            json_object_set_new(c->next, "stamps", json_true()) != 0 ||
             json_object_set_new(c->next, "max", json_integer(max)) != 0)
                 return err_static(ERR_NO_MEMORY);
         json_decref(c->page);
@@ -182,6 +183,26 @@ struct err *import_range_is_shared(struct import_bucket *b, bool *ret)
                 TRY(search_outside(b));
         b->searched = true;
         *ret = atomic_load(&b->counts[IMPORT_FOREIGN]) > 0;
+        return NULL;
+}
+
+struct err *import_range_is_in_use(struct import_bucket *b, bool *ret)
+{
+        const struct import_range all = { .after = STR("") };
+        __attribute__((cleanup(cursor_fini))) struct cursor c = { .bucket = b, .range = &all };
+        uint64_t first_import = UINT64_MAX, last_write = 0;
+        TRY(cursor_start(&c, b->import->prefix));
+        while (c.group.n > 0 && last_write < first_import) {
+                size_t n;
+                const struct import_version *have = group_of(&c, &n);
+                for (size_t i = 0; i < n; i++)
+                        if (have[i].id.n == 0)
+                                last_write = MAX(last_write, have[i].born);
+                        else if (!have[i].foreign && have[i].stamp != 0)
+                                first_import = MIN(first_import, have[i].stamp);
+                TRY(import_stopped(b->import) ? err_static(ERR_CANCELLED) : cursor_next(&c));
+        }
+        *ret = last_write >= first_import;
         return NULL;
 }
 

@@ -260,6 +260,7 @@ struct err *import_record_read(const json_t *record, struct arena *a, struct imp
         struct import_version v = { .etag = json_str(json_object_get(pairs, "s3:etag")),
                                     .size = (uint64_t)json_integer_value(json_object_get(record, "size")),
                                     .mtime_ns = json_integer_value(json_object_get(record, "time")),
+                                    .stamp = (uint64_t)json_integer_value(json_object_get(record, "stamp")),
                                     .marker = json_is_true(json_object_get(record, "marker")),
                                     .has_id = json_is_true(json_object_get(record, "id")),
                                     .encrypted = json_object_get(pairs, "s3:sse") != NULL,

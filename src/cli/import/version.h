@@ -26,6 +26,7 @@ struct import_version {
         struct import_labels labels;
         /* In the cluster: */
         uint64_t born; /* also set by import_plan() for the source's */
+        uint64_t stamp; /* when the cluster last changed its record; 0: unknown */
         bool has_id, encrypted;
         struct str source; /* of an imported version: "HOST:PORT/BUCKET" */
         bool foreign;      /* that is not this run's source. import_plan() clears it if this source has the same version */

@@ -72,7 +72,8 @@ struct err *cluster__crash_record(struct state *s, uint64_t began, struct member
                     cluster__epochs_owns(&s->epochs, x->m.target))
                         TRY(end_epoch(s, x));
                 cluster__epochs_crashed(&s->epochs, x->m.target);
-                log_info("node %s did not stop in order: its copies will be compared with the others",
+                log_info("node %s did not stop in order: its copies will be compared with the "
+                         "others",
                          x->m.id);
         }
         x->crash = self->crash;
