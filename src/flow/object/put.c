@@ -9,6 +9,7 @@
 
 #include "flow/changes/record.h"
 #include "flow/crypt/data_key.h"
+#include "flow/crypt/master_keys.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/object/commit.h"
 #include "flow/object/direct.h"
@@ -210,7 +211,35 @@ static struct err *end_encryption(struct flow_put *p)
         return flow_put_set_custom(p, buf_str(&all));
 }
 
-struct err *flow_put_commit(struct flow_put *p, struct arena *a, struct obj_meta *ret_meta, bool *ret_noop)
+/* The master key may have changed while the data arrived. The job rewrap-keys cannot see this write,
+ * so the data key is wrapped again here. */
+static struct err *refresh_key(struct flow_put *p)
+{
+        const struct encryption by = flow_object_encryption(p->o.custom);
+        if (by.kind == ENCRYPTION_NONE || !flow_master_keys_exist(p->node->master_keys) ||
+            flow_key_is_current(p->node, p->o.custom, &by))
+                return NULL;
+        AUTO_KEY struct data_key key;
+        struct err *e = flow_key_open(p->node, p->o.custom, NULL, &key);
+        if (e != NULL && p->sealer != NULL)
+                return err_recode(e, ERR_UNAVAILABLE,
+                                  "the master key was removed during this write: repeat it");
+        if (e != NULL) { /* ciphertext can be copied and restored without its key */
+                err_free(e);
+                return NULL;
+        }
+        TRY(flow_key_rewrap(p->node, &key, &by));
+        AUTO_BUF struct buf all = BUF_INIT; /* flow_pair_set() would drop the empty values */
+        for (struct str rest = p->o.custom, name, value; store_custom_next(&rest, &name, &value);) {
+                buf_add_lstr(&all, name);
+                buf_add_lstr(&all, str_eq(name, STR(CUSTOM_SEALED)) ? str_of(key.pair) : value);
+        }
+        TRY(buf_err(&all));
+        return flow_put_set_custom(p, buf_str(&all));
+}
+
+static struct err *commit_put(struct flow_put *p, struct arena *a, struct obj_meta *ret_meta,
+                              bool *ret_noop)
 {
         struct str name = { p->name, p->name_len };
         char hex[CKSUM_HEX_MAX];
@@ -218,6 +247,8 @@ struct err *flow_put_commit(struct flow_put *p, struct arena *a, struct obj_meta
         cksum_final(p->stored, hex);
         if (e == NULL && p->sealer == NULL)
                 e = put_verify(p, hex);
+        if (e == NULL && (p->sealer != NULL || p->dated == NULL)) /* a restored record stays as it was */
+                e = refresh_key(p);
         if (e != NULL) {
                 flow_put_abort(p);
                 return e;
@@ -232,6 +263,42 @@ struct err *flow_put_commit(struct flow_put *p, struct arena *a, struct obj_meta
                 e = flow__object_err(e, p->bucket, name);
         }
         put_free(p);
+        return e;
+}
+
+static struct err *write_again(void *put, const void *data, size_t len)
+{
+        return flow_put_write(put, data, len);
+}
+
+/* Repeats a plaintext write under the bucket's default key. The caller ends *ret, also after an error. */
+static struct err *encrypt_late(const struct flow_put *p, struct flow_put **ret)
+{
+        const struct flow_source data = flow__put_source(p->put);
+        struct flow_put_options o = p->o;
+        o.size = (int64_t)data.size;
+        o.verify_value = str_of(p->verify_value);
+        o.has_custom = true;
+        o.key = NULL;
+        TRY(flow_put_begin(p->node, p->bucket, (struct str){ p->name, p->name_len }, &o, ret));
+        (*ret)->o.cond = p->o.cond;
+        (*ret)->dated = p->dated;
+        return flow__source_each(&data, write_again, *ret);
+}
+
+struct err *flow_put_commit(struct flow_put *p, struct arena *a, struct obj_meta *ret_meta,
+                            bool *ret_noop)
+{
+        if (p->sealer != NULL || flow_object_encryption(p->o.custom).kind != ENCRYPTION_NONE ||
+            flow_bucket_encryption(p->node, p->bucket).kind == ENCRYPTION_NONE)
+                return commit_put(p, a, ret_meta, ret_noop);
+        /* Encryption was enabled while the data arrived, and the job `encrypt` may have finished. */
+        struct flow_put *encrypted = NULL;
+        struct err *e = encrypt_late(p, &encrypted);
+        flow_put_abort(p);
+        if (e == NULL)
+                return commit_put(encrypted, a, ret_meta, ret_noop);
+        flow_put_abort(encrypted);
         return e;
 }
 
