@@ -90,8 +90,11 @@ static void interrupt_part(struct jobs *js, const char *id, const struct job_par
 static void note_tombstones(struct look *l, const struct job_plan *p)
 {
         const struct bucket *to = snapshot_bucket(l->snap, p->dst.name[0] != '\0' ? &p->dst : &p->bck);
+        /* A delete job stores delete markers, which a client can remove. */
+        bool marks = strcmp(p->kind->name, "delete-listrange") == 0 && to &&
+                     bucket_versions(&to->props) != VERSIONS_OFF;
 
-        if (!p->kind->work->stores || p->since == 0 || (to && !flow_is_authoritative(to)))
+        if (!(p->kind->work->stores || marks) || p->since == 0 || (to && !flow_is_authoritative(to)))
                 return;
         l->held_since = l->held_since != 0 ? MIN(l->held_since, p->since) : p->since;
         l->held_unreplicated |= !to || to->props.redundancy <= 1 || l->snap->target_count == 1;

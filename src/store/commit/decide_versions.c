@@ -184,6 +184,20 @@ static struct err *keep_for_given(struct committer *c, struct commit_op *op, str
         return NULL;
 }
 
+/* As older_of(), for a write that replaces the current version. A tombstone there records when the
+ * version became current again (drop_current()), which obj_cond.since counts as a write. A holder that
+ * catches up stamps the tombstone late, so the version's own stamp must agree. */
+static struct err *older_of_replaced(struct committer *c, struct commit_op *op,
+                                     const struct entry *en, struct entry **ret)
+{
+        uint64_t since = op->attrs->cond.since;
+        TRY(older_of(c, op, en, ret));
+        const struct record *r = &(*ret)->record;
+        bool restored = since != 0 && (*ret)->present && r->tombstone &&
+                        MIN(r->stamp.hlc, en->record.stamp.hlc) > since;
+        return restored ? err_static(ERR_PRECONDITION) : NULL;
+}
+
 struct err *decide_keep(struct committer *c, struct commit_op *op, struct entry *en, struct keeping *ret)
 {
         enum versions keep = op->attrs->keep;
@@ -198,8 +212,8 @@ struct err *decide_keep(struct committer *c, struct commit_op *op, struct entry 
         }
         TRY(must_be_here(en));
         if (keep == VERSIONS_SUSPENDED && !en->record.has_id)
-                return decide_leaves_traces(c, op) ? older_of(c, op, en, &ret->trace) : NULL;
-        TRY(older_of(c, op, en, &ret->to));
+                return decide_leaves_traces(c, op) ? older_of_replaced(c, op, en, &ret->trace) : NULL;
+        TRY(older_of_replaced(c, op, en, &ret->to));
         TRY(decide_small_of(c, en, &ret->small));
         op->exchanged = record_born(&en->record);
         return keep == VERSIONS_SUSPENDED ? next_older(c, op, en, true, &ret->unnamed) : NULL;
