@@ -414,6 +414,7 @@ static struct err *open_store(struct service *v)
         for (unsigned i = 0; i < given; i++)
                 free((void *)(uintptr_t)paths[i]);
         TRY(e);
+        TRY(flow_start(&v->node)); /* not earlier: its background tasks read node.store */
         apply_watermarks(v->node.store, snap->config);
         TRY(publish_mountpaths(v, snap));
         if (store_crashed(v->node.store))
@@ -590,7 +591,6 @@ static struct err *start(struct service *v, struct settings *s)
         know_clouds(v);
         if (s->s3_day.n > 0 && (!str_duration(s->s3_day, &v->node.day_ns) || v->node.day_ns <= 0))
                 return err_new(ERR_INVALID, "--s3-day: \"" STR_FMT "\" is not a duration", STR_ARG(s->s3_day));
-        TRY(flow_start(&v->node));
         {
                 AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(v->node.cluster);
                 TRY(check_id(s, snap));
@@ -599,6 +599,8 @@ static struct err *start(struct service *v, struct settings *s)
                 if (snap->target != NULL) {
                         TRY(open_store(v));
                         flow_follow(&v->node, NULL, snap);
+                } else {
+                        TRY(flow_start(&v->node));
                 }
         }
         TRY_WRAP(egress_check(s->download_from), "--download-from");
