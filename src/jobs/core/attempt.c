@@ -35,6 +35,13 @@ struct change_cause job__cause(const struct job *j)
                                       .since = j->repeats ? j->since : 0 };
 }
 
+void job__mark_repeated(const struct job *j)
+{
+        struct change_cause cause = flow_cause();
+        cause.since = j->since;
+        (void)flow_cause_swap(cause);
+}
+
 struct fenced_call {
         struct change_cause cause;
         void (*fn)(void *arg);

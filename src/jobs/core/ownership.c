@@ -36,9 +36,7 @@ bool job__try_again(struct job *j, struct err **e, unsigned *tries)
         ++*tries;
         if (!job__sleep(j, pause))
                 return false;
-        struct change_cause cause = flow_cause();
-        cause.since = j->since;
-        (void)flow_cause_swap(cause);
+        job__mark_repeated(j);
         err_free(*e);
         *e = NULL;
         return true;

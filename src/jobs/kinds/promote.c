@@ -169,6 +169,16 @@ static struct err *store_file(struct walk *w, const char *path, struct str name)
         return NULL;
 }
 
+/* Without an answer from the owner, every target that sees the file stores it. So the write follows the rule for
+ * repeated writes, and replaces nothing that was written or deleted after the job's start. */
+static struct err *store_for_owner(struct walk *w, const struct job_found *f)
+{
+        CAUSE_SCOPE(flow_cause());
+        if (!f->answered)
+                job__mark_repeated(w->job);
+        return store_file(w, f->path.p, f->name);
+}
+
 /* Stores what was put aside and is nobody else's. */
 static struct err *store_found(struct walk *w)
 {
@@ -180,7 +190,7 @@ static struct err *store_found(struct walk *w)
                 if (w->found[i].elsewhere)
                         w->shared = true;
                 else
-                        e = store_file(w, w->found[i].path.p, w->found[i].name);
+                        e = store_for_owner(w, &w->found[i]);
         w->nfound = 0;
         arena_reset(&w->arena);
         return e;

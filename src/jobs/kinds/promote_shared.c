@@ -76,6 +76,7 @@ static bool take_answer(struct question *q, const struct job_answer *a)
         for (unsigned i = 0, k = 0; i < q->n; i++)
                 if (q->files[i].owner == a->target) {
                         q->files[i].elsewhere = k < same.n && same.p[k] == '1';
+                        q->files[i].answered = k < same.n;
                         k++;
                 }
         return !json_is_false(json_object_get(doc, "runs"));

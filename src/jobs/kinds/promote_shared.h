@@ -15,6 +15,7 @@ struct job_found {
         char is[JOB_FILE_TEXT];           /* by job__file_text() */
         const struct cluster_node *owner; /* of the name; null: this target */
         bool elsewhere;                   /* out: the owner has the same file, and stores it */
+        bool answered;  /* the owner has said whether it sees the file */
 };
 /* What tells a file from others. */
 void job__file_text(const struct stat *st, char ret[static JOB_FILE_TEXT]);
