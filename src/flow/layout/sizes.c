@@ -22,7 +22,7 @@ void flow__sizes_remember(struct node *n, const struct name_state *state)
         for (const struct parcel *row = state->rows; row < state->rows + state->n; row++)
                 buf_add(&entries, &(struct entry){ row->meta.layout, row->meta.size },
                         sizeof(struct entry));
-        if (entries.bad)
+        if (entries.bad || entries.p == NULL)
                 return;
         qsort(entries.p, state->n, sizeof(struct entry), by_layout);
         LOCK_SCOPE(&w->lock);
