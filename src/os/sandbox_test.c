@@ -101,8 +101,9 @@ static void test_writes(void **state)
 {
         (void)state;
         assert_int_equal(confined(SANDBOX_SYSTEM, NULL, true, write_there), 0);
-        assert_int_equal(WEXITSTATUS(confined(SANDBOX_SYSTEM, NULL, true, write_to_system)), EACCES);
-        assert_int_equal(confined(SANDBOX_SYSTEM, "/etc", true, write_to_system), geteuid() == 0 ? 0 : EACCES << 8);
+        int unconfined = write_to_system(); /* EROFS in ./dev's own Debian */
+        assert_int_equal(WEXITSTATUS(confined(SANDBOX_SYSTEM, NULL, true, write_to_system)), unconfined == EROFS ? EROFS : EACCES);
+        assert_int_equal(confined(SANDBOX_SYSTEM, "/etc", true, write_to_system), unconfined << 8);
         assert_int_equal(confined(SANDBOX_STRICT, dir, true, write_there), 0);
         assert_int_equal(WEXITSTATUS(confined(SANDBOX_STRICT, "/var", true, write_there)), EACCES);
 }
