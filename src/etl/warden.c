@@ -219,7 +219,8 @@ static struct err *answer_find(const char *program)
         }
         do {
                 struct str folder = str_cut(&folders, ':');
-                snprintf(path, sizeof(path), STR_FMT "/%s", STR_ARG(folder), program);
+                if (snprintf(path, sizeof(path), STR_FMT "/%s", STR_ARG(folder), program) >= (int)sizeof(path))
+                        continue;
                 if (access(path, X_OK) == 0)
                         return answer_fds(STR("K"), NULL, 0);
         } while (folders.n > 0);
