@@ -72,7 +72,7 @@ bool guard_is_cached(struct file_guard *g, uint64_t offset, uint64_t n)
         void *kept = atomic_load(&g->map);
         if (kept != NULL)
                 return is_resident((char *)kept + first, pages, page);
-        char *map = mmap(NULL, g->size, PROT_NONE, MAP_SHARED, g->fd, 0);
+        char *map = mmap(NULL, g->size, PROT_READ, MAP_SHARED, g->fd, 0);
         if (map == MAP_FAILED)
                 return false;
         bool cached = is_resident(map + first, pages, page);
