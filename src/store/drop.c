@@ -111,15 +111,30 @@ static struct err *discard_contents(struct store *s, struct mountpath *mp, struc
         return e;
 }
 
+static bool may_have_keys(struct mountpath *mp, enum records_family f, struct str from, struct str to)
+{
+        struct records_iter *it;
+        AUTO_ERR struct err *e = records_iter_new(mp->records, f, from, to, true, &it);
+        if (e)
+                return true;
+        records_iter_seek(it, STR_NONE);
+        bool found = records_iter_valid(it);
+        e = records_iter_error(it);
+        records_iter_free(it);
+        return found || e;
+}
+
+/* Most of the ranges are empty. Deleting one would still cost a flush and a table. */
 static struct err *remove_ranges(struct mountpath *mp, uint64_t bid, struct str from, struct str to, struct str marker)
 {
+        static const enum records_family families[] = { RECORDS_OBJECTS, RECORDS_SMALL, RECORDS_UPLOADS };
         char copies[32], held[32];
         struct records_batch *b = records_batch_new();
         if (!b)
                 return err_static(ERR_NO_MEMORY);
-        records_batch_delete_range(b, mp->records, RECORDS_OBJECTS, from, to);
-        records_batch_delete_range(b, mp->records, RECORDS_SMALL, from, to);
-        records_batch_delete_range(b, mp->records, RECORDS_UPLOADS, from, to);
+        for (size_t i = 0; i < ARRAY_LEN(families); i++)
+                if (may_have_keys(mp, families[i], from, to))
+                        records_batch_delete_range(b, mp->records, families[i], from, to);
         snprintf(copies, sizeof copies, "copies/%016llx", (unsigned long long)bid);
         records_batch_delete(b, mp->records, RECORDS_META, str_of(copies));
         records_batch_delete(b, mp->records, RECORDS_META, counts_row_key(bid, held));

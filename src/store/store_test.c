@@ -394,6 +394,31 @@ static void test_bucket_drop(void **state)
         test_store_end(&t);
 }
 
+#ifndef ORLOP_STORE_MEM
+static void test_dropped_buckets_leave_no_tables(void **state)
+{
+        (void)state;
+        struct test_store t;
+        test_store_begin(&t, 1);
+        struct mountpath *mp = t.s->mp[0];
+        for (uint64_t bid = 1; bid <= 8; bid++) {
+                struct put *p;
+                struct put_result r;
+                assert_ok(store_put_begin(t.s, &(struct obj_key){ bid, STR("k") }, -1, &p));
+                assert_ok(store_put_write(p, "data", 4));
+                assert_ok(store_put_commit(p, &(struct put_attrs){ .fast = false }, &r));
+                assert_ok(store_bucket_drop(t.s, bid));
+                wait_empty(t.s, mp, bid);
+        }
+        int64_t deadline = clock_mono_ns() + 60 * NS_PER_SEC;
+        while (records_space(mp->records, RECORDS_OBJECTS).tables + records_space(mp->records, RECORDS_SMALL).tables > 0) {
+                assert_true(clock_mono_ns() < deadline);
+                clock_sleep_ns(10 * NS_PER_MS);
+        }
+        test_store_end(&t);
+}
+#endif
+
 struct async {
         _Atomic unsigned done, failed, hooks;
 };
@@ -632,6 +657,7 @@ int main(void)
                 cmocka_unit_test(test_read_ahead),
                 cmocka_unit_test(test_names),
 #ifndef ORLOP_STORE_MEM
+                cmocka_unit_test(test_dropped_buckets_leave_no_tables),
                 cmocka_unit_test(test_restart),
 #endif
         };

@@ -974,10 +974,16 @@ static void forget_ranges(struct records *r, enum records_family f)
         rocksdb_free(text);
 }
 
+enum { FORCE_OPTIMIZED = 3 }; /* BottommostLevelCompaction: the last level too, but no table twice */
+
 void records_compact(struct records *r, enum records_family f, struct str from, struct str to)
 {
-        rocksdb_compact_range_cf(r->db, r->cf[f], from.n ? from.p : NULL, from.n,
-                                 to.n ? to.p : NULL, to.n);
+        rocksdb_compactoptions_t *o = rocksdb_compactoptions_create();
+        /* Otherwise a table that has only deletions of this range moves to the last level and stays there. */
+        if (from.n > 0)
+                rocksdb_compactoptions_set_bottommost_level_compaction(o, FORCE_OPTIMIZED);
+        rocksdb_compact_range_cf_opt(r->db, r->cf[f], o, from.n ? from.p : NULL, from.n, to.n ? to.p : NULL, to.n);
+        rocksdb_compactoptions_destroy(o);
         forget_ranges(r, f);
 }
 
@@ -1015,7 +1021,6 @@ static void set_collection(struct records *r, double share, uint64_t file_size)
  * garbage or free space. */
 uint64_t records_rewrite(struct records *r, uint64_t wanted, uint64_t most)
 {
-        enum { FORCE_OPTIMIZED = 3 }; /* BottommostLevelCompaction: the last level too, but no table twice */
         struct blob_choice oldest = blobs_choose(r->dir, wanted, most);
         if (oldest.bytes == 0)
                 return 0;
