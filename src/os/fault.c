@@ -39,7 +39,7 @@ struct rules {
 static _Atomic(struct rules *) current;
 static _Atomic unsigned inside; /* threads that may hold `current` */
 static _Atomic uint64_t mutating_calls;
-static _Atomic bool hits; /* since the last fault_set */
+static _Atomic bool hits; /* since faults were last set */
 static bool counting;
 static _Thread_local bool kill_after;
 
@@ -143,11 +143,12 @@ struct err *fault_set(struct str spec)
                 return err_static(ERR_NO_MEMORY);
         TRY(parse_rules(spec, rules));
         any = rules->n > 0;
+        if (any)
+                atomic_store(&hits, false);
         old = atomic_exchange(&current, any ? rules : NULL);
         if (any)
                 rules = NULL; /* published */
         atomic_store(&mutating_calls, 0);
-        atomic_store(&hits, false);
         fault_on = any || counting;
         while (atomic_load(&inside) > 0)
                 (void)sched_yield();

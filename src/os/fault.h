@@ -23,7 +23,8 @@ extern _Atomic bool fault_on; /* read at each call; set while threads run */
 
 /* Parses and replaces the specification; empty switches all off. ERR_INVALID. */
 MUST_CHECK struct err *fault_set(struct str spec);
-/* Whether a call has met its fault since the last fault_set. */
+/* Whether a call has met its fault since faults were last set. Switching them off keeps the answer,
+ * and makes it final if other threads make calls too. */
 bool fault_was(void);
 /* errno to fail with before a call of this class, 0 to go on; *n may be shortened. May not return. */
 int fault_before(const char *cls, bool mutating, size_t *n);

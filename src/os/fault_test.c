@@ -64,7 +64,10 @@ static void test_all(void **state)
         assert_true(fault_was());
         assert_int_equal(fault_before("pwrite", true, NULL), 0);
         assert_ok(fault_set(STR("")));
+        assert_true(fault_was());
+        assert_ok(fault_set(STR("all:2:EIO")));
         assert_false(fault_was());
+        assert_ok(fault_set(STR("")));
 }
 
 static void test_counts(void **state)

@@ -26,9 +26,8 @@ static void disk_begin(unsigned n)
 
 static bool disk_end(void)
 {
-        bool was = fault_was();
         assert_ok(fault_set(STR_NONE));
-        return was;
+        return fault_was();
 }
 
 /* Whatever n: one that no other run has met. */
