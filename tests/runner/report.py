@@ -7,7 +7,7 @@ import re
 
 from runner.schedule import Attempt, Result
 
-CAUSE = re.compile(r"\*\*\*|^\[  ERROR|^\[   LINE|^ERROR|^FAIL|error: |Error: |Sanitizer:|violation(?<! 0 violation)")
+CAUSE = re.compile(r"\*\*\*|^\[  ERROR|^\[   LINE|^ERROR(?! \d{4}-)|^FAIL|error: |Error: |Sanitizer:|violation(?<! 0 violation)")
 ASSERTION = re.compile(r"^  File .*\n(?:    .*\n)+AssertionError$", re.M)  # without a message
 
 
@@ -53,7 +53,8 @@ def retries(result: Result) -> list[str]:
 def progress(result: Result) -> str:
     lines = [line_of(result)]
     if result.outcome == "FAIL":
-        lines += tail(result.attempts[-1], int(os.environ.get("TAIL", "60")))
+        last = result.attempts[-1]  # the causes come first, in case the output is cut
+        lines += [*causes(last.text()), "      the end of its log:", *tail(last, int(os.environ.get("TAIL", "60")))]
     return "\n".join(lines + retries(result))
 
 
