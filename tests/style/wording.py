@@ -1,6 +1,7 @@
 """Text that users see uses the glossary's terms: the messages in src/ and python/orlop, and the pages of the manual.
 
-Only phrases that cannot mean anything else are listed. Names in `code`, flags and identifiers are not text."""
+Only phrases that cannot mean anything else are listed. Names in `code`, flags and identifiers are not text.
+The architecture page is left out, because it translates the source code's own terms."""
 
 import ast
 import pathlib
@@ -36,6 +37,7 @@ FIXED = (
     "nobody is asked who he is", "the bucket is his",  # values of "why" in the audit log and in `orlop can --json`
     "the specified entity tag", "can not have more than one wildcard",  # Amazon's messages
 )
+ADR_TERMS = ("settled", "unsettled")  # states of a placement, which ADR 8 defines
 PATTERNS = [(re.compile(rf"(?<![\w/.-])({old})(?![\w/-])", re.I), new) for old, new in INSTEAD.items()]
 C_TOKEN = re.compile(r"""/\*.*?\*/|//[^\n]*|'(?:\\.|[^'\\])*'|(?:_Static_assert|static_assert|mutex_init)\([^;]*;|((?:"(?:\\.|[^"\\\n])*"\s*)+)""", re.S)
 
@@ -52,7 +54,7 @@ def texts(name: str) -> Iterator[tuple[int, str]]:
         for statement in ast.walk(ast.parse(pathlib.Path(name).read_text())):
             if isinstance(statement, ast.Raise):
                 yield from ((c.lineno, c.value) for c in ast.walk(statement) if isinstance(c, ast.Constant) and isinstance(c.value, str) and " " in c.value)
-    elif re.fullmatch(r"((python/)?README|CHANGELOG|CONTRIBUTING|SECURITY|docs/(?!adr/|format/|inside/)(\w+/)?[\w-]+)\.md", name):
+    elif re.fullmatch(r"((python/)?README|CHANGELOG|CONTRIBUTING|SECURITY|docs/(?!inside/architecture)(\w+/)?[\w-]+)\.md", name):
         for number, line in enumerate(pathlib.Path(name).read_text().splitlines(), 1):
             yield number, re.sub(r"`[^`]*`|\]\([^)]*\)", "", line)
 
@@ -64,7 +66,7 @@ def main() -> int:
             if any(fixed in text for fixed in FIXED):
                 continue
             for pattern, better in PATTERNS:
-                if found := pattern.search(text):
+                if (found := pattern.search(text)) and not (name.startswith("docs/adr/") and found[0] in ADR_TERMS):
                     findings += 1
                     print(f'wording: {name}:{number}: instead of "{found[0]}", write: {better}')
     print(f"wording: {findings} findings")
