@@ -102,11 +102,19 @@ static const struct cli_option config_show_options[] = { OPT_NODE, OPT_ALL_KEYS,
 static const struct cli_option props_set_options[] = {
         { 'f', "force", NULL, "enable erasure coding without a spare target, or change ec.objsize_limit", CLI_NOTHING },
         OPT_WAIT,
+        OPT_DRY_RUN,
         { 0 },
 };
 static const struct cli_option config_set_options[] = {
         OPT_NODE,
         { 0, "transient", NULL, "do not persist the change; it lasts until the next restart", CLI_NOTHING },
+        OPT_DRY_RUN,
+        { 0 },
+};
+static const struct cli_option config_reset_options[] = { OPT_NODE, OPT_DRY_RUN, { 0 } };
+static const struct cli_option profile_set_options[] = {
+        { 0, "cert", "FILE", "client certificate, in PEM", CLI_FILE },
+        { 0, "key", "FILE", "private key of the client certificate, in PEM", CLI_FILE },
         { 0 },
 };
 static const struct cli_option doctor_options[] = {
@@ -140,6 +148,7 @@ static const struct cli_option job_start_options[] = {
         OPT_NODE,
         OPT_WAIT,
         { 0, "prefix", "TEXT", "only names with this prefix (for a rebalance of one bucket)", CLI_NOTHING },
+        OPT_DRY_RUN,
         { 0 },
 };
 static const struct cli_option job_stop_options[] = {
@@ -204,6 +213,7 @@ static const struct cli_option role_options[] = { OPT_ROLE, { 0 } };
 static const struct cli_option role_set_options[] = {
         OPT_ROLE,
         { 0, "no-policy", NULL, "remove the role's policy", CLI_NOTHING },
+        OPT_DRY_RUN,
         { 0 },
 };
 static const struct cli_option can_options[] = {
@@ -590,13 +600,15 @@ static const struct cli_command commands[] = {
           .details = "\"orlop bucket props keys\" lists the properties and their values.",
           .examples = "  orlop bucket props set ais://data checksum.type=sha256\n"
                       "  orlop bucket props set ais://data mirror.enabled=true mirror.copies=2 --wait",
-          .options = props_set_options, .min_args = 2, .max_args = 100, .complete = CLI_BUCKET, .run = cli__run_props_set },
+          .options = props_set_options, .min_args = 2, .max_args = 100, .complete = CLI_BUCKET, .run = cli__run_props_set,
+          .preview = cli__preview_props },
         { .name = "bucket props keys", .synopsis = "[PREFIX]", .summary = "describe the bucket properties",
           .examples = "  orlop bucket props keys\n  orlop bucket props keys ec.",
           .options = all_keys_options, .max_args = 1, .offline = true, .run = cli__run_keys },
         { .name = "bucket props reset", .synopsis = "BUCKET", .summary = "reset a bucket's properties to the cluster's defaults",
           .examples = "  orlop bucket props reset ais://data",
-          .min_args = 1, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_props_reset },
+          .min_args = 1, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_props_reset,
+          .options = dry_run_options, .preview = cli__preview_props },
         { .name = "bucket settings show", .synopsis = "BUCKET [NAME]", .summary = "show a bucket's versioning, encryption, policy and other S3 settings",
           .details = "The output is JSON. With NAME it is a value for \"bucket settings set\", and exit code 3 means that it is not set.",
           .examples = "  orlop bucket settings show ais://data\n"
@@ -625,7 +637,8 @@ static const struct cli_command commands[] = {
           .options = quota_options, .min_args = 1, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_quota_set },
         { .name = "quota rm", .synopsis = "BUCKET|user:NAME...", .summary = "remove all limits of buckets or users",
           .examples = "  orlop quota rm ais://data user:alice",
-          .min_args = 1, .max_args = 1000, .complete = CLI_BUCKET, .run = cli__run_quota_rm },
+          .min_args = 1, .max_args = 1000, .complete = CLI_BUCKET, .run = cli__run_quota_rm,
+          .options = dry_run_options, .preview = cli__preview_quota_rm },
         { .name = "status", .synopsis = "", .summary = "show the cluster's health, nodes, capacity and uptime",
           .section = "Monitoring",
           .examples = "  orlop status",
@@ -722,14 +735,16 @@ static const struct cli_command commands[] = {
           .details = "\"orlop config keys\" lists the keys and their values. Changes apply immediately.",
           .examples = "  orlop config set space.keep_removed=72h log.requests=errors\n"
                       "  orlop config set --node NODE log.level=debug",
-          .options = config_set_options, .min_args = 1, .max_args = 100, .run = cli__run_config_set },
+          .options = config_set_options, .min_args = 1, .max_args = 100, .run = cli__run_config_set,
+          .preview = cli__preview_config },
         { .name = "config keys", .synopsis = "[PREFIX]", .summary = "describe the configuration keys",
           .examples = "  orlop config keys\n  orlop config keys space.",
           .options = all_keys_options, .max_args = 1, .offline = true, .run = cli__run_keys },
         { .name = "config reset", .synopsis = "", .summary = "restore the configuration that the cluster started with",
           .details = "The auth.* keys are not reset. With --node, removes that node's overrides instead.",
           .examples = "  orlop config reset --node NODE",
-          .options = node_options, .run = cli__run_config_reset },
+          .options = config_reset_options, .run = cli__run_config_reset,
+          .preview = cli__preview_config },
         { .name = "tls show", .synopsis = "", .summary = "show the TLS certificates that nodes present to clients",
           .details = "Exit code 1: a certificate has expired, or new certificate files cannot be used.",
           .examples = "  orlop tls show",
@@ -801,10 +816,13 @@ static const struct cli_command commands[] = {
                      "  rechunk             apply the chunks.* properties to the objects of BUCKET\n"
                      "  encrypt             apply the default encryption of BUCKET to the objects that it holds\n"
                      "  rewrap-keys         wrap all keys by the first master key, after a rotation\n"
-                     "  load-lom-cache      read the metadata of BUCKET into memory",
+                     "  load-lom-cache      read the metadata of BUCKET into memory\n"
+                     "--dry-run lists the objects of lifecycle, lru and encrypt. The other kinds delete no objects.",
           .examples = "  orlop job start scrub --wait\n"
+                      "  orlop job start lifecycle ais://data --dry-run\n"
                       "  orlop job start rebalance ais://data --prefix train/",
-          .options = job_start_options, .min_args = 1, .max_args = 2, .run = cli__run_job_start },
+          .options = job_start_options, .min_args = 1, .max_args = 2, .run = cli__run_job_start,
+          .preview = cli__preview_job_start },
         { .name = "backup", .synopsis = "BUCKET... DIR|s3://BUCKET/PREFIX", .summary = "back up buckets and the cluster's configuration, users and keys",
           .section = "Backup",
           .details = "The first backup reads everything. Later backups to the same destination read only what has changed.\n"
@@ -901,10 +919,11 @@ static const struct cli_command commands[] = {
           .examples = "  orlop logout alice.token",
           .max_args = 1, .complete = CLI_FILE, .run = cli__run_logout },
         { .name = "profile set", .synopsis = "NAME URL", .summary = "save a cluster's address under a name",
-          .details = "Also saves the paths of --ca-file and --token-file. A new URL discards them, and the saved login.\n"
+          .details = "Also saves the paths of --ca-file, --token-file, --cert and --key. A new URL discards them, and the saved login.\n"
                      "Select the profile with --profile, ORLOP_PROFILE or \"orlop profile use\".",
-          .examples = "  orlop profile set prod https://node1:8080 --ca-file ca.pem",
-          .min_args = 2, .max_args = 2, .offline = true, .run = cli__run_profile_set },
+          .examples = "  orlop profile set prod https://node1:8080 --ca-file ca.pem\n"
+                      "  orlop profile set prod https://node1:8080 --cert alice.pem --key alice.key",
+          .options = profile_set_options, .min_args = 2, .max_args = 2, .offline = true, .run = cli__run_profile_set },
         { .name = "profile use", .synopsis = "NAME", .summary = "make a profile the default",
           .details = "The default applies unless an option or the environment names an endpoint or a profile.",
           .examples = "  orlop profile use prod",
@@ -914,7 +933,7 @@ static const struct cli_command commands[] = {
           .offline = true, .run = cli__run_profile_ls },
         { .name = "profile rm", .synopsis = "NAME", .summary = "delete a profile and its saved login",
           .examples = "  orlop profile rm prod",
-          .min_args = 1, .max_args = 1, .offline = true, .run = cli__run_profile_rm },
+          .options = dry_run_options, .min_args = 1, .max_args = 1, .offline = true, .run = cli__run_profile_rm },
         { .name = "whoami", .synopsis = "", .summary = "show the user and permissions of the current token",
           .examples = "  orlop --token-file alice.token whoami",
           .run = cli__run_whoami },
@@ -964,7 +983,8 @@ static const struct cli_command commands[] = {
           .details = "The options replace all of the role's bucket rules, cluster rules and groups. The role keeps its policy\n"
                      "unless you give --policy, --prefix or --no-policy.",
           .examples = "  orlop role set readers --bucket data,models=ro",
-          .options = role_set_options, .min_args = 1, .max_args = 1, .run = cli__run_role_set },
+          .options = role_set_options, .min_args = 1, .max_args = 1, .run = cli__run_role_set,
+          .preview = cli__preview_role_set },
         { .name = "role ls", .synopsis = "", .summary = "list roles and their permissions",
           .examples = "  orlop role ls",
           .run = cli__run_role_ls },

@@ -511,8 +511,12 @@ static int remote_copy(struct remote *r, const char *from, const char *to, uint6
         char uri[ORLOP_OBJECT_MAX + 256];
         const struct orlop_bucket *b = &r->from.from.bucket;
         orlop_uri_text(b, from, uri, sizeof(uri));
-        if (cli__same_bucket(b, &r->to.bucket) && r->from.t.remove)
+        if (cli__same_bucket(b, &r->to.bucket) && r->from.t.remove) {
+                struct orlop_info info;
+                if (!cli_has(r->from.t.args, "recursive") && !orlop_head(r->from.cli->h, b, from, &info, NULL)) /* no listing gave the size */
+                        *bytes = info.size;
                 return orlop_rename(r->from.cli->h, b, from, to, &e) ? cli__fail(&e, "move %s", uri) : CLI_OK;
+        }
         int code = cli__copy_object(&r->from.work, b, from, &r->to.bucket, to, bytes);
         if (code == CLI_PARTIAL && r->from.t.remove)
                 cli__error("%s was not deleted, because its copy is incomplete", uri);

@@ -43,7 +43,8 @@ static const char *advice(const struct orlop_error *e)
                 if (strstr(e->message, "speaks no TLS"))
                         return NULL;
                 if (strstr(e->message, "TLS: ")) /* a reset can overtake the alert that names the cause */
-                        return "the server closed the connection; if it requires a client certificate, set ORLOP_CERT and ORLOP_CERT_KEY to one that it trusts";
+                        return "the server closed the connection; if it requires a client certificate, set ORLOP_CERT and ORLOP_CERT_KEY to one that it trusts, "
+                               "or save it with \"orlop profile set --cert --key\"";
                 return "is the server running? Start one with \"orlopd DIR\", or give its URL with --endpoint or ORLOP_ENDPOINT";
         case ORLOP_TIMEOUT:
                 return "the server did not respond in time; --timeout sets how long to wait";

@@ -135,6 +135,12 @@ static struct err *export(const json_t *entry, const char *key, const char *name
         return value[0] && setenv(name, value, 1) != 0 ? err_sys(errno, "%s", name) : NULL;
 }
 
+static struct err *export_certificate(const json_t *entry)
+{
+        TRY(export(entry, "cert_file", "ORLOP_CERT"));
+        return export(entry, "key_file", "ORLOP_CERT_KEY");
+}
+
 struct err *cli_profile_apply(const struct cli_args *a)
 {
         AUTO_CONFIG struct config f = { .lock = -1 };
@@ -144,6 +150,7 @@ struct err *cli_profile_apply(const struct cli_args *a)
         TRY(config_read(&f));
         if (!name && !endpoint)
                 name = variable("ORLOP_PROFILE");
+        bool overrides_certificate = !name && (variable("ORLOP_CERT") || variable("AIS_CRT"));
         if (name) /* a token in the environment may be another cluster's */
                 cli_profile_unset_token();
         if (!endpoint || !endpoint[0])
@@ -159,6 +166,8 @@ struct err *cli_profile_apply(const struct cli_args *a)
         const json_t *entry = json_object_get(member(f.doc, selected.section), selected.key);
         TRY(export(entry, "endpoint", "ORLOP_ENDPOINT"));
         TRY(export(entry, "ca_file", "ORLOP_CA_FILE"));
+        if (!overrides_certificate)
+                TRY(export_certificate(entry));
         if (token_variable() || (a->command && strcmp(a->command->name, "login") == 0))
                 return NULL;
         TRY(export(entry, "token_file", "AIS_AUTHN_TOKEN_FILE"));
@@ -227,6 +236,21 @@ static struct err *set_path(json_t *profile, const char *key, const char *path)
         return whole ? set_text(profile, key, whole) : err_sys(errno, "%s", path);
 }
 
+/* Also exports the files, so that orlop_open() checks them. */
+static struct err *set_certificate(json_t *profile, const struct cli_args *a)
+{
+        const char *cert = cli_opt(a, "cert"), *key = cli_opt(a, "key");
+        if (!cert && !key)
+                return NULL;
+        if (!cert || !key)
+                return err_new(ERR_INVALID, "--cert and --key must be given together");
+        if (!strstr(a->pos[1], "https://"))
+                return err_new(ERR_INVALID, "a client certificate requires an https:// URL");
+        TRY(set_path(profile, "cert_file", cert));
+        TRY(set_path(profile, "key_file", key));
+        return export_certificate(profile);
+}
+
 static struct err *set(struct config *f, const struct cli_args *a)
 {
         const struct orlop_options o = { .endpoint = a->pos[1],
@@ -238,15 +262,17 @@ static struct err *set(struct config *f, const struct cli_args *a)
                 return err_new(ERR_INVALID,
                                "profile set: expected a name and a URL such as https://node1:8080");
         if (cli_has(a, "insecure") || cli_has(a, "timeout"))
-                return err_new(ERR_INVALID,
-                               "a profile saves only the URL, --ca-file and --token-file");
-        if (orlop_open(&o, &h, &error))
-                return err_new(ERR_INVALID, "%s", error.message);
-        orlop_close(h);
+                return err_new(
+                        ERR_INVALID,
+                        "a profile saves only the URL, --ca-file, --token-file, --cert and --key");
         json_t *profile = member(member(f->doc, "profiles"), a->pos[0]);
         if (strcmp(cli__field(profile, "endpoint"), o.endpoint) !=
             0) /* credentials never follow to another address */
                 json_object_clear(profile);
+        TRY(set_certificate(profile, a));
+        if (orlop_open(&o, &h, &error))
+                return err_new(ERR_INVALID, "%s", error.message);
+        orlop_close(h);
         if (o.token_file)
                 json_object_del(profile, "token");
         TRY(set_text(profile, "endpoint", o.endpoint));
@@ -299,7 +325,16 @@ int cli__run_profile_use(struct cli *c, const struct cli_args *a)
 
 int cli__run_profile_rm(struct cli *c, const struct cli_args *a)
 {
-        return change(c, a, drop, "removed");
+        if (!c->dry)
+                return change(c, a, drop, "removed");
+        AUTO_CONFIG struct config f = { .lock = -1 };
+        struct err *e = config_read(&f);
+        if (!e)
+                e = check_known(&f, a->pos[0]);
+        if (e)
+                return cli__fail_err(e);
+        cli__would(c, "remove", NULL, a->pos[0]);
+        return CLI_OK;
 }
 
 int cli__run_profile_ls(struct cli *c, const struct cli_args *a)
@@ -316,15 +351,18 @@ int cli__run_profile_ls(struct cli *c, const struct cli_args *a)
                      login = cli__field(p, "token")[0] != '\0';
                 const char *endpoint = cli__field(p, "endpoint"),
                            *file = cli__field(p, "token_file");
-                AUTO_JSON json_t *row =
-                        json_pack("{ss,ss,sb,sb,ss,ss}", "name", name, "endpoint", endpoint,
-                                  "default", is_default, "saved_login", login, "token_file", file,
-                                  "ca_file", cli__field(p, "ca_file"));
+                AUTO_JSON json_t *row = json_pack(
+                        "{ss,ss,sb,sb,ss,ss,ss,ss}", "name", name, "endpoint", endpoint, "default",
+                        is_default, "saved_login", login, "token_file", file, "ca_file",
+                        cli__field(p, "ca_file"), "cert_file", cli__field(p, "cert_file"),
+                        "key_file", cli__field(p, "key_file"));
                 if (c->json)
                         cli__json_line(row);
                 else
                         printf("%c %-16s %-32s %s\n", is_default ? '*' : ' ', name, endpoint,
-                               login ? "saved login" : file);
+                               login     ? "saved login"
+                               : file[0] ? file
+                                         : cli__field(p, "cert_file"));
         }
         return CLI_OK;
 }

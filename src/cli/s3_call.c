@@ -159,7 +159,8 @@ int cli_s3_each_upload(const struct cli *c, const struct cli_uri *u,
                 for (const struct xml_node *upload = xml_child(page, "Upload"); upload;
                      upload = xml_same(upload)) {
                         struct orlop_entry e = {
-                                .name = str_arena(&a, xml_child_text(upload, "Key")).p
+                                .name = str_arena(&a, xml_child_text(upload, "Key")).p,
+                                .modified = str_arena(&a, xml_child_text(upload, "Initiated")).p
                         };
                         code = e.name ? add_parts(c, &u->bucket, upload, &e.size)
                                       : cli__fail_err(err_static(ERR_NO_MEMORY));

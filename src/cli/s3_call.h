@@ -21,7 +21,7 @@ int cli_s3_presign(const struct cli *c, struct arena *a, const struct cli_s3_key
 /* Sends a request and parses its response. CLI_NOT_FOUND is not printed. */
 int cli_s3_call(const struct cli *c, struct arena *a, const struct orlop_call *call,
                 const struct xml_node **ret);
-/* Calls fn with the name and the stored bytes of each unfinished multipart upload below a prefix. */
+/* Calls fn with the name, the start time and the stored bytes of each unfinished multipart upload below a prefix. */
 int cli_s3_each_upload(const struct cli *c, const struct cli_uri *u,
                        bool (*fn)(void *arg, const struct orlop_entry *e), void *arg);
 

@@ -21,5 +21,7 @@ void cli__target_add(struct cli_target *t, const char *key, const char *value);
 /* Calls fn for each version and delete marker below a prefix, in order of names. False from fn stops it: CANCELLED. */
 enum orlop_code cli__each_version(const struct cli *c, const struct orlop_bucket *b, const char *prefix,
                                   bool (*fn)(void *arg, const json_t *version), void *arg, struct orlop_error *ret_error);
+/* One step of a dry run, for an object or, unless `version` is null, for one of its versions. */
+void cli__would_object(const struct cli *c, const char *action, const struct orlop_bucket *b, const char *name, const char *version);
 
 #endif

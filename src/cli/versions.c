@@ -106,6 +106,13 @@ int cli__run_versions_cat(struct cli *c, const struct cli_args *a)
         return code;
 }
 
+void cli__would_object(const struct cli *c, const char *action, const struct orlop_bucket *b, const char *name, const char *version)
+{
+        char uri[ORLOP_OBJECT_MAX + 256], text[sizeof(uri) + 128];
+        snprintf(text, sizeof(text), "%s%s%.100s", orlop_uri_text(b, name, uri, sizeof(uri)), version ? " version " : "", version ? version : "");
+        cli__would(c, action, NULL, text);
+}
+
 struct wanted {
         const char *name, *version;
         bool found;
@@ -123,14 +130,13 @@ static int dry_change(struct cli *c, const struct cli_uri *u, const char *action
 {
         struct wanted w = { u->object, version, false };
         struct orlop_error e;
-        char uri[ORLOP_OBJECT_MAX + 256], text[sizeof(uri) + 128];
+        char uri[ORLOP_OBJECT_MAX + 256];
         if (cli__each_version(c, &u->bucket, u->object, find_one, &w, &e) && (e.code != ORLOP_CANCELLED || cli__interrupted()))
                 return cli__fail(&e, "%s", c->command);
-        snprintf(text, sizeof(text), "%s version %.100s", orlop_uri_text(&u->bucket, u->object, uri, sizeof(uri)), version);
         if (w.found)
-                cli__would(c, action, NULL, text);
+                cli__would_object(c, action, &u->bucket, u->object, version);
         else
-                cli__error("%s does not exist", text);
+                cli__error("%s version %.100s does not exist", orlop_uri_text(&u->bucket, u->object, uri, sizeof(uri)), version);
         return w.found ? CLI_OK : CLI_NOT_FOUND;
 }
 
