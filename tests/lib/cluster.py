@@ -17,7 +17,7 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 from lib.network import Network, need_namespaces
-from lib.node import BINARY, PATIENCE, Node, free_port, need_binary, scratch, until
+from lib.node import BINARY, PATIENCE, Late, Node, free_port, need_binary, scratch, until
 from lib.wire import Follower
 
 Map = dict[str, Any]  # the cluster's map, as the native API has it
@@ -81,7 +81,8 @@ class Member:
         return self.node.stop(timeout)
 
     def pause(self) -> None:
-        os.kill(self.pid, signal.SIGSTOP)
+        assert self.node
+        self.node.pause()
 
     def go_on(self) -> None:
         os.kill(self.pid, signal.SIGCONT)
@@ -334,6 +335,17 @@ class Cluster:
                 return False
             time.sleep(1.2)  # another one may follow
             return idle()
+
+        def none_is_due() -> bool:
+            with self.wire() as w:
+                status, _, body = w.request("GET", "/v1/orlop/cluster")
+            if status != 200:
+                return True
+            state = json.loads(body)
+            return state["settled"] or not all(m["up"] for m in state["members"])
+        # No job runs before the primary has started one, or in the 5 s before it repeats one.
+        with contextlib.suppress(Late):  # a skipped rebalance or an absent disk leaves the cluster unsettled
+            until("a settled placement", none_is_due, PATIENCE / 3, 0.2)
         until("rebalance to end", quiet, timeout, 0.5)
         return self
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import atexit
 import collections
-import contextlib
 import faulthandler
 import fcntl
 import functools
@@ -12,6 +11,7 @@ import os
 import pathlib
 import random
 import re
+import select
 import shutil
 import signal
 import socket
@@ -21,7 +21,7 @@ import tempfile
 import threading
 import time
 from collections.abc import Callable, Iterable, Mapping
-from typing import Any, NoReturn, TypeVar
+from typing import IO, Any, NoReturn, TypeVar
 
 from lib.wire import Wire
 
@@ -145,6 +145,12 @@ def until(what: str, condition: Callable[[], T | None], timeout: float | None = 
         time.sleep(every)
 
 
+def _is_readable(pipe: IO[bytes], timeout_ms: int | None) -> bool:
+    poll = select.poll()
+    poll.register(pipe, select.POLLIN)
+    return bool(poll.poll(timeout_ms))
+
+
 class StartFailed(Exception):
     """The daemon ended, or did not become ready: its status (None: it still ran) and its log."""
 
@@ -182,6 +188,7 @@ class Node:
         self.proc: Any = None
         self.url = ""
         self.lines: collections.deque[str] = collections.deque(maxlen=100_000)
+        self.reading = threading.Condition()  # held while output is between the pipe and `lines`
 
     def __enter__(self) -> Node:
         return self if self.alive() else self.start()
@@ -221,14 +228,22 @@ class Node:
             raise StartFailed(status, self.log())
         return self
 
-    def _read(self, pipe: Iterable[bytes], heard: threading.Event) -> None:
-        with contextlib.closing(pipe):  # type: ignore[type-var]
-            for line in pipe:
-                text = line.decode(errors="replace").removesuffix("\n")
-                self.lines.append(text)
-                if ready := READY.match(text):
-                    self.url = ready[1]
-                    heard.set()
+    def _read(self, pipe: IO[bytes], heard: threading.Event) -> None:
+        rest = b""
+        while not pipe.closed and _is_readable(pipe, None):
+            with self.reading:
+                if data := os.read(pipe.fileno(), 1 << 20):
+                    *lines, rest = (rest + data).split(b"\n")
+                else:
+                    lines = [rest] if rest else []
+                    pipe.close()
+                for line in lines:
+                    text = line.decode(errors="replace")
+                    self.lines.append(text)
+                    if ready := READY.match(text):
+                        self.url = ready[1]
+                        heard.set()
+                self.reading.notify_all()
         heard.set()
 
     def _ended(self, status: int) -> int:
@@ -237,8 +252,12 @@ class Node:
         return status
 
     def log(self) -> str:
-        """What it has said since its last start."""
-        return "\n".join(list(self.lines))
+        """What it has said since its last start, including what is still in the pipe."""
+        with self.reading:
+            pipe = self.proc and self.proc.stderr
+            if pipe and not pipe.closed and _is_readable(pipe, 0):
+                self.reading.wait(PATIENCE)  # one read empties the pipe
+            return "\n".join(self.lines)
 
     @property
     def pid(self) -> int:
@@ -251,6 +270,12 @@ class Node:
 
     def alive(self) -> bool:
         return self.proc is not None and self.proc.poll() is None
+
+    def pause(self) -> None:
+        """Returns when all threads have stopped. They keep running until the one that gets the signal is scheduled."""
+        os.kill(self.pid, signal.SIGSTOP)
+        flags = os.WSTOPPED | os.WNOHANG | os.WNOWAIT
+        until("the daemon to pause", lambda: not self.alive() or os.waitid(os.P_PID, self.pid, flags), every=0.005)
 
     def kill(self) -> None:
         if self.proc is not None:

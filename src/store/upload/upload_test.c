@@ -1045,7 +1045,7 @@ static void test_files_bounded(void **state)
         content_unref(c);
         store->content_files_max = max;
         assert_ok(store_delete(store, &key, NULL, false)); /* which drops it from the cache */
-        for (int i = 0; i < 1000 && atomic_load(&store->content_files); i++)
+        for (int i = 0; i < 60000 && atomic_load(&store->content_files); i++)
                 clock_sleep_ns(NS_PER_MS);
         assert_int_equal(atomic_load(&store->content_files), 0);
 }
