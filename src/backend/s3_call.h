@@ -24,6 +24,7 @@ struct backend_s3_call {
         const char *root; /* not null, and not `once`: the response is a document with this root */
         const struct xml_node **ret_xml;
         int *ret_status; /* of the last response, also after an error; may be null */
+        bool *ret_unanswered; /* set if any attempt may still take effect, also after a success; may be null */
 };
 /* Returns a response of status 2xx, which the caller closes. A bucket without a name means the service itself. */
 MUST_CHECK struct err *backend_s3_call(struct backends *be, const struct bucket *b, const struct backend_s3_call *rq, struct arena *a,

@@ -889,7 +889,7 @@ static const struct cli_command commands[] = {
           .details = "Changes in the backlog are not sent. The destination keeps its objects, and stays read-only until it is\n"
                      "promoted.",
           .examples = "  orlop replication rm ais://data",
-          .min_args = 1, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_replication_rm },
+          .options = dry_run_options, .min_args = 1, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_replication_rm },
         { .name = "replication promote", .synopsis = "BUCKET", .summary = "make a replica writable, and refuse further changes from its source",
           .details = "Run it at the destination. The source need not be reachable.",
           .examples = "  orlop replication promote ais://data",

@@ -46,7 +46,8 @@ const struct cli_option cli__replication_failback_options[] = {
           "the nodes' AWS profile with the endpoint and keys of the former source", CLI_NOTHING },
         { 0, "dry-run", NULL, "only print what would be done", CLI_NOTHING },
         { 0, "allow-loss", NULL,
-          "accept a rebuilt bucket that has another name, or that would lose most of its versions",
+          "accept a rebuilt bucket that has another name, or that would lose most of its versions; "
+          "also delete what this site's own lifecycle rules may have expired",
           CLI_NOTHING },
         { 0 },
 };
@@ -275,8 +276,32 @@ int cli__run_replication_failback(struct cli *c, const struct cli_args *a)
         return code;
 }
 
+static int preview_rm(struct cli *c, const struct cli_args *a)
+{
+        AUTO_JSON json_t *rows = NULL;
+        char count[32];
+        int code = act(c, a, "GET", NULL, NULL, &rows);
+        if (code)
+                return code;
+        const json_t *row = json_array_get(rows, 0);
+        json_t *destination = json_object_get(row, "destination");
+        uint64_t backlog = cli__number(row, "backlog");
+        AUTO_JSON json_t *line = json_pack("{s:b, s:O?, s:O?, s:I}", "dry_run", true, "destination", destination,
+                                           "state", json_object_get(row, "state"), "backlog", (json_int_t)backlog);
+        if (c->json)
+                cli__json_line(line);
+        else if (destination == NULL)
+                cli__say(c, "dry run; %s is not replicated, so nothing would change\n", a->pos[0]);
+        else
+                cli__say(c, "dry run; the replication to %s (%s) would stop, and drop a backlog of %s changes\n",
+                         cli__field(row, "destination"), cli__field(row, "state"), cli__count(backlog, count));
+        return CLI_OK;
+}
+
 int cli__run_replication_rm(struct cli *c, const struct cli_args *a)
 {
+        if (c->dry)
+                return preview_rm(c, a);
         return change(c, a, "DELETE", NULL, NULL, "removed", "replication is removed; the destination keeps its objects");
 }
 
@@ -399,7 +424,8 @@ static void print_waiting(const char *prefix, const json_t *row)
         fprintf(stderr, "%s%s: %s changes left", prefix, cli__field(row, "state"), cli__count(cli__number(row, "backlog"), backlog));
         if (json_is_true(json_object_get(row, "comparing")))
                 fprintf(stderr, ", %s names compared", cli__count(cli__number(row, "compared"), compared));
-        fprintf(stderr, "%s%s\n", cli__field(row, "error")[0] != '\0' ? "; " : "", cli__field(row, "error"));
+        const char *why = cli__field(row, cli__field(row, "error")[0] != '\0' ? "error" : "warning");
+        fprintf(stderr, "%s%s\n", why[0] != '\0' ? "; " : "", why);
 }
 
 /* Has the settings sent now. If the destination does not respond, the row gets the state "failing". */

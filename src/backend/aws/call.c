@@ -320,6 +320,7 @@ struct err *backend_s3_call(struct backends *be, const struct bucket *b, const s
                                       .root = rq->root,
                                       .ret_xml = rq->ret_xml,
                                       .ret_status = rq->ret_status,
+                                      .ret_unanswered = rq->ret_unanswered,
                                       .accept_gzip = rq->accept_gzip,
                                       .account = b->bck.name[0] == '\0' };
         struct str digest = rq->source != NULL ? STR("UNSIGNED-PAYLOAD") : STR_NONE;

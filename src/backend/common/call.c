@@ -15,6 +15,18 @@
 #define PAUSE_NS (250 * NS_PER_MS) /* before the second try, on average; it doubles with each further try */
 #define PAUSE_MAX_NS (3 * NS_PER_SEC)
 
+static struct err *read_memory(void *text, uint64_t offset, void *p, size_t n)
+{
+        memcpy(p, ((const struct str *)text)->p + offset, n);
+        return NULL;
+}
+
+/* These come from a gateway, whose own request may still be in progress. */
+static bool is_gateway_error(const struct http_reply *r)
+{
+        return http_reply_status(r) == 502 || http_reply_status(r) == 504;
+}
+
 struct err *cloud_exchange(const struct cloud_call *c, const struct cloud_try *t, struct arena *a,
                            struct cloud_again *ret_again, struct http_reply **ret)
 {
@@ -27,10 +39,18 @@ struct err *cloud_exchange(const struct cloud_call *c, const struct cloud_try *t
         if (rq.target.p == NULL)
                 return err_static(ERR_NO_MEMORY);
         backend__body(&body, c->source, c->offset, c->length, &rq);
+        const struct backend_source memory = { c->body.n, read_memory, &rq.body };
+        if (c->ret_unanswered != NULL) { /* the client would silently repeat a body that it can rewind */
+                if (c->source == NULL)
+                        backend__body(&body, &memory, 0, memory.size, &rq);
+                rq.body_rewind = NULL;
+        }
         struct err *e = http_client_send(t->client, &rq, ret);
         enum err_code code = err_code(e);
         ret_again->again = !body.failed && (code == ERR_IO || code == ERR_TIMEOUT || code == ERR_CLOSED);
         ret_again->silent = code == ERR_TIMEOUT;
+        if (c->ret_unanswered != NULL && (e != NULL ? !body.failed : is_gateway_error(*ret)))
+                *c->ret_unanswered = true;
         return ret_again->again ? err_recode(e, ERR_UNAVAILABLE, "the cloud at " STR_FMT " does not respond",
                                              STR_ARG(t->at.host)) : e;
 }
@@ -167,6 +187,8 @@ static struct err *try_once(const struct cloud_call *c, cloud_once_fn *once, voi
                         *ret = r;
                 else
                         http_reply_close(r);
+                if (e != NULL && c->ret_unanswered != NULL)
+                        *c->ret_unanswered = true;
         }
         *ret_again = (struct cloud_again){ .again = err_code(e) == ERR_UNAVAILABLE, .silent = timed_out(e) };
         return e;

@@ -164,6 +164,7 @@ struct cloud_call {
         const struct xml_node **ret_xml;
         json_t **ret_json; /* json_decref() it */
         int *ret_status;   /* S3: of the last response; may be null */
+        bool *ret_unanswered; /* as in struct backend_s3_call */
 };
 /* How one try of it goes out. */
 struct cloud_try {

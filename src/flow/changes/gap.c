@@ -1,5 +1,4 @@
-/* flow/changes/gap.c: see gap.h. Any target marks a gap, and one target compares. Each has a document of its own, so neither
- * needs a compare-and-swap. */
+/* flow/changes/gap.c: see gap.h. Any target marks a gap, and one target compares. Each has a document of its own. */
 #include "flow/changes/gap.h"
 
 #include <stdio.h>
@@ -54,11 +53,16 @@ struct err *flow__gap_get(struct node *n, uint64_t bid, struct flow_gap *ret)
         return NULL;
 }
 
-static struct err *mark(struct node *n, uint64_t bid, int64_t ahead_ns, int64_t since_ns, bool approve)
+static struct err *swap_gap(struct node *n, uint64_t bid, int64_t ahead_ns, int64_t since_ns, bool approve)
 {
         int64_t now = cluster_time_ns(n->cluster);
         struct flow_gap g;
-        char body[112];
+        AUTO_ARENA struct arena a;
+        struct str old;
+        char key[64], body[112];
+        arena_init(&a, 256, 0);
+        snprintf(key, sizeof(key), GAP_DOC "%016lx", (unsigned long)bid);
+        TRY(cluster_doc_get(n->cluster, str_of(key), &a, &old));
         TRY(flow__gap_get(n, bid, &g));
         since_ns = since_ns != 0 ? since_ns : now;
         if (!approve && g.until_ns > now + ahead_ns / 2 && g.since_ns <= since_ns)
@@ -68,7 +72,18 @@ static struct err *mark(struct node *n, uint64_t bid, int64_t ahead_ns, int64_t 
         int64_t until_ns = MAX(g.until_ns, now + ahead_ns);
         snprintf(body, sizeof(body), "{\"since\":%ld,\"until\":%ld,\"approved\":%ld}", (long)since_ns, (long)until_ns,
                  (long)(approve ? until_ns : g.approved_ns));
-        return flow__bucket_doc_put(n, GAP_DOC, bid, str_of(body));
+        return cluster_doc_swap(n->cluster, str_of(key), old, str_of(body));
+}
+
+/* A concurrent mark must not erase an approval or an earlier start of the gap. */
+static struct err *mark(struct node *n, uint64_t bid, int64_t ahead_ns, int64_t since_ns, bool approve)
+{
+        unsigned tries = 0;
+        struct err *e;
+        do
+                e = swap_gap(n, bid, ahead_ns, since_ns, approve);
+        while (cluster_doc_retry(n->cluster, &tries, &e));
+        return e;
 }
 
 struct err *flow__gap_mark(struct node *n, uint64_t bid, int64_t ahead_ns, int64_t since_ns)

@@ -7,8 +7,8 @@
 #define SPREAD_NS NS_PER_SEC /* for a new checkpoint to reach all nodes of both sites */
 
 struct comparison {
-        bool old_source, old_replica;
-        int64_t checkpoint, received; /* of the replica */
+        bool old_source, old_replica, restarted;
+        int64_t checkpoint, received, starts; /* of the replica */
 };
 
 struct err *flow__old_source_error(void)
@@ -28,16 +28,19 @@ static struct err *compare(const struct site_link *l, struct comparison *ret)
         TRY(flow__site_history(l->node, l->bucket->bid, &before));
         TRY(flow__link_message(l, "checkpoint", empty, &replica));
         TRY(flow__site_history(l->node, l->bucket->bid, &after));
+        int64_t starts = site_number(replica, "starts_now");
         *ret = (struct comparison){ .old_source = site_source_is_old(after, replica),
                                     .old_replica = site_replica_is_old(before, replica),
+                                    .restarted = site_has_restarted(replica, starts),
+                                    .starts = starts,
                                     .checkpoint = site_number(replica, "checkpoint"),
                                     .received = site_number(replica, "received") };
         return NULL;
 }
 
-static struct err *advance(const struct site_link *l, json_int_t time)
+static struct err *advance(const struct site_link *l, json_int_t time, json_int_t starts)
 {
-        AUTO_JSON json_t *message = json_pack("{s:I}", "checkpoint", time);
+        AUTO_JSON json_t *message = json_pack("{s:I, s:I}", "checkpoint", time, "starts", starts);
         TRY(flow__site_remember(l->node, l->bucket->bid, json_pack("{s:I}", "announced", time)));
         TRY(flow__link_message(l, "checkpoint", message, NULL));
         return flow__site_remember(l->node, l->bucket->bid, json_pack("{s:I}", "confirmed", time));
@@ -59,6 +62,9 @@ struct err *flow__site_checkpoint(const struct site_link *l, unsigned level, int
                 return NULL;
         if (c.old_replica)
                 TRY(flow__gap_approve(l->node, l->bucket->bid, MAX(c.received, 1)));
+        else if (c.restarted) /* that proves no rollback, so it approves no loss */
+                TRY(flow__gap_mark(l->node, l->bucket->bid, 0, MAX(c.received, 1)));
         int64_t now = cluster_time_ns(l->node->cluster);
-        return c.old_replica || now - max_age_ns > c.checkpoint ? advance(l, now) : NULL;
+        bool due = c.old_replica || c.restarted || c.checkpoint == 0 || now - max_age_ns > c.checkpoint;
+        return due ? advance(l, now, c.starts) : NULL;
 }

@@ -2,7 +2,10 @@
  *
  * About once a minute, the source records a time as `announced`, the replica records it as
  * `checkpoint`, and the source records it as `confirmed`. All three only grow, so confirmed <=
- * checkpoint <= announced holds unless a site was rolled back. Threads: any that may block. */
+ * checkpoint <= announced holds unless a site was rolled back.
+ *
+ * A replica can also lose what it has received since the last checkpoint, but not without a
+ * restart. So it records its nodes' starts with each checkpoint. Threads: any that may block. */
 #ifndef ORLOP_FLOW_SITE_CHECKPOINT_H
 #define ORLOP_FLOW_SITE_CHECKPOINT_H
 
@@ -18,10 +21,17 @@ static inline bool site_replica_is_old(const json_t *source, const json_t *repli
         return site_number(replica, "checkpoint") < site_number(source, "confirmed");
 }
 
+/* Whether a promoted replica has everything that its source counts as sent. */
+static inline bool site_replica_is_complete(const json_t *source, const json_t *replica)
+{
+        return !site_replica_is_old(source, replica) && !site_flag(replica, "restarted");
+}
+
 /* The error that tells the operator of an old source what to do. */
 MUST_CHECK struct err *flow__old_source_error(void);
-/* Starts a comparison if the replica is old, and makes a new checkpoint if the last is older than
- * max_age_ns. level: the destination's feature level. INVALID: this source is old. */
+/* Starts a comparison if the replica is old or has restarted, and makes a new checkpoint if the
+ * last is older than max_age_ns. level: the destination's feature level.
+ * INVALID: this source is old. */
 MUST_CHECK struct err *flow__site_checkpoint(const struct site_link *l, unsigned level,
                                              int64_t max_age_ns);
 

@@ -9,6 +9,7 @@
 #include "flow/own/begin.h"
 #include "flow/site/standby.h"
 #include "flow/site/version.h"
+#include "os/random.h"
 
 #define HISTORY_DOC "replication-history/"
 #define SPREAD_NS (5 * NS_PER_SEC)
@@ -199,6 +200,17 @@ struct str flow_site_source(const struct snapshot *s, uint64_t bid, char buf[sta
 
 /* ---- a replica ---- */
 
+int64_t flow__site_starts(struct node *n)
+{
+        static _Atomic uint64_t process; /* a node without a cluster port records no incarnation */
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        uint64_t none = 0, sum = 0;
+        atomic_compare_exchange_strong(&process, &none, random_u64());
+        for (const struct cluster_member *m = s->members; m < s->members + s->member_count; m++)
+                sum += hash_xxh64(m->id, strlen(m->id), m->incarnation);
+        return (int64_t)((cluster_rpc(n->cluster) != NULL ? sum : atomic_load(&process)) >> 1);
+}
+
 struct err *flow_replica_state(struct node *n, uint64_t bid, json_t **ret)
 {
         return flow__bucket_doc_get(n, REPLICA_DOC, bid, ret);
@@ -258,9 +270,9 @@ static struct err *note_claim(struct node *n, const struct bucket *b, struct str
                 TRY(flow__standby_note_policy(n, b));
         json_int_t now = inherited ? cluster_time_ns(n->cluster) : 0;
         return flow__site_remember(n, b->bid,
-                                   json_pack("{s:I, s:n, s:n, s:n, s:n, s:n}", "claimed", now,
+                                   json_pack("{s:I, s:n, s:n, s:n, s:n, s:n, s:n}", "claimed", now,
                                              "received", "config", "returning", "successor",
-                                             "checkpoint"));
+                                             "checkpoint", "own_lifecycle"));
 }
 
 /* An interrupted failback needs the history until the bucket is a replica again. */
@@ -311,10 +323,15 @@ static struct err *note_end_of_source(struct node *n, const struct bucket *b, co
         if (site_flag(state, "promoted") ||
             (!has_source && site_number(history, "promoted") > site_number(history, "claimed")))
                 return NULL;
+        TRY(flow__standby_note_lifecycle(n, b));
         TRY(flow__standby_promote(n, b, site_flag(json_object_get(history, "config"), "users")));
+        json_int_t now = cluster_time_ns(n->cluster);
+        bool restarted = site_has_restarted(history, flow__site_starts(n));
+        if (n->store != NULL) /* later writes stay newer if the clock is set back */
+                store_clock_observe(n->store, (uint64_t)now);
         return flow__site_remember(n, b->bid,
-                                   json_pack("{s:I, s:O*}", "promoted",
-                                             (json_int_t)cluster_time_ns(n->cluster), "source",
+                                   json_pack("{s:I, s:b, s:O*}", "promoted", now, "restarted",
+                                             restarted, "source",
                                              has_source ? json_object_get(state, "source") : NULL));
 }
 

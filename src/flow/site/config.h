@@ -86,4 +86,12 @@ static inline struct str site_text(const json_t *j, const char *key)
         return json_str(json_object_get(j, key));
 }
 
+/* A number that changes whenever a node of this cluster starts (checkpoint.h). */
+int64_t flow__site_starts(struct node *n);
+/* Whether a node of a replica has started since the last checkpoint. */
+static inline bool site_has_restarted(const json_t *history, int64_t starts)
+{
+        return site_number(history, "checkpoint") != 0 && site_number(history, "starts") != starts;
+}
+
 #endif

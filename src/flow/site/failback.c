@@ -29,6 +29,7 @@ struct failback {
         struct site_merge merge;
         json_t *history, *replica, *peer;
         json_t *state, *config; /* borrowed; config: of the former replication, or null */
+        int64_t skew_ns;        /* the clocks of the sites differ by at least this much */
         bool sends;             /* `own` leads to the other site */
         bool handed_over;       /* the other site may take writes */
 };
@@ -76,13 +77,17 @@ static struct err *load(struct failback *f)
                 return err_new(
                         ERR_INVALID,
                         "both sites must be Orlop clusters that have finished their upgrade");
-        if (!f->link.absent)
+        if (!f->link.absent) {
+                int64_t asked = cluster_time_ns(f->node->cluster);
                 TRY(flow__site_peer(&f->link, level, &f->peer));
+                int64_t there = MAX(site_number(f->peer, "time"), 0);
+                f->skew_ns = MAX(asked - there, there - cluster_time_ns(f->node->cluster));
+        }
 
         const json_t *sent = json_object_get(f->peer, "sent");
         bool original = is_peer(f, site_text(f->history, "source"));
         bool old_source = original && site_source_is_old(f->peer, f->history);
-        bool in_step = original && !old_source && !site_replica_is_old(f->peer, f->history);
+        bool in_step = original && !old_source && site_replica_is_complete(f->peer, f->history);
         json_t *known = json_object_get(f->history, "config");
         f->config = sent != NULL ? json_object_get(sent, "config") : known;
         int64_t received = json_equal(known, f->config) ? site_number(f->history, "received") : 0;
@@ -93,6 +98,7 @@ static struct err *load(struct failback *f)
                 .rolled_back = old_source ? (uint64_t)MAX(site_number(f->peer, "announced"), 1) : 0,
                 .trust_deletes = !old_source && !site_flag(f->state, "copy_back"),
                 .versioned = bucket_versions(&f->bucket->props) != VERSIONS_OFF,
+                .own_lifecycle = site_flag(f->history, "own_lifecycle") && !site_flag(f->state, "allow_loss"),
                 .promoted = (uint64_t)site_number(f->history, "promoted"),
                 .delivered = (uint64_t)MAX(received, in_step ? site_number(sent, "before") : 0)
         };
@@ -143,6 +149,17 @@ static struct err *check_roles(const struct failback *f)
         return NULL;
 }
 
+/* The clocks decide which site's version of a name becomes current. */
+static struct err *check_clocks(const struct failback *f)
+{
+        if (f->skew_ns <= SITE_SKEW_MAX_NS)
+                return NULL;
+        return err_new(ERR_INVALID,
+                       "the clocks of the sites differ by %ld seconds, and at most %ld are allowed: "
+                       "correct the clocks. If one was ahead, then wait for as long",
+                       (long)(f->skew_ns / NS_PER_SEC), (long)(SITE_SKEW_MAX_NS / NS_PER_SEC));
+}
+
 static struct err *check(struct failback *f)
 {
         AUTO_JSON json_t *message = NULL;
@@ -157,6 +174,7 @@ static struct err *check(struct failback *f)
                 return go_to(f, "done");
         }
         TRY(check_roles(f));
+        TRY(check_clocks(f));
         if (f->link.absent && !dry)
                 TRY(flow__link_create(&f->link));
         if (!f->link.absent || !dry)
@@ -223,6 +241,7 @@ static struct err *begin(struct failback *f)
 {
         AUTO_JSON json_t *empty = json_object();
         TRY(check_roles(f));
+        TRY(check_clocks(f));
         json_object_set_new(f->state, "was_writable",
                             json_boolean(site_flag(f->replica, "promoted")));
         TRY(flow_replica_demote(f->node, f->bucket));

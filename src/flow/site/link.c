@@ -48,7 +48,7 @@ struct err *flow__link_call(const struct site_link *l, const struct backend_s3_c
 }
 
 struct err *flow__link_put_setting(const struct site_link *l, struct str key, struct str query,
-                                   struct str xml)
+                                   struct str xml, bool *ret_unanswered)
 {
         AUTO_ARENA struct arena a;
         unsigned char sum[DIGEST_MAX];
@@ -60,7 +60,8 @@ struct err *flow__link_put_setting(const struct site_link *l, struct str key, st
                                                              .query = query,
                                                              .headers = &md5,
                                                              .nheaders = 1,
-                                                             .body = xml });
+                                                             .body = xml,
+                                                             .ret_unanswered = ret_unanswered });
 }
 
 struct err *flow__link_probe(const struct site_link *l, bool once, unsigned *ret_level)

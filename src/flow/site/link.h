@@ -9,12 +9,16 @@
 #include "flow/site/plan.h"
 #include "s3/transfer.h"
 
+#define SITE_DEADLINE_NS (10 * NS_PER_SEC) /* for a request to reach an Orlop destination */
+#define SITE_SKEW_MAX_NS (30 * NS_PER_SEC) /* between the clocks of two Orlop sites */
+
 /* Outlives the links of one bucket. All zero at first. */
 struct site_flow {
         atomic_bool stopping;
         _Atomic uint64_t rate;          /* this target's share of the bandwidth, in bytes per second; 0: no limit */
         _Atomic int64_t paced_ns;       /* clock_mono until which the bandwidth is used up */
         _Atomic int64_t quiet_ns;       /* clock_mono until which a request that had no response may still take effect */
+        atomic_bool unrecorded;         /* a request without a response could not be recorded (unanswered.h) */
         atomic_uint late;               /* how often entries have missed their deadline, which doubles it */
         _Atomic uint64_t changes, bytes; /* sent */
         _Atomic int64_t items;           /* the digest of the settings and accounts at the last checkpoint */
@@ -41,9 +45,9 @@ MUST_CHECK struct err *flow__link_init(struct site_link *l, struct node *n, cons
 MUST_CHECK struct err *flow__link_pace(const struct site_link *l, uint64_t bytes);
 /* A request without a response body of interest. */
 MUST_CHECK struct err *flow__link_call(const struct site_link *l, const struct backend_s3_call *rq);
-/* The same with an XML document and its Content-MD5. */
+/* The same with an XML document and its Content-MD5. ret_unanswered: as in struct backend_s3_call. */
 MUST_CHECK struct err *flow__link_put_setting(const struct site_link *l, struct str key,
-                                              struct str query, struct str xml);
+                                              struct str query, struct str xml, bool *ret_unanswered);
 
 /* Sends a HEAD for the bucket. *ret_level: the destination's feature level; 0: it is not Orlop. */
 MUST_CHECK struct err *flow__link_probe(const struct site_link *l, bool once, unsigned *ret_level);
@@ -67,6 +71,7 @@ struct site_name {
         enum site_difference { SITE_SAME, SITE_MISSING, SITE_DIFFERENT, SITE_EXTRA } found; /* the first difference */
         struct err *err;           /* why it is still different */
         bool retained;             /* the only reason is data that the source may have lost */
+        bool unanswered;           /* see unanswered.h */
         struct site_outcome merged;
 };
 static inline void flow__name_differs(struct site_name *name, enum site_difference how)

@@ -234,6 +234,12 @@ static struct err *merge_missing(struct merging *g, const struct s3_transfer *v,
 static struct err *merge_extra(struct merging *g, const struct s3_transfer *v)
 {
         bool locked = g->m->rebuilt && flow_weakens_lock(v->pairs, STR_NONE);
+        if (!is_unsent(g, v) && !locked && g->m->own_lifecycle) {
+                g->out->kept++;
+                g->out->conflict = "this site's own lifecycle rules may have expired a version; it "
+                                   "is retained";
+                return NULL;
+        }
         if (!is_unsent(g, v) && !locked) {
                 g->out->deleted++;
                 return g->fn(g->arg, MERGE_DELETE, v);

@@ -64,6 +64,7 @@ struct site_merge {
         bool trust_deletes;          /* its backlog accounts for all old versions that it lacks */
         struct site_deletes deletes; /* in that backlog */
         bool versioned;
+        bool own_lifecycle; /* rules that the other site lacks may have expired versions here */
         uint64_t promoted, delivered;
         uint64_t rolled_back;     /* the other site may have lost the changes since then; 0: none */
         struct site_config rules; /* of the former replication; without rules if they are unknown */

@@ -14,6 +14,7 @@
 #include "flow/site/stream.h"
 #include "flow/work.h"
 #include "os/lane_lock.h"
+#include "store/disks/trust.h"
 
 #define TICK_NS (100 * NS_PER_MS)
 #define COLLECT_EVERY_NS NS_PER_SEC
@@ -52,6 +53,7 @@ struct site {
 };
 struct flow_sites {
         struct node *node;
+        int64_t crashed_ns; /* when this target started after a crash, or 0 */
         struct task task;
         /* The task's own: */
         struct change_pages swept;
@@ -484,7 +486,7 @@ static struct err *add_site(struct flow_sites *all, uint64_t bid)
         arena_init(&site->arena, 4096, 0);
         struct err *e = flow_site_config(all->node, bid, &site->arena, &site->config);
         if (e == NULL && site->config.xml.p != NULL && all->node->store != NULL)
-                e = flow__stream_start(all->node, bid, site->config.changed_ns, &site->stream);
+                e = flow__stream_start(all->node, bid, site->config.changed_ns, all->crashed_ns, &site->stream);
         if (e != NULL || site->config.xml.p == NULL) {
                 site_free(site);
                 return e;
@@ -597,6 +599,8 @@ struct err *flow_sites_start(struct node *n)
         if (all == NULL)
                 return err_static(ERR_NO_MEMORY);
         all->node = n;
+        if (n->store != NULL && store_crashed(n->store))
+                all->crashed_ns = (int64_t)store_clock_next(n->store).hlc;
         mutex_init(&all->counting, "flow.sites.counting", RANK_JOBS);
         lane_lock_init(&all->lock, "flow.sites");
         n->work->sites = all;

@@ -44,6 +44,8 @@ MUST_CHECK struct err *flow__standby_returned(struct node *n, const struct bucke
 MUST_CHECK struct err *flow__standby_suspend(struct node *n, const struct bucket *b);
 /* Makes all items the bucket's own, so that a new source cannot remove them. */
 MUST_CHECK struct err *flow__standby_forget(struct node *n, const struct bucket *b);
+/* Records in a replica's history if it has lifecycle rules that its source has not sent. */
+MUST_CHECK struct err *flow__standby_note_lifecycle(struct node *n, const struct bucket *b);
 /* Records the policy that a bucket had for its own clients, when it becomes a replica. */
 MUST_CHECK struct err *flow__standby_note_policy(struct node *n, const struct bucket *b);
 /* Whether the bucket's policy is that one, or the one that its source has sent. */

@@ -123,7 +123,7 @@ static struct err *read_histories(const struct starting *s, struct site_losses *
         ret->going_back = site_number(own, "promoted") > site_number(s->peer, "promoted") &&
                           (original || str_eq(site_text(own, "name"), s->next.rules.bucket));
         const json_t *promoted = ret->going_back ? own : s->peer;
-        int64_t sent = ret->going_back && original && !site_replica_is_old(s->peer, own)
+        int64_t sent = ret->going_back && original && site_replica_is_complete(s->peer, own)
                                ? site_number(json_object_get(s->peer, "sent"), "before")
                                : 0;
         if (!ret->going_back && str_eq(site_text(s->peer, "source"), str_of(s->link.source))) {
@@ -136,6 +136,8 @@ static struct err *read_histories(const struct starting *s, struct site_losses *
         }
         ret->promoted = (uint64_t)site_number(promoted, "promoted");
         ret->delivered = (uint64_t)MAX(site_number(promoted, "received"), sent);
+        if (ret->going_back && site_flag(own, "own_lifecycle")) /* what has expired here counts as a loss */
+                ret->delivered = 0;
         ret->claimed = is_claimed(s) ? (uint64_t)MAX(site_number(s->peer, "claimed"), 1) : 0;
         return NULL;
 }

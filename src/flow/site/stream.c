@@ -13,6 +13,7 @@
 #include "flow/site/checkpoint.h"
 #include "flow/site/message.h"
 #include "flow/site/sync.h"
+#include "flow/site/unanswered.h"
 #include "flow/work.h"
 
 #define TICK_NS (50 * NS_PER_MS)
@@ -44,11 +45,70 @@ struct running {
         json_t *settings; /* as of the snapshot `seq` */
         uint64_t seq;
         char early_after[OBJECT_NAME_MAX + 1]; /* see copy_early() */
+        int64_t held_ns;     /* changes stay in the queue until then (unanswered.h) */
+        int64_t takeover_ns; /* a sender may have died before then, with requests in transit */
+        uint64_t epoch;
+        unsigned inherited; /* entries from before the takeover that have been read */
+        bool was_comparer;  /* as of the last step */
         bool early_done;
         bool tried;   /* this step has contacted the destination */
         bool checked; /* since the last failure, neither site was found to be old */
         bool failing; /* the last step has failed */
 };
+
+/* ---- requests of a sender that has died ---- */
+
+static bool makes_comparisons(const struct running *r, const struct snapshot *s)
+{
+        return snapshot_owns(s, snapshot_digest(r->link.bucket, STR("comparison")));
+}
+
+static struct err *assume_sent(struct running *r, const struct changed_name *entries, unsigned n)
+{
+        if (!r->config.to_orlop)
+                return flow__unanswered_add(&r->link, entries, n, r->takeover_ns);
+        int64_t age = MAX(cluster_time_ns(r->stream->node->cluster) - r->takeover_ns, 0);
+        int64_t until = clock_mono_ns() - age + SITE_DEADLINE_NS;
+        if (until > atomic_load(&r->stream->flow.quiet_ns))
+                atomic_store(&r->stream->flow.quiet_ns, until);
+        return NULL;
+}
+
+/* A sender works on one page at a time, oldest first. */
+static struct err *inherit_entries(struct running *r, const struct changed_name *entries, unsigned n)
+{
+        unsigned count = 0;
+        while (count < n && r->inherited + count < CHANGE_NAMES_MAX &&
+               (int64_t)entries[count].made < r->takeover_ns)
+                count++;
+        if (count > 0)
+                TRY(assume_sent(r, entries, count));
+        if (count > 0 && !r->config.to_orlop && cluster_rpc(r->stream->node->cluster) != NULL)
+                TRY(flow__unanswered_hold_superseded(&r->link, entries, count, r->takeover_ns));
+        r->inherited += count;
+        return NULL;
+}
+
+/* An interrupted comparison may have sent any name. */
+static struct err *note_takeover(struct running *r, const struct snapshot *s)
+{
+        bool comparer = makes_comparisons(r, s);
+        struct flow_gap g;
+        bool unrecorded = atomic_exchange(&r->stream->flow.unrecorded, false);
+        if (unrecorded || (r->epoch != 0 && r->epoch != s->placement.epoch)) {
+                r->was_comparer = r->was_comparer && !unrecorded;
+                r->takeover_ns = cluster_time_ns(r->stream->node->cluster);
+                r->inherited = 0;
+        }
+        r->epoch = s->placement.epoch;
+        if (comparer && !r->was_comparer) {
+                TRY(flow__gap_get(r->stream->node, r->stream->bid, &g));
+                if (flow__gap_is_open(&g) && g.since_ns < r->takeover_ns)
+                        TRY(assume_sent(r, &(struct changed_name){ .made = 0 }, 1));
+        }
+        r->was_comparer = comparer;
+        return NULL;
+}
 
 /* ---- the queue ---- */
 
@@ -63,8 +123,12 @@ struct err *flow__discard_names(void *arg, struct changed_name *names, unsigned 
 static struct err *pack_evidence(struct running *r, const struct changed_name *names, unsigned n)
 {
         AUTO_BUF struct buf pack = BUF_INIT;
+        AUTO_JSON json_t *unanswered = NULL;
+        int64_t now = cluster_time_ns(r->stream->node->cluster);
+        TRY(flow__unanswered_get(&r->link, &unanswered));
         for (unsigned i = 0; i < n; i++) {
-                if (flow__is_evidence(&names[i]))
+                if (flow__is_evidence(&names[i]) ||
+                    (names[i].name.n > 0 && flow__unanswered_until(unanswered, &names[i]) > now))
                         flow__evidence_pack(&names[i], &pack);
                 TRY(buf_err(&pack));
                 if (pack.n == 0 || (pack.n < PACK_BYTES && i + 1 < n))
@@ -80,6 +144,7 @@ static struct err *pack_evidence(struct running *r, const struct changed_name *n
 static struct err *exchange_for_gap(void *arg, struct changed_name *names, unsigned n)
 {
         struct running *r = arg;
+        TRY(inherit_entries(r, names, n));
         if (r->link.evidence != NULL)
                 TRY(pack_evidence(r, names, n));
         TRY(flow__gap_mark(r->stream->node, r->stream->bid, 2 * NS_PER_SEC, (int64_t)names[0].made));
@@ -141,6 +206,28 @@ static struct err *conclude(struct running *r, struct changed_name *c, const str
         return NULL;
 }
 
+/* began_ns: before the destination was read. */
+static struct err *conclude_page(struct running *r, struct changed_name *changed, unsigned n,
+                                 const struct site_page *page, bool quiet, int64_t began_ns)
+{
+        AUTO_JSON json_t *unanswered = NULL;
+        TRY(flow__unanswered_get(&r->link, &unanswered));
+        for (struct changed_name *c = changed; c < changed + n; c++) {
+                if (c->name.n == 0)
+                        continue;
+                const struct site_name *name = flow__site_page_find(page, c->name);
+                int64_t until = flow__unanswered_until(unanswered, c);
+                TRY(conclude(r, c, name, quiet || until > began_ns));
+                if (until <= began_ns || name->err != NULL)
+                        continue;
+                c->outcome = NAME_LATER;
+                if (r->held_ns <= began_ns) /* the heartbeat sets the warning */
+                        r->heartbeat_due_ns = 0;
+                r->held_ns = MAX(r->held_ns, until);
+        }
+        return NULL;
+}
+
 static struct err *send_names(void *arg, struct changed_name *changed, unsigned n)
 {
         struct running *r = arg;
@@ -152,6 +239,7 @@ static struct err *send_names(void *arg, struct changed_name *changed, unsigned 
                         names[count++] = changed[i].name;
                 else /* a damaged entry */
                         TRY(exchange_for_gap(r, &changed[i], 1));
+        int64_t began = cluster_time_ns(r->stream->node->cluster);
         bool quiet = is_quiet(r); /* an earlier request may still undo this one */
         r->tried = true;
         atomic_store(&r->stream->busy, true);
@@ -163,10 +251,13 @@ static struct err *send_names(void *arg, struct changed_name *changed, unsigned 
         r->evidence.n = 0;
         TRY(e);
         set_error(r->stream, NULL);
-        for (unsigned i = 0; i < n; i++)
-                if (changed[i].name.n > 0)
-                        TRY(conclude(r, &changed[i], flow__site_page_find(&page, changed[i].name), quiet));
-        return NULL;
+        return conclude_page(r, changed, n, &page, quiet, began);
+}
+
+static struct err *send_page(void *arg, struct changed_name *changed, unsigned n)
+{
+        TRY(inherit_entries(arg, changed, n));
+        return send_names(arg, changed, n);
 }
 
 /* The changes that cannot be finished now return to the main queue. */
@@ -212,11 +303,6 @@ static struct err *read_approval(struct running *r)
         TRY(flow__gap_get(r->stream->node, r->stream->bid, &g));
         r->evidence.approved = g.clean_ns <= g.approved_ns ? (uint64_t)g.approved_ns : 0;
         return NULL;
-}
-
-static bool makes_comparisons(const struct running *r, const struct snapshot *s)
-{
-        return snapshot_owns(s, snapshot_digest(r->link.bucket, STR("comparison")));
 }
 
 /* The comparison for a new rule must wait for writes that began without it, but existing objects can be sent meanwhile.
@@ -318,8 +404,15 @@ static struct err *heartbeat(struct running *r, const struct snapshot *snap)
         r->heartbeat_due_ns =
                 clock_mono_ns() + (r->config.to_orlop ? HEARTBEAT_NS : HEARTBEAT_S3_NS);
         const json_t *first = json_array_get(differences, 0);
+        bool held = r->held_ns > cluster_time_ns(s->node->cluster);
+        char date[40];
         LOCK_SCOPE(&s->lock);
         s->warning[0] = '\0';
+        if (held)
+                snprintf(s->warning, sizeof(s->warning),
+                         "a request without a response could still undo changes that were sent, so "
+                         "they stay in the backlog until %s",
+                         clock_rfc3339(r->held_ns - r->held_ns % NS_PER_SEC, date));
         if (first != NULL)
                 snprintf(s->warning, sizeof(s->warning), STR_FMT " is not replicated: " STR_FMT,
                          STR_ARG(site_text(first, "name")), STR_ARG(site_text(first, "error")));
@@ -369,14 +462,17 @@ static struct err *step(struct running *r, bool *ret_more)
         if (snap->feature_level >= FEATURE_LEVEL_7) /* older nodes drop deletes with their backlog */
                 r->link.evidence = &r->evidence;
         TRY(read_approval(r));
-        /* A comparison logs the names that fail, so it would never end if it dropped them again. */
-        if (atomic_load(&s->backlog) > r->config.max_backlog && (r->failing || r->comparison.after[0] == '\0'))
+        TRY(note_takeover(r, snap));
+        /* A comparison logs the names that fail, so it would never end if it dropped them again. Held changes would
+         * return to the queue too. */
+        bool refills = r->comparison.after[0] != '\0' || r->held_ns > cluster_time_ns(s->node->cluster);
+        if (atomic_load(&s->backlog) > r->config.max_backlog && (r->failing || !refills))
                 TRY(drop_backlog(r));
         TRY(check_sites(r));
         TRY(send_settings(r, snap));
         if (!is_quiet(r))
                 TRY(flow_change_log_read(s->node, str_of(r->packed_queue), &r->packed, send_pack, r));
-        TRY(flow_change_log_page(s->node, r->queue, &r->pages, send_names, r));
+        TRY(flow_change_log_page(s->node, r->queue, &r->pages, send_page, r));
         TRY(begin_comparison(r, snap, &compares));
         if (compares && !is_quiet(r))
                 TRY(compare_page(r));
@@ -429,7 +525,7 @@ static struct err *follow(void *arg)
         return e != NULL ? err_wrap(e, "to s3://" STR_FMT, STR_ARG(r->config.rules.bucket)) : NULL;
 }
 
-struct err *flow__stream_start(struct node *n, uint64_t bid, int64_t changed_ns, struct site_stream **ret)
+struct err *flow__stream_start(struct node *n, uint64_t bid, int64_t changed_ns, int64_t crashed_ns, struct site_stream **ret)
 {
         struct site_stream *s = calloc(1, sizeof(*s));
         if (s == NULL || (s->running = calloc(1, sizeof(*s->running))) == NULL) {
@@ -437,6 +533,7 @@ struct err *flow__stream_start(struct node *n, uint64_t bid, int64_t changed_ns,
                 return err_static(ERR_NO_MEMORY);
         }
         s->running->stream = s;
+        s->running->takeover_ns = crashed_ns;
         arena_init(&s->running->arena, 4096, 0);
         s->node = n;
         s->bid = bid;

@@ -30,10 +30,10 @@ struct site_stream {
         } failed[SITE_FAILED_MAX];   /* names that the destination refuses; there may be more */
         unsigned nfailed;
         char refusal[SITE_ERROR_MAX]; /* of the last of them */
-        char warning[SITE_ERROR_MAX]; /* a setting that the destination does not take */
+        char warning[SITE_ERROR_MAX]; /* a setting that the destination does not take, or why changes stay queued */
 };
-/* Starts the task. */
-MUST_CHECK struct err *flow__stream_start(struct node *n, uint64_t bid, int64_t changed_ns, struct site_stream **ret);
+/* Starts the task. crashed_ns: when this target started after a crash, or 0. */
+MUST_CHECK struct err *flow__stream_start(struct node *n, uint64_t bid, int64_t changed_ns, int64_t crashed_ns, struct site_stream **ret);
 /* Has it stop, and does not wait. */
 void flow__stream_cancel(struct site_stream *s);
 /* Stops it, waits for it, and frees it. Null is fine. */

@@ -8,6 +8,7 @@
 #include "flow/changes/gap.h"
 #include "flow/site/message.h"
 #include "flow/site/transfer.h"
+#include "flow/site/unanswered.h"
 #include "flow/site/version.h"
 #include "os/crew.h"
 
@@ -133,6 +134,18 @@ static struct err *check_source(const struct site_link *l, const struct site_nam
         return logged ? NULL : flow__site_log(l, &(struct changed_name){ .name = name->name });
 }
 
+static struct err *note_unanswered(const struct site_link *l, struct str name)
+{
+        struct changed_name cause = { .name = name };
+        for (unsigned i = 0; l->evidence != NULL && i < l->evidence->n; i++)
+                if (str_eq(l->evidence->changes[i].name, name))
+                        cause = l->evidence->changes[i];
+        struct err *e = flow__unanswered_add(l, &cause, 1, cluster_time_ns(l->node->cluster));
+        if (e != NULL)
+                atomic_store(&l->flow->unrecorded, true);
+        return e;
+}
+
 static struct err *retained_error(const struct site_link *l)
 {
         return err_new(ERR_EXISTS,
@@ -159,9 +172,11 @@ static struct err *sync_batch(const struct site_link *l, struct site_name *names
         if (e == NULL)
                 e = kind_of(l)->sync(l, names, n);
         for (unsigned i = 0; i < n; i++) {
+                if (names[i].unanswered)
+                        e = err_first(e, note_unanswered(l, names[i].name));
                 if (e == NULL && !l->dry && l->merge == NULL && names[i].found != SITE_SAME &&
-                    names[i].err == NULL)
-                        names[i].err = check_source(l, &names[i], &a);
+                    (names[i].err == NULL || names[i].unanswered))
+                        names[i].err = err_first(names[i].err, check_source(l, &names[i], &a));
                 names[i].retained = names[i].retained && names[i].err == NULL;
                 if (names[i].retained)
                         names[i].err = retained_error(l);

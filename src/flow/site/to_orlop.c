@@ -10,8 +10,6 @@
 #define SMALL_MAX ((uint64_t)256 << 10)
 #define REQUEST_BYTES ((size_t)1 << 20)
 #define REQUEST_AGE_NS NS_PER_SEC
-#define DEADLINE_NS (10 * NS_PER_SEC)
-#define CLOCK_WAIT_MAX_NS (30 * NS_PER_SEC)
 #define DOUBLINGS_MAX 6u
 #define RESPONSE_MAX ((size_t)256 << 20)
 #define ARENA_MAX ((size_t)256 << 20)
@@ -35,7 +33,7 @@ struct sending {
 
 static int64_t allowance(const struct sending *s)
 {
-        return DEADLINE_NS << MIN(atomic_load(&s->link->flow->late), DOUBLINGS_MAX);
+        return SITE_DEADLINE_NS << MIN(atomic_load(&s->link->flow->late), DOUBLINGS_MAX);
 }
 
 static int64_t deadline(const struct sending *s)
@@ -199,10 +197,15 @@ static struct err *send_version(struct sending *s, struct site_name *name, const
 }
 
 /* A version from the destination's future would look like a write after a promotion (plan.h). */
-static struct err *await_clock(struct sending *s, uint64_t born)
+static struct err *await_clock(struct sending *s, struct site_name *name, uint64_t born)
 {
         int64_t due = (int64_t)born - s->clock_offset, wait = due - clock_mono_ns();
-        if (wait <= 0 || wait > CLOCK_WAIT_MAX_NS)
+        if (wait > SITE_SKEW_MAX_NS && name->err == NULL)
+                name->err = err_new(ERR_INVALID,
+                                    "the version is dated %ld seconds ahead of the destination's "
+                                    "clock, and cannot be sent before then: correct the clocks",
+                                    (long)(wait / NS_PER_SEC));
+        if (wait <= 0 || name->err != NULL)
                 return NULL;
         TRY(flush(s));
         while ((wait = due - clock_mono_ns()) > 0 && !atomic_load(&s->link->flow->stopping))
@@ -219,7 +222,7 @@ static struct err *differs(struct sending *s, struct site_name *name, enum site_
         if (how == SITE_EXTRA)
                 t.pairs = STR_NONE;
         if (how == SITE_MISSING && !s->link->dry)
-                TRY(await_clock(s, t.born));
+                TRY(await_clock(s, name, t.born));
         return s->link->dry || name->err != NULL ? NULL : send_version(s, name, &t);
 }
 
@@ -315,13 +318,13 @@ static struct err *match_settings(const struct sending *s)
         if (needs_lock || (bucket_versions(p) != VERSIONS_OFF && !s->versioning))
                 TRY_WRAP(flow__link_put_setting(s->link, STR_NONE, STR("versioning="),
                                                 STR("<VersioningConfiguration><Status>Enabled</"
-                                                    "Status></VersioningConfiguration>")),
+                                                    "Status></VersioningConfiguration>"), NULL),
                          "enable versioning at the destination");
         if (needs_lock)
                 TRY_WRAP(flow__link_put_setting(
                                  s->link, STR_NONE, STR("object-lock="),
                                  STR("<ObjectLockConfiguration><ObjectLockEnabled>Enabled</"
-                                     "ObjectLockEnabled></ObjectLockConfiguration>")),
+                                     "ObjectLockEnabled></ObjectLockConfiguration>"), NULL),
                          "enable Object Lock at the destination");
         return NULL;
 }

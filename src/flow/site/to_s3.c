@@ -32,6 +32,7 @@ struct copying {
         struct http_header headers[BACKEND_S3_HEADERS_MAX];
         unsigned nheaders;
         char source[18]; /* the end of this source's origins */
+        bool *unanswered;
 };
 
 /* A version at the destination. */
@@ -178,7 +179,8 @@ static struct err *put_range(struct copying *c, struct str query, uint64_t offse
         TRY(md5_of(c, offset, length, &md5));
         TRY(add_header(c, STR("content-md5"), md5));
         const struct backend_s3_call rq = { .method = "PUT", .key = c->name, .query = query, .headers = c->headers, .nheaders = c->nheaders,
-                                            .source = &source, .offset = offset, .length = length };
+                                            .source = &source, .offset = offset, .length = length,
+                                            .ret_unanswered = query.n == 0 ? c->unanswered : NULL };
         TRY(backend_s3_call(c->link->node->backends, &c->link->remote, &rq, &a, &reply));
         *ret_etag = str_arena(&c->arena, http_reply_header(reply, STR("ETag")));
         http_reply_close(reply);
@@ -203,7 +205,8 @@ static struct err *put_parts(struct copying *c, struct str upload)
         xml_close(&parts, "CompleteMultipartUpload");
         TRY(buf_err(&parts));
         return flow__link_call(c->link, &(struct backend_s3_call){ .method = "POST", .key = c->name, .query = upload, .body = buf_str(&parts),
-                                                                   .root = "CompleteMultipartUploadResult", .ret_xml = &unused });
+                                                                   .root = "CompleteMultipartUploadResult", .ret_xml = &unused,
+                                                                   .ret_unanswered = c->unanswered });
 }
 
 static struct err *put_multipart(struct copying *c)
@@ -234,6 +237,16 @@ static struct err *put_version(struct copying *c, const struct s3_transfer *v, s
         struct err *e = v->size > PART_MIN ? put_multipart(c) : put_range(c, STR_NONE, 0, v->size, &unused);
         flow_object_close(&c->object);
         return e;
+}
+
+static struct err *delete_copy(struct copying *c)
+{
+        const struct backend_s3_call rq = { .method = "DELETE", .key = c->name, .ret_unanswered = c->unanswered };
+        struct err *e = flow__link_call(c->link, &rq);
+        if (err_code(e) != ERR_NOT_FOUND)
+                return e;
+        err_free(e);
+        return NULL;
 }
 
 /* ---- one name ---- */
@@ -392,7 +405,8 @@ static struct err *sync_hold(struct copying *c, struct site_name *name, struct s
                             : flow__link_put_setting(
                                       c->link, c->name, query_of(c, "legal-hold", version),
                                       held ? STR("<LegalHold><Status>ON</Status></LegalHold>")
-                                           : STR("<LegalHold><Status>OFF</Status></LegalHold>"));
+                                           : STR("<LegalHold><Status>OFF</Status></LegalHold>"),
+                                      c->unanswered);
 }
 
 /* A hold belongs to a version, so it is changed in every copy of that version. */
@@ -491,7 +505,7 @@ static struct err *sync_name(struct copying *c, struct site_name *name, const st
                 if (alias.n > 0 || !may_remove(l, name, f))
                         return NULL;
                 flow__name_differs(name, SITE_EXTRA);
-                return l->dry ? NULL : backend_delete(l->node->backends, &l->remote, name->name);
+                return l->dry ? NULL : delete_copy(c);
         }
         if (!flow__site_selects(l->config, name->name, v->born, false, v->pairs))
                 return NULL;
@@ -527,7 +541,7 @@ static struct err *count_own_loss(struct copying *c, struct site_name *name, con
 
 static struct err *sync_one(const struct site_link *l, struct site_name *name, unsigned n)
 {
-        struct copying c = { .link = l, .name = name->name };
+        struct copying c = { .link = l, .name = name->name, .unanswered = &name->unanswered };
         struct found found;
         ASSERT(n == 1);
         if (name->err != NULL)
