@@ -45,7 +45,7 @@ struct content {
         unsigned nslots;
         struct content_slot *slots;
         struct content_slot *current; /* content_is_streamed(): the one open slot beside the first; under lock */
-        struct mutex lock; /* opening and verifying; RANK_LEAF */
+        struct mutex lock; /* opening and verifying */
         struct content **spares; /* the same content of other mountpaths, by index, once one was needed; under lock */
         bool is_spare;           /* it is one of those */
         bool may_mend;           /* read for others, with no lock held: what no copy has may be made anew */

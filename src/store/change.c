@@ -10,6 +10,7 @@
 #include "store/change.h"
 #include "store/commit/commit.h"
 #include "store/describe.h"
+#include "store/disks/calls.h"
 #include "store/engine.h"
 #include "store/find.h"
 
@@ -124,7 +125,7 @@ static void describe_renamed(struct mp_set *set, const struct obj_key *to, bool 
                 record_self_encode(to, &r, &self);
                 e = buf_err(&self);
                 if (!e)
-                        e = content_file_set_self(mp->contents, first.id, buf_str(&self), fast);
+                        e = disk_set_self(mp, first.id, buf_str(&self), fast);
         }
         if (err_code(e) != ERR_NONE && err_code(e) != ERR_NOT_FOUND) /* replaced or deleted by now */
                 log_err(LOG_WARN, LOG_FOLDER, e, "the data file of a renamed object still has its old name inside");

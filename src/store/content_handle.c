@@ -81,7 +81,7 @@ struct err *content__new(struct store *s, struct mountpath *mp, const struct obj
         struct content *c = calloc(1, sizeof *c);
         if (!c)
                 return err_static(ERR_NO_MEMORY);
-        mutex_init(&c->lock, "content", RANK_LEAF);
+        mutex_init(&c->lock, "content", RANK_OS - 1); /* its holder submits reads to a pool */
         list_init(&c->clock);
         list_init(&c->reader);
         list_init(&c->waiting);

@@ -2,6 +2,7 @@
 #include "store/describe.h"
 
 #include "store/disks/calls.h"
+#include "store/disks/reads.h"
 #include "store/mirror/mirror.h"
 
 #define ROUNDS_MAX 16
@@ -24,15 +25,10 @@ struct err *store__describe(struct mountpath *mp, const struct obj_key *key, con
 static bool is_described(struct mountpath *mp, const struct record *r)
 {
         AUTO_BUF struct buf self = BUF_INIT;
-        struct content_file *file;
         struct record described;
         struct obj_key key;
-        AUTO_ERR struct err *e = content_file_open_any(mp->contents, record_first_id(r), &file);
+        AUTO_ERR struct err *e = disk_read_self(mp, record_first_id(r), content_file_self, &self);
 
-        if (e)
-                return false;
-        e = content_file_self(file, &self);
-        content_file_close(file);
         if (!e)
                 e = record_self_decode(buf_str(&self), &key, &described);
         return !e && str_eq(described.custom, r->custom);
@@ -49,7 +45,7 @@ static struct err *refresh(struct mountpath *mp, const struct obj_key *key)
                 AUTO_RECORDS_VALUE struct records_value v = { STR_NONE, NULL };
                 struct record r;
 
-                TRY(records_get(mp->records, RECORDS_OBJECTS, k, &v));
+                TRY(disk_get(mp, RECORDS_OBJECTS, k, &v));
                 TRY(record_decode(k, v.data, &r));
                 bool has_file = r.where == RECORD_FILE || r.where == RECORD_CHUNKS;
                 if (!has_file || (!r.born && !store__footer_may_lack(r.custom)) ||

@@ -82,6 +82,7 @@ struct mountpath {
         uint64_t pulse_commits; /* the background's: of the store, at the last one */
         _Atomic int64_t commit_ns, tend_ns; /* when the commit thread and the background began what they do; 0: nothing */
         _Atomic int64_t hangs_ns; /* since when the disk has not answered, monotonic; 0: it does. disks/health.c */
+        _Atomic unsigned stuck_reads, stuck_writes; /* abandoned calls that have not ended; disks/handover.h */
         _Atomic bool full;      /* FAILED for want of space: opened again when there is some */
         _Atomic bool detached;  /* not listed; the place is kept for its index and for another attach */
         _Atomic bool unopened;  /* asked for, and could not be opened, or has failed: what it holds is not known */
@@ -135,7 +136,7 @@ struct store {
         struct readers readers;
         _Atomic unsigned content_files; /* open in contents, cached or not */
         unsigned content_files_max;     /* beyond it reads are refused, so that the records never lack a descriptor */
-        struct pool *helpers; /* disks/calls.h */
+        struct pool *helpers; /* disks/handover.h */
         struct background *background;
         struct space *space;
         _Atomic(struct mountpath *) starved; /* one whose reserve is used, or null: puts are refused */

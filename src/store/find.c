@@ -7,6 +7,7 @@
  * object may lie there. */
 #include "store/disks/background.h"
 #include "store/disks/health.h"
+#include "store/disks/reads.h"
 #include "store/engine.h"
 #include "store/find.h"
 #include "store/mirror/mirror.h"
@@ -41,7 +42,7 @@ void store__meta_of(const struct record *r, const struct mountpath *mp, struct o
 static struct err *get_one(struct mountpath *mp, struct str k, struct buf *b, struct record *ret)
 {
         AUTO_RECORDS_VALUE struct records_value v = { STR_NONE, NULL };
-        struct err *e = records_get(mp->records, RECORDS_OBJECTS, k, &v);
+        struct err *e = disk_get(mp, RECORDS_OBJECTS, k, &v);
         if (err_code(e) == ERR_IO)
                 store__io_error(mp);
         TRY(e);

@@ -6,6 +6,7 @@
  * between, so they end; the bound only guards against a fault of ours. */
 #include "store/commit/counts.h"
 #include "store/disks/background.h"
+#include "store/disks/reads.h"
 #include "store/engine.h"
 #include "store/find.h"
 #include "store/mirror/mirror.h"
@@ -20,7 +21,7 @@ static struct err *load_small(struct mountpath *mp, struct str k, const struct r
                               struct str *ret, bool *ret_stale)
 {
         struct content_id id;
-        struct err *e = records_get(mp->records, RECORDS_SMALL, k, v);
+        struct err *e = disk_get(mp, RECORDS_SMALL, k, v);
         if (err_code(e) == ERR_NOT_FOUND) {
                 *ret_stale = true;
                 return NULL;

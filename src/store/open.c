@@ -14,7 +14,7 @@
 #include "store/commit/commit.h"
 #include "store/commit/counts.h"
 #include "store/disks/background.h"
-#include "store/disks/calls.h"
+#include "store/disks/handover.h"
 #include "store/disks/health.h"
 #include "store/disks/openings.h"
 #include "store/disks/outdated.h"

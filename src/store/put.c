@@ -144,7 +144,7 @@ static struct err *create_file(struct put *p, int64_t size_hint)
 
 static struct err *write_all(struct put *p, const void *data, size_t n)
 {
-        TRY(put_copies_write(p->copies, data, n));
+        TRY(put_copies_write(p->copies, data, n, p->under_lock));
         struct err *e = p->under_lock ? disk_writer_write(p->mp, &p->writer, (struct str){ data, n })
                                       : content_writer_write(p->writer, data, n);
         release(p, n);
@@ -288,7 +288,7 @@ static struct err *finish_file(struct put *p, const struct put_attrs *a, struct 
 static struct err *follow(struct put *p, struct mountpath *mp, struct str self, bool fast, struct content_id *id)
 {
         struct content_id copy;
-        TRY(content_copy(p->mp->contents, *id, p->size, mp->contents, self, fast, &copy));
+        TRY(disk_copy(p->mp, *id, p->size, mp, self, fast, &copy));
         struct err *e = disk_remove(p->mp, *id);
         if (e)
                 log_err(LOG_WARN, LOG_FOLDER, e, "%s: the moved data file stays until the next cleanup", p->mp->path);

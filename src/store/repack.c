@@ -5,6 +5,7 @@
  * go on with them. A crash, or a write that came in between, leaves the object as it was, and files that nobody names:
  * garbage. */
 #include "store/commit/commit.h"
+#include "store/disks/calls.h"
 #include "store/disks/room.h"
 #include "store/engine.h"
 #include "store/mirror/mirror.h"
@@ -59,7 +60,7 @@ static struct record record_of(const struct repack *p, enum record_where where)
 
 /* ---- files ---- */
 
-static struct err *copy_bytes(struct repack *p, unsigned i, struct content_writer *w)
+static struct err *copy_bytes(struct repack *p, unsigned i, struct content_writer **w)
 {
         uint64_t at = chunk_offset(p, i), end = at + chunk_length(p, i);
 
@@ -67,7 +68,7 @@ static struct err *copy_bytes(struct repack *p, unsigned i, struct content_write
                 size_t n = (size_t)MIN(end - at, (uint64_t)PIECE);
 
                 TRY(content_read(p->from, at, p->piece, n));
-                TRY(content_writer_write(w, p->piece, n));
+                TRY(disk_writer_write(p->mp, w, (struct str){ p->piece, n }));
                 at += n;
         }
         return NULL;
@@ -101,15 +102,15 @@ static struct err *write_file(struct repack *p, enum record_where where, unsigne
         struct err *e;
 
         TRY(store__space_take(p->mp, chunk_length(p, i)));
-        TRY(content_writer_new(p->mp->contents, (int64_t)chunk_length(p, i), &w));
+        TRY(disk_writer_new(p->mp, (int64_t)chunk_length(p, i), &w));
         p->ids[i] = content_writer_id(w);
-        e = copy_bytes(p, i, w);
+        e = copy_bytes(p, i, &w);
         if (!e)
                 e = describe(p, where, i, &self);
         if (e)
-                content_writer_abort(w);
+                disk_writer_abort(p->mp, w);
         else
-                e = content_writer_finish(w, buf_str(&self), p->fast);
+                e = disk_writer_finish(p->mp, w, buf_str(&self), p->fast);
         if (e)
                 p->ids[i] = (struct content_id){ 0, 0 };
         return e;
@@ -133,7 +134,7 @@ static void settle(struct repack *p, bool unused)
                 if (p->ids[i].hi == 0 && p->ids[i].lo == 0)
                         continue;
                 if (unused)
-                        err_free(content_remove(p->mp->contents, p->ids[i])); /* else cleanup's */
+                        err_free(disk_remove(p->mp, p->ids[i])); /* else cleanup's */
                 else
                         content_settled(p->mp->contents, p->ids[i]);
         }

@@ -6,6 +6,7 @@
  *
  * A record that can not be read ends the scan with an error: a listing that silently lacks a name would be worse. */
 #include "store/cache.h"
+#include "store/disks/reads.h"
 #include "store/engine.h"
 #include "store/find.h"
 
@@ -13,7 +14,7 @@
 
 struct source {
         struct mountpath *mp;
-        struct records_iter *it;
+        struct disk_iter *it;
         struct str key; /* null p: at its end */
 };
 struct scan {
@@ -51,7 +52,8 @@ static struct err *add_source(struct scan *sc, struct mountpath *mp, struct str 
         if (!mountpath_enter(mp))
                 return err_new(ERR_BUSY, "mountpath %s is being detached or disabled", mp->path);
         struct source *src = &sc->sources[sc->n];
-        struct err *e = records_iter_new(mp->records, RECORDS_OBJECTS, lower, upper, false, &src->it);
+        /* Writes scan the versions of their name under its lock. */
+        struct err *e = disk_iter_new(mp, RECORDS_OBJECTS, lower, upper, sc->versions && !sc->node, &src->it);
         if (e) {
                 mountpath_leave(mp);
                 return e;
@@ -168,22 +170,22 @@ static bool is_void(const struct scan *sc, const struct source *src)
                 return false;
         for (unsigned i = 0; i < sc->n; i++)
                 all[i] = sc->sources[i].mp;
-        return store__is_void_version(all, sc->n, src->mp, records_iter_key(src->it));
+        return store__is_void_version(all, sc->n, src->mp, disk_iter_key(src->it));
 }
 
 static void read_key(struct scan *sc, struct source *src)
 {
-        while (records_iter_valid(src->it) && is_void(sc, src))
-                records_iter_next(src->it);
-        src->key = records_iter_valid(src->it) ? records_iter_key(src->it) : STR_NONE;
+        while (disk_iter_valid(src->it) && is_void(sc, src))
+                disk_iter_next(src->it);
+        src->key = disk_iter_valid(src->it) ? disk_iter_key(src->it) : STR_NONE;
         if (!src->key.p && !sc->error)
-                sc->error = records_iter_error(src->it);
+                sc->error = disk_iter_error(src->it);
 }
 
 static void seek_all(struct scan *sc)
 {
         for (unsigned i = 0; i < sc->n; i++) {
-                records_iter_seek(sc->sources[i].it, (struct str){ sc->seek, sc->seek_n });
+                disk_iter_seek(sc->sources[i].it, (struct str){ sc->seek, sc->seek_n });
                 read_key(sc, &sc->sources[i]);
         }
         sc->started = true;
@@ -192,13 +194,13 @@ static void seek_all(struct scan *sc)
 
 static void advance(struct scan *sc, struct source *src)
 {
-        records_iter_next(src->it);
+        disk_iter_next(src->it);
         read_key(sc, src);
 }
 
 static bool decode(struct scan *sc, const struct source *src, bool full, struct record *ret)
 {
-        struct str v = records_iter_value(src->it);
+        struct str v = disk_iter_value(src->it);
         full = full || memmem(v.p, v.n, CUSTOM_SEALED, sizeof(CUSTOM_SEALED) - 1); /* its pairs tell its size */
         struct err *e = full ? record_decode(src->key, v, ret) : record_decode_brief(src->key, v, ret);
         if (!e)
@@ -350,7 +352,7 @@ struct err *store_scan_close(struct scan *sc)
 {
         struct err *e = sc->error;
         for (unsigned i = 0; i < sc->n; i++) {
-                records_iter_free(sc->sources[i].it);
+                disk_iter_free(sc->sources[i].it);
                 mountpath_leave(sc->sources[i].mp);
         }
         free(sc->sources);

@@ -4,6 +4,7 @@
  * others: they are brought together first, since the commit thread looks at its own records alone. */
 #include "store/change.h"
 #include "store/commit/commit.h"
+#include "store/disks/reads.h"
 #include "store/disks/room.h"
 #include "store/engine.h"
 
@@ -21,17 +22,17 @@ struct noted {
 
 static struct err *note_versions(struct mountpath *mp, struct str from, struct str to, struct noted *ret)
 {
-        struct records_iter *it;
+        struct disk_iter *it;
         struct err *e = NULL;
         arena_reset(&ret->arena);
         ret->n = 0;
-        TRY(records_iter_new(mp->records, RECORDS_OBJECTS, from, to, false, &it));
-        for (records_iter_seek(it, STR_NONE); !e && ret->n < FAMILY_STEP && records_iter_valid(it); records_iter_next(it)) {
-                ret->keys[ret->n] = str_arena(&ret->arena, records_iter_key(it));
+        TRY(disk_iter_new(mp, RECORDS_OBJECTS, from, to, true, &it));
+        for (disk_iter_seek(it, STR_NONE); !e && ret->n < FAMILY_STEP && disk_iter_valid(it); disk_iter_next(it)) {
+                ret->keys[ret->n] = str_arena(&ret->arena, disk_iter_key(it));
                 e = ret->keys[ret->n++].p ? NULL : err_static(ERR_NO_MEMORY);
         }
-        e = err_first(e, records_iter_error(it));
-        records_iter_free(it);
+        e = err_first(e, disk_iter_error(it));
+        disk_iter_free(it);
         return e;
 }
 

@@ -21,6 +21,14 @@ MUST_CHECK struct err *content_dir_open(int orlop_fd, struct content_dir **ret);
 void content_dir_close(struct content_dir *d);
 /* A cleaning ends with CANCELLED soon after *stop became true. Borrowed until the close. */
 void content_dir_stop_by(struct content_dir *d, const _Atomic bool *stop);
+/* Replacements for file_open() and file_pread_full(). `arg` must outlive all open files. */
+struct content_io {
+        struct err *(*open)(void *arg, int dirfd, const char *path, int *ret_fd);
+        struct err *(*pread)(void *arg, int fd, void *p, size_t n, int64_t offset);
+        void *arg;
+};
+/* Has content_file_open() and the reads of its files use them. Call it before the first open. */
+void content_dir_read_by(struct content_dir *d, struct content_io io);
 
 /* What a content file says of itself, so that records can be rebuilt: an encoded record or chunk description. Opaque
  * bytes here, at most 8 KiB. */
@@ -119,9 +127,6 @@ MUST_CHECK struct err *content_each_of(struct content_dir *d, unsigned first, un
                                        struct err *(*fn)(void *arg, struct content_id id, const struct stat *st),
                                        void *arg);
 
-/* Copies a file to another directory (or the same one) under a new id, verified as it is read; self describes the copy. */
-MUST_CHECK struct err *content_copy(struct content_dir *from, struct content_id id, uint64_t size, struct content_dir *to,
-                                    struct str self, bool fast, struct content_id *ret);
 /* Gives a finished content a second id, by a hard link. Either can be removed without the other. The new one is in
  * flight, describes itself as a part until content_file_set_self(), and is durable after content_sync_name(). */
 MUST_CHECK struct err *content_link(struct content_dir *d, struct content_id id, struct content_id *ret);

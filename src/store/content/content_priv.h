@@ -22,6 +22,7 @@
 
 struct content_dir {
         int content_fd, work_fd, trash_fd;
+        struct content_io io;     /* all null: the plain calls */
         const _Atomic bool *stop; /* true ends a cleaning early; may be null */
         _Atomic bool no_tmpfile; /* the file system has no O_TMPFILE: unfinished files have names in work/ */
         struct mutex lock;       /* guards flight */

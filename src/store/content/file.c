@@ -18,6 +18,7 @@ enum {
 
 struct content_file {
         struct content_dir *dir;
+        struct content_io io; /* a copy, because the file can outlive its directory */
         struct content_id id;
         int fd;
         uint64_t size;
@@ -25,6 +26,16 @@ struct content_file {
         size_t footer_n;
         _Atomic(char *) footer; /* checked; set once. It begins with the sums, one for each block */
 };
+
+void content_dir_read_by(struct content_dir *d, struct content_io io)
+{
+        d->io = io;
+}
+
+static struct err *read_at(const struct content_file *f, void *p, size_t n, int64_t offset)
+{
+        return f->io.pread ? f->io.pread(f->io.arg, f->fd, p, n, offset) : file_pread_full(f->fd, p, n, offset);
+}
 
 static struct err *in_its_file(const struct content_file *f, struct err *e)
 {
@@ -75,7 +86,7 @@ static struct err *read_footer(struct content_file *f)
                 return err_static(ERR_NO_MEMORY);
         if (f->size <= READ_WHOLE)
                 file_will_need(f->fd, 0, (int64_t)(f->size + f->footer_n));
-        TRY(file_pread_full(f->fd, p, f->footer_n, (int64_t)f->size));
+        TRY(read_at(f, p, f->footer_n, (int64_t)f->size));
         TRY(check_footer(f, p));
         if (atomic_compare_exchange_strong(&f->footer, &none, p))
                 p = NULL;
@@ -92,7 +103,8 @@ static struct err *open_file(struct content_file *f, bool may_pass)
         char path[CONTENT_PATH];
 
         content__path(f->id, "", path);
-        TRY(file_open(f->dir->content_fd, path, O_RDONLY, 0, &f->fd));
+        TRY(f->io.open ? f->io.open(f->io.arg, f->dir->content_fd, path, &f->fd)
+                       : file_open(f->dir->content_fd, path, O_RDONLY, 0, &f->fd));
         TRY(measure_footer(f));
         if (may_pass && f->size <= READ_WHOLE && !file_is_cached(f->fd, (int64_t)f->size))
                 return NULL;
@@ -107,7 +119,7 @@ static struct err *new_file(struct content_dir *d, struct content_id id, uint64_
 
         if (!f)
                 return err_static(ERR_NO_MEMORY);
-        *f = (struct content_file){ .dir = d, .id = id, .fd = -1, .size = size };
+        *f = (struct content_file){ .dir = d, .io = d->io, .id = id, .fd = -1, .size = size };
         e = in_its_file(f, open_file(f, may_pass));
         if (e)
                 content_file_close(f);
@@ -213,7 +225,7 @@ static size_t bytes_from(const struct content_file *f, uint64_t block, size_t ma
 static struct err *read_blocks(struct content_file *f, uint64_t block, char *p, size_t n)
 {
         TRY(need_footer(f));
-        struct err *e = file_pread_full(f->fd, p, n, (int64_t)(block * CONTENT_BLOCK));
+        struct err *e = read_at(f, p, n, (int64_t)(block * CONTENT_BLOCK));
 
         if (e) {
                 char path[CONTENT_PATH];
@@ -296,7 +308,7 @@ struct err *content_file_pass(struct content_file *f, bool keep, char *to)
 {
         const char *footer = to + f->size;
         size_t n = (size_t)f->size + f->footer_n;
-        struct err *e = keep ? file_pread_full(f->fd, to, n, 0) : file_read_direct(f->fd, to, n);
+        struct err *e = keep ? read_at(f, to, n, 0) : file_read_direct(f->fd, to, n);
 
         TRY(in_its_file(f, e));
         TRY(in_its_file(f, check_footer(f, footer)));

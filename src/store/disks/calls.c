@@ -1,158 +1,100 @@
 /* store/disks/calls.c: see calls.h. */
 #include "store/disks/calls.h"
 
-#include "os/pool.h"
-#include "os/trace.h"
+#include "store/disks/handover.h"
 
-#define HELPERS_MAX 4096u /* so many that a hung disk leaves enough for the others */
-#define GROUPS 8u         /* so that large writes do not share one lock */
-#define LOOK_NS (NS_PER_SEC / 4)
+#define COPY_PIECE ((uint64_t)1 << 20)
 
 /* The arguments and results of a call. */
 struct call {
-        enum { CREATE, WRITE, FINISH, ABORT, SET_SELF, LINK, SYNC_NAME, REMOVE } kind;
-        struct mountpath *mp;
+        struct disk_call base;
+        enum {
+                CREATE,
+                RESUME,
+                WRITE,
+                SUSPEND,
+                FINISH,
+                FINISH_APPEND,
+                ABORT,
+                SET_SELF,
+                LINK,
+                SYNC_NAME,
+                REMOVE,
+                REMOVE_WORK
+        } kind;
         struct content_writer *writer; /* owned by the call */
         struct content_id id;
-        struct str bytes;
-        int64_t size_hint;
+        int64_t size;
         bool fast;
 };
 
-struct handover {
-        struct pool_task task;
-        struct call call;
-        struct err *err;
-        struct mutex lock; /* guards done and abandoned */
-        struct cond ended;
-        bool done;
-        bool abandoned; /* the helper frees the handover */
-        char bytes[];
-};
-
-struct err *disk_helpers_new(struct pool **ret)
+static struct err *perform(void *call)
 {
-        struct pool_limits limits = { .max_running[POOL_UPLOAD] = HELPERS_MAX,
-                                      .max_queued[POOL_UPLOAD] = HELPERS_MAX };
-        return pool_new_groups(&limits, GROUPS, ret);
-}
-
-static struct err *perform(struct call *c)
-{
-        struct content_dir *dir = c->mp->contents;
+        struct call *c = call;
+        struct content_dir *dir = c->base.mp->contents;
         struct content_writer *w = c->writer;
         switch (c->kind) {
         case CREATE:
-                return content_writer_new(dir, c->size_hint, &c->writer);
+                return content_writer_new(dir, c->size, &c->writer);
+        case RESUME:
+                return content_writer_resume(dir, c->id, (uint64_t)c->size, &c->writer);
         case WRITE:
-                return content_writer_write(w, c->bytes.p, c->bytes.n);
+                return content_writer_write(w, c->base.bytes.p, c->base.bytes.n);
+        case SUSPEND:
+                c->writer = NULL;
+                c->id = content_writer_id(w);
+                return content_writer_suspend(w, c->fast);
+        case FINISH_APPEND:
+                TRY(content_writer_resume(dir, c->id, (uint64_t)c->size, &w));
+                return content_writer_finish(w, c->base.bytes, false);
         case FINISH:
                 c->writer = NULL;
                 c->id = content_writer_id(w);
-                return content_writer_finish(w, c->bytes, c->fast);
+                return content_writer_finish(w, c->base.bytes, c->fast);
         case ABORT:
                 c->writer = NULL;
                 content_writer_abort(w);
                 break;
         case SET_SELF:
-                return content_file_set_self(dir, c->id, c->bytes, c->fast);
+                return content_file_set_self(dir, c->id, c->base.bytes, c->fast);
         case LINK:
                 return content_link(dir, c->id, &c->id);
         case SYNC_NAME:
                 return content_sync_name(dir, c->id);
         case REMOVE:
                 return content_remove(dir, c->id);
+        case REMOVE_WORK:
+                return content_work_remove(dir, c->id);
         }
         return NULL;
 }
 
-static void handover_free(struct handover *h)
+/* An append keeps its file, which has acknowledged data. The next cleanup removes what is left. */
+static void discard(void *call, bool succeeded)
 {
-        atomic_fetch_sub(&h->call.mp->users, 1);
-        cond_fini(&h->ended);
-        mutex_fini(&h->lock);
-        free(h);
-}
-
-static void help(struct pool_task *task)
-{
-        struct handover *h = CONTAINER_OF(task, struct handover, task);
-        struct call *c = &h->call;
-        h->err = perform(c);
-        mutex_lock(&h->lock);
-        bool abandoned = h->abandoned;
-        h->done = true;
-        cond_signal(&h->ended);
-        mutex_unlock(&h->lock);
-        if (!abandoned)
-                return;
+        struct call *c = call;
         content_writer_abort(c->writer);
-        if (h->err == NULL && (c->kind == FINISH || c->kind == LINK))
-                h->err = content_remove(c->mp->contents, c->id);
-        err_free(h->err); /* the next cleanup removes what is left */
-        handover_free(h);
-}
-
-/* Null: the caller performs the call itself. */
-static struct handover *hand_over(const struct call *c)
-{
-        struct handover *h = malloc(sizeof(*h) + c->bytes.n);
-        if (h == NULL)
-                return NULL;
-        *h = (struct handover){ .task.run = help, .call = *c };
-        if (c->bytes.n > 0)
-                h->call.bytes.p = memcpy(h->bytes, c->bytes.p, c->bytes.n);
-        mutex_init(&h->lock, "disk call", RANK_LEAF);
-        cond_init(&h->ended);
-        atomic_fetch_add(&c->mp->users, 1); /* also if it is closing: the caller keeps it open */
-        if (pool_submit(c->mp->store->helpers, POOL_UPLOAD, &h->task))
-                return h;
-        handover_free(h);
-        return NULL;
-}
-
-/* False: the call was abandoned. */
-static bool await(struct handover *h, const struct mountpath *mp)
-{
-        LOCK_SCOPE(&h->lock);
-        while (!h->done && atomic_load(&mp->hangs_ns) == 0)
-                (void)cond_wait_until(&h->ended, &h->lock, clock_mono_ns() + LOOK_NS);
-        h->abandoned = !h->done;
-        return h->done;
-}
-
-static struct err *hung(const struct mountpath *mp)
-{
-        return err_new(ERR_UNAVAILABLE, "disk %s of node %s does not respond", mp->path,
-                       mp->store->target_id);
+        if (succeeded && (c->kind == FINISH || c->kind == LINK))
+                err_free(content_remove(c->base.mp->contents, c->id));
+        else if (succeeded && (c->kind == SUSPEND || c->kind == FINISH_APPEND))
+                content_settled(c->base.mp->contents, c->id);
 }
 
 static struct err *run(struct call *c)
 {
-        const struct store *s = c->mp->store;
-        if (atomic_load(&s->nmp) < 2 || atomic_load(&s->nreplicated) == 0)
-                return perform(c);
-        if (c->writer == NULL && atomic_load(&c->mp->hangs_ns) != 0)
-                return hung(c->mp);
-        struct handover *h = hand_over(c);
-        if (h == NULL)
-                return perform(c);
-        c->writer = NULL;
-        struct trace_span span = trace_begin();
-        bool done = await(h, c->mp);
-        struct err *e = done ? h->err : hung(c->mp);
-        trace_end_step(&span, c->kind == FINISH ? "disk sync" : "disk write", e);
-        if (done) {
-                c->writer = h->call.writer;
-                c->id = h->call.id;
-                handover_free(h);
-        }
+        c->base.perform = perform;
+        c->base.discard = discard;
+        c->base.step = c->kind == FINISH ? "disk sync" : "disk write";
+        c->base.must_run = c->writer != NULL;
+        struct err *e = disk_run(&c->base, sizeof(*c));
+        if (c->base.abandoned)
+                c->writer = NULL;
         return e;
 }
 
 struct err *disk_writer_new(struct mountpath *mp, int64_t size_hint, struct content_writer **ret)
 {
-        struct call c = { .kind = CREATE, .mp = mp, .size_hint = size_hint };
+        struct call c = { .kind = CREATE, .base.mp = mp, .size = size_hint };
         TRY(run(&c));
         *ret = c.writer;
         return NULL;
@@ -160,7 +102,7 @@ struct err *disk_writer_new(struct mountpath *mp, int64_t size_hint, struct cont
 
 struct err *disk_writer_write(struct mountpath *mp, struct content_writer **w, struct str data)
 {
-        struct call c = { .kind = WRITE, .mp = mp, .writer = *w, .bytes = data };
+        struct call c = { .kind = WRITE, .base.mp = mp, .writer = *w, .base.bytes = data };
         struct err *e = run(&c);
         *w = c.writer;
         return e;
@@ -169,25 +111,29 @@ struct err *disk_writer_write(struct mountpath *mp, struct content_writer **w, s
 struct err *disk_writer_finish(struct mountpath *mp, struct content_writer *w, struct str self,
                                bool fast)
 {
-        struct call c = { .kind = FINISH, .mp = mp, .writer = w, .bytes = self, .fast = fast };
+        struct call c = {
+                .kind = FINISH, .base.mp = mp, .writer = w, .base.bytes = self, .fast = fast
+        };
         return run(&c);
 }
 
 void disk_writer_abort(struct mountpath *mp, struct content_writer *w)
 {
         if (w != NULL)
-                err_free(run(&(struct call){ .kind = ABORT, .mp = mp, .writer = w }));
+                err_free(run(&(struct call){ .kind = ABORT, .base.mp = mp, .writer = w }));
 }
 
 struct err *disk_set_self(struct mountpath *mp, struct content_id id, struct str self, bool fast)
 {
-        struct call c = { .kind = SET_SELF, .mp = mp, .id = id, .bytes = self, .fast = fast };
+        struct call c = {
+                .kind = SET_SELF, .base.mp = mp, .id = id, .base.bytes = self, .fast = fast
+        };
         return run(&c);
 }
 
 struct err *disk_link(struct mountpath *mp, struct content_id id, struct content_id *ret)
 {
-        struct call c = { .kind = LINK, .mp = mp, .id = id };
+        struct call c = { .kind = LINK, .base.mp = mp, .id = id };
         TRY(run(&c));
         *ret = c.id;
         return NULL;
@@ -195,10 +141,73 @@ struct err *disk_link(struct mountpath *mp, struct content_id id, struct content
 
 struct err *disk_sync_name(struct mountpath *mp, struct content_id id)
 {
-        return run(&(struct call){ .kind = SYNC_NAME, .mp = mp, .id = id });
+        return run(&(struct call){ .kind = SYNC_NAME, .base.mp = mp, .id = id });
 }
 
 struct err *disk_remove(struct mountpath *mp, struct content_id id)
 {
-        return run(&(struct call){ .kind = REMOVE, .mp = mp, .id = id });
+        return run(&(struct call){ .kind = REMOVE, .base.mp = mp, .id = id });
+}
+
+struct err *disk_writer_resume(struct mountpath *mp, struct content_id id, uint64_t size,
+                               struct content_writer **ret)
+{
+        struct call c = { .kind = RESUME, .base.mp = mp, .id = id, .size = (int64_t)size };
+        TRY(run(&c));
+        *ret = c.writer;
+        return NULL;
+}
+
+struct err *disk_writer_suspend(struct mountpath *mp, struct content_writer *w, bool fast)
+{
+        return run(&(struct call){ .kind = SUSPEND, .base.mp = mp, .writer = w, .fast = fast });
+}
+
+struct err *disk_finish_append(struct mountpath *mp, struct content_id id, uint64_t size,
+                               struct str self)
+{
+        struct call c = { .kind = FINISH_APPEND,
+                          .base.mp = mp,
+                          .id = id,
+                          .size = (int64_t)size,
+                          .base.bytes = self };
+        return run(&c);
+}
+
+struct err *disk_work_remove(struct mountpath *mp, struct content_id id)
+{
+        return run(&(struct call){ .kind = REMOVE_WORK, .base.mp = mp, .id = id });
+}
+
+static struct err *copy_bytes(struct content_file *f, struct mountpath *to,
+                              struct content_writer **w)
+{
+        uint64_t size = content_file_size(f);
+        AUTO_FREE char *p = malloc((size_t)MIN(size, COPY_PIECE) + 1);
+        if (p == NULL)
+                return err_static(ERR_NO_MEMORY);
+        for (uint64_t at = 0; at < size; at += COPY_PIECE) {
+                size_t n = (size_t)MIN(size - at, COPY_PIECE);
+                TRY(content_file_read(f, at, p, n));
+                TRY(disk_writer_write(to, w, (struct str){ p, n }));
+        }
+        return NULL;
+}
+
+struct err *disk_copy(struct mountpath *from, struct content_id id, uint64_t size,
+                      struct mountpath *to, struct str self, bool fast, struct content_id *ret)
+{
+        struct content_file *f;
+        struct content_writer *w = NULL;
+        TRY(content_file_open(from->contents, id, size, &f));
+        struct err *e = disk_writer_new(to, (int64_t)size, &w);
+        if (e == NULL)
+                e = copy_bytes(f, to, &w);
+        content_file_close(f);
+        if (e != NULL) {
+                disk_writer_abort(to, w);
+                return e;
+        }
+        *ret = content_writer_id(w);
+        return disk_writer_finish(to, w, self, fast);
 }

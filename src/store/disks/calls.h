@@ -1,8 +1,6 @@
 /* store/disks/calls.h (inside store): writes to data files that stop waiting when their disk hangs.
  *
- * A thread that waits inside the kernel cannot release its key's write lock or its epoch fence, so
- * its whole node would have to leave service. Where a disk can be taken out alone, these calls
- * therefore run on a helper thread. Each does what its namesake in content.h does, and returns
+ * They run on a helper (handover.h). Each does what its namesake in content.h does, and returns
  * UNAVAILABLE once the disk counts as hung. The helper cleans up when the disk responds again.
  * The caller has entered the mountpath or its set. Threads: workers. */
 #ifndef ORLOP_STORE_DISKS_CALLS_H
@@ -10,8 +8,6 @@
 
 #include "store/engine.h"
 
-/* Creates the store's pool of helpers, which has no threads yet. */
-MUST_CHECK struct err *disk_helpers_new(struct pool **ret);
 /* See content_writer_new(). */
 MUST_CHECK struct err *disk_writer_new(struct mountpath *mp, int64_t size_hint,
                                        struct content_writer **ret);
@@ -33,5 +29,20 @@ MUST_CHECK struct err *disk_link(struct mountpath *mp, struct content_id id,
 MUST_CHECK struct err *disk_sync_name(struct mountpath *mp, struct content_id id);
 /* See content_remove(). */
 MUST_CHECK struct err *disk_remove(struct mountpath *mp, struct content_id id);
+/* See content_writer_resume(). */
+MUST_CHECK struct err *disk_writer_resume(struct mountpath *mp, struct content_id id, uint64_t size,
+                                          struct content_writer **ret);
+/* See content_writer_suspend(). */
+MUST_CHECK struct err *disk_writer_suspend(struct mountpath *mp, struct content_writer *w,
+                                           bool fast);
+/* Resumes and finishes the file of an append. The file stays if the call is abandoned. */
+MUST_CHECK struct err *disk_finish_append(struct mountpath *mp, struct content_id id, uint64_t size,
+                                          struct str self);
+/* See content_work_remove(). */
+MUST_CHECK struct err *disk_work_remove(struct mountpath *mp, struct content_id id);
+/* Verifies a data file and copies it under a new ID. `self` describes the copy. */
+MUST_CHECK struct err *disk_copy(struct mountpath *from, struct content_id id, uint64_t size,
+                                 struct mountpath *to, struct str self, bool fast,
+                                 struct content_id *ret);
 
 #endif

@@ -4,6 +4,7 @@
  * above can ask how many there were of late. A test writes, syncs, reads back and removes files, and reads some of those
  * that are there. What is bad but readable is no error of the disk: that is for readers and scrub to find. */
 #include "store/disks/health.h"
+#include "store/disks/handover.h"
 #include "store/engine.h"
 #include "store/faults.h"
 
@@ -11,8 +12,6 @@
 #include <unistd.h>
 
 #define TEST_BYTES (256u * 1024u)
-
-#define HANG_NS (20 * NS_PER_SEC) /* longer than the slowest disk that works takes for a batch */
 
 void store__pulse(struct mountpath *mp)
 {
@@ -37,8 +36,10 @@ void store__hangs_tick(struct store *s)
                 struct mountpath *mp = s->mp[i];
                 int64_t a = atomic_load(&mp->commit_ns), b = atomic_load(&mp->tend_ns), before = atomic_load(&mp->hangs_ns);
                 int64_t since = a && b ? MIN(a, b) : MAX(a, b);
-                if (since && now - since < HANG_NS)
+                if (since && now - since < DISK_HANG_NS)
                         since = 0;
+                if (!since && atomic_load(&mp->stuck_reads) + atomic_load(&mp->stuck_writes) > 0)
+                        since = before ? before : now - DISK_HANG_NS;
                 atomic_store(&mp->hangs_ns, since);
                 if (since && !before)
                         log_error("disk %s (%s) has not responded for %lld s: writes to it are refused until it does",

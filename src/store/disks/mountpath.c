@@ -3,6 +3,7 @@
 #include "store/commit/counts.h"
 #include "store/disks/health.h"
 #include "store/disks/mountpath.h"
+#include "store/disks/reads.h"
 #include "store/engine.h"
 #include "store/faults.h"
 
@@ -54,6 +55,7 @@ static struct err *open_parts(struct mountpath *mp)
         store__reserve_opened(mp);
         TRY(file_sync(mp->orlop_fd));
         TRY(content_dir_open(mp->orlop_fd, &mp->contents));
+        disk_guard_files(mp);
         content_dir_stop_by(mp->contents, &mp->store->stopping);
         TRY(load_hlc(mp));
         TRY(load_unrepaired(mp));

@@ -396,7 +396,7 @@ static struct err *refuse_uploads(struct store *s, struct mountpath *mp)
         struct in_progress p = { .store = s };
         if (!mountpath_enter(mp))
                 return NULL;
-        struct err *e = upload_each_row(mp->records, STR_NONE, STR_NONE, count_upload, &p);
+        struct err *e = upload_each_row(mp, STR_NONE, STR_NONE, count_upload, &p);
         mountpath_leave(mp);
         TRY(e);
         if (!p.n)

@@ -368,6 +368,24 @@ static struct err *name_upload(void *arg, const struct upload_key *k, struct str
         return NULL;
 }
 
+static struct err *name_uploads(struct fsck_disk *d)
+{
+        struct records_iter *it;
+        struct err *e = NULL;
+
+        TRY(records_iter_new(d->records, RECORDS_UPLOADS, STR_NONE, STR_NONE, false, &it));
+        for (records_iter_seek(it, STR_NONE); !e && records_iter_valid(it); records_iter_next(it)) {
+                struct upload_key k;
+
+                e = upload_row_key_parse(records_iter_key(it), &k);
+                if (!e)
+                        e = name_upload(d, &k, records_iter_key(it), records_iter_value(it));
+        }
+        e = err_first(e, records_iter_error(it));
+        records_iter_free(it);
+        return e;
+}
+
 struct err *fsck_name_contents(struct fsck_disk *d)
 {
         struct records_iter *it;
@@ -380,7 +398,7 @@ struct err *fsck_name_contents(struct fsck_disk *d)
         e = end_of_rows(d, it, "records", e);
         records_iter_free(it);
         TRY(e);
-        TRY(upload_each_row(d->records, STR_NONE, STR_NONE, name_upload, d));
+        TRY(name_uploads(d));
         id_set_sort(&d->named);
         return NULL;
 }

@@ -3,6 +3,8 @@
  *
  * Copies of one write carry its stamp: an equal stamp is an equal content. */
 #include "store/bucket_names.h"
+#include "store/disks/calls.h"
+#include "store/disks/reads.h"
 #include "store/engine.h"
 #include "store/find.h"
 #include "store/mirror/mirror.h"
@@ -17,21 +19,21 @@
 
 static struct err *self_of(struct content *c, unsigned slot, const struct record *r, struct buf *b)
 {
-        LOCK_SCOPE(&c->lock);
         buf_clear(b);
         if (r->where == RECORD_FILE)
                 record_self_encode(&c->key, r, b);
-        else if (atomic_load(&c->slots[slot].file)) /* a chunk's is taken over as it is; without it a rebuild knows less */
-                err_free(content_file_self_for_copy(atomic_load(&c->slots[slot].file), b));
+        else /* a chunk's is taken over as it is; without it a rebuild knows less */
+                err_free(disk_read_self(c->mp, c->slots[slot].id, content_file_self_for_copy, b));
         return buf_err(b);
 }
 
-static struct err *copy_slot(struct content *c, const struct content_slot *s, char *piece, struct content_writer *w)
+static struct err *copy_slot(struct content *c, const struct content_slot *s, char *piece, struct mountpath *to,
+                             struct content_writer **w)
 {
         for (uint64_t at = 0; at < s->size;) {
                 size_t n = (size_t)MIN(s->size - at, (uint64_t)PIECE);
                 TRY(content_read(c, s->offset + at, piece, n));
-                TRY(content_writer_write(w, piece, n));
+                TRY(disk_writer_write(to, w, (struct str){ piece, n }));
                 at += n;
         }
         return NULL;
@@ -42,16 +44,16 @@ static struct err *copy_file(struct content *c, unsigned slot, struct mountpath 
 {
         AUTO_BUF struct buf self = BUF_INIT;
         struct content_writer *w;
-        TRY(content_writer_new(to->contents, (int64_t)c->slots[slot].size, &w));
-        struct err *e = copy_slot(c, &c->slots[slot], piece, w);
+        TRY(disk_writer_new(to, (int64_t)c->slots[slot].size, &w));
+        struct err *e = copy_slot(c, &c->slots[slot], piece, to, &w);
         if (!e)
                 e = self_of(c, slot, r, &self);
         if (e) {
-                content_writer_abort(w);
+                disk_writer_abort(to, w);
                 return e;
         }
         *ret = content_writer_id(w);
-        return content_writer_finish(w, buf_str(&self), fast);
+        return disk_writer_finish(to, w, buf_str(&self), fast);
 }
 
 /* Copies the files of c to `to`; r names the copies afterwards. */
@@ -71,7 +73,7 @@ static struct err *copy_files(struct content *c, struct mountpath *to, struct re
         if (e) {
                 struct record_chunk done;
                 for (struct str rest = buf_str(chunks); record_chunk_next(&rest, &done);)
-                        err_free(content_remove(to->contents, done.id)); /* else cleanup's */
+                        err_free(disk_remove(to, done.id)); /* else cleanup's */
                 return e;
         }
         if (r->where == RECORD_CHUNKS)

@@ -4,6 +4,8 @@
  * Contents copied for a record that in the end was not placed (a newer one came, or an error) are removed again, unless
  * the outcome is unknown. */
 #include "store/commit/commit.h"
+#include "store/disks/calls.h"
+#include "store/disks/reads.h"
 #include "store/engine.h"
 #include "store/find.h"
 #include "store/mirror/move.h"
@@ -20,7 +22,7 @@ static void remove_files(struct mountpath *mp, const struct record *r, unsigned 
         for (unsigned i = 0; i < n; i++) {
                 if (r->where == RECORD_CHUNKS && !record_chunk_next(&rest, &c))
                         return;
-                err_free(content_remove(mp->contents, c.id)); /* else cleanup's */
+                err_free(disk_remove(mp, c.id)); /* else cleanup's */
         }
 }
 
@@ -43,11 +45,7 @@ static struct err *self_of(struct mountpath *from, const struct obj_key *key, co
                 record_self_encode(key, r, b);
                 return buf_err(b);
         }
-        struct content_file *f;
-        TRY(content_file_open(from->contents, c.id, c.size, &f));
-        struct err *e = content_file_self_for_copy(f, b);
-        content_file_close(f);
-        return e;
+        return disk_read_self(from, c.id, content_file_self_for_copy, b);
 }
 
 /* Copies the content files of r to `to`; r names the copies afterwards, their list in `chunks`. */
@@ -67,7 +65,7 @@ static struct err *copy_files(struct mountpath *from, struct mountpath *to, cons
                 }
                 e = self_of(from, key, r, c, &self);
                 if (!e)
-                        e = content_copy(from->contents, c.id, c.size, to->contents, buf_str(&self), fast, &copy.id);
+                        e = disk_copy(from, c.id, c.size, to, buf_str(&self), fast, &copy.id);
                 if (e)
                         break;
                 record_chunk_add(chunks, &(struct record_chunk){ copy.id, c.size });
@@ -118,7 +116,7 @@ static struct err *get_small(struct mountpath *mp, const struct obj_key *key, co
         if (r->where != RECORD_SMALL)
                 return NULL;
         TRY(record_key(key, kb, &k));
-        TRY(records_get(mp->records, RECORDS_SMALL, k, &v));
+        TRY(disk_get(mp, RECORDS_SMALL, k, &v));
         TRY(record_small_decode(k, v.data, &id, &data));
         if (!content_id_eq(id, r->id))
                 return err_new(ERR_BUSY, "the object changed meanwhile");
@@ -132,7 +130,7 @@ struct err *store__record_here(struct mountpath *mp, const struct obj_key *key, 
         char kb[RECORD_KEY_MAX];
         struct str k;
         TRY(record_key(key, kb, &k));
-        TRY(records_get(mp->records, RECORDS_OBJECTS, k, &v));
+        TRY(disk_get(mp, RECORDS_OBJECTS, k, &v));
         buf_adds(b, v.data);
         TRY(buf_err(b));
         return record_decode(k, buf_str(b), ret);

@@ -54,11 +54,14 @@ struct err *put_copies_new(const struct put *p, int64_t size_hint, struct put_co
         return c || n <= 1 ? NULL : err_static(ERR_NO_MEMORY);
 }
 
-struct err *put_copies_write(struct put_copies *c, const void *data, size_t n)
+struct err *put_copies_write(struct put_copies *c, const void *data, size_t n, bool under_lock)
 {
         for (unsigned i = 0; c && i < c->n; i++) {
                 TRY(store__space_take(c->copy[i].mp, n));
-                struct err *e = c->copy[i].writer ? content_writer_write(c->copy[i].writer, data, n) : NULL;
+                if (!c->copy[i].writer)
+                        continue;
+                struct err *e = under_lock ? disk_writer_write(c->copy[i].mp, &c->copy[i].writer, (struct str){ data, n })
+                                           : content_writer_write(c->copy[i].writer, data, n);
                 if (e)
                         failed(&c->copy[i], e);
         }

@@ -13,6 +13,7 @@
 #include "store/mirror/rescue.h"
 
 #include "store/commit/commit.h"
+#include "store/disks/reads.h"
 #include "store/find.h"
 #include "store/mirror/mirror.h"
 #include "store/mirror/move.h"
@@ -50,19 +51,19 @@ static struct err *find_other_null(struct mountpath *mp, const struct obj_key *k
 {
         char from_buf[RECORD_KEY_MAX], to_buf[RECORD_KEY_MAX];
         struct str from = record_key_bound(key->bid, key->name, from_buf), to = record_key_bound(key->bid, key->name, to_buf);
-        struct records_iter *it;
+        struct disk_iter *it;
         struct err *e = NULL;
         from_buf[from.n++] = '\0';
         to_buf[to.n++] = '\1';
-        TRY(records_iter_new(mp->records, RECORDS_OBJECTS, from, to, false, &it));
-        for (records_iter_seek(it, STR_NONE); !e && !*replaced && records_iter_valid(it); records_iter_next(it)) {
+        TRY(disk_iter_new(mp, RECORDS_OBJECTS, from, to, true, &it));
+        for (disk_iter_seek(it, STR_NONE); !e && !*replaced && disk_iter_valid(it); disk_iter_next(it)) {
                 struct record r;
-                e = record_decode_brief(records_iter_key(it), records_iter_value(it), &r);
+                e = record_decode_brief(disk_iter_key(it), disk_iter_value(it), &r);
                 if (!e)
                         *replaced = r.tombstone ? r.marker && stamp_cmp(r.stamp, stamp) > 0 : !r.has_id;
         }
-        e = err_first(e, records_iter_error(it));
-        records_iter_free(it);
+        e = err_first(e, disk_iter_error(it));
+        disk_iter_free(it);
         return e;
 }
 

@@ -12,6 +12,7 @@
 #include "os/crew.h"
 #include "store/bucket_names.h"
 #include "store/commit/commit.h"
+#include "store/disks/reads.h"
 #include "store/disks/room.h"
 #include "store/engine.h"
 #include "store/mirror/resilver.h"
@@ -77,7 +78,7 @@ static void leave_corrupt(struct walk *w, const struct mountpath *mp, const stru
 static bool brief_of(struct mountpath *mp, struct str k, struct record *ret)
 {
         AUTO_RECORDS_VALUE struct records_value v = { STR_NONE, NULL };
-        struct err *e = records_get(mp->records, RECORDS_OBJECTS, k, &v);
+        struct err *e = disk_get(mp, RECORDS_OBJECTS, k, &v);
         if (!e)
                 e = record_decode_brief(k, v.data, ret);
         bool found = !e;

@@ -353,6 +353,11 @@ struct err *records_get(struct records *r, enum records_family f, struct str key
         return NULL;
 }
 
+struct err *records_get_cached(struct records *r, enum records_family f, struct str key, struct records_value *ret)
+{
+        return records_get(r, f, key, ret);
+}
+
 void records_value_release(struct records_value *v)
 {
         free(v->pin);

@@ -96,6 +96,8 @@ struct records_value {
 /* The value of a key. NOT_FOUND (the static error), CORRUPT, IO. On success the caller releases *ret. Counts as one call of the
  * fault class "get" (the engine's). */
 MUST_CHECK struct err *records_get(struct records *r, enum records_family f, struct str key, struct records_value *ret);
+/* The same without reading a file. BUSY: the result is not in memory. */
+MUST_CHECK struct err *records_get_cached(struct records *r, enum records_family f, struct str key, struct records_value *ret);
 /* Gives a value back. A zeroed one is fine. */
 void records_value_release(struct records_value *v);
 

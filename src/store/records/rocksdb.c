@@ -52,7 +52,7 @@ struct records {
         rocksdb_t *db;
         rocksdb_column_family_handle_t *cf[RECORDS_FAMILIES];
         rocksdb_options_t *options[RECORDS_FAMILIES]; /* the database's are those of RECORDS_META, the default family */
-        rocksdb_readoptions_t *read;
+        rocksdb_readoptions_t *read, *read_cached;
         rocksdb_writeoptions_t *write;
         struct resident resident;
         size_t resident_bytes; /* as the env knows them */
@@ -289,6 +289,8 @@ static void free_records(struct records *r)
                         rocksdb_options_destroy(r->options[f]);
         if (r->read)
                 rocksdb_readoptions_destroy(r->read);
+        if (r->read_cached)
+                rocksdb_readoptions_destroy(r->read_cached);
         if (r->write)
                 rocksdb_writeoptions_destroy(r->write);
         journal_close(r->journal);
@@ -313,6 +315,8 @@ static struct err *new_records(struct records_env *e, const char *dir, bool crea
         for (int f = 0; f < RECORDS_FAMILIES; f++)
                 r->options[f] = family_options(e, (enum records_family)f);
         r->read = rocksdb_readoptions_create();
+        r->read_cached = rocksdb_readoptions_create();
+        rocksdb_readoptions_set_read_tier(r->read_cached, 1); /* kBlockCacheTier */
         r->write = rocksdb_writeoptions_create();
         rocksdb_writeoptions_disable_WAL(r->write, 1);
         struct err *err = NULL;
@@ -805,7 +809,8 @@ struct err *records_sync(struct records *r)
         return NULL;
 }
 
-struct err *records_get(struct records *r, enum records_family f, struct str key, struct records_value *ret)
+static struct err *get(struct records *r, const rocksdb_readoptions_t *how, enum records_family f, struct str key,
+                       struct records_value *ret)
 {
         char *text = NULL;
         int sys = UNLIKELY(fault_on) ? fault_before("get", false, NULL) : 0;
@@ -816,7 +821,11 @@ struct err *records_get(struct records *r, enum records_family f, struct str key
                 *ret = (struct records_value){ copy, (void *)(uintptr_t)copy.p };
                 return NULL;
         }
-        rocksdb_pinnableslice_t *v = rocksdb_get_pinned_cf(r->db, r->read, r->cf[f], key.p, key.n, &text);
+        rocksdb_pinnableslice_t *v = rocksdb_get_pinned_cf(r->db, how, r->cf[f], key.p, key.n, &text);
+        if (text && how == r->read_cached) {
+                rocksdb_free(text);
+                return err_static(ERR_BUSY);
+        }
         if (text)
                 return read_error(r, f, text, "read the metadata database of");
         if (!v)
@@ -826,6 +835,21 @@ struct err *records_get(struct records *r, enum records_family f, struct str key
         ret->pin = v;
         ret->data.p = rocksdb_pinnableslice_value(v, &ret->data.n);
         return NULL;
+}
+
+struct err *records_get(struct records *r, enum records_family f, struct str key, struct records_value *ret)
+{
+        return get(r, r->read, f, key, ret);
+}
+
+/* Older versions of RocksDB return an empty value if the key's table is not open. */
+struct err *records_get_cached(struct records *r, enum records_family f, struct str key, struct records_value *ret)
+{
+        TRY(get(r, r->read_cached, f, key, ret));
+        if (ret->data.n > 0)
+                return NULL;
+        records_value_release(ret);
+        return err_static(ERR_BUSY);
 }
 
 void records_value_release(struct records_value *v)

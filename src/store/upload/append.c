@@ -10,6 +10,7 @@
  * error of that batch a record may name it. */
 #include "os/random.h"
 #include "store/commit/commit.h"
+#include "store/disks/calls.h"
 #include "store/engine.h"
 #include "store/put.h"
 #include "store/upload/upload.h"
@@ -130,7 +131,7 @@ static struct err *go_on(struct put *p)
                 p->mp = mp;
                 mp = own;
         }
-        e = content_writer_resume(p->mp->contents, row.id, row.size, &p->writer);
+        e = disk_writer_resume(p->mp, row.id, row.size, &p->writer);
         if (err_code(e) == ERR_NOT_FOUND) {
                 err_free(e);
                 e = copy_finished(p, p->mp, &row);
@@ -200,7 +201,7 @@ static struct err *keep(struct put *p, bool fast)
         change.value = buf_str(&value);
         w = p->writer;
         p->writer = NULL;
-        TRY(content_writer_suspend(w, fast));
+        TRY(disk_writer_suspend(p->mp, w, fast));
         e = store__commit_rows(p->mp, &change, 1, fast);
         content_settled(p->mp->contents, row.id);
         return e;

@@ -46,7 +46,7 @@ struct err *store_expire_appends(struct store *s, int64_t before_ns)
                 struct expiry x = { s->mp[i], before_ns };
                 if (!mountpath_enter(x.mp))
                         continue;
-                e = err_first(e, upload_each_row(x.mp->records, STR_NONE, STR_NONE, expire, &x));
+                e = err_first(e, upload_each_row(x.mp, STR_NONE, STR_NONE, expire, &x));
                 mountpath_leave(x.mp);
         }
         return e;

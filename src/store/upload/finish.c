@@ -5,6 +5,7 @@
  * copies the data, and drops the upload afterwards. After an error the upload stays as it was. */
 #include "store/cache.h"
 #include "store/commit/commit.h"
+#include "store/disks/calls.h"
 #include "store/disks/trash.h"
 #include "store/mirror/mirror.h"
 #include "store/upload/upload.h"
@@ -83,7 +84,6 @@ static struct err *find_append(struct store *s, const struct obj_key *key, struc
                                struct unfinished *u)
 {
         AUTO_BUF struct buf b = BUF_INIT, self = BUF_INIT;
-        struct content_writer *w;
         struct append_row row;
         struct str row_key;
 
@@ -95,9 +95,9 @@ static struct err *find_append(struct store *s, const struct obj_key *key, struc
         TRY(add_file(u, row_key, (struct unfinished_file){ row.id, true }));
         part_self_encode(key, id, 1, &self);
         TRY(buf_err(&self));
-        struct err *e = content_writer_resume(u->mp->contents, row.id, row.size, &w);
+        struct err *e = disk_finish_append(u->mp, row.id, row.size, buf_str(&self));
         if (err_code(e) != ERR_NOT_FOUND)
-                return e ? e : content_writer_finish(w, buf_str(&self), false);
+                return e;
         err_free(e);
         struct content_file *f = NULL;
         e = content_file_open(u->mp->contents, row.id, row.size, &f);
@@ -198,7 +198,7 @@ struct err *store_unfinished_close(struct unfinished *u, bool drop)
                         store__discard(u->mp, files[i].id);
         if (u->record.where == RECORD_FILE) {
                 if (gone) /* cleanup finds what stays */
-                        err_free(content_work_remove(u->mp->contents, u->record.id));
+                        err_free(disk_work_remove(u->mp, u->record.id));
                 content_settled(u->mp->contents, u->record.id);
         }
         if (u->mp)

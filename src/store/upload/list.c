@@ -1,6 +1,7 @@
 /* What uploads there are, and which parts they have. */
 #include <stdlib.h>
 
+#include "store/disks/reads.h"
 #include "store/engine.h"
 #include "store/upload/upload.h"
 
@@ -103,15 +104,15 @@ static struct err *list_mountpath(struct mountpath *mp, uint64_t bid, struct upl
 {
         char from[UPLOAD_KEY_MAX], to[UPLOAD_KEY_MAX];
         struct str end, start = upload_row_range(bid, UPLOAD_ROW, STR_NONE, from, to, &end);
-        struct records_iter *it;
+        struct disk_iter *it;
         struct err *e = NULL;
 
-        TRY(records_iter_new(mp->records, RECORDS_UPLOADS, start, end, false, &it));
-        for (records_iter_seek(it, STR_NONE); !e && records_iter_valid(it); records_iter_next(it))
-                e = add_upload(l, records_iter_key(it), records_iter_value(it));
+        TRY(disk_iter_new(mp, RECORDS_UPLOADS, start, end, true, &it));
+        for (disk_iter_seek(it, STR_NONE); !e && disk_iter_valid(it); disk_iter_next(it))
+                e = add_upload(l, disk_iter_key(it), disk_iter_value(it));
         if (!e)
-                e = records_iter_error(it);
-        records_iter_free(it);
+                e = disk_iter_error(it);
+        disk_iter_free(it);
         return e;
 }
 
@@ -155,7 +156,7 @@ static struct err *add_sizes(struct mountpath *mp, uint64_t bid, enum upload_row
         char from[UPLOAD_KEY_MAX], to[UPLOAD_KEY_MAX];
         struct str end, start = upload_row_range(bid, kind, STR_NONE, from, to, &end);
 
-        return upload_each_row(mp->records, start, end, add_size, sum);
+        return upload_each_row(mp, start, end, add_size, sum);
 }
 
 struct err *store_add_unfinished(struct store *s, uint64_t bid, uint64_t *sum)
@@ -203,7 +204,7 @@ struct err *store_count_appends(struct store *s, uint64_t bid, int64_t since_ns,
         for (unsigned i = 0; i < set->nall && !e; i++) {
                 if (!mountpath_enter(set->mp[i]))
                         continue;
-                e = upload_each_row(set->mp[i]->records, start, end, count_append, &c);
+                e = upload_each_row(set->mp[i], start, end, count_append, &c);
                 mountpath_leave(set->mp[i]);
         }
         TRY(e);

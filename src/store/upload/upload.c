@@ -15,6 +15,8 @@
 
 #include "os/random.h"
 #include "store/commit/commit.h"
+#include "store/disks/calls.h"
+#include "store/disks/reads.h"
 #include "store/disks/room.h"
 #include "store/disks/trash.h"
 #include "store/disks/reserve.h"
@@ -44,7 +46,7 @@ static struct err *get_row(struct mountpath *mp, struct str key, struct buf *b)
 {
         AUTO_RECORDS_VALUE struct records_value v = { STR_NONE, NULL };
 
-        TRY(records_get(mp->records, RECORDS_UPLOADS, key, &v));
+        TRY(disk_get(mp, RECORDS_UPLOADS, key, &v));
         buf_clear(b);
         buf_adds(b, key);
         buf_adds(b, v.data);
@@ -125,24 +127,24 @@ struct err *upload_each_part(struct mountpath *mp, uint64_t bid, struct str id,
 {
         char from[UPLOAD_KEY_MAX], to[UPLOAD_KEY_MAX];
         struct str end, start = upload_row_range(bid, UPLOAD_ROW_PART, id, from, to, &end);
-        struct records_iter *it;
+        struct disk_iter *it;
         struct err *e = NULL;
 
-        TRY(records_iter_new(mp->records, RECORDS_UPLOADS, start, end, false, &it));
-        for (records_iter_seek(it, STR_NONE); !e && records_iter_valid(it); records_iter_next(it)) {
-                struct str key = records_iter_key(it);
+        TRY(disk_iter_new(mp, RECORDS_UPLOADS, start, end, true, &it));
+        for (disk_iter_seek(it, STR_NONE); !e && disk_iter_valid(it); disk_iter_next(it)) {
+                struct str key = disk_iter_key(it);
                 struct upload_key k;
                 struct part_row row;
 
                 e = upload_row_key_parse(key, &k);
                 if (!e)
-                        e = part_row_decode(key, records_iter_value(it), &row);
+                        e = part_row_decode(key, disk_iter_value(it), &row);
                 if (!e)
                         e = fn(arg, k.part, key, &row);
         }
         if (!e)
-                e = records_iter_error(it);
-        records_iter_free(it);
+                e = disk_iter_error(it);
+        disk_iter_free(it);
         return e;
 }
 
@@ -226,7 +228,7 @@ struct err *store_upload_part_begin(struct store *s, const struct obj_key *key, 
 
 struct err *upload_need_writer(struct put *p)
 {
-        return p->writer ? NULL : content_writer_new(p->mp->contents, 0, &p->writer);
+        return p->writer ? NULL : disk_writer_new(p->mp, 0, &p->writer);
 }
 
 /* Makes the part's content; the writer is gone afterwards. */
@@ -242,7 +244,7 @@ static struct err *finish_content(struct put *p, const struct part_ext *ext, str
         TRY(buf_err(&self));
         w = p->writer;
         p->writer = NULL;
-        struct err *e = content_writer_finish(w, buf_str(&self), false);
+        struct err *e = disk_writer_finish(p->mp, w, buf_str(&self), false);
         if (err_code(e) == ERR_NO_SPACE)
                 store__storage_ends(p->mp);
         return e;
@@ -312,24 +314,24 @@ struct err *store_upload_part_commit(struct put *p, enum cksum_type type, struct
 
 /* ---- buckets and start ---- */
 
-struct err *upload_each_row(struct records *r, struct str from, struct str to,
+struct err *upload_each_row(struct mountpath *mp, struct str from, struct str to,
                             struct err *(*fn)(void *arg, const struct upload_key *k, struct str key, struct str value),
                             void *arg)
 {
-        struct records_iter *it;
+        struct disk_iter *it;
         struct err *e = NULL;
 
-        TRY(records_iter_new(r, RECORDS_UPLOADS, from, to, false, &it));
-        for (records_iter_seek(it, STR_NONE); !e && records_iter_valid(it); records_iter_next(it)) {
+        TRY(disk_iter_new(mp, RECORDS_UPLOADS, from, to, true, &it));
+        for (disk_iter_seek(it, STR_NONE); !e && disk_iter_valid(it); disk_iter_next(it)) {
                 struct upload_key k;
 
-                e = upload_row_key_parse(records_iter_key(it), &k);
+                e = upload_row_key_parse(disk_iter_key(it), &k);
                 if (!e)
-                        e = fn(arg, &k, records_iter_key(it), records_iter_value(it));
+                        e = fn(arg, &k, disk_iter_key(it), disk_iter_value(it));
         }
         if (!e)
-                e = records_iter_error(it);
-        records_iter_free(it);
+                e = disk_iter_error(it);
+        disk_iter_free(it);
         return e;
 }
 
@@ -347,9 +349,9 @@ static struct err *drop_row(void *arg, const struct upload_key *k, struct str ke
         } else if (k->kind == UPLOAD_ROW_APPEND) {
                 e = append_row_decode(key, value, &append);
                 if (!e)
-                        e = content_work_remove(mp->contents, append.id);
+                        e = disk_work_remove(mp, append.id);
                 if (!e)
-                        e = content_remove(mp->contents, append.id);
+                        e = disk_remove(mp, append.id);
         }
         if (e)
                 log_err(LOG_WARN, LOG_FOLDER, e, "%s: row of an upload of a removed bucket", mp->path);
@@ -361,7 +363,7 @@ void store__uploads_drop(struct store *s, struct mountpath *mp, uint64_t bid)
         char from[RECORD_KEY_MAX], to[RECORD_KEY_MAX];
         struct str start = record_key_bound(bid, STR_NONE, from),
                    end = bid == UINT64_MAX ? STR_NONE : record_key_bound(bid + 1, STR_NONE, to);
-        struct err *e = upload_each_row(mp->records, start, end, drop_row, mp);
+        struct err *e = upload_each_row(mp, start, end, drop_row, mp);
 
         (void)s;
         if (e)
@@ -386,7 +388,7 @@ static struct err *look_at_row(void *arg, const struct upload_key *k, struct str
 struct err *store__uploads_load(struct store *s, struct mountpath *mp)
 {
         uint64_t rows = 0;
-        struct err *e = upload_each_row(mp->records, STR_NONE, STR_NONE, look_at_row, &rows);
+        struct err *e = upload_each_row(mp, STR_NONE, STR_NONE, look_at_row, &rows);
 
         (void)s;
         if (err_code(e) == ERR_CORRUPT) { /* that upload will answer so; the others and all objects are well */

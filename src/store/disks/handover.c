@@ -1,0 +1,133 @@
+/* store/disks/handover.c: see handover.h. */
+#include "store/disks/handover.h"
+
+#include "os/pool.h"
+#include "os/trace.h"
+
+#define HELPERS_MAX 4096u /* so many that a hung disk leaves enough for the others */
+#define GROUPS 8u         /* so that large writes do not share one lock */
+#define LOOK_NS (NS_PER_SEC / 4)
+#define READ_GRACE_NS NS_PER_SEC /* a disk whose writes hang may still be readable */
+
+struct handover {
+        struct pool_task task;
+        struct err *err;
+        struct mutex lock; /* guards done and abandoned */
+        struct cond ended;
+        bool done;
+        bool abandoned;         /* the helper frees the handover */
+        struct disk_call *call; /* stored behind this struct, and followed by its bytes */
+};
+
+static _Thread_local bool is_helper;
+
+struct err *disk_helpers_new(struct pool **ret)
+{
+        struct pool_limits limits = { .max_running[POOL_UPLOAD] = HELPERS_MAX,
+                                      .max_queued[POOL_UPLOAD] = HELPERS_MAX };
+        return pool_new_groups(&limits, GROUPS, ret);
+}
+
+bool disk_hands_over(const struct mountpath *mp)
+{
+        const struct store *s = mp->store;
+        return atomic_load(&s->nmp) > 1 && atomic_load(&s->nreplicated) > 0 && !is_helper &&
+               !atomic_load(&s->stopping);
+}
+
+static _Atomic unsigned *stuck_calls(const struct disk_call *c)
+{
+        return c->reads ? &c->mp->stuck_reads : &c->mp->stuck_writes;
+}
+
+static void handover_free(struct handover *h)
+{
+        atomic_fetch_sub(&h->call->mp->users, 1);
+        cond_fini(&h->ended);
+        mutex_fini(&h->lock);
+        free(h);
+}
+
+static void help(struct pool_task *task)
+{
+        struct handover *h = CONTAINER_OF(task, struct handover, task);
+        struct disk_call *c = h->call;
+        is_helper = true;
+        h->err = c->perform(c);
+        mutex_lock(&h->lock);
+        bool abandoned = h->abandoned;
+        h->done = true;
+        cond_signal(&h->ended);
+        mutex_unlock(&h->lock);
+        if (!abandoned)
+                return;
+        c->discard(c, h->err == NULL);
+        err_free(h->err);
+        atomic_fetch_sub(stuck_calls(c), 1);
+        handover_free(h);
+}
+
+/* Null: the caller performs the call itself. */
+static struct handover *hand_over(const struct disk_call *c, size_t size)
+{
+        struct handover *h = malloc(sizeof(*h) + size + c->bytes.n);
+        if (h == NULL)
+                return NULL;
+        *h = (struct handover){ .task.run = help };
+        h->call = memcpy(h + 1, c, size);
+        if (c->bytes.n > 0)
+                h->call->bytes.p = memcpy((char *)h->call + size, c->bytes.p, c->bytes.n);
+        mutex_init(&h->lock, "disk call", RANK_LEAF);
+        cond_init(&h->ended);
+        atomic_fetch_add(&c->mp->users, 1); /* also if it is closing: the caller keeps it open */
+        if (pool_submit(c->mp->store->helpers, POOL_UPLOAD, &h->task))
+                return h;
+        handover_free(h);
+        return NULL;
+}
+
+/* A write has no time limit of its own, because the sync of a large file can take minutes. */
+static bool is_hopeless(const struct disk_call *c, int64_t waited_ns)
+{
+        bool hangs = atomic_load(&c->mp->hangs_ns) != 0;
+        return c->reads ? waited_ns >= (hangs ? READ_GRACE_NS : DISK_HANG_NS) : hangs;
+}
+
+/* False: the call was abandoned. Counts its waits, so that a pause of the process is no hang. */
+static bool await(struct handover *h, const struct disk_call *c)
+{
+        LOCK_SCOPE(&h->lock);
+        for (int64_t waited_ns = 0; !h->done && !is_hopeless(c, waited_ns); waited_ns += LOOK_NS)
+                (void)cond_wait_until(&h->ended, &h->lock, clock_mono_ns() + LOOK_NS);
+        h->abandoned = !h->done;
+        if (h->abandoned)
+                atomic_fetch_add(stuck_calls(c), 1);
+        return h->done;
+}
+
+struct err *disk_hung(const struct mountpath *mp)
+{
+        return err_new(ERR_UNAVAILABLE, "disk %s of node %s does not respond", mp->path,
+                       mp->store->target_id);
+}
+
+struct err *disk_run(struct disk_call *c, size_t size)
+{
+        if (!disk_hands_over(c->mp))
+                return c->perform(c);
+        if (!c->must_run && (atomic_load(stuck_calls(c)) > 0 || is_hopeless(c, 0)))
+                return disk_hung(c->mp);
+        struct handover *h = hand_over(c, size);
+        if (h == NULL)
+                return c->perform(c);
+        struct trace_span span = trace_begin();
+        c->abandoned = !await(h, c);
+        struct err *e = c->abandoned ? disk_hung(c->mp) : h->err;
+        trace_end_step(&span, c->step, e);
+        if (!c->abandoned) {
+                h->call->bytes = c->bytes;
+                memcpy(c, h->call, size);
+                handover_free(h);
+        }
+        return e;
+}

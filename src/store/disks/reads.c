@@ -1,0 +1,264 @@
+/* store/disks/reads.c: see reads.h. */
+#include "store/disks/reads.h"
+
+#include "os/cached.h"
+#include "store/disks/handover.h"
+
+#define BATCH_ROWS_MIN 16u
+#define BATCH_ROWS_MAX 1024u
+#define BATCH_BYTES ((size_t)128 * 1024)
+
+/* The arguments and results of a read. It owns fd, value, out and rows. */
+struct read {
+        struct disk_call base;
+        int dirfd, fd;
+        int64_t offset;
+        struct content_id id;
+        struct err *(*read_self)(struct content_file *f, struct buf *b);
+        enum records_family family;
+        struct records_value value;
+        struct buf out;
+        struct records_iter *rows;
+        unsigned max_rows;
+        bool seeks;
+};
+
+static void discard(void *call, bool succeeded)
+{
+        struct read *r = call;
+        (void)succeeded;
+        cleanup_fd(&r->fd);
+        records_value_release(&r->value);
+        buf_fini(&r->out);
+        records_iter_free(r->rows);
+}
+
+static struct err *run(struct mountpath *mp, struct err *(*perform)(void *call), struct str bytes,
+                       struct read *r)
+{
+        r->base = (struct disk_call){ .mp = mp,
+                                      .perform = perform,
+                                      .discard = discard,
+                                      .bytes = bytes,
+                                      .step = "disk wait",
+                                      .reads = true };
+        struct err *e = disk_run(&r->base, sizeof(*r));
+        if (r->base.abandoned)
+                *r = (struct read){ .fd = -1 };
+        return e;
+}
+
+/* ---- data files ---- */
+
+static struct err *perform_open(void *call)
+{
+        struct read *r = call;
+        return file_open(r->dirfd, r->base.bytes.p, O_RDONLY, 0, &r->fd);
+}
+
+static struct err *open_file(void *mp, int dirfd, const char *path, int *ret_fd)
+{
+        struct read r = { .dirfd = dirfd,
+                          .fd = disk_hands_over(mp) ? cached_open(dirfd, path) : -1 };
+        if (r.fd < 0)
+                TRY(run(mp, perform_open, (struct str){ path, strlen(path) + 1 }, &r));
+        *ret_fd = r.fd;
+        return NULL;
+}
+
+static struct err *perform_load(void *call)
+{
+        struct read *r = call;
+        char byte;
+        return file_pread_full(r->fd, &byte, 1, r->offset);
+}
+
+/* Waits until the page cache has this byte. The helper may outlive the caller's descriptor. */
+static struct err *load_page(struct mountpath *mp, int fd, int64_t offset)
+{
+        struct read r = { .fd = fcntl(fd, F_DUPFD_CLOEXEC, 0), .offset = offset };
+        struct err *e = r.fd >= 0 ? run(mp, perform_load, STR_NONE, &r) : NULL;
+        cleanup_fd(&r.fd);
+        return e;
+}
+
+static struct err *read_file(void *mp, int fd, void *p, size_t n, int64_t offset)
+{
+        char *to = p;
+        for (bool loaded = false; disk_hands_over(mp); loaded = true) {
+                ssize_t got = cached_pread(fd, to, n, offset);
+                if (got < 0 || (got == 0 && loaded))
+                        break;
+                to += got;
+                offset += got;
+                n -= (size_t)got;
+                if (n == 0)
+                        return NULL;
+                TRY(load_page(mp, fd, offset));
+        }
+        return file_pread_full(fd, to, n, offset);
+}
+
+void disk_guard_files(struct mountpath *mp)
+{
+        content_dir_read_by(mp->contents, (struct content_io){ open_file, read_file, mp });
+}
+
+static struct err *perform_self(void *call)
+{
+        struct read *r = call;
+        struct content_file *f;
+        TRY(content_file_open_any(r->base.mp->contents, r->id, &f));
+        struct err *e = r->read_self(f, &r->out);
+        content_file_close(f);
+        return e;
+}
+
+struct err *disk_read_self(struct mountpath *mp, struct content_id id,
+                           struct err *(*read)(struct content_file *f, struct buf *b),
+                           struct buf *b)
+{
+        struct read r = { .fd = -1, .id = id, .read_self = read };
+        struct err *e = run(mp, perform_self, STR_NONE, &r);
+        if (e == NULL)
+                buf_adds(b, buf_str(&r.out));
+        buf_fini(&r.out);
+        return e != NULL ? e : buf_err(b);
+}
+
+/* ---- metadata ---- */
+
+static struct err *perform_get(void *call)
+{
+        struct read *r = call;
+        return records_get(r->base.mp->records, r->family, r->base.bytes, &r->value);
+}
+
+struct err *disk_get(struct mountpath *mp, enum records_family f, struct str key,
+                     struct records_value *ret)
+{
+        if (!disk_hands_over(mp))
+                return records_get(mp->records, f, key, ret);
+        struct err *e = records_get_cached(mp->records, f, key, ret);
+        if (err_code(e) != ERR_BUSY)
+                return e;
+        err_free(e);
+        struct read r = { .fd = -1, .family = f };
+        TRY(run(mp, perform_get, key, &r));
+        *ret = r.value;
+        return NULL;
+}
+
+struct disk_iter {
+        struct mountpath *mp;
+        struct records_iter *rows; /* null: a helper has kept it */
+        bool batched;              /* `rows` is positioned behind the batch */
+        struct buf batch;
+        struct buf_reader rest; /* of the batch */
+        struct str key, value;
+        unsigned max_rows;
+        bool valid;
+        enum err_code failure; /* of the last batch */
+};
+
+struct err *disk_iter_new(struct mountpath *mp, enum records_family f, struct str lower,
+                          struct str upper, bool under_lock, struct disk_iter **ret)
+{
+        struct disk_iter *it = malloc(sizeof(*it));
+        if (it == NULL)
+                return err_static(ERR_NO_MEMORY);
+        *it = (struct disk_iter){ .mp = mp, .batched = under_lock && disk_hands_over(mp) };
+        struct err *e = records_iter_new(mp->records, f, lower, upper, false, &it->rows);
+        if (e != NULL)
+                free(it);
+        else
+                *ret = it;
+        return e;
+}
+
+static struct err *perform_batch(void *call)
+{
+        struct read *r = call;
+        if (r->seeks)
+                records_iter_seek(r->rows, r->base.bytes);
+        for (unsigned i = 0;
+             i < r->max_rows && r->out.n < BATCH_BYTES && records_iter_valid(r->rows); i++) {
+                buf_add_lstr(&r->out, records_iter_key(r->rows));
+                buf_add_lstr(&r->out, records_iter_value(r->rows));
+                records_iter_next(r->rows);
+        }
+        return buf_err(&r->out);
+}
+
+static void take_row(struct disk_iter *it)
+{
+        it->key = buf_get_lstr(&it->rest);
+        it->value = buf_get_lstr(&it->rest);
+}
+
+static void read_batch(struct disk_iter *it, bool seeks, struct str key)
+{
+        it->max_rows = seeks ? BATCH_ROWS_MIN : MIN(2 * it->max_rows, BATCH_ROWS_MAX);
+        struct read r = { .fd = -1, .rows = it->rows, .max_rows = it->max_rows, .seeks = seeks };
+        AUTO_ERR struct err *e = run(it->mp, perform_batch, key, &r);
+        buf_fini(&it->batch);
+        it->batch = r.out;
+        it->rows = r.rows;
+        it->failure = err_code(e);
+        it->valid = e == NULL && r.out.n > 0;
+        if (it->valid) {
+                it->rest = buf_reader_of(buf_str(&it->batch));
+                take_row(it);
+        }
+}
+
+void disk_iter_seek(struct disk_iter *it, struct str key)
+{
+        if (!it->batched)
+                records_iter_seek(it->rows, key);
+        else if (it->rows != NULL)
+                read_batch(it, true, key);
+}
+
+void disk_iter_next(struct disk_iter *it)
+{
+        if (!it->batched)
+                records_iter_next(it->rows);
+        else if (it->rest.p != it->rest.end)
+                take_row(it);
+        else if (records_iter_valid(it->rows))
+                read_batch(it, false, STR_NONE);
+        else
+                it->valid = false;
+}
+
+bool disk_iter_valid(const struct disk_iter *it)
+{
+        return it->batched ? it->valid : records_iter_valid(it->rows);
+}
+
+struct str disk_iter_key(const struct disk_iter *it)
+{
+        return it->batched ? it->key : records_iter_key(it->rows);
+}
+
+struct str disk_iter_value(const struct disk_iter *it)
+{
+        return it->batched ? it->value : records_iter_value(it->rows);
+}
+
+struct err *disk_iter_error(const struct disk_iter *it)
+{
+        if (it->failure == ERR_UNAVAILABLE)
+                return disk_hung(it->mp);
+        if (it->failure)
+                return err_static(it->failure);
+        return it->valid ? NULL : records_iter_error(it->rows);
+}
+
+void disk_iter_free(struct disk_iter *it)
+{
+        records_iter_free(it->rows);
+        buf_fini(&it->batch);
+        free(it);
+}

@@ -1,0 +1,41 @@
+/* store/disks/reads.h (inside store): reads that return UNAVAILABLE when their disk hangs.
+ *
+ * The caller reads what is cached, and a helper waits for the rest (handover.h).
+ * The caller has entered the mountpath or its set. Threads: workers. */
+#ifndef ORLOP_STORE_DISKS_READS_H
+#define ORLOP_STORE_DISKS_READS_H
+
+#include "store/engine.h"
+
+/* Makes all opens and reads of the mountpath's finished data files behave in this way. */
+void disk_guard_files(struct mountpath *mp);
+/* Appends the self-description of a data file to b. `read` is content_file_self() or
+ * content_file_self_for_copy(). */
+MUST_CHECK struct err *disk_read_self(struct mountpath *mp, struct content_id id,
+                                      struct err *(*read)(struct content_file *f, struct buf *b),
+                                      struct buf *b);
+/* See records_get(). */
+MUST_CHECK struct err *disk_get(struct mountpath *mp, enum records_family f, struct str key,
+                                struct records_value *ret);
+
+struct disk_iter;
+/* See records_iter_new(). With `under_lock`, a helper reads the rows in batches. Without it, the
+ * caller reads them, and waits for as long as the disk hangs. */
+MUST_CHECK struct err *disk_iter_new(struct mountpath *mp, enum records_family f, struct str lower,
+                                     struct str upper, bool under_lock, struct disk_iter **ret);
+/* See records_iter_seek(). */
+void disk_iter_seek(struct disk_iter *it, struct str key);
+/* See records_iter_next(). */
+void disk_iter_next(struct disk_iter *it);
+/* See records_iter_valid(). */
+bool disk_iter_valid(const struct disk_iter *it);
+/* See records_iter_key(). */
+struct str disk_iter_key(const struct disk_iter *it);
+/* See records_iter_value(). */
+struct str disk_iter_value(const struct disk_iter *it);
+/* See records_iter_error(). */
+MUST_CHECK struct err *disk_iter_error(const struct disk_iter *it);
+/* Frees it. */
+void disk_iter_free(struct disk_iter *it);
+
+#endif
