@@ -399,6 +399,15 @@ static void follow_redundancy(struct node *n, const struct snapshot *after, uint
                 "redundancy of bucket %lu", (unsigned long)bid);
 }
 
+static void follow_verification(struct node *n, const struct snapshot *after, const struct bucket *changed)
+{
+        if (changed == NULL || !changed->props.checksum.validate_warm_get)
+                return;
+        const struct bucket *b = snapshot_bucket_by_id(after, changed->bid);
+        log_err(LOG_ERROR, LOG_FOLDER, store_bucket_verifies(n->store, changed->bid, b != NULL && b->props.checksum.validate_warm_get),
+                "checksum.validate_warm_get of bucket %s", changed->bck.name);
+}
+
 static struct err *follow_bucket(void *arg, const struct bucket *old, const struct bucket *now)
 {
         const struct following *f = arg;
@@ -410,6 +419,8 @@ static struct err *follow_bucket(void *arg, const struct bucket *old, const stru
                 follow_copies(f->node, f->before, now);
         if (now != NULL && f->before != NULL)
                 follow_redundancy(f->node, f->after, now->bid);
+        follow_verification(f->node, f->after, old);
+        follow_verification(f->node, f->after, now);
         return NULL;
 }
 

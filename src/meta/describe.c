@@ -38,7 +38,7 @@ static const struct row rows[] = {
         USED("checksum.type", "Checksum that is stored with each object and returned to clients."),
         USED("checksum.validate_cold_get", "Compare an object fetched from a cloud with the cloud's MD5."),
         USED("checksum.enable_read_range", "Return the checksum of the range instead of the object for a range read."),
-        UNUSED_KEY("checksum.validate_warm_get", "Orlop always verifies stored data."),
+        USED("checksum.validate_warm_get", "Verify object data on every read, also if it was verified within the last minute and is still in the page cache."),
         UNUSED_KEY("checksum.validate_obj_move", "Orlop always verifies the data that it moves."),
         USED("chunks.objsize_limit", "The rechunk job splits objects above this size into chunks; 0 joins all chunks."),
         USED("chunks.chunk_size", "Size of the chunks that the rechunk job writes."),

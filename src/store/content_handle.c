@@ -209,6 +209,12 @@ static bool slot_is_verified(struct file_guard *guard, uint64_t offset, uint64_t
         return true;
 }
 
+static bool slot_is_trusted(struct file_guard *guard, uint64_t offset, uint64_t n)
+{
+        const struct content *c = CONTAINER_OF(guard, struct content_slot, guard)->content;
+        return !store__verifies(c->store, c->key.bid) && slot_is_verified(guard, offset, n);
+}
+
 static struct err *slot_read(struct file_guard *guard, uint64_t offset, void *p, size_t n)
 {
         const struct content_slot *s = CONTAINER_OF(guard, struct content_slot, guard);
@@ -324,7 +330,7 @@ struct err *content__open_slot(struct content *c, struct content_slot *s, struct
                                   content_file_open(c->mp->contents, s->id, s->size, ret);
         if (!e) {
                 s->guard = (struct file_guard){ .fd = content_file_fd(*ret), .size = s->size,
-                                                .is_verified = slot_is_verified, .read = slot_read };
+                                                .is_verified = slot_is_trusted, .read = slot_read };
                 e = guard_attach(&s->guard);
                 if (e)
                         content_file_close(*ret);

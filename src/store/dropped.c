@@ -57,31 +57,50 @@ struct err *store_set_replicated(struct store *s, const uint64_t *bids, unsigned
         return NULL;
 }
 
-struct err *store_bucket_replicated(struct store *s, uint64_t bid, bool replicated)
+/* Adds a bucket to a sorted list, or removes it. */
+static struct err *set_listed(struct store *s, uint64_t **list, _Atomic unsigned *count, uint64_t bid, bool listed)
 {
         LOCK_SCOPE(&s->drop_lock);
-        unsigned n = atomic_load(&s->nreplicated), at = 0;
+        unsigned n = atomic_load(count), at = 0;
         for (unsigned end = n; at < end;) {
                 unsigned mid = at + (end - at) / 2;
-                if (s->replicated[mid] < bid)
+                if ((*list)[mid] < bid)
                         at = mid + 1;
                 else
                         end = mid;
         }
-        if ((at < n && s->replicated[at] == bid) == replicated)
+        if ((at < n && (*list)[at] == bid) == listed)
                 return NULL;
-        if (replicated) {
-                uint64_t *more = realloc(s->replicated, ((size_t)n + 1) * sizeof *more);
+        if (listed) {
+                uint64_t *more = realloc(*list, ((size_t)n + 1) * sizeof *more);
                 if (!more)
                         return err_static(ERR_NO_MEMORY);
-                s->replicated = more;
+                *list = more;
                 memmove(more + at + 1, more + at, (n - at) * sizeof bid);
                 more[at] = bid;
         } else {
-                memmove(s->replicated + at, s->replicated + at + 1, (n - at - 1) * sizeof bid);
+                memmove(*list + at, *list + at + 1, (n - at - 1) * sizeof bid);
         }
-        atomic_store(&s->nreplicated, replicated ? n + 1 : n - 1);
+        atomic_store(count, listed ? n + 1 : n - 1);
         return NULL;
+}
+
+struct err *store_bucket_replicated(struct store *s, uint64_t bid, bool replicated)
+{
+        return set_listed(s, &s->replicated, &s->nreplicated, bid, replicated);
+}
+
+struct err *store_bucket_verifies(struct store *s, uint64_t bid, bool verifies)
+{
+        return set_listed(s, &s->verifying, &s->nverifying, bid, verifies);
+}
+
+bool store__verifies(struct store *s, uint64_t bid)
+{
+        if (!atomic_load(&s->nverifying))
+                return false;
+        LOCK_SCOPE(&s->drop_lock);
+        return bsearch(&bid, s->verifying, atomic_load(&s->nverifying), sizeof bid, by_id) != NULL;
 }
 
 bool store__is_replicated(struct store *s, uint64_t bid)

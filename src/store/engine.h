@@ -151,6 +151,8 @@ struct store {
         unsigned nelsewhere;
         uint64_t *replicated;   /* store_set_replicated(), sorted; under drop_lock */
         _Atomic unsigned nreplicated;
+        uint64_t *verifying;    /* store_bucket_verifies(), sorted; under drop_lock */
+        _Atomic unsigned nverifying;
         struct name_changes {
                 struct mutex lock; /* RANK_LEAF */
                 struct list list;  /* struct name_change of names.h */
@@ -219,6 +221,8 @@ static inline struct name_changes *store__name_changes(struct store *s, const st
 }
 /* Whether a bucket is replicated: store_set_replicated(). */
 bool store__is_replicated(struct store *s, uint64_t bid);
+/* Whether every read of a bucket is verified: store_bucket_verifies(). */
+bool store__verifies(struct store *s, uint64_t bid);
 /* Whether a bucket was dropped. */
 bool store__dropped(struct store *s, uint64_t bid);
 

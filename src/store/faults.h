@@ -38,5 +38,7 @@ MUST_CHECK struct err *store_retire_rebuilt(struct store *s);
 /* While this is set, store_lacks() reports a disk that is away although its loss was repaired: that repair did not
  * cover a bucket that is replicated now. */
 void store_set_needs_away(struct store *s, bool needed);
+/* Sets whether every read of a bucket's data files is verified, also from the page cache. */
+MUST_CHECK struct err *store_bucket_verifies(struct store *s, uint64_t bid, bool verifies);
 
 #endif

@@ -1,4 +1,5 @@
-/* flow/own/send_content.c: local object data as the response to a call of another node. */
+/* flow/own/send_content.c: local object data as the response to a call of another node.
+ * That node may store the data, so an earlier verification is never trusted. */
 #include "flow/own/ask.h"
 
 #define GEN_STEP (256u * 1024u)
@@ -38,19 +39,6 @@ struct err *flow__send_content(struct rpc_req *rq, struct content *c, uint64_t o
         if (mem.p != NULL || offset == size) {
                 struct str rest = mem.p != NULL ? str_skip(mem, offset) : STR_NONE;
                 http_resp_mem(rq->resp, rest, content_release, c);
-                return NULL;
-        }
-        if (content_range_ready(c, offset, size - offset)) {
-                const struct content_part *parts;
-                unsigned n;
-                TRY(content_parts(c, offset, size - offset, rq->http->arena, &parts, &n));
-                struct body_part *list = arena_alloc(rq->http->arena, n * sizeof(*list));
-                if (list == NULL)
-                        return err_static(ERR_NO_MEMORY);
-                for (unsigned i = 0; i < n; i++)
-                        list[i] = (struct body_part){ parts[i].fd, parts[i].offset, parts[i].length,
-                                                      NULL };
-                http_resp_files(rq->resp, list, n, content_release, c);
                 return NULL;
         }
         struct reading *r = arena_new(rq->http->arena, struct reading);
