@@ -349,7 +349,7 @@ static const struct cli_option log_options[] = {
 static const struct cli_option fsck_options[] = {
         { 0, "repair", NULL, "repair what can be repaired without loss, and quarantine corrupt data", CLI_NOTHING },
         { 0, "rebuild", NULL, "rebuild lost metadata records from the data files", CLI_NOTHING },
-        { 0, "accept-loss", NULL, "with --rebuild: continue a rebuild that was refused because metadata is lost", CLI_NOTHING },
+        { 0, "accept-loss", NULL, "with --repair or --rebuild: repair and rebuild although metadata is lost", CLI_NOTHING },
         { 0 },
 };
 

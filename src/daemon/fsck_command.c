@@ -29,12 +29,12 @@ static void say(void *arg, bool progress, const char *line)
 
 static void usage(FILE *f)
 {
-        fputs("usage: orlopd fsck [--repair | --rebuild [--accept-loss]] [--json] DIR [DIR...]\n\n"
+        fputs("usage: orlopd fsck [--repair | --rebuild] [--accept-loss] [--json] DIR [DIR...]\n\n"
               "Verifies everything that is stored in each DIR. Stop the daemon first.\n\n"
               "  --repair   move corrupt data to quarantine/, delete orphaned files, and repair the metadata database\n"
               "  --rebuild  rebuild lost metadata records from the data files\n"
               "  --accept-loss\n"
-              "             continue a rebuild that was refused because metadata is lost\n"
+              "             repair and rebuild although metadata is lost\n"
               "  --json     print the totals as JSON\n\n"
               "Exit code: 0 clean (or all repaired), 1 something is corrupt, missing or lost, 2 the check could not be done or was refused.\n", f);
 }
@@ -91,8 +91,8 @@ int fsck_command(int argc, char **argv)
                 usage(stderr);
                 return 2;
         }
-        if (accept_loss && mode != FSCK_REBUILD) {
-                fputs("orlopd fsck: --accept-loss requires --rebuild\n", stderr);
+        if (accept_loss && mode == FSCK_CHECK) {
+                fputs("orlopd fsck: --accept-loss requires --repair or --rebuild\n", stderr);
                 return 2;
         }
         struct fsck_report report = { 0 };

@@ -294,7 +294,7 @@ void settings_fini(struct settings *s)
 void settings_usage(FILE *f)
 {
         fputs("usage: orlopd [options] DIR [DIR...]\n"
-              "       orlopd fsck [--repair | --rebuild [--accept-loss]] DIR [DIR...]\n"
+              "       orlopd fsck [--repair | --rebuild] [--accept-loss] DIR [DIR...]\n"
               "       orlopd control inspect|export|recover STATE-DIR\n\n"
               "Runs an Orlop node. Give one DIR per disk; missing directories are created.\n"
               "Names in brackets are environment variables. Flags override them, and both override --config.\n", f);

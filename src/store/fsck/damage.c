@@ -112,15 +112,44 @@ bool fsck_is_outdated(struct fsck_disk *d, struct str key, struct str value)
         return false;
 }
 
-struct err *fsck_refuse_uncertain(const struct fsck_disk *d)
+/* Names and counts the small objects that have no record. */
+static struct err *count_stranded(struct fsck_disk *d, unsigned long long *count)
 {
-        if (d->uncertain == 0 || d->fsck->mode == FSCK_ACCEPT_LOSS)
+        struct records_iter *it;
+        TRY(records_iter_new(d->records, RECORDS_SMALL, STR_NONE, STR_NONE, true, &it));
+        for (records_iter_seek(it, STR_NONE); records_iter_valid(it); records_iter_next(it)) {
+                AUTO_RECORDS_VALUE struct records_value v = { STR_NONE, NULL };
+                struct str key = records_iter_key(it);
+                struct obj_key k;
+                char name[256];
+                AUTO_ERR struct err *e = fsck_get(d->records, RECORDS_OBJECTS, key, &v);
+                AUTO_ERR struct err *no_name = record_key_parse(key, &k);
+                if (err_code(e) != ERR_NOT_FOUND || no_name)
+                        continue;
+                ++*count;
+                fsck_say(d->fsck, "%s: %s of bucket %016llx has lost its metadata record", d->path,
+                         fsck_name(k.name, name), (unsigned long long)k.bid);
+        }
+        struct err *e = records_iter_error(it);
+        records_iter_free(it);
+        return e;
+}
+
+struct err *fsck_refuse_loss(struct fsck_disk *d)
+{
+        unsigned long long stranded = 0;
+        if (!d->lost_rows && !d->journal_gap)
                 return NULL;
+        d->fsck->report.incomplete = true;
+        if (d->fsck->mode == FSCK_ACCEPT_LOSS)
+                return NULL;
+        TRY(count_stranded(d, &stranded));
         return err_new(ERR_PRECONDITION,
-                       "%s: %llu objects may lack their last change, such as a legal hold. The "
-                       "disk stays out of "
-                       "service. Run fsck --rebuild --accept-loss, and then check those objects",
-                       d->path, (unsigned long long)d->uncertain);
+                       "%s: an unknown number of changes in the metadata %s are lost. At least %llu "
+                       "small objects would be removed, and %llu objects may lack their last change, "
+                       "such as a legal hold. " FSCK_REFUSED,
+                       d->path, d->lost_rows ? "database" : "journal", stranded,
+                       (unsigned long long)d->uncertain);
 }
 
 static struct err *count_table(void *tables, const char *name, unsigned char type)
@@ -140,7 +169,6 @@ struct err *fsck_assess_damage(struct fsck_disk *d, const char *rejected, struct
         if (s->blocks + s->tables == 0)
                 return NULL;
         d->rebuilds = d->lost_rows = d->fsck->report.incomplete = true;
-        TRY(fsck_note_loss(d));
         fsck_say(d->fsck,
                  "%s: %u blocks of the metadata database are damaged, and %u tables are unreadable",
                  d->path, s->blocks, s->tables);
@@ -151,8 +179,6 @@ struct err *fsck_assess_damage(struct fsck_disk *d, const char *rejected, struct
         return err_new(ERR_PRECONDITION,
                        "%s: the changes in %u blocks and %u tables are lost, so objects may vanish "
                        "or return to an "
-                       "earlier state, such as without their legal hold. The disk stays out of "
-                       "service. Replace it if all buckets "
-                       "are replicated, or run fsck --rebuild --accept-loss",
+                       "earlier state, such as without their legal hold. " FSCK_REFUSED,
                        d->path, s->blocks, s->tables);
 }

@@ -156,6 +156,7 @@ static struct err *begin_anew(struct fsck_disk *d)
         char name[32];
         struct err *e;
 
+        TRY(fsck_note_loss(d));
         /* What a failed repair left; what it was before is set aside already. */
         TRY(name_aside(d, name));
         e = file_rename(d->orlop_fd, "records", d->quarantine_fd, name);
@@ -252,13 +253,13 @@ static struct err *copy_unnamed(struct fsck_disk *d, struct records *from)
 static struct err *take_over(struct fsck_disk *d, struct records *from, const char *aside)
 {
         TRY(copy_family(d, from, RECORDS_OBJECTS));
-        TRY(fsck_refuse_uncertain(d));
         TRY(fsck_each_salvaged(d, fsck_restore_record));
         TRY(fsck_each_salvaged(d, bring_back));
         TRY(copy_family(d, from, RECORDS_UPLOADS));
         TRY(copy_family(d, from, RECORDS_META));
         TRY(salvage(d, aside));
         TRY(copy_unnamed(d, from));
+        TRY(fsck_refuse_loss(d));
         return records_sync(d->records);
 }
 
@@ -280,7 +281,7 @@ static struct err *renew_with(struct fsck_disk *d, const char *aside, struct rec
         TRY(drop_copies(d));
         TRY(copy_files(d, d->orlop_fd, RESCUED));
         TRY(fsck_salvage_tables(d, rescued, &damage));
-        TRY(records_repair(copy_env, rescued));
+        TRY(records_repair(copy_env, rescued, &d->journal_gap));
         TRY(records_open(copy_env, rescued, false, &from));
         struct err *e = fsck_assess_damage(d, RESCUED "/lost", &damage);
         if (!e)
@@ -293,6 +294,7 @@ static struct err *renew_with(struct fsck_disk *d, const char *aside, struct rec
         records_close(d->records);
         d->records = NULL;
         TRY(e);
+        TRY(fsck_note_loss(d));
         TRY(file_exchange(d->orlop_fd, "records", RENEWED));
         TRY(file_sync(d->orlop_fd));
         TRY(drop_copies(d));
@@ -324,8 +326,10 @@ static struct err *repair(struct fsck_disk *d)
 {
         char name[32];
         TRY_WRAP(set_aside(d, name), "move the metadata files to quarantine");
-        fsck_say(d->fsck, "%s: the original metadata files were saved as quarantine/%s", d->path, name);
         struct err *e = twice(renew, d, name);
+        if (err_code(e) == ERR_PRECONDITION) /* only copies were written */
+                return err_first(e, err_first(drop_copies(d), file_remove_tree(d->quarantine_fd, name)));
+        fsck_say(d->fsck, "%s: the original metadata files were saved as quarantine/%s", d->path, name);
         if (!e) {
                 fsck_say(d->fsck, "%s: metadata records were repaired; objects may be missing%s", d->path,
                          !d->rebuilds ? " until --rebuild restores them from their data files" : "");
@@ -338,8 +342,8 @@ static struct err *repair(struct fsck_disk *d)
         if (!d->rebuilds)
                 return NULL;
         if (d->fsck->mode != FSCK_ACCEPT_LOSS)
-                return err_new(ERR_PRECONDITION, "%s: a new metadata database would lack all small objects. The disk stays out of "
-                               "service. Fix the cause and try again, or run fsck --rebuild --accept-loss", d->path);
+                return err_new(ERR_PRECONDITION, "%s: a new metadata database would lack all small objects. "
+                               "Fix the cause and try again, or add --accept-loss", d->path);
         TRY(begin_anew(d));
         return twice(salvage, d, name);
 }
@@ -396,10 +400,8 @@ struct err *fsck_open_records(struct fsck_disk *d)
                 d->lacks_table = strstr(e->msg, "No such file") && (strstr(e->msg, ".sst") || strstr(e->msg, ".ldb"));
                 fsck_say_err(d->fsck, e, "%s: metadata records cannot be read", d->path);
         }
-        if (d->rebuilds || (d->fsck->mode == FSCK_REPAIR && !absent)) {
-                TRY(fsck_note_loss(d));
+        if (d->rebuilds || (d->fsck->mode == FSCK_REPAIR && !absent))
                 TRY(absent ? begin_anew(d) : repair(d));
-        }
         if (!d->records)
                 fsck_say(d->fsck, "%s: --rebuild rebuilds the metadata records from the data files", d->path);
         return NULL;

@@ -7,6 +7,8 @@
 #include "store/records/tables.h"
 #include "store/upload/upload.h"
 
+#define FSCK_REFUSED "This disk was not changed. Replace it if all buckets are replicated, or add --accept-loss"
+
 struct fsck;
 /* One mountpath under examination. */
 struct fsck_disk {
@@ -23,6 +25,7 @@ struct fsck_disk {
         enum mountpath_lacks lacks;   /* as noted on the disk */
         bool rebuilds;                /* by the mode, or because the repair of the database lost records */
         bool lacked, lost_rows;       /* records were lost before this run; by its repair of the database */
+        bool journal_gap;             /* the journal has lost acknowledged changes */
         bool lacks_table;             /* a table file of the database is missing */
         struct records *original;     /* during such a repair: the damaged database, if it opens */
         struct buf rows, changed;     /* damage.c: the intact rows of damaged blocks; all keys that they seem to have */
@@ -99,8 +102,8 @@ MUST_CHECK struct err *fsck_assess_damage(struct fsck_disk *d, const char *rejec
 bool fsck_was_deleted(struct fsck_disk *d, struct str key);
 /* Whether a record from an intact block must be left out. Reports and counts the uncertain cases. */
 bool fsck_is_outdated(struct fsck_disk *d, struct str key, struct str value);
-/* PRECONDITION if there were such cases, and the loss was not accepted. */
-MUST_CHECK struct err *fsck_refuse_uncertain(const struct fsck_disk *d);
+/* PRECONDITION if the repaired database, d->records, lacks changes, and the loss was not accepted. */
+MUST_CHECK struct err *fsck_refuse_loss(struct fsck_disk *d);
 /* Calls fn for each intact row of the damaged blocks. */
 MUST_CHECK struct err *fsck_each_salvaged(struct fsck_disk *d, struct err *(*fn)(void *d, struct str key, struct str value));
 /* Stores such a row, if it is the newest record of its key. */

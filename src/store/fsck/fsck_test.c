@@ -1,6 +1,7 @@
 /* fsck on directories that were damaged on purpose: what it finds, what it sets aside, what it rebuilds, and that it
  * leaves whole things alone. */
 #include "store/fsck/test_fsck.h"
+#include "store/records/journal.h"
 
 #ifdef ORLOP_STORE_MEM
 
@@ -494,7 +495,7 @@ static void damage_table(const char *text, unsigned bytes)
 
 static void assert_refused(enum fsck_mode mode, const char *text)
 {
-        struct store_options o = { .paths = path_list, .npaths = 1, .cluster_uuid = "c", .target_id = "t", .node = 1 };
+        char lacking[256];
         struct fsck_report r;
         said_n = 0;
         struct err *e = store_fsck(path_list, 1, mode, say, NULL, &r);
@@ -502,7 +503,9 @@ static void assert_refused(enum fsck_mode mode, const char *text)
         if (!e || !strstr(e->msg, text))
                 fail_msg("%s%s", said, e ? e->msg : "no refusal");
         assert_err(e, ERR_PRECONDITION);
-        assert_err(store_open(&o, &store), ERR_CORRUPT);
+        (void)snprintf(lacking, sizeof(lacking), "%s/orlop/lacking", paths[0]);
+        assert_int_equal(access(lacking, F_OK), -1);
+        assert_int_equal(quarantined(), 0);
 }
 
 /* Only the damaged record of a small object is lost, and only when the operator accepts that. */
@@ -542,6 +545,36 @@ static void test_unreadable_key(void **state)
         assert_refused(FSCK_REBUILD, "1 objects may lack");
         assert_int_equal(check(FSCK_ACCEPT_LOSS).lost, 1);
         assert_non_null(strstr(said, "dir/o202 of bucket 0000000000000007 may lack"));
+}
+
+/* No known object is lost, but the damaged block may have had other rows. */
+static void test_uncounted_loss(void **state)
+{
+        (void)state;
+        populate_held();
+        damage_table("hold of dir/o7,", 2);
+        assert_refused(FSCK_REPAIR, "unknown number");
+        assert_refused(FSCK_REBUILD, "At least 0 small");
+        assert_true(check(FSCK_ACCEPT_LOSS).incomplete);
+        open_store();
+        assert_true(is_held("dir/o7"));
+}
+
+static void test_journal_gap(void **state)
+{
+        char path[512];
+
+        (void)state;
+        populate();
+        atomic_store(&store->mp[0]->state, MOUNTPATH_FAILED); /* closes without a flush */
+        close_store();
+        (void)snprintf(path, sizeof(path), "%s/orlop/records/" JOURNAL_PREFIX "0", paths[0]);
+        flip(path, 80);
+        assert_refused(FSCK_REPAIR, "journal are lost");
+        assert_refused(FSCK_REBUILD, "journal are lost");
+        assert_true(check(FSCK_ACCEPT_LOSS).incomplete);
+        open_store();
+        assert_int_equal(readable("large", 10, LARGE), 10);
 }
 
 static void test_missing_table(void **state)
@@ -946,6 +979,8 @@ int main(void)
                 TEST(test_damaged_table),
                 TEST(test_unreadable_key),
                 TEST(test_missing_table),
+                TEST(test_uncounted_loss),
+                TEST(test_journal_gap),
                 TEST(test_long_metadata),
                 TEST(test_damaged_blob),
                 TEST(test_rebuild_unrepaired),

@@ -176,10 +176,11 @@ void records_close_abruptly(struct records *r)
         records_close(r);
 }
 
-struct err *records_repair(struct records_env *e, const char *dir)
+struct err *records_repair(struct records_env *e, const char *dir, bool *ret_gap)
 {
         (void)e;
         (void)dir;
+        *ret_gap = false;
         return NULL;
 }
 

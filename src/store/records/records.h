@@ -45,8 +45,8 @@ void records_close(struct records *r);
 void records_keep_twice(struct records *r);
 /* As records_close, but as a crash would leave it: for tests. */
 void records_close_abruptly(struct records *r);
-/* Lets the engine rescue what it can of a damaged, closed database. */
-MUST_CHECK struct err *records_repair(struct records_env *e, const char *dir);
+/* Lets the engine rescue what it can of a damaged, closed database. *ret_gap: its journal has lost synced changes. */
+MUST_CHECK struct err *records_repair(struct records_env *e, const char *dir, bool *ret_gap);
 /* Whether reads have met damage that concerns more than one object since it was opened. Does not block. */
 bool records_damaged(const struct records *r);
 /* Whether this directory lacks a database in its subdirectory "records". */

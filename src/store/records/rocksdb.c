@@ -56,6 +56,7 @@ struct records {
         rocksdb_writeoptions_t *write;
         struct resident resident;
         size_t resident_bytes; /* as the env knows them */
+        bool gap;        /* see records_repair() */
         bool twice;      /* records_keep_twice() */
         _Atomic unsigned ranges[RECORDS_FAMILIES]; /* 0: the family has no range deletion; raised under write_lock */
         _Atomic unsigned bad_reads;                /* see read_error() */
@@ -545,6 +546,25 @@ static size_t segment_bytes(void)
         return JOURNAL_SEGMENT;
 }
 
+static struct err *skip_record(void *arg, struct str payload)
+{
+        (void)arg;
+        (void)payload;
+        return NULL;
+}
+
+static struct err *find_gap(struct records *r, struct journal_place place)
+{
+        struct journal *j = NULL;
+        struct err *e = journal_open(r->dir, place, false, segment_bytes(), skip_record, NULL, &j);
+        journal_close(j);
+        r->gap = err_code(e) == ERR_CORRUPT;
+        if (!r->gap)
+                return e;
+        err_free(e);
+        return NULL;
+}
+
 static struct err *open_journal(struct records *r, bool salvage)
 {
         struct journal_place place = { 0, 0 };
@@ -556,6 +576,8 @@ static struct err *open_journal(struct records *r, bool salvage)
                 TRY(e);
                 r->journal_id = place.id;
         }
+        if (salvage)
+                TRY(find_gap(r, place));
         TRY_WRAP(journal_open(r->dir, place, salvage, segment_bytes(), apply_record, r, &r->journal), "%s", r->dir);
         return salvage ? flush_all(r) : NULL;
 }
@@ -640,7 +662,7 @@ void records_close_abruptly(struct records *r)
                 close_database(r);
 }
 
-struct err *records_repair(struct records_env *e, const char *dir)
+struct err *records_repair(struct records_env *e, const char *dir, bool *ret_gap)
 {
         struct records *r;
         unsigned lost;
@@ -654,6 +676,7 @@ struct err *records_repair(struct records_env *e, const char *dir)
         if (text)
                 return engine_error(text, dir, "repair the metadata database of");
         TRY(open_database(e, dir, false, true, &r));
+        *ret_gap = r->gap;
         close_database(r);
         return NULL;
 }

@@ -151,7 +151,7 @@ static void test_mended(void **state)
         struct err *e = records_open(env, records_dir, false, &r);
         assert_int_equal(err_code(e), ERR_CORRUPT);
         err_free(e);
-        assert_ok(records_repair(env, records_dir));
+        assert_ok(records_repair(env, records_dir, &(bool){ false }));
         assert_ok(records_open(env, records_dir, false, &r));
         assert_in_range(count_rows(r), 50, 100);
         records_close(r);
