@@ -32,10 +32,10 @@ static bool plenty(const struct fs_usage *fs)
         return fs->avail > 3 * held(fs) && (fs->files == 0 || fs->files_free > 4 * FILES);
 }
 
-/* A tmpfs gets no reserve, which would be memory. */
-static bool in_memory(const struct fs_usage *fs)
+/* A reserve on a tmpfs takes memory, so it is made only when the end of the space is near. */
+static bool is_roomy_tmpfs(const struct fs_usage *fs)
 {
-        return strcmp(fs->type, "tmpfs") == 0;
+        return strcmp(fs->type, "tmpfs") == 0 && fs->avail > MAX(1024 * MIB, fs->total / 8);
 }
 
 static bool exhausted(const struct fs_usage *fs)
@@ -195,10 +195,10 @@ static bool tend_locked(struct mountpath *mp)
 
         if (!e && atomic_load(&mp->reserved) && exhausted(&fs)) {
                 spend_locked(mp);
-        } else if (!e && (atomic_load(&mp->reserved) || in_memory(&fs)) && atomic_load(&mp->starved)) {
+        } else if (!e && (atomic_load(&mp->reserved) || is_roomy_tmpfs(&fs)) && atomic_load(&mp->starved)) {
                 e = try_storage(mp->orlop_fd);
                 set_starved(mp, e);
-        } else if (!e && !atomic_load(&mp->reserved) && !in_memory(&fs) && plenty(&fs)) {
+        } else if (!e && !atomic_load(&mp->reserved) && !is_roomy_tmpfs(&fs) && plenty(&fs)) {
                 e = atomic_load(&mp->starved) ? try_storage(mp->orlop_fd) : NULL;
                 if (!e)
                         e = make(mp->orlop_fd, held(&fs));
