@@ -10,11 +10,12 @@
 #include "store/space.h"
 
 #define VERIFY_AHEAD_MAX (UINT64_C(16) << 20)
+#define NEARLY_FULL (UINT64_C(256) << 20) /* the room is a sample, and can be gone when a repair needs it */
 
 struct err *flow__verify_if_full(struct node *n, struct content *c)
 {
         const struct obj_meta *m = content_meta(c);
-        if (m->layout != 0 || m->size > VERIFY_AHEAD_MAX || content_range_ready(c, 0, m->size) || store_room(n->store) > 0)
+        if (m->layout != 0 || m->size > VERIFY_AHEAD_MAX || content_range_ready(c, 0, m->size) || store_room(n->store) > NEARLY_FULL)
                 return NULL;
         return content_verify(c, 0, m->size);
 }
