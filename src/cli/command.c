@@ -145,7 +145,7 @@ static const struct cli_option job_wait_options[] = {
         { 0 },
 };
 static const struct cli_option job_start_options[] = {
-        OPT_NODE,
+        { 0, "node", "ID", "the target of a resilver; other kinds run on all targets", CLI_NOTHING },
         OPT_WAIT,
         { 0, "prefix", "TEXT", "only names with this prefix (for a rebalance of one bucket)", CLI_NOTHING },
         OPT_DRY_RUN,
@@ -414,7 +414,8 @@ static const struct cli_command commands[] = {
         { .name = "cp", .synopsis = "SOURCE... DESTINATION", .summary = "copy objects or files",
           .details = "If both sides are URIs, the copy happens inside the cluster. Otherwise cp works like put or get.\n"
                      "URIs need their scheme (ais://). If the destination bucket cannot store an object's tags or lock,\n"
-                     "cp copies the rest, names the object and exits with 4.",
+                     "cp copies the rest, names the object and exits with 4. A copy does not get the ACL of its source.\n"
+                     "With --content-type or --custom, a copy of an object onto itself changes only that metadata.",
           .examples = "  orlop cp ais://data/a ais://backup/a\n"
                       "  orlop cp -r ais://data/train/ ais://backup/train/\n"
                       "  orlop cp *.jpg ais://data/pictures/",
@@ -442,7 +443,7 @@ static const struct cli_command commands[] = {
           .details = "Prints the URI of each object in a bucket or directory that meets all conditions.",
           .examples = "  orlop find ais://data --name '*.ckpt' --larger 1GiB --older-than 30d",
           .options = find_options, .min_args = 1, .max_args = 1000, .complete = CLI_URI, .run = cli__run_find },
-        { .name = "share", .synopsis = "OBJECT", .summary = "print a presigned link that downloads an object without credentials",
+        { .name = "share", .synopsis = "OBJECT", .summary = "print a presigned link that downloads or uploads an object without credentials",
           .details = "The link uses the address of your endpoint. With a login it lasts up to 12h, and no longer than the\n"
                      "login. Otherwise it is signed with the S3 key in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.",
           .examples = "  orlop share ais://data/report.pdf --expires 8h",
@@ -459,8 +460,8 @@ static const struct cli_command commands[] = {
           .examples = "  orlop shard ls -l ais://data/train-000000.tar",
           .options = shard_ls_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_shard_ls },
         { .name = "head", .alias = "stat", .synopsis = "URI...", .summary = "show the size, checksum, version and metadata of objects",
-          .details = "\"copies\" counts the mirror copies on the owner's disks. \"orlop health\" reports the copies on other\n"
-                     "nodes.",
+          .details = "\"copies\" counts the mirror copies on the owner's disks. \"redundancy\" is the bucket's setting for\n"
+                     "copies or slices on different nodes; \"orlop health\" reports whether they all exist.",
           .examples = "  orlop head ais://data/models/model.bin",
           .min_args = 1, .max_args = 100000, .complete = CLI_URI, .run = cli__run_head },
         { .name = "append", .synopsis = "FILE|- URI", .summary = "append a file to an object, creating the object if needed",
@@ -810,7 +811,6 @@ static const struct cli_command commands[] = {
                      "  lifecycle           apply S3 lifecycle rules\n"
                      "  rebalance           move objects to the targets that own them\n"
                      "  resilver            move objects to the right disks of one target (requires --node)\n"
-                     "  make-n-copies       create missing mirror copies in BUCKET\n"
                      "  ec-encode           create missing erasure-code slices in BUCKET\n"
                      "  prefetch-listrange  cache the objects of a cloud BUCKET\n"
                      "  rechunk             apply the chunks.* properties to the objects of BUCKET\n"

@@ -17,6 +17,7 @@ struct transfer {
         bool remove;    /* mv */
         bool several;   /* sources: the destination is a directory, and their names can clash */
         json_t *claims; /* see cli__claim() */
+        json_t *planned; /* see cli__plan_path() */
 };
 
 /* A step of a dry run. */
@@ -151,8 +152,10 @@ static int upload(struct cli *c, const struct cli_args *a, bool remove)
         AUTO_FREE struct upload *u = calloc(1, sizeof(*u));
         if (!u)
                 return cli__fail_err(err_static(ERR_NO_MEMORY));
-        *u = (struct upload){ .cli = c, .t = { a, remove, n > 1, claims } };
+        *u = (struct upload){ .cli = c, .t = { a, remove, n > 1, claims, NULL } };
         int code = cli__uri(a->pos[n], &u->to);
+        if (!code)
+                code = cli__check_dry_bucket(c, &u->to.bucket);
         if (code)
                 return code;
         struct err *e = cli__put_how(a, custom, &u->how);
@@ -224,7 +227,7 @@ static bool found_entry(void *arg, const struct orlop_entry *e)
         d->found = true;
         if (!cli_filter_selects(&d->cli->filter, cli_prefix_relative(d->from.object, e->name)))
                 return !cli__interrupted();
-        if (d->t.remove)
+        if (!d->pattern[0])
                 cli__warn_overreach(d->from.object, e->name, &d->warned);
         atomic_fetch_add(&d->work.progress.total, 1);
         atomic_fetch_add(&d->work.progress.bytes_total, e->size);
@@ -263,15 +266,26 @@ static bool is_taken(struct download *d, const char *name, const char *file)
         return json_object_get(d->squeezed, file) || json_object_set_new_nocheck(d->squeezed, file, json_true()) != 0;
 }
 
+static bool would_change(struct download *d, const char *object, const char *path)
+{
+        struct stat st;
+        struct orlop_info info;
+        return stat(path, &st) == 0 && (!S_ISREG(st.st_mode) || orlop_head(d->cli->h, &d->from.bucket, object, &info, NULL) ||
+                                        info.size != (uint64_t)st.st_size || !cli__file_has(path, info.cksum_type, info.cksum_value));
+}
+
 /* Links in the destination can lead two paths to one file. A plain download claims only the paths that go through a link,
  * so that its memory does not grow with the number of objects. */
-static bool claim_file(struct download *d, const char *uri, const char *path)
+static bool claim_file(struct download *d, const char *object, const char *uri, const char *path)
 {
         bool all = d->t.several || d->t.remove;
-        AUTO_FREE char *top = cli__join(d->dest, ""), *root = top && !all ? cli__real_place(top) : NULL;
+        AUTO_FREE char *top = cli__join(d->dest, ""), *root = top ? cli__real_place(top) : NULL;
         AUTO_FREE char *real = cli__real_place(path);
         const char *why = real ? NULL : errno == ENOTDIR ? "a file has the name of its directory" : strerror(errno);
-        if (real && root && str_starts(str_of(real), str_of(root))) {
+        if (real && root && !str_starts(str_of(real), str_of(root))) {
+                if (would_change(d, object, real))
+                        why = "a link leads to an existing file outside the destination (to replace it, name its directory)";
+        } else if (real && root && !all) {
                 char twin[2 * ORLOP_OBJECT_MAX];
                 struct orlop_info info;
                 if (strcmp(real + strlen(root), path + strlen(top)) == 0)
@@ -291,8 +305,12 @@ static bool download_queue(struct download *d, const struct cli_item *item)
 {
         char uri[ORLOP_OBJECT_MAX + 256];
         orlop_uri_text(&d->from.bucket, item->from, uri, sizeof(uri));
-        if ((d->t.several || d->found) && cli__basename(item->to)[0] && !claim_file(d, uri, item->to))
+        if ((d->t.several || d->found) && cli__basename(item->to)[0] && !claim_file(d, item->from, uri, item->to))
                 return true;
+        if (d->cli->dry && !cli__plan_path(d->t.planned, item->to)) {
+                cli__work_refused(&d->work);
+                return true;
+        }
         return d->cli->dry ? would(&d->work, &d->t, uri, item->to) : cli__work_add(&d->work, item);
 }
 
@@ -474,6 +492,8 @@ static int download(struct cli *c, const struct transfer *t, const char *uri, co
 struct remote {
         struct download from; /* its producer */
         struct cli_uri to;
+        struct cli_put_how how;
+        bool edits; /* cp with new metadata: an object can be its own destination */
         size_t cut;
 };
 
@@ -511,14 +531,20 @@ static int remote_copy(struct remote *r, const char *from, const char *to, uint6
         char uri[ORLOP_OBJECT_MAX + 256];
         const struct orlop_bucket *b = &r->from.from.bucket;
         orlop_uri_text(b, from, uri, sizeof(uri));
+        if (cli__same_bucket(b, &r->to.bucket) && strcmp(from, to) == 0)
+                return cli__put_metadata(r->from.cli, &r->how, b, to);
         if (cli__same_bucket(b, &r->to.bucket) && r->from.t.remove) {
                 struct orlop_info info;
                 if (!cli_has(r->from.t.args, "recursive") && !orlop_head(r->from.cli->h, b, from, &info, NULL)) /* no listing gave the size */
                         *bytes = info.size;
-                return orlop_rename(r->from.cli->h, b, from, to, &e) ? cli__fail(&e, "move %s", uri) : CLI_OK;
+                return orlop_rename(r->from.cli->h, b, from, to, &e) ? cli__fail(&e, "move %s", uri) :
+                                                                       cli__put_metadata(r->from.cli, &r->how, b, to);
         }
         int code = cli__copy_object(&r->from.work, b, from, &r->to.bucket, to, bytes);
-        if (code == CLI_PARTIAL && r->from.t.remove)
+        bool copied = !code || code == CLI_PARTIAL;
+        if (copied && cli__put_metadata(r->from.cli, &r->how, &r->to.bucket, to))
+                code = CLI_FAILED;
+        if (copied && code && r->from.t.remove)
                 cli__error("%s was not deleted, because its copy is incomplete", uri);
         return !code && r->from.t.remove ? remove_source(&r->from, from) : code;
 }
@@ -548,9 +574,9 @@ static bool remote_queue(struct remote *r, const struct cli_item *item)
                 return true;
         bool same = strcmp(from, to) == 0, among = cli__is_source(d->t.args, &r->to.bucket, item->to);
         bool marker = item->size == 0 && !cli__basename(item->to)[0];
-        if (same || (among && orlop_head(d->cli->h, &r->to.bucket, item->to, &info, NULL) != ORLOP_NOT_FOUND)) {
+        if (same ? !r->edits : (among && orlop_head(d->cli->h, &r->to.bucket, item->to, &info, NULL) != ORLOP_NOT_FOUND)) {
                 if (same)
-                        cli__error("%s: source and destination are the same", from);
+                        cli__error("%s: source and destination are the same; cp with --content-type or --custom changes metadata", from);
                 else
                         cli__error("%s skipped: it would overwrite %s, which is also a source", from, to);
                 cli__work_refused(&d->work);
@@ -586,6 +612,8 @@ static int remote_one(struct remote *r)
 /* Copies below their own source would be found by the list that feeds them, and copied again. */
 static bool feeds_itself(const struct remote *r)
 {
+        if (r->edits && strcmp(r->to.object, r->from.from.object) == 0 && !cli__basename(r->to.object)[0])
+                return false;
         return cli__same_bucket(&r->from.from.bucket, &r->to.bucket) && str_starts(str_of(r->to.object), str_of(r->from.from.object));
 }
 
@@ -601,9 +629,15 @@ static int remote(struct cli *c, const struct transfer *t, const char *from, con
         int code = recursive ? cli__uri(from, &r->from.from) : cli__uri_object(from, &r->from.from);
         if (!code)
                 code = cli__uri(to, &r->to);
+        if (!code)
+                code = cli__check_dry_bucket(c, &r->to.bucket);
         if (code)
                 return code;
+        const char *custom[CLI_OPTIONS_MAX + 1];
         struct err *e = cli__jobs(a, &jobs);
+        if (!e)
+                e = cli__put_how(a, custom, &r->how);
+        r->edits = !t->remove && (str_of(r->how.content_type).n > 0 || cli_has(a, "custom"));
         if (!e && recursive && feeds_itself(r))
                 e = err_new(ERR_INVALID, "%s -r: the destination is inside the source", c->command);
         if (e)
@@ -632,8 +666,10 @@ int cli__run_put(struct cli *c, const struct cli_args *a)
 
 int cli__run_get(struct cli *c, const struct cli_args *a)
 {
-        AUTO_JSON json_t *claims = json_object();
-        return download(c, &(struct transfer){ .args = a, .claims = claims }, a->pos[0], a->npos > 1 ? a->pos[1] : ".");
+        AUTO_JSON json_t *claims = json_object(), *planned = json_object();
+        const struct transfer t = { .args = a, .claims = claims, .planned = planned };
+        int code = cli__check_paths(a, false);
+        return code ? code : download(c, &t, a->pos[0], a->npos > 1 ? a->pos[1] : ".");
 }
 
 int cli__run_cat(struct cli *c, const struct cli_args *a)
@@ -657,6 +693,12 @@ static void warn_if_scheme_forgotten(const char *from, const char *to)
                 cli__error("warning: %s is a local path; a destination in the bucket requires a scheme, like ais://%s", to, to);
 }
 
+static void warn_if_given(const struct cli_args *a, const char *option, const char *where)
+{
+        if (cli_has(a, option))
+                cli__error("warning: --%s has no effect %s", option, where);
+}
+
 /* Without a scheme on either side nobody can tell which is local. */
 static int copy_or_move(struct cli *c, const struct cli_args *a, bool remove)
 {
@@ -669,10 +711,19 @@ static int copy_or_move(struct cli *c, const struct cli_args *a, bool remove)
                 return cli__usage(a, err_new(ERR_INVALID, "%s: source or destination must be a URI with a scheme, like ais://bucket/object", c->command));
         if (!from_remote)
                 return upload(c, a, remove);
+        int refused = cli__check_paths(a, remove);
+        if (refused)
+                return refused;
+        warn_if_given(a, "checksum", "except on uploads");
+        warn_if_given(a, "part-size", "except on uploads");
+        if (!to_remote) {
+                warn_if_given(a, "content-type", "on downloads");
+                warn_if_given(a, "custom", "on downloads");
+        }
         if (remove && !to_remote)
                 warn_if_scheme_forgotten(a->pos[0], to);
-        AUTO_JSON json_t *claims = json_object();
-        const struct transfer t = { a, remove, a->npos > 2, claims };
+        AUTO_JSON json_t *claims = json_object(), *planned = json_object();
+        const struct transfer t = { a, remove, a->npos > 2, claims, planned };
         for (unsigned i = 0; i + 1 < a->npos; i++) {
                 int code = to_remote ? remote(c, &t, a->pos[i], to) : download(c, &t, a->pos[i], to);
                 if (code)

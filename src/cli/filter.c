@@ -14,6 +14,10 @@ static struct err *check(const char *option, const char *pattern)
                         ERR_INVALID,
                         "--%s: expected a pattern for relative names, such as '*.tmp', not \"%s\"",
                         option, pattern);
+        if (cli_pattern_is_unclosed(str_of(pattern)))
+                return err_new(ERR_INVALID,
+                               "--%s %s: \"[\" is not closed; write [[] for the character itself",
+                               option, pattern);
         if (comma && strchr(comma, '}'))
                 return err_new(
                         ERR_INVALID,

@@ -64,6 +64,10 @@ static struct err *read_options(const struct cli_args *a, struct search *s)
         if (cli_opt_nth(a, "name", 1) || str_find(str_of(s->name), '/') >= 0)
                 return err_new(ERR_INVALID, "--name takes one pattern without \"/\"; use --include "
                                             "for paths or several patterns");
+        if (cli_pattern_is_unclosed(str_of(s->name)))
+                return err_new(ERR_INVALID,
+                               "--name %s: \"[\" is not closed; write [[] for the character itself",
+                               s->name);
         s->has_larger = cli_has(a, "larger");
         s->by_age = cli_has(a, "newer-than") || cli_has(a, "older-than");
         s->details = cli_has(a, "long");

@@ -4,6 +4,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/profile.h"
+#include "os/file.h"
+
+#define PIECE ((size_t)1 << 20)
+
 bool cli__claim(struct cli_work *w, json_t *claims, const char *source, const char *destination)
 {
         const char *first = json_string_value(json_object_get(claims, destination));
@@ -74,4 +79,84 @@ int cli__confirm_overreach(const struct cli *c, const struct cli_uri *u, bool *w
                 return CLI_OK;
         cli__error("%s: nothing was moved", u->object);
         return CLI_FAILED;
+}
+
+/* "ais:/b/x", "ais//b/x", "asi://b/x", and a profile as mc and rclone write it: "lab/b/x", "lab:b". */
+static bool looks_remote(const char *path)
+{
+        struct str name = { path, strcspn(path, ":/") }, rest = str_of(path + name.n);
+        AUTO_FREE char *first = strndup(path, strcspn(path, "/"));
+        char uri[32];
+        if (name.n == 0 || rest.n == 0 || !first || access(first, F_OK) == 0)
+                return false;
+        snprintf(uri, sizeof(uri), "%.*s://b", (int)MIN(name.n, (size_t)16), name.p);
+        return str_starts(rest, STR(":/")) || cli_profile_exists(name) ||
+               (orlop_uri_has_scheme(uri) && (rest.p[0] == ':' || str_starts(rest, STR("//"))));
+}
+
+int cli__check_paths(const struct cli_args *a, bool removes_source)
+{
+        const char *to = a->pos[a->npos - 1];
+        for (unsigned i = 0; i < a->npos; i++)
+                if (!a->pos[i][0])
+                        return cli__usage(a, err_new(ERR_INVALID,
+                                                     "argument %u is empty; write \".\" for the "
+                                                     "current directory",
+                                                     i + 1));
+        if (a->npos < 2 || orlop_uri_has_scheme(to) || !looks_remote(to))
+                return CLI_OK;
+        cli__error(
+                "%s: %s is a local path; write ais://BUCKET/NAME for an object, or ./%s for a file",
+                removes_source ? "nothing was moved" : "warning", to, to);
+        return removes_source ? CLI_USAGE : CLI_OK;
+}
+
+int cli__check_dry_bucket(const struct cli *c, const struct orlop_bucket *b)
+{
+        AUTO_FREE char *props = NULL;
+        struct orlop_error e;
+        char uri[256];
+        /* A user who may write need not be allowed to read the properties. */
+        if (!c->dry || !orlop_bucket_props(c->h, b, &props, &e) || e.code == ORLOP_DENIED)
+                return CLI_OK;
+        return cli__fail(&e, "%s", orlop_uri_text(b, NULL, uri, sizeof(uri)));
+}
+
+bool cli__plan_path(json_t *planned, const char *path)
+{
+        for (size_t n = 1; path[n - 1]; n++) {
+                struct stat st;
+                bool directory = path[n] == '/';
+                if ((path[n] && !directory) || path[n - 1] == '/')
+                        continue;
+                AUTO_FREE char *part = strndup(path, n);
+                const json_t *known = json_object_getn(planned, path, n);
+                if (known ? json_is_true(known) != directory
+                          : part && stat(part, &st) == 0 &&
+                                    (bool)S_ISDIR(st.st_mode) != directory) {
+                        cli__error("%s: %s", path,
+                                   directory ? "a file has the name of its directory"
+                                             : "a directory has this name");
+                        return false;
+                }
+                json_object_setn_new_nocheck(planned, path, n, json_boolean(directory));
+        }
+        return true;
+}
+
+bool cli__file_has(const char *path, const char *type, const char *want)
+{
+        AUTO_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
+        AUTO_FREE char *piece = malloc(PIECE);
+        struct orlop_cksum *c = orlop_cksum_new(type);
+        char hex[132];
+        ssize_t n = -1;
+        while (fd >= 0 && piece && c && !cli__interrupted() && (n = read(fd, piece, PIECE)) > 0)
+                orlop_cksum_update(c, piece, (size_t)n);
+        if (!c || n != 0) {
+                orlop_cksum_free(c);
+                return false;
+        }
+        orlop_cksum_final(c, hex);
+        return strcmp(hex, want) == 0;
 }

@@ -13,5 +13,14 @@ bool cli__is_source(const struct cli_args *a, const struct orlop_bucket *b, cons
 void cli__warn_overreach(const char *prefix, const char *name, bool *warned);
 /* On a terminal, asks before objects outside that directory are moved. Returns an exit code. */
 int cli__confirm_overreach(const struct cli *c, const struct cli_uri *u, bool *warned);
+/* Refuses an empty argument, and reports a local destination that looks like a mistyped URI. Returns an exit code. */
+int cli__check_paths(const struct cli_args *a, bool removes_source);
+/* In a dry run, fails if the destination bucket does not exist. Returns an exit code. */
+int cli__check_dry_bucket(const struct cli *c, const struct orlop_bucket *b);
+/* For a dry run: whether a file, or with a final "/" a directory, could be created. Prints why not. `planned` is a JSON
+ * object that collects the paths of one command. One thread at a time. */
+bool cli__plan_path(json_t *planned, const char *path);
+/* Whether a file has this checksum. Any thread. */
+bool cli__file_has(const char *path, const char *type, const char *want);
 
 #endif

@@ -42,10 +42,7 @@ static int args_message(const struct cli_args *a, const char *id, const char *ki
                 int code = cli__uri_bucket(bucket, &u);
                 if (code)
                         return code;
-                jw_object(&w, "Bck");
-                jw_cstr(&w, "name", u.bucket.name);
-                jw_cstr(&w, "provider", u.bucket.provider);
-                jw_object_end(&w);
+                cli__write_bucket(&w, "Bck", &u.bucket);
         }
         jw_object_end(&w);
         return buf_cstr(out) ? CLI_OK : CLI_FAILED;
@@ -71,6 +68,34 @@ int cli__run_job_stop(struct cli *c, const struct cli_args *a)
         return code;
 }
 
+static bool is_kind(const struct cli_args *a, const char *kind)
+{
+        return strcmp(a->pos[0], kind) == 0;
+}
+
+/* The server ignores a limit that a kind does not have. That is refused where objects would be deleted or replaced. */
+static struct err *check_limits(const struct cli_args *a)
+{
+        bool destroys = is_kind(a, "lifecycle") || is_kind(a, "lru") || is_kind(a, "lru-eviction") || is_kind(a, "encrypt");
+        bool whole_disks = is_kind(a, "resilver") || is_kind(a, "cleanup-store") || is_kind(a, "cleanup");
+        const struct {
+                bool ignored;
+                const char *limit, *scope;
+        } limits[] = {
+                { cli_has(a, "prefix") && !is_kind(a, "rebalance"), "--prefix", "names" },
+                { cli_has(a, "node") && !is_kind(a, "resilver"), "--node", "targets" },
+                { a->npos > 1 && whole_disks, "a bucket", "buckets" },
+        };
+        for (size_t i = 0; i < ARRAY_LEN(limits); i++) {
+                if (limits[i].ignored && destroys)
+                        return err_new(ERR_INVALID, "%s was not started: it covers all %s, and %s cannot limit it", a->pos[0],
+                                       limits[i].scope, limits[i].limit);
+                if (limits[i].ignored)
+                        cli__error("warning: %s covers all %s; %s has no effect", a->pos[0], limits[i].scope, limits[i].limit);
+        }
+        return NULL;
+}
+
 int cli__run_job_start(struct cli *c, const struct cli_args *a)
 {
         AUTO_BUF struct buf value = BUF_INIT;
@@ -78,6 +103,9 @@ int cli__run_job_start(struct cli *c, const struct cli_args *a)
         const char *prefix = cli_opt(a, "prefix");
         if (strcmp(a->pos[0], "resilver") == 0 && !cli_opt(a, "node"))
                 return cli__usage(a, err_new(ERR_INVALID, "job start resilver: it runs on one target: name it with --node"));
+        struct err *e = check_limits(a);
+        if (e)
+                return cli__usage(a, e);
         int code = args_message(a, NULL, a->pos[0], a->npos > 1 ? a->pos[1] : NULL, &value);
         if (!code)
                 code = cli__act(c, "PUT", "/v1/cluster", NULL, NULL, "start", prefix ? prefix : "", buf_cstr(&value), &id);

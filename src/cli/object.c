@@ -132,7 +132,25 @@ int cli__run_ls(struct cli *c, const struct cli_args *a)
 
 /* ---- head ---- */
 
-static void head_json(const struct cli *c, const char *uri, const struct orlop_info *i)
+/* The "redundancy" property of the last bucket that was looked up. */
+struct redundancy {
+        struct orlop_bucket bucket;
+        char text[16]; /* "3" or "4+2"; empty if it is not set or cannot be read */
+};
+
+static void read_redundancy(const struct cli *c, const struct orlop_bucket *b, struct redundancy *r)
+{
+        AUTO_FREE char *text = NULL;
+        AUTO_JSON json_t *props = NULL;
+        if (cli__same_bucket(b, &r->bucket))
+                return;
+        if (!orlop_bucket_props(c->h, b, &text, NULL))
+                err_free(json_parse(str_of(text), SIZE_MAX, &props));
+        r->bucket = *b;
+        str_copy(r->text, sizeof(r->text), str_of(cli__field(props, "redundancy")));
+}
+
+static void head_json(const struct cli *c, const char *uri, const struct orlop_info *i, const char *redundancy)
 {
         struct buf b = BUF_INIT;
         struct json_w w;
@@ -146,6 +164,8 @@ static void head_json(const struct cli *c, const char *uri, const struct orlop_i
         jw_cstr(&w, "last_modified", i->last_modified);
         jw_cstr(&w, "etag", i->etag);
         jw_uint(&w, "copies", i->copies);
+        if (redundancy[0])
+                jw_cstr(&w, "redundancy", redundancy);
         jw_cstr(&w, "location", i->location);
         jw_object(&w, "custom");
         const char *kv = i->custom;
@@ -159,7 +179,7 @@ static void head_json(const struct cli *c, const char *uri, const struct orlop_i
         cli__json_end(&w);
 }
 
-static void head_text(const char *uri, const struct orlop_info *i)
+static void head_text(const char *uri, const struct orlop_info *i, const char *redundancy)
 {
         char size[32], when[32], written[32];
         printf("uri            %s\n", uri);
@@ -169,14 +189,17 @@ static void head_text(const char *uri, const struct orlop_info *i)
         printf("accessed       %s\n", cli__when(i->atime_ns, when));
         printf("written        %s\n", cli__when(cli__when_s(i->last_modified) * NS_PER_SEC, written));
         printf("etag           %s\n", i->etag[0] ? i->etag : "-");
-        printf("copies         %u\n", i->copies);
+        bool spread = redundancy[0] && strcmp(redundancy, "1") != 0;
+        printf("copies         %u%s\n", i->copies, spread ? " on the owner's disks" : "");
+        if (spread)
+                printf("redundancy     %s %s across nodes (bucket setting)\n", redundancy, strchr(redundancy, '+') ? "erasure coding" : "copies");
         printf("location       %s\n", i->location[0] ? i->location : "-");
         const char *kv = i->custom;
         for (unsigned k = 0; k < i->ncustom; k++, kv += strlen(kv) + 1)
                 printf("custom         %s\n", kv);
 }
 
-static int head_one(struct cli *c, const char *text)
+static int head_one(struct cli *c, const char *text, struct redundancy *r)
 {
         struct cli_uri u;
         struct orlop_info info;
@@ -188,10 +211,11 @@ static int head_one(struct cli *c, const char *text)
         orlop_uri_text(&u.bucket, u.object, uri, sizeof(uri));
         if (orlop_head(c->h, &u.bucket, u.object, &info, &e))
                 return cli__fail(&e, "head %s", uri);
+        read_redundancy(c, &u.bucket, r);
         if (c->json)
-                head_json(c, uri, &info);
+                head_json(c, uri, &info, r->text);
         else if (!c->quiet)
-                head_text(uri, &info);
+                head_text(uri, &info, r->text);
         return CLI_OK;
 }
 
@@ -199,8 +223,9 @@ int cli__run_head(struct cli *c, const struct cli_args *a)
 {
         int worst = CLI_OK;
         unsigned good = 0;
+        struct redundancy redundancy = { .text = "" };
         for (unsigned i = 0; i < a->npos && !cli__interrupted(); i++) {
-                int code = head_one(c, a->pos[i]);
+                int code = head_one(c, a->pos[i], &redundancy);
                 good += code == CLI_OK;
                 worst = worst ? worst : code;
         }

@@ -14,7 +14,7 @@
 #define OPT_UPLOAD                                                                                                     \
         { 0, "checksum", "TYPE", "checksum for the server to verify: xxhash2, crc32c, md5, sha256, sha512 or none", CLI_NOTHING }, \
         { 0, "part-size", "SIZE", "use multipart upload with parts of this size (default: 64MiB, for files above 256MiB)", CLI_NOTHING }, \
-        { 0, "content-type", "TYPE", "content type of uploaded files (default: by the extension of the object name)", CLI_NOTHING }, \
+        { 0, "content-type", "TYPE", "content type (default: that of a source object, or by the extension of the object name)", CLI_NOTHING }, \
         { 0, "custom", "KEY=VALUE", "custom metadata; may be repeated", CLI_NOTHING }
 #define OPT_DRY_RUN { 'n', "dry-run", NULL, "only print what would be done", CLI_NOTHING }
 #define OPT_FILTER                                                                                                     \
@@ -55,6 +55,7 @@ static const struct cli_option rm_options[] = {
         OPT_RECURSIVE("all objects whose names begin with the URI"),
         { 'g', "glob", NULL, "all objects whose names match the wildcards *, **, ? and [a-z]", CLI_NOTHING },
         { 'f', "force", NULL, "do not ask for confirmation; ignore missing objects", CLI_NOTHING },
+        { 0, "older-than", "DURATION", "with -r or --glob, only objects written at least this long ago, such as 30d", CLI_NOTHING },
         OPT_JOBS,
         OPT_PROGRESS,
         OPT_FILTER,
@@ -84,6 +85,7 @@ static const struct cli_option find_options[] = {
 };
 static const struct cli_option share_options[] = {
         { 0, "expires", "DURATION", "lifetime of the link (default 1h, at most 7d)", CLI_NOTHING },
+        { 0, "upload", NULL, "a link that writes the object with PUT, as in curl -T FILE LINK", CLI_NOTHING },
         { 0 },
 };
 static const struct cli_option shard_create_options[] = {

@@ -47,6 +47,18 @@ static size_t set(struct str p, struct str c, bool *ret_in)
         return i < p.n ? i + 1 : 0;
 }
 
+bool cli_pattern_is_unclosed(struct str pattern)
+{
+        while (pattern.n > 0) {
+                bool in;
+                size_t n = pattern.p[0] == '[' ? set(pattern, STR("/"), &in) : 1;
+                if (n == 0)
+                        return true;
+                pattern = str_skip(pattern, n);
+        }
+        return false;
+}
+
 /* One character of the name by one part of the pattern that is no star. */
 static bool step(struct str *p, struct str *s)
 {

@@ -15,6 +15,8 @@
 size_t cli_pattern_plain(struct str pattern);
 /* Whether there is one. */
 bool cli_pattern_is(const char *text);
+/* Whether it has a "[" that nothing closes. */
+bool cli_pattern_is_unclosed(struct str pattern);
 /* Whether all of the name fits. */
 bool cli_pattern_match(struct str pattern, struct str name);
 

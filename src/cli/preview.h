@@ -20,6 +20,8 @@ cli_preview_fn cli__preview_props, cli__preview_config, cli__preview_quota_rm,
 
 /* Prints what the bucket's lifecycle rules would delete now. */
 int cli__preview_lifecycle(struct cli *c, const struct orlop_bucket *b);
+/* The same for a value of the setting "lifecycle" that need not be stored. */
+int cli__preview_rules(struct cli *c, const struct orlop_bucket *b, const json_t *rules);
 /* Reads a bucket's properties. */
 int cli__read_props(struct cli *c, const struct orlop_bucket *b, json_t **ret);
 /* Reads a setting of an entry of cli__each_version(), or with null, of the bucket. *ret is null if

@@ -35,17 +35,11 @@ static int parse_time(const char *text, int64_t *ret_ns)
                                                "the server's listing has an invalid time"));
 }
 
-static int read_rules(struct walk *w, struct arena *arena)
+static int read_rules(struct walk *w, struct arena *arena, const json_t *value)
 {
-        AUTO_JSON json_t *props = NULL, *value = NULL;
         AUTO_BUF struct buf xml = BUF_INIT;
         const struct s3_setting *setting;
         struct s3_fault fault;
-        int code = cli__read_props(w->cli, w->bucket, &props);
-        if (!code && is_set(props, "lifecycle"))
-                code = cli__read_setting(w->cli, w->bucket, NULL, "lifecycle", &value);
-        if (code || !value)
-                return code;
         struct err *e = s3_setting_find(s3_bucket_settings, STR("lifecycle"), &setting);
         if (!e)
                 e = s3_setting_to_s3(setting, value, &xml);
@@ -144,13 +138,13 @@ static bool aborts_uploads(const struct s3_life *rules)
         return false;
 }
 
-int cli__preview_lifecycle(struct cli *c, const struct orlop_bucket *b)
+int cli__preview_rules(struct cli *c, const struct orlop_bucket *b, const json_t *rules)
 {
         AUTO_ARENA struct arena arena;
         struct walk w = { .cli = c, .bucket = b, .now_ns = clock_wall_ns() };
         struct orlop_error error;
         arena_init(&arena, 0, SIZE_MAX / 2);
-        int code = read_rules(&w, &arena);
+        int code = read_rules(&w, &arena, rules);
         if (code || w.rules.n == 0)
                 return code;
         if (cli__each_version(c, b, "", take_version, &w, &error))
@@ -161,4 +155,13 @@ int cli__preview_lifecycle(struct cli *c, const struct orlop_bucket *b)
         if (!code && aborts_uploads(&w.rules))
                 code = cli_s3_each_upload(c, &(struct cli_uri){ .bucket = *b }, take_upload, &w);
         return w.code ? w.code : code;
+}
+
+int cli__preview_lifecycle(struct cli *c, const struct orlop_bucket *b)
+{
+        AUTO_JSON json_t *props = NULL, *rules = NULL;
+        int code = cli__read_props(c, b, &props);
+        if (!code && is_set(props, "lifecycle"))
+                code = cli__read_setting(c, b, NULL, "lifecycle", &rules);
+        return code || !rules ? code : cli__preview_rules(c, b, rules);
 }

@@ -220,6 +220,8 @@ struct cli_put_how {
 };
 /* Reads the options of put and cp. ERR_INVALID. */
 MUST_CHECK struct err *cli__put_how(const struct cli_args *a, const char **custom, struct cli_put_how *ret);
+/* Adds the metadata of --content-type and --custom, if there is any, to an existing object. Prints failures. */
+int cli__put_metadata(const struct cli *c, const struct cli_put_how *how, const struct orlop_bucket *b, const char *object);
 /* Sends one local file and checks what was stored. Prints failures. */
 int cli__put_file(struct cli_work *w, const struct cli_put_how *how, const char *path, const struct orlop_bucket *b, const char *object);
 /* Sends stdin. */

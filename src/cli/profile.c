@@ -115,6 +115,18 @@ static struct err *check_known(const struct config *f, const char *name)
 
 /* ---- selection ---- */
 
+bool cli_profile_exists(struct str name)
+{
+        AUTO_CONFIG struct config f = { .lock = -1 };
+        AUTO_ERR struct err *e = config_read(&f);
+        return !e && json_object_getn(json_object_get(f.doc, "profiles"), name.p, name.n);
+}
+
+const char *cli_profile_selected(void)
+{
+        return str_eq(str_of(selected.section), STR("profiles")) ? selected.key : NULL;
+}
+
 void cli_profile_unset_token(void)
 {
         for (size_t i = 0; i < ARRAY_LEN(token_variables); i++)

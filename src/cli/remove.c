@@ -20,6 +20,9 @@ struct removal {
         struct str pattern; /* of names; empty: all below the URI */
         bool force, person; /* somebody can be asked */
         bool warned;        /* about names outside the directory */
+        bool by_age;        /* --older-than */
+        bool undated;       /* an object could not be judged by its age */
+        int64_t until_s;    /* with by_age, objects that were written later stay */
         atomic_bool absent; /* an object did not exist */
         atomic_bool absent_folder; /* and its name ends in "/" */
 };
@@ -58,6 +61,12 @@ static bool is_meant(struct removal *r, const struct orlop_entry *e)
         if ((r->pattern.n && !cli_pattern_match(r->pattern, str_of(e->name))) ||
             !cli_filter_selects(&r->cli->filter, cli_prefix_relative(r->prefix, e->name)))
                 return false;
+        if (r->by_age) {
+                int64_t written_s = cli__when_s(e->modified);
+                r->undated = r->undated || written_s == 0;
+                if (written_s == 0 || written_s > r->until_s)
+                        return false;
+        }
         if (!r->pattern.n)
                 cli__warn_overreach(r->prefix, e->name, &r->warned);
         return true;
@@ -89,7 +98,8 @@ static int each_meant(struct removal *r, bool (*fn)(void *arg, const struct orlo
         if (r->pattern.n)
                 prefix[cli_pattern_plain(r->pattern)] = '\0';
         orlop_uri_text(&r->u.bucket, prefix, uri, sizeof(uri));
-        enum orlop_code code = orlop_list(r->cli->h, &r->u.bucket, prefix, NULL, ORLOP_LIST_RECURSIVE, fn, arg, &e);
+        unsigned flags = ORLOP_LIST_RECURSIVE | (r->by_age ? ORLOP_LIST_CONTENT : 0);
+        enum orlop_code code = orlop_list(r->cli->h, &r->u.bucket, prefix, NULL, flags, fn, arg, &e);
         return code ? cli__fail(&e, "list %s", uri) : CLI_OK;
 }
 
@@ -134,8 +144,12 @@ static int remove_many(struct removal *r, const char *text)
         int code = allowed(r, text);
         if (!code)
                 code = each_meant(r, remove_found, r);
+        if (!code && r->undated) {
+                cli__error("some objects were not deleted, because the listing has no modification time for them");
+                code = CLI_PARTIAL;
+        }
         if (!code && atomic_load(&r->work.progress.total) == before && !r->force) {
-                bool filtered = r->cli->filter.includes + r->cli->filter.excludes > 0;
+                bool filtered = r->by_age || r->cli->filter.includes + r->cli->filter.excludes > 0;
                 cli__error("%s: no object %s", text, filtered ? "matches the filters" : r->pattern.n ? "has this name" : "has this prefix");
                 code = CLI_NOT_FOUND;
         }
@@ -213,9 +227,16 @@ int cli__run_rm(struct cli *c, const struct cli_args *a)
                 e = err_new(ERR_INVALID, "rm %s takes one URI at a time", recursive ? "-r" : "--glob");
         if (!e && recursive && glob)
                 e = err_new(ERR_INVALID, "rm: -r and --glob cannot be combined; \"**\" matches across directories");
+        int64_t age_ns = 0;
+        if (!e)
+                e = cli_opt_duration(a, "older-than", 0, &age_ns);
+        if (!e && cli_has(a, "older-than") && !recursive && !(glob && patterns))
+                e = err_new(ERR_INVALID, "--older-than requires -r, or --glob with a wildcard");
         if (e)
                 return cli__usage(a, e);
         r->cli = c;
+        r->by_age = cli_has(a, "older-than");
+        r->until_s = (clock_wall_ns() - age_ns) / NS_PER_SEC;
         r->force = cli_has(a, "force");
         r->person = c->tty_err && isatty(STDIN_FILENO);
         e = cli__work_start(&r->work, c, a, jobs, remove_item, r);

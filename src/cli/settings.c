@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "cli/preview.h"
 #include "os/clock.h"
 #include "os/file.h"
 #include "s3/setting.h"
@@ -60,15 +61,19 @@ static int fetch(struct cli *c, const struct cli_args *a, uri_fn *parse, const c
         return e ? cli__fail_err(err_wrap(e, "response of the server")) : code;
 }
 
-/* The dry run of store(). It shows the value that would be lost. */
-static int preview_store(struct cli *c, const struct cli_args *a, uri_fn *parse, const char *name, const char *text)
+/* The dry run of store(). It shows the value that would be lost, and what new lifecycle rules would delete. */
+static int preview_store(struct cli *c, const struct cli_args *a, uri_fn *parse, const char *name, const json_t *value, const char *text)
 {
+        struct cli_uri u;
         AUTO_JSON json_t *all = NULL;
         int code = fetch(c, a, parse, name, &all);
         AUTO_FREE char *old = json_dumps(json_object_get(all, name), JSON_COMPACT | JSON_ENCODE_ANY);
         if (!code)
                 cli__would(c, "change", old != NULL ? old : "null", text != NULL ? text : "null");
-        return code;
+        if (code || value == NULL || strcmp(name, "lifecycle") != 0)
+                return code;
+        code = parse(a->pos[0], &u);
+        return code ? code : cli__preview_rules(c, &u.bucket, value);
 }
 
 /* A null value removes the setting. */
@@ -80,7 +85,7 @@ static int store(struct cli *c, const struct cli_args *a, uri_fn *parse, const c
         if (value != NULL && text == NULL)
                 return cli__fail_err(err_static(ERR_NO_MEMORY));
         if (c->dry)
-                return preview_store(c, a, parse, name, text);
+                return preview_store(c, a, parse, name, value, text);
         int code = find_target(a, parse, &t);
         if (code)
                 return code;

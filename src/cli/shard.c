@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "archive/archive.h"
+#include "cli/guard.h"
 #include "cli/settings.h"
 #include "os/file.h"
 
@@ -229,7 +230,9 @@ static int store(struct packing *p, const struct member *first, const char *obje
 
 static int create(struct packing *p, const struct cli_args *a)
 {
-        int code = list_source(p, a->pos[0]);
+        int code = cli__check_dry_bucket(p->work.cli, &p->to.bucket);
+        if (!code)
+                code = list_source(p, a->pos[0]);
         if (code)
                 return code;
         if (!p->last) {

@@ -66,21 +66,24 @@ static int choose_key(const struct cli *c, struct arena *a, struct str token, in
         return CLI_USAGE;
 }
 
-/* c->h has no token, like the recipient. */
+/* c->h has no token, like the recipient. An upload link is tried with an invalid digest, which the server refuses
+ * after it has checked the permissions and before it writes. */
 static int share(const struct cli *c, struct arena *a, const struct cli_uri *u,
-                 const struct cli_s3_key *key, int64_t life_s)
+                 const struct cli_s3_key *key, int64_t life_s, bool upload)
 {
-        struct orlop_call call = { .method = "GET",
+        struct orlop_call call = { .method = upload ? "PUT" : "GET",
                                    .path = cli_s3_path(a, &u->bucket, str_of(u->object)).p,
                                    .query = "",
-                                   .header = { "Range: bytes=0-0" } };
+                                   .header = { upload ? "Content-MD5: invalid"
+                                                      : "Range: bytes=0-0" } };
         struct orlop_error e;
         char when[32];
         bool is_signed = key->access.n > 0;
         int code = cli_s3_presign(c, a, key, life_s, &call);
         if (code)
                 return code;
-        if (orlop_call_stream(c->h, &call, NULL, NULL, NULL, &e) && e.code != ORLOP_RANGE) {
+        if (orlop_call_stream(c->h, &call, NULL, NULL, NULL, &e) &&
+            (upload ? !strstr(e.message, "Content-MD5") : e.code != ORLOP_RANGE)) {
                 cli__error("share %s: the link does not work: %s", u->object, e.message);
                 if (e.code == ORLOP_DENIED || (!is_signed && e.code == ORLOP_CONNECTION))
                         cli__error("hint: run \"orlop login USER\", or set AWS_ACCESS_KEY_ID and "
@@ -99,10 +102,12 @@ static int share(const struct cli *c, struct arena *a, const struct cli_uri *u,
         else
                 printf("%s\n", url.p);
         if (!is_signed)
-                cli__error("warning: the object can be read without credentials, so the link does "
-                           "not expire");
+                cli__error("warning: the object can be %s without credentials, so the link does "
+                           "not expire",
+                           upload ? "written" : "read");
         else if (!c->json && !c->quiet)
-                cli__error("note: anyone with this link can read the object until %s", when);
+                cli__error("note: anyone with this link can %s the object until %s",
+                           upload ? "write or replace" : "read", when);
         return CLI_OK;
 }
 
@@ -133,7 +138,12 @@ int cli__run_share(struct cli *c, const struct cli_args *a)
         int code = cli__uri_object(a->pos[0], &u);
         if (code)
                 return code;
-        if (orlop_head(c->h, &u.bucket, u.object, &info, &error) &&
+        bool upload = cli_has(a, "upload");
+        if (upload && !cli__basename(u.object)[0])
+                return cli__usage(a,
+                                  err_new(ERR_INVALID,
+                                          "--upload: a link writes one object, not a directory"));
+        if (!upload && orlop_head(c->h, &u.bucket, u.object, &info, &error) &&
             error.code != ORLOP_DENIED) /* an S3 key may be allowed */
                 return cli__fail(&error, "share %s", a->pos[0]);
         if (!cli_s3_reaches(c, &u.bucket))
@@ -153,7 +163,7 @@ int cli__run_share(struct cli *c, const struct cli_args *a)
                 return cli__fail(&error, "open");
         code = choose_key(&anonymous, &arena, str_of(token), &life_s, &key);
         if (!code)
-                code = share(&anonymous, &arena, &u, &key, life_s);
+                code = share(&anonymous, &arena, &u, &key, life_s, upload);
         orlop_close(anonymous.h);
         return code;
 }

@@ -12,11 +12,10 @@
 #include <unistd.h>
 
 #include "base/hash.h"
+#include "cli/guard.h"
 #include "cli/priv.h"
 #include "os/clock.h"
 #include "os/file.h"
-
-#define PIECE ((size_t)1 << 20)
 
 /* One file or object. */
 struct thing {
@@ -45,6 +44,7 @@ struct sync {
         struct cli_work work;
         struct cli_put_how how;
         struct side from, to;
+        json_t *planned; /* see cli__plan_path() */
         atomic_uint_fast64_t copied, same, removed;
 };
 
@@ -222,23 +222,6 @@ static char *place_of(const struct side *s, const char *name)
 
 /* ---- whether two are the same ---- */
 
-static bool file_has(const char *path, const char *type, const char *want)
-{
-        AUTO_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
-        AUTO_FREE char *piece = malloc(PIECE);
-        struct orlop_cksum *c = orlop_cksum_new(type);
-        char hex[132];
-        ssize_t n = -1;
-        while (fd >= 0 && piece && c && !cli__interrupted() && (n = read(fd, piece, PIECE)) > 0)
-                orlop_cksum_update(c, piece, (size_t)n);
-        if (!c || n != 0) {
-                orlop_cksum_free(c);
-                return false;
-        }
-        orlop_cksum_final(c, hex);
-        return strcmp(hex, want) == 0;
-}
-
 /* Lists tell values alone, whose length tells the type, or two. */
 static bool file_has_cksum(const char *path, const char *want)
 {
@@ -247,7 +230,7 @@ static bool file_has_cksum(const char *path, const char *want)
                 const char *type;
         } types[] = { { 8, "crc32c" }, { 16, "xxhash2" }, { 16, "xxhash" }, { 32, "md5" }, { 64, "sha256" }, { 128, "sha512" } };
         for (size_t i = 0; i < ARRAY_LEN(types); i++)
-                if (types[i].length == strlen(want) && file_has(path, types[i].type, want))
+                if (types[i].length == strlen(want) && cli__file_has(path, types[i].type, want))
                         return true;
         return false;
 }
@@ -347,6 +330,8 @@ static int sync_item(struct cli_work *w, struct cli_item *item)
         code = CLI_OK;
         if (s->cli->dry) {
                 AUTO_FREE char *a = place_of(&s->from, from->object ? from->object : from->name), *b = place_of(&s->to, from->name);
+                if (b && s->to.local && !cli__plan_path(s->planned, b))
+                        return CLI_FAILED;
                 cli__would(s->cli, "copy", a ? a : "", b ? b : "");
         } else {
                 code = copy(s, from);
@@ -511,9 +496,11 @@ static int sync_sides(struct sync *s, const struct cli_args *a, unsigned jobs)
                 cli__error("%s is an object, not a directory: copy it with \"orlop cp\"", a->pos[0]);
                 return CLI_USAGE;
         }
-        if (remove && s->from.n == 0 && s->to.n > 0 && !cli_has(a, "force") && !s->cli->dry) {
+        bool refused = remove && s->from.n == 0 && s->to.n > 0 && !cli_has(a, "force");
+        if (refused) {
                 cli__error("%s is empty or does not exist: check the name; --force would delete everything in %s", a->pos[0], a->pos[1]);
-                return CLI_FAILED;
+                if (!s->cli->dry) /* a dry run still lists what --force would delete */
+                        return CLI_FAILED;
         }
         int copies = run_phase(s, a, jobs, sync_item, queue_copies);
         uint64_t bytes = atomic_load(&s->work.progress.bytes);
@@ -523,7 +510,7 @@ static int sync_sides(struct sync *s, const struct cli_args *a, unsigned jobs)
         else if (remove)
                 code = run_phase(s, a, jobs, remove_item, queue_removals);
         summary(s, bytes, start);
-        return code;
+        return refused ? CLI_FAILED : code;
 }
 
 int cli__run_sync(struct cli *c, const struct cli_args *a)
@@ -533,12 +520,16 @@ int cli__run_sync(struct cli *c, const struct cli_args *a)
         AUTO_FREE struct sync *s = calloc(1, sizeof(*s));
         if (!s)
                 return cli__fail_err(err_static(ERR_NO_MEMORY));
+        AUTO_JSON json_t *planned = json_object();
         s->cli = c;
+        s->planned = planned;
         orlop_set_latest(c->h, true);
         struct err *e = cli__jobs(a, &jobs);
         if (!e)
                 e = cli__put_how(a, custom, &s->how);
-        int code = e ? cli__usage(a, e) : side_of(a->pos[0], &s->from);
+        int code = e ? cli__usage(a, e) : cli__check_paths(a, false);
+        if (!code)
+                code = side_of(a->pos[0], &s->from);
         if (!code)
                 code = side_of(a->pos[1], &s->to);
         if (!code && s->from.local && s->to.local)

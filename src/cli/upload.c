@@ -70,6 +70,17 @@ static const char *const *metadata_of(const struct cli_put_how *how, const char 
         return m->list;
 }
 
+int cli__put_metadata(const struct cli *c, const struct cli_put_how *how, const struct orlop_bucket *b, const char *object)
+{
+        struct metadata m;
+        struct orlop_error e;
+        char uri[ORLOP_OBJECT_MAX + 256];
+        const char *const *list = how->content_type ? metadata_of(how, object, &m) : how->custom;
+        if (!list || !list[0] || !orlop_set_custom(c->h, b, object, list, false, &e))
+                return CLI_OK;
+        return cli__fail(&e, "set the metadata of %s", orlop_uri_text(b, object, uri, sizeof(uri)));
+}
+
 /* ---- a descriptor as a source ---- */
 
 struct fd_source {

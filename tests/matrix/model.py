@@ -99,7 +99,7 @@ class Rules:
         return (*history, version) if self.versioned else (version,)
 
     def carry(self, history: History, version: Version) -> History:
-        """A native copy or rename. Unlike an S3 copy, it keeps the source's ACL and locks."""
+        """A native copy or rename. Unlike an S3 copy, it keeps the source's locks."""
         return with_current(self.write(history, version), retention=version.retention,
                             hold=version.hold)
 

@@ -92,7 +92,7 @@ def copy(b: Bucket, key: Key, api: str, onto: bool) -> None:
                 copied = dataclasses.replace(version, public=False, encrypted=encrypts(b))
                 yield OK, b.rules.write(h, copied)
             else:
-                yield OK, b.rules.carry(h, version)
+                yield OK, b.rules.carry(h, dataclasses.replace(version, public=False))
 
     def send() -> Response:
         if api == S3:

@@ -66,8 +66,6 @@ static struct err *adapt_encryption(struct node *n, const struct bucket *from, s
 static struct err *fit(struct arena *a, const struct bucket *from, const struct bucket *to, struct str *custom,
                        struct flow_copy_loss *loss)
 {
-        /* An ACL was set for its own bucket. In another one it would publish what nobody asked to publish there. */
-        TRY(without(a, S3_PAIR_ACL, custom));
         if (loss != NULL && to->props.object_lock[0] == '\0')
                 loss->lock = lock_holds(&from->props, *custom, clock_wall_ns(), false);
         /* A lock in a bucket without Object Lock would take effect later, without anybody having been allowed to set it.
@@ -114,6 +112,9 @@ static struct err *copy(struct node *n, const struct bucket *from, struct str fr
                                       .has_custom = true,
                                       .custom_replace = true };
         struct flow_source source = flow__source_of(&src);
+        /* An ACL was set for its own object. On a copy it would publish what nobody asked to publish. */
+        if (e == NULL && (from->bid != to->bid || !str_eq(from_name, to_name)))
+                e = without(&a, S3_PAIR_ACL, &o.custom);
         if (e == NULL && from->bid != to->bid)
                 e = fit(&a, from, to, &o.custom, loss);
         /* Tags that only a cloud has never fail a copy. */

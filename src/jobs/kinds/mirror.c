@@ -27,11 +27,11 @@ struct err *job_start_mirror(struct jobs *js, const struct bucket *b, unsigned c
         return jobs__launch(js, p, ret_id);
 }
 
-static struct err *start(struct jobs *js, const struct job_start_args *a, char ret_id[static 40])
+static struct err *refuse(struct jobs *js, const struct job_start_args *a, char ret_id[static 40])
 {
         (void)js;
         (void)ret_id;
         return err_new(ERR_NOT_IMPLEMENTED, "xaction \"%s\" is not implemented", a->kind->name);
 }
 
-const struct job_work job_work_mirror = { .part = mirror, .start = start };
+const struct job_work job_work_mirror = { .part = mirror, .start = refuse };
