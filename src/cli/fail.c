@@ -3,8 +3,14 @@
 
 #include "cli/hosts.h"
 #include "cli/priv.h"
-#include "cli/profile.h"
 #include "cli/suggest.h"
+
+static bool profile_in_use;
+
+void cli__hint_for_profile(bool in_use)
+{
+        profile_in_use = in_use;
+}
 
 int cli__exit_code(enum orlop_code code)
 {
@@ -46,7 +52,7 @@ static const char *advice(const struct orlop_error *e)
                 if (strstr(e->message, "TLS: ")) /* a reset can overtake the alert that names the cause */
                         return "the server closed the connection; if it requires a client certificate, set ORLOP_CERT and ORLOP_CERT_KEY to one that it trusts, "
                                "or save it with \"orlop profile set --cert --key\"";
-                if (cli_profile_selected())
+                if (profile_in_use)
                         return "check the nodes that \"orlop profile ls\" shows; a profile can name several, as in "
                                "\"orlop profile set NAME URL1,URL2\"";
                 return "is the server running? Start one with \"orlopd DIR\", or give its URL with --endpoint or ORLOP_ENDPOINT";

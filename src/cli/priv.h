@@ -41,6 +41,8 @@ int cli__fail(const struct orlop_error *e, const char *fmt, ...) PRINTF_LIKE(2, 
 bool cli__bucket_missing(void);
 /* Says then, once, which one may have been meant. */
 void cli__hint_bucket(const struct cli *c);
+/* Sets whether the endpoint comes from a profile, for the hint after a failed connection. Before other threads start. */
+void cli__hint_for_profile(bool in_use);
 /* A local error; frees it. Returns the exit code. */
 int cli__fail_err(struct err *e);
 /* A mistake in the command line; frees it. Returns CLI_USAGE. */

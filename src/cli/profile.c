@@ -122,11 +122,6 @@ bool cli_profile_exists(struct str name)
         return !e && json_object_getn(json_object_get(f.doc, "profiles"), name.p, name.n);
 }
 
-const char *cli_profile_selected(void)
-{
-        return str_eq(str_of(selected.section), STR("profiles")) ? selected.key : NULL;
-}
-
 void cli_profile_unset_token(void)
 {
         for (size_t i = 0; i < ARRAY_LEN(token_variables); i++)
@@ -171,6 +166,7 @@ struct err *cli_profile_apply(const struct cli_args *a)
                 name = json_string_value(json_object_get(f.doc, "default"));
         if (name)
                 TRY(check_known(&f, name));
+        cli__hint_for_profile(name != NULL);
         selected.section = name ? "profiles" : "endpoints";
         selected.key = strdup(name ? name : endpoint ? endpoint : "http://127.0.0.1:8080");
         if (!selected.key)

@@ -9,8 +9,6 @@
 MUST_CHECK struct err *cli_profile_apply(const struct cli_args *a);
 /* Whether a profile has this name. */
 bool cli_profile_exists(struct str name);
-/* The name of the profile in use, or null. Any thread. */
-const char *cli_profile_selected(void);
 /* Removes all variables that carry a token. */
 void cli_profile_unset_token(void);
 /* Ends "orlop login": remembers the token with --save or on a terminal, and prints it, or the response, without --save. */

@@ -8,6 +8,7 @@
 
 #define TEMPORARY_MIN_S ((int64_t)900)
 #define TEMPORARY_MAX_S ((int64_t)12 * 3600)
+#define WRONG_DIGEST "Content-MD5: AAAAAAAAAAAAAAAAAAAAAA=="
 
 /* Exchanges the token for a temporary key. It expires no later than the token, which can shorten *life_s. */
 static int temporary_key(const struct cli *c, struct arena *a, struct str token, int64_t *life_s,
@@ -66,16 +67,16 @@ static int choose_key(const struct cli *c, struct arena *a, struct str token, in
         return CLI_USAGE;
 }
 
-/* c->h has no token, like the recipient. An upload link is tried with an invalid digest, which the server refuses
- * after it has checked the permissions and before it writes. */
+/* c->h has no token, like the recipient. An upload link is tried with a wrong digest, which the server refuses
+ * after it has checked the permissions and before it commits. */
 static int share(const struct cli *c, struct arena *a, const struct cli_uri *u,
                  const struct cli_s3_key *key, int64_t life_s, bool upload)
 {
         struct orlop_call call = { .method = upload ? "PUT" : "GET",
                                    .path = cli_s3_path(a, &u->bucket, str_of(u->object)).p,
                                    .query = "",
-                                   .header = { upload ? "Content-MD5: invalid"
-                                                      : "Range: bytes=0-0" } };
+                                   .json = upload ? "{}" : NULL,
+                                   .header = { upload ? WRONG_DIGEST : "Range: bytes=0-0" } };
         struct orlop_error e;
         char when[32];
         bool is_signed = key->access.n > 0;
