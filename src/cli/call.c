@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "cli/priv.h"
+#include "cli/settings.h"
 
 static enum orlop_code get_text(struct cli *c, const char *path, const char *query, const char *node, const char *body, struct orlop_reply **ret,
                                 struct orlop_error *e)
@@ -70,4 +71,22 @@ int cli__target(struct cli *c, const struct cli_args *a, char ret[static 64])
         json_object_foreach(targets, id, node)
                 str_copy(ret, 64, str_of(id));
         return CLI_OK;
+}
+
+void cli__target_add(struct cli_target *t, const char *key, const char *value)
+{
+        buf_printf(&t->query, "%s%s=", t->query.n > 0 ? "&" : "", key);
+        buf_add_percent(&t->query, str_of(value), false);
+}
+
+void cli__target_of(const char *resource, const struct orlop_bucket *b, const char *object, const char *version, struct cli_target *t)
+{
+        snprintf(t->path, sizeof(t->path), "/v1/%s/%s", resource, b->name);
+        cli__target_add(t, "provider", b->provider);
+        if (b->namespace_[0] != '\0')
+                cli__target_add(t, "namespace", b->namespace_);
+        if (object[0] != '\0')
+                cli__target_add(t, "object", object);
+        if (version != NULL)
+                cli__target_add(t, "version", version);
 }

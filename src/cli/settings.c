@@ -11,24 +11,6 @@
 
 #define VALUE_MAX ((size_t)512 << 10)
 
-void cli__target_add(struct cli_target *t, const char *key, const char *value)
-{
-        buf_printf(&t->query, "%s%s=", t->query.n > 0 ? "&" : "", key);
-        buf_add_percent(&t->query, str_of(value), false);
-}
-
-void cli__target_of(const char *resource, const struct orlop_bucket *b, const char *object, const char *version, struct cli_target *t)
-{
-        snprintf(t->path, sizeof(t->path), "/v1/%s/%s", resource, b->name);
-        cli__target_add(t, "provider", b->provider);
-        if (b->namespace_[0] != '\0')
-                cli__target_add(t, "namespace", b->namespace_);
-        if (object[0] != '\0')
-                cli__target_add(t, "object", object);
-        if (version != NULL)
-                cli__target_add(t, "version", version);
-}
-
 /* ---- one setting of what the first argument names ---- */
 
 typedef int uri_fn(const char *text, struct cli_uri *ret);
