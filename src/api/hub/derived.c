@@ -5,19 +5,24 @@
 
 #include "api/request/reply.h"
 
+void hub__write_lfs(struct json_w *w, const struct hub_entry *e, const char *hash_key)
+{
+        if (e->sha256.n == 0)
+                return;
+        jw_object(w, "lfs");
+        jw_str(w, hash_key, e->sha256);
+        jw_uint(w, "size", e->size);
+        jw_uint(w, "pointerSize", e->pointer_size);
+        jw_object_end(w);
+}
+
 static void write_sibling(struct json_w *w, const struct hub_entry *e)
 {
         jw_object(w, NULL);
         jw_str(w, "rfilename", e->path);
         jw_str(w, "blobId", e->oid);
         jw_uint(w, "size", e->size);
-        if (e->sha256.n > 0) {
-                jw_object(w, "lfs");
-                jw_str(w, "sha256", e->sha256);
-                jw_uint(w, "size", e->size);
-                jw_uint(w, "pointerSize", e->pointer_size);
-                jw_object_end(w);
-        }
+        hub__write_lfs(w, e, "sha256");
         jw_object_end(w);
 }
 

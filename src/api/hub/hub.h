@@ -31,5 +31,7 @@ hub_handler_fn hub__serve_info, hub__serve_tree, hub__serve_paths, hub__serve_re
 MUST_CHECK struct err *hub__serve_place(struct api_req *r, struct str name);
 /* For a pinned repository, these respond from what is cached if the hub does not. NOT_FOUND: that is not enough. */
 hub_handler_fn hub__derive_info, hub__derive_refs;
+/* Writes the member "lfs" of a file that has one. The hub's routes differ in the name of its hash. */
+void hub__write_lfs(struct json_w *w, const struct hub_entry *e, const char *hash_key);
 
 #endif

@@ -86,13 +86,7 @@ static void write_entry(struct json_w *w, const struct hub_entry *e)
         jw_cstr(w, "type", e->dir ? "directory" : "file");
         jw_str(w, "oid", e->oid);
         jw_uint(w, "size", e->size);
-        if (e->sha256.n > 0) {
-                jw_object(w, "lfs");
-                jw_str(w, "oid", e->sha256);
-                jw_uint(w, "size", e->size);
-                jw_uint(w, "pointerSize", e->pointer_size);
-                jw_object_end(w);
-        }
+        hub__write_lfs(w, e, "oid");
         jw_str(w, "path", e->path);
         jw_object_end(w);
 }

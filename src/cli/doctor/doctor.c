@@ -148,12 +148,17 @@ static void print_tasks(json_t *by_node)
         const char *node;
         json_t *tasks;
         json_object_foreach(by_node, node, tasks) {
-                printf("node %s\n  %-32s %14s %12s  %s\n", node, "TASK", "SINCE LAST RUN", "RUNNING FOR", "LAST ERROR");
+                int width = (int)strlen("TASK");
+                for (size_t i = 0; i < json_array_size(tasks); i++) {
+                        const json_t *t = json_array_get(tasks, i);
+                        width = MAX(width, (int)(strlen(cli__field(t, "name")) + 1 + strlen(cli__field(t, "subject"))));
+                }
+                printf("node %s\n  %-*s %14s %12s  %s\n", node, width, "TASK", "SINCE LAST RUN", "RUNNING FOR", "LAST ERROR");
                 for (size_t i = 0; i < json_array_size(tasks); i++) {
                         const json_t *t = json_array_get(tasks, i);
                         char name[600], a[32], b[32];
                         (void)snprintf(name, sizeof(name), "%s %s", cli__field(t, "name"), cli__field(t, "subject"));
-                        printf("  %-32s %14s %12s", name, age(t, "last_run_age_ns", a), age(t, "running_ns", b));
+                        printf("  %-*s %14s %12s", width, name, age(t, "last_run_age_ns", a), age(t, "running_ns", b));
                         if (cli__field(t, "error")[0] != '\0')
                                 printf("  %s ago: %s", age(t, "error_age_ns", a), cli__field(t, "error"));
                         printf("\n");
