@@ -7,6 +7,7 @@
 #include "flow/object/retention.h"
 #include "flow/object/versions.h"
 #include "flow/object/write.h"
+#include "flow/own/damage.h"
 #include "flow/own/limits.h"
 #include "flow/own/parts.h"
 #include "flow/protocol/table.h"
@@ -92,6 +93,14 @@ bool flow__commits_in_place(struct node *n, const struct bucket *b)
         return !bck_is_remote(&b->bck) && flow__spares_now(n, b) == NULL;
 }
 
+/* Whether a failure to adopt or link the files leaves a copy to try, which can also read other targets. */
+static bool can_copy_instead(const struct err *e)
+{
+        enum err_code code = err_code(e);
+        return code == ERR_UNSUPPORTED || code == ERR_NOT_FOUND || code == ERR_PRECONDITION ||
+               code == ERR_UNAVAILABLE || flow__is_damage(e);
+}
+
 /* This target's share of an upload or append. It is empty if the object gets slices. Otherwise the files are adopted
  * or linked, and copied only if they are small, on another disk, or missing here after a failover. */
 static struct err *put_in_place(struct node *n, const struct bucket *b, struct str name,
@@ -106,12 +115,15 @@ static struct err *put_in_place(struct node *n, const struct bucket *b, struct s
                 store_put_elsewhere(*ret, data->size);
                 return NULL;
         }
-        AUTO_ERR struct err *must_copy = err_static(ERR_UNSUPPORTED);
-        if (data->unfinished != NULL)
-                must_copy = store_put_adopt(data->unfinished, ret);
-        else if (data->parts != NULL && data->size > small_max)
-                must_copy = flow__parts_join(n, data->parts, &key, ret);
-        return must_copy != NULL ? flow__source_to_put(n, &key, data, ret) : NULL;
+        if (data->unfinished != NULL || (data->parts != NULL && data->size > small_max)) {
+                struct err *e = data->unfinished != NULL
+                                        ? store_put_adopt(data->unfinished, ret)
+                                        : flow__parts_join(n, data->parts, &key, ret);
+                if (!can_copy_instead(e))
+                        return e;
+                err_free(e);
+        }
+        return flow__source_to_put(n, &key, data, ret);
 }
 
 /* ---- the commit ---- */
