@@ -1,7 +1,7 @@
 /* flow/object/complete.c: completing a multipart upload.
  *
  * The parts normally become the object where they are, without being read or copied. If the object belongs elsewhere,
- * as in a cloud's bucket, they are written there like the body of a PUT. Unless the store does both in one batch, the
+ * as in a cloud's bucket, or encryption was enabled meanwhile, they are written like the body of a PUT. Unless the store does both in one batch, the
  * upload is removed after the object is written, so a crash in between leaves an upload that can be completed again. */
 #define LOG_FOLDER "flow"
 #include <stdio.h>
@@ -158,18 +158,32 @@ static struct err *describe_encrypted(struct completion *c)
         return set_pair(c, CUSTOM_PLAIN_CKSUM, str_of(value));
 }
 
+/* The master key may have changed since the upload began. Fails if the old one is gone, because nobody could read the object. */
+static struct err *refresh_key(struct completion *c)
+{
+        const struct encryption by = flow_object_encryption(c->upload.custom);
+        if (by.kind == ENCRYPTION_NONE || flow_key_is_current(c->node, c->upload.custom, &by))
+                return NULL;
+        AUTO_KEY struct data_key key = { .parts = false };
+        TRY(flow_key_open(c->node, c->upload.custom, NULL, &key));
+        TRY(flow_key_rewrap(c->node, &key, &by));
+        return set_pair(c, CUSTOM_SEALED, str_of(key.pair));
+}
+
 /* ---- the object ---- */
 
 static struct err *complete(struct completion *c, unsigned n, bool parts_suffice, struct stamp *ret_stamp)
 {
         AUTO_BUF struct buf pairs = BUF_INIT;
         struct flow_written written;
-        bool in_place = flow__commits_in_place(c->node, c->bucket);
+        bool must_encrypt = !is_encrypted(c) && flow_bucket_encryption(c->node, c->bucket).kind != ENCRYPTION_NONE;
+        bool in_place = flow__commits_in_place(c->node, c->bucket) && !must_encrypt;
         TRY(open_parts(c, n));
         if (is_encrypted(c) && store_custom_get(c->custom, STR(CUSTOM_PARTS)).n == 0)
                 TRY(describe_encrypted(c));
         else if (in_place && !parts_suffice)
                 TRY(find_checksum(c));
+        TRY(refresh_key(c));
         store_custom_merge(c->upload.custom, c->custom, &pairs);
         TRY(buf_err(&pairs));
         const struct flow_put_options o = { .size = (int64_t)c->source.size, .custom = buf_str(&pairs), .has_custom = true,
@@ -184,7 +198,8 @@ static struct err *complete(struct completion *c, unsigned n, bool parts_suffice
                         return e;
                 err_free(e);
         }
-        TRY(flow__write_anywhere(c->node, c->bucket, c->upload.key.name, &o, &c->source, &written));
+        TRY((must_encrypt && c->upload.replicated ? flow__write_here : flow__write_anywhere)(c->node, c->bucket, c->upload.key.name, &o,
+                                                                                            &c->source, &written));
         *ret_stamp = written.stamp;
         return NULL;
 }

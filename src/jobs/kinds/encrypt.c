@@ -52,7 +52,7 @@ static struct err *visit(struct job *j, const struct bucket *b, struct str key, 
         }
 }
 
-/* The key of an unfinished upload cannot change, and its object would bring the old key back. */
+/* The key of an unfinished upload cannot change. Its parts stay in plaintext, or require the old key. */
 static struct err *check_uploads(struct job *j, uint64_t bid, struct rekey *r)
 {
         AUTO_SNAPSHOT const struct snapshot *snap = NULL;
