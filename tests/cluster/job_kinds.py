@@ -152,6 +152,19 @@ def promote(x, b):
     return Job(action(x, "POST", f"/v1/objects/{b}", "promote", {"src": str(x.files), "ovw": True}, str(x.files)), dict(OBJECTS))
 
 
+@kind
+def promote_creates_one_version(x, b):
+    start = promote(x, b).start
+    x.ask("PUT", f"/s3/{b}?versioning", VERSIONING)
+    return Job(start, check=lambda _: x.ask("GET", f"/s3/{b}?versions").count(b"<Version>") == len(NAMES))
+
+
+@kind
+def copy_to_cloud(x, b):
+    x.cloud_bucket(b, {})
+    return Job(action(x, "POST", f"/v1/buckets/src?bck_to=aws/@%23/{b}/", "copy-bck", {}), check=lambda _: x.in_cloud(b) == OBJECTS)
+
+
 def cached(x, b):
     with x.wire() as w:
         return [n for n in NAMES if w.request("HEAD", f"/v1/objects/{b}/{n}{AWS}")[1].get("Ais-Present") == "true"]

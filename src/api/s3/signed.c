@@ -10,6 +10,7 @@
 #include "api/request/rate.h"
 #include "api/s3/ask.h"
 #include "backend/backend.h"
+#include "flow/object/cloud_repeat.h"
 #include "meta/features.h"
 #include "net/http_client.h"
 #include "net/rpc.h"
@@ -118,6 +119,8 @@ struct err *s3_signed_here(struct s3_req *q)
                 out.read = read_content;
                 out.arg = &p;
         }
+        if (q->t.op == S3_OP_DELETE_OBJECT)
+                TRY(flow_note_cloud_delete(q->r->node, q->r->bucket));
         struct err *e = exchange(&p, &out);
         return p.begun != NULL ? flow_cloud_change_end(p.begun, e) : e;
 }

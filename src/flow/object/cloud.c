@@ -9,6 +9,7 @@
 
 #include "base/log.h"
 #include "flow/object/arrival.h"
+#include "flow/object/cloud_repeat.h"
 #include "flow/object/condition.h"
 #include "flow/object/kept_index.h"
 #include "flow/object/pieces.h"
@@ -20,7 +21,6 @@
 #include "flow/own/damage.h"
 #include "flow/protocol/table.h"
 #include "flow/replica/txn.h"
-#include "flow/object/kept_index.h"
 #include "flow/own/install.h"
 #include "meta/validation.h"
 #include "net/http_client.h"
@@ -144,6 +144,8 @@ static struct err *judge(struct node *n, const struct bucket *b, struct str name
                 holds = e == NULL && str_eq(there.etag, cond->cksum);
                 break;
         case COND_NOT_CKSUM:
+                if (cond->since != 0) /* flow__check_cloud_since() compares the data */
+                        return NULL;
                 return err_new(ERR_NOT_IMPLEMENTED, "this condition is not implemented for writes to a cloud bucket");
         }
         if (e != NULL && e->code != ERR_NOT_FOUND)
@@ -233,6 +235,8 @@ struct err *flow__cloud_commit(struct node *n, const struct bucket *b, struct st
         if (e == NULL)
                 e = store_put_read(put, 0, NULL, 0); /* what is buffered goes out now: afterwards several may read */
         if (e == NULL)
+                e = flow__check_cloud_since(n, b, name, &attrs->cond, &w->data, a);
+        if (e == NULL)
                 e = backend_put_begin(n->backends, b, name, &source, &about, &there);
         if (e == NULL)
                 e = commit_both(n, b, name, put, there, attrs, a, &w->result);
@@ -262,8 +266,10 @@ static struct err *open_gate(struct flow_cloud_change *c, const struct bucket *b
         struct node *n = c->node;
         struct str name = c->claim.name;
         arena_init(&a, 4096, 0);
-        if (cond != NULL)
+        if (cond != NULL) {
                 TRY(judge(n, b, name, cond, &a));
+                TRY(flow__check_cloud_since(n, b, name, cond, NULL, &a));
+        }
         TRY(drop_spares(n, b, name));
         TRY(flow__begin(n, b, name, &c->own, &c->pass));
         struct err *e = drop_copy(n, &c->own, b, name);
@@ -313,6 +319,7 @@ struct err *flow_cloud_change_end(struct flow_cloud_change *c, struct err *e)
 struct err *flow__cloud_delete(struct node *n, const struct bucket *b, struct str name, const struct obj_cond *cond)
 {
         struct flow_cloud_change *c;
+        TRY(flow_note_cloud_delete(n, b));
         TRY(begin_change(n, b, name, cond, &c));
         return flow_cloud_change_end(c, backend_delete(n->backends, b, name));
 }

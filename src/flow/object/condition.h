@@ -6,8 +6,7 @@
 
 /* As flow_head_anywhere(). In a cloud bucket it describes the cloud's object, because a cached copy may be stale. */
 MUST_CHECK struct err *flow_head_for_change(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct obj_meta *ret);
-/* Whether the cluster's records are the bucket's objects, and not a cache of them. Only then do their stamps order its writes,
- * so that obj_cond.since applies. */
+/* Whether the cluster's records are the bucket's objects, and not a cache of them. Only then do their stamps order its writes. */
 bool flow_is_authoritative(const struct bucket *b);
 /* The condition that the object is still m, whose texts it borrows. In a cloud bucket, COND_CKSUM carries the cloud's ETag. */
 struct obj_cond flow_unchanged(const struct bucket *b, const struct obj_meta *m);

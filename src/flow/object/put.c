@@ -131,8 +131,7 @@ struct err *flow_put_begin(struct node *n, const struct bucket *b, struct str na
         p->node = n;
         p->bucket = b;
         p->o = *o;
-        /* A cached copy has the stamp of its fetch, which says nothing about writes. */
-        if (o->cond.kind != COND_STAMP && !bck_is_remote(&b->bck) && !bck_is_system(&b->bck))
+        if (o->cond.kind != COND_STAMP && !o->fetched && !bck_is_system(&b->bck))
                 p->o.cond.since = flow_cause().since;
         if (flow_key_exists(&data_key) && o->size >= 0)
                 p->o.size = (int64_t)s3_sealed_size((uint64_t)o->size);

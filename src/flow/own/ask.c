@@ -369,6 +369,8 @@ struct err *flow__peer_write(struct node *n, const struct cluster_member *m, con
         enum err_code code = err_code(e);
         if (bck_is_remote(&b->bck) && (code == ERR_FORBIDDEN || code == ERR_NOT_IMPLEMENTED || code == ERR_REMOTE_BUCKET_NOT_FOUND))
                 return e; /* the cloud's refusal, which a retry does not change */
+        if (code == ERR_EXISTS) /* the owner cannot decide obj_cond.since */
+                return e;
         e = flow__peer_err(e, m->id);
         TRY(begun ? e : expect_failover(n, b, e));
         TRY(flow__peer_err(decode_copy(buf_str(&answer), &a, &done), m->id));

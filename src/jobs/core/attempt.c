@@ -83,9 +83,9 @@ struct err *job__check_unwritten(struct job *j, const struct bucket *b, struct s
 
 struct err *job__delete(struct job *j, const struct bucket *b, struct str name)
 {
-        const struct obj_cond older = { .kind = COND_PRESENT, .since = j->since };
-        return flow_delete_if(job_node(j), b, name,
-                              job__repeats() && flow_is_authoritative(b) ? &older : NULL);
+        const struct obj_cond older = { .kind = flow_is_authoritative(b) ? COND_PRESENT : COND_NONE,
+                                        .since = j->since };
+        return flow_delete_if(job_node(j), b, name, job__repeats() ? &older : NULL);
 }
 
 /* ---- before an attempt ---- */

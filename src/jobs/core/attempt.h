@@ -32,6 +32,12 @@ static inline bool job__was_done(const struct err *e)
 {
         return err_code(e) == ERR_PRECONDITION && job__repeats();
 }
+/* Whether e says that a repeated change was refused because it might undo a client's. The job
+ * reports the name, and continues. */
+static inline bool job__is_in_doubt(const struct err *e)
+{
+        return err_code(e) == ERR_EXISTS && job__repeats();
+}
 /* PRECONDITION if this thread repeats work and the object was written after the job's start. It
  * saves a transfer that the commit would refuse. *ret_size is then the object's; may be null. */
 MUST_CHECK struct err *job__check_unwritten(struct job *j, const struct bucket *b, struct str name,

@@ -15,6 +15,7 @@
 #include <stdio.h>
 
 #include "base/log.h"
+#include "flow/object/cloud_repeat.h"
 #include "jobs/core/ask.h"
 #include "jobs/core/attempt.h"
 #include "jobs/core/core.h"
@@ -246,6 +247,9 @@ static struct err *launch_all(struct jobs *js, struct job_plan *plan)
                 return err_static(ERR_NOT_PRIMARY);
         if (plan->kind->work->part)
                 TRY(check_rivals(js, plan));
+        const struct bucket *to = snapshot_bucket(snap, plan->dst.name[0] != '\0' ? &plan->dst : &plan->bck);
+        if (plan->resumes && plan->kind->work->stores && to)
+                TRY(flow_watch_cloud_deletes(js->node, to, plan->since));
         if (large && plan->resumes && jobs__names_fit(js, plan)) {
                 plan->stored_names = job__names_count(plan->names);
                 large = false;

@@ -65,6 +65,10 @@ static struct err *visit(struct crew *c, bool own, struct str name)
                 bool ends = own ? !job_go_on(c->job) : job__aborted(c->job);
                 struct err *e = ends ? job__cancelled() : c->walk->fn(c->job, c->bucket, name, c->walk->arg);
 
+                if (job__is_in_doubt(e)) {
+                        job_note_error(c->job, e);
+                        return NULL;
+                }
                 if (!job__try_again(c->job, &e, &tries))
                         return e;
         }

@@ -242,6 +242,8 @@ static struct err *put_shard(const struct writing *w, const struct item *item, c
                 TRY(buf_err(&custom));
                 o.custom = buf_str(&custom);
                 o.has_custom = true;
+        } else if (job__repeats()) { /* a cloud does not store the origin, so the data must be equal */
+                o.cond.kind = COND_NOT_CKSUM;
         }
         TRY(flow_put_begin(job_node(w->job), w->out, item->name, &o, &put));
         e = write_members(w, list, item->n, streams, put);
@@ -287,6 +289,8 @@ static struct err *visit(struct job *j, const struct bucket *b, struct str name,
         ASSERT(item != NULL); /* names are those of the items */
         struct err *e = w->d->spec.dry_run ? NULL : write_shard(w, item);
         bool kept = job__was_done(e);
+        if (job__is_in_doubt(e)) /* the output is of no use without this shard */
+                return err_recode(e, ERR_INVALID, "dsort cannot start over");
         if (!kept)
                 TRY_WRAP(e, "shard " STR_FMT, STR_ARG(name));
         err_free(e);

@@ -259,6 +259,10 @@ static struct err *archive_once(struct job *j, const struct job_plan *p, const s
                 return e;
         }
         e = flow_shard_write_commit(a.shard, &arena, &meta);
+        if (job__is_in_doubt(e)) {
+                job_note_error(j, e);
+                return NULL;
+        }
         if (g->append && job__was_done(e)) {
                 AUTO_ERR struct err *gone = flow_head(job_node(j), to, g->name, &arena, &meta);
 

@@ -127,6 +127,14 @@ static struct err *walk(struct walk *w)
         return e;
 }
 
+static bool has_vanished(const char *path)
+{
+        struct stat st;
+        AUTO_ERR struct err *e = job__promote_stat(path, strlen(path), &st);
+
+        return err_code(e) == ERR_NOT_FOUND;
+}
+
 static struct err *store_file(struct walk *w, const char *path, struct str name)
 {
         AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(w->node->cluster);
@@ -151,7 +159,11 @@ static struct err *store_file(struct walk *w, const char *path, struct str name)
                 if (!e)
                         e = flow_promote_file(w->node, b, name, dir, base, w->p->overwrite, &stored, &bytes);
         } while (w->job && job__try_again(w->job, &e, &tries));
-        if (err_code(e) == ERR_NOT_FOUND || job__was_done(e)) {
+        if (w->job && job__is_in_doubt(e)) {
+                job_note_error(w->job, e);
+                return NULL;
+        }
+        if ((err_code(e) == ERR_NOT_FOUND && has_vanished(path)) || job__was_done(e)) {
                 err_free(e);
                 return NULL;
         }
@@ -174,6 +186,8 @@ static struct err *store_file(struct walk *w, const char *path, struct str name)
 static struct err *store_for_owner(struct walk *w, const struct job_found *f)
 {
         CAUSE_SCOPE(flow_cause());
+        if (job__aborted(w->job))
+                return job__cancelled();
         if (!f->answered)
                 job__mark_repeated(w->job);
         return store_file(w, f->path.p, f->name);

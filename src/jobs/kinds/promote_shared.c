@@ -3,18 +3,21 @@
  *
  * Each target's part of the job walks the directory and asks the owners of what it finds, many files in a question: is the same file there,
  * and does your part of this job run? Who says so stores it. A file is the same if its path, inode, size and times are: two disks that
- * agree in all of these are copies of each other. No answer, another set of targets than the job began with, a part that has not begun within two
- * seconds: then whoever found the file stores it, at worst once more than needed. None is left out for this. */
+ * agree in all of these are copies of each other.
+ *
+ * A part waits for an owner that is restarting or has not begun. That owner's first attempt writes without a condition, so it would
+ * replace another target's object, and any client's write after it. Only when the wait runs out does the finder store the file. */
 #include "jobs/kinds/promote_shared.h"
 
 #include <stdio.h>
 
 #include "jobs/core/ask.h"
-#include "jobs/core/job.h"
+#include "jobs/core/attempt.h"
+#include "jobs/core/core.h"
 #include "os/clock.h"
 
 #define ASK_NS (10 * NS_PER_SEC)
-#define TRIES 40u
+#define UPGRADE_WAIT_NS (2 * NS_PER_SEC) /* below feature level 7 */
 #define TRY_NS (50 * NS_PER_MS)
 
 void job__file_text(const struct stat *st, char ret[static JOB_FILE_TEXT])
@@ -64,13 +67,13 @@ static void write_question(void *arg, const struct cluster_node *target, struct 
         jw_object_end(&w);
 }
 
-/* False: its part does not run yet. What is no answer counts as "not here". */
+/* False: it did not respond, or its part does not run yet. */
 static bool take_answer(struct question *q, const struct job_answer *a)
 {
         AUTO_JSON json_t *doc = NULL;
 
         if (a->err)
-                return true;
+                return false;
         err_free(json_parse(buf_str(&a->body), SIZE_MAX, &doc));
         struct str same = json_str(json_object_get(doc, "same"));
         for (unsigned i = 0, k = 0; i < q->n; i++)
@@ -86,8 +89,9 @@ void job__ask_owners(struct job *j, const struct snapshot *snap, struct job_foun
 {
         struct question q = { job__id(j), files, n };
         const struct job_ask ask = { .path = "/jobs/promote", .write = write_question, .wanted = is_asked, .arg = &q, .timeout_ns = ASK_NS };
+        int64_t deadline = clock_mono_ns() + (j->plan && j->plan->resumes ? JOB_PATIENCE_NS : UPGRADE_WAIT_NS);
 
-        for (unsigned try = 0; try < TRIES; try++) {
+        while (clock_mono_ns() < deadline) {
                 struct job_answer *answers = NULL;
                 unsigned count = 0;
                 bool all = true;
@@ -97,7 +101,7 @@ void job__ask_owners(struct job *j, const struct snapshot *snap, struct job_foun
                         all &= take_answer(&q, &answers[i]);
                 jobs__answers_free(answers, count);
                 err_free(e); /* nobody has it then */
-                if (all || !job__sleep(j, TRY_NS))
+                if (all || job__is_outdated(j) || !job__sleep(j, TRY_NS))
                         return;
         }
 }

@@ -186,16 +186,20 @@ static struct err *keep_for_given(struct committer *c, struct commit_op *op, str
 
 /* As older_of(), for a write that replaces the current version. A tombstone there records when the
  * version became current again (drop_current()), which obj_cond.since counts as a write. A holder that
- * catches up stamps the tombstone late, so the version's own stamp must agree. */
+ * catches up stamps the tombstone late, so the version's own stamp must agree. A new holder has no
+ * such tombstone, and cannot tell that from a change of metadata: EXISTS. */
 static struct err *older_of_replaced(struct committer *c, struct commit_op *op,
                                      const struct entry *en, struct entry **ret)
 {
         uint64_t since = op->attrs->cond.since;
         TRY(older_of(c, op, en, ret));
         const struct record *r = &(*ret)->record;
-        bool restored = since != 0 && (*ret)->present && r->tombstone &&
-                        MIN(r->stamp.hlc, en->record.stamp.hlc) > since;
-        return restored ? err_static(ERR_PRECONDITION) : NULL;
+        if (since == 0 || en->record.stamp.hlc <= since)
+                return NULL;
+        if ((*ret)->present && r->tombstone && r->stamp.hlc > since)
+                return err_static(ERR_PRECONDITION);
+        return err_new(ERR_EXISTS, "the resumed job cannot tell whether a client has restored this version: "
+                                   "run the job again to replace it");
 }
 
 struct err *decide_keep(struct committer *c, struct commit_op *op, struct entry *en, struct keeping *ret)
