@@ -65,6 +65,7 @@ struct err *flow__site_checkpoint(const struct site_link *l, unsigned level, int
         else if (c.restarted) /* that proves no rollback, so it approves no loss */
                 TRY(flow__gap_mark(l->node, l->bucket->bid, 0, MAX(c.received, 1)));
         int64_t now = cluster_time_ns(l->node->cluster);
-        bool due = c.old_replica || c.restarted || c.checkpoint == 0 || now - max_age_ns > c.checkpoint;
+        bool due = c.old_replica || c.restarted || c.checkpoint == 0 ||
+                   now - max_age_ns > c.checkpoint;
         return due ? advance(l, now, c.starts) : NULL;
 }

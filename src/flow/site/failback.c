@@ -98,7 +98,8 @@ static struct err *load(struct failback *f)
                 .rolled_back = old_source ? (uint64_t)MAX(site_number(f->peer, "announced"), 1) : 0,
                 .trust_deletes = !old_source && !site_flag(f->state, "copy_back"),
                 .versioned = bucket_versions(&f->bucket->props) != VERSIONS_OFF,
-                .own_lifecycle = site_flag(f->history, "own_lifecycle") && !site_flag(f->state, "allow_loss"),
+                .own_lifecycle = site_flag(f->history, "own_lifecycle") &&
+                                 !site_flag(f->state, "allow_loss"),
                 .promoted = (uint64_t)site_number(f->history, "promoted"),
                 .delivered = (uint64_t)MAX(received, in_step ? site_number(sent, "before") : 0)
         };
@@ -154,10 +155,11 @@ static struct err *check_clocks(const struct failback *f)
 {
         if (f->skew_ns <= SITE_SKEW_MAX_NS)
                 return NULL;
-        return err_new(ERR_INVALID,
-                       "the clocks of the sites differ by %ld seconds, and at most %ld are allowed: "
-                       "correct the clocks. If one was ahead, then wait for as long",
-                       (long)(f->skew_ns / NS_PER_SEC), (long)(SITE_SKEW_MAX_NS / NS_PER_SEC));
+        return err_new(
+                ERR_INVALID,
+                "the clocks of the sites differ by %ld seconds, and at most %ld are allowed: "
+                "correct the clocks. If one was ahead, then wait for as long",
+                (long)(f->skew_ns / NS_PER_SEC), (long)(SITE_SKEW_MAX_NS / NS_PER_SEC));
 }
 
 static struct err *check(struct failback *f)

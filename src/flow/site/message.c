@@ -119,9 +119,10 @@ static struct err *on_checkpoint(struct receiving *r)
         json_int_t time = site_number(r->message, "checkpoint");
         TRY(flow_replica_admit(r->node, r->bucket, r->source, false));
         if (time > 0)
-                return flow__site_remember(r->node, r->bucket->bid,
-                                           json_pack("{s:I, s:I}", "checkpoint", time, "starts",
-                                                     (json_int_t)site_number(r->message, "starts")));
+                return flow__site_remember(
+                        r->node, r->bucket->bid,
+                        json_pack("{s:I, s:I}", "checkpoint", time, "starts",
+                                  (json_int_t)site_number(r->message, "starts")));
         json_object_del(r->history, "config");
         json_object_set_new(r->history, "starts_now", json_integer(flow__site_starts(r->node)));
         return json_object_update(r->response, r->history) == 0 ? NULL : err_static(ERR_NO_MEMORY);
@@ -142,7 +143,8 @@ static struct err *on_heartbeat(struct receiving *r)
                 TRY(flow__standby_follow(r->node, r->bucket, r->by, r->message, r->differences));
         if (!site_flag(r->message, "dry") && !site_flag(r->history, "own_lifecycle"))
                 TRY(flow__standby_note_lifecycle(r->node, r->bucket));
-        if (site_has_restarted(r->history, flow__site_starts(r->node))) /* the source has not noticed yet */
+        if (site_has_restarted(r->history,
+                               flow__site_starts(r->node))) /* the source has not noticed yet */
                 before = MIN(before, recorded);
         bool due = before - recorded > (site_flag(r->message, "fresh") ? 0 : RECORD_EVERY_NS);
         if (site_flag(r->message, "dry") || config == NULL || (!due && json_equal(config, known)))

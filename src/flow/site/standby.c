@@ -98,7 +98,8 @@ struct err *flow__standby_note_lifecycle(struct node *n, const struct bucket *b)
         TRY(flow_settings_get(n, b, &have));
         TRY(read_ledger(n, b, &ledger));
         json_int_t rules = digest(json_object_get(have, "lifecycle"));
-        if (rules == ABSENT || rules == site_number(json_object_get(ledger, "received"), "lifecycle"))
+        if (rules == ABSENT ||
+            rules == site_number(json_object_get(ledger, "received"), "lifecycle"))
                 return NULL;
         return flow__site_remember(n, b->bid, json_pack("{s:b}", "own_lifecycle", true));
 }

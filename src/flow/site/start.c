@@ -136,7 +136,8 @@ static struct err *read_histories(const struct starting *s, struct site_losses *
         }
         ret->promoted = (uint64_t)site_number(promoted, "promoted");
         ret->delivered = (uint64_t)MAX(site_number(promoted, "received"), sent);
-        if (ret->going_back && site_flag(own, "own_lifecycle")) /* what has expired here counts as a loss */
+        if (ret->going_back &&
+            site_flag(own, "own_lifecycle")) /* what has expired here counts as a loss */
                 ret->delivered = 0;
         ret->claimed = is_claimed(s) ? (uint64_t)MAX(site_number(s->peer, "claimed"), 1) : 0;
         return NULL;

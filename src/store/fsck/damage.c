@@ -144,12 +144,13 @@ struct err *fsck_refuse_loss(struct fsck_disk *d)
         if (d->fsck->mode == FSCK_ACCEPT_LOSS)
                 return NULL;
         TRY(count_stranded(d, &stranded));
-        return err_new(ERR_PRECONDITION,
-                       "%s: an unknown number of changes in the metadata %s are lost. At least %llu "
-                       "small objects would be removed, and %llu objects may lack their last change, "
-                       "such as a legal hold. " FSCK_REFUSED,
-                       d->path, d->lost_rows ? "database" : "journal", stranded,
-                       (unsigned long long)d->uncertain);
+        return err_new(
+                ERR_PRECONDITION,
+                "%s: an unknown number of changes in the metadata %s are lost. At least %llu "
+                "small objects would be removed, and %llu objects may lack their last change, "
+                "such as a legal hold. " FSCK_REFUSED,
+                d->path, d->lost_rows ? "database" : "journal", stranded,
+                (unsigned long long)d->uncertain);
 }
 
 static struct err *count_table(void *tables, const char *name, unsigned char type)
