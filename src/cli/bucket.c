@@ -148,6 +148,8 @@ static void say_redundancy(struct cli *c, const struct orlop_bucket *b)
                 cli__error("note: the bucket keeps %zu copies of each object on different nodes, and takes %zu "
                            "times the space of its data; the \"redundancy\" property changes that", MIN((size_t)copies, targets),
                            MIN((size_t)copies, targets));
+        if (rest.n == 0 && copies > targets)
+                cli__error("note: it gets %zu copies when that many targets are up", (size_t)copies);
 }
 
 int cli__run_bucket_create(struct cli *c, const struct cli_args *a)
@@ -218,9 +220,13 @@ static int may_destroy(struct cli *c, const struct cli_args *a, const struct orl
                 code = cli__each_version(c, b, "", count_version, &s, &e);
         if (code && s.objects + s.versions == 0)
                 return cli__fail(&e, "remove %s", text_of(b, uri));
-        if (s.objects + s.versions == 0 || cli_has(a, "force"))
+        if (s.objects + s.versions == 0)
                 return CLI_OK;
         const char *what = s.objects > 0 ? "objects" : "noncurrent versions";
+        if (cli_has(a, "force")) {
+                cli__error("note: %s is not empty; all its %s would be removed with it", text_of(b, uri), what);
+                return CLI_OK;
+        }
         snprintf(question, sizeof(question), "%s is not empty. Remove it with all its %s?", text_of(b, uri), what);
         if (!c->dry && c->tty_err && cli__confirm(question))
                 return CLI_OK;

@@ -683,13 +683,12 @@ int cli__run_cat(struct cli *c, const struct cli_args *a)
 }
 
 /* Users of mc write "data/b" for "ais://data/b". */
-static void warn_if_scheme_forgotten(const char *from, const char *to)
+static void warn_if_scheme_forgotten(const struct cli *c, const char *to)
 {
+        AUTO_FREE char *props = NULL;
         struct cli_uri u;
-        if (orlop_uri_parse(from, &u.bucket, u.object, NULL))
-                return;
-        struct str bucket = str_of(u.bucket.name);
-        if (str_starts(str_of(to), bucket) && to[bucket.n] == '/' && access(u.bucket.name, F_OK) != 0)
+        if (strchr(to, '/') && !orlop_uri_parse(to, &u.bucket, u.object, NULL) && access(u.bucket.name, F_OK) != 0 &&
+            !orlop_bucket_props(c->h, &u.bucket, &props, NULL))
                 cli__error("warning: %s is a local path; a destination in the bucket requires a scheme, like ais://%s", to, to);
 }
 
@@ -721,7 +720,7 @@ static int copy_or_move(struct cli *c, const struct cli_args *a, bool remove)
                 warn_if_given(a, "custom", "on downloads");
         }
         if (remove && !to_remote)
-                warn_if_scheme_forgotten(a->pos[0], to);
+                warn_if_scheme_forgotten(c, to);
         AUTO_JSON json_t *claims = json_object(), *planned = json_object();
         const struct transfer t = { a, remove, a->npos > 2, claims, planned };
         for (unsigned i = 0; i + 1 < a->npos; i++) {

@@ -1,6 +1,7 @@
 /* cli/filter.c: see filter.h. */
 #include "cli/filter.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "cli/pattern.h"
@@ -18,6 +19,10 @@ static struct err *check(const char *option, const char *pattern)
                 return err_new(ERR_INVALID,
                                "--%s %s: \"[\" is not closed; write [[] for the character itself",
                                option, pattern);
+        if (!brace && (strstr(pattern, ",*") || strstr(pattern, ", *")))
+                return err_new(ERR_INVALID,
+                               "--%s %s: repeat the option for each pattern; write [,] for a comma",
+                               option, pattern);
         if (comma && strchr(comma, '}'))
                 return err_new(
                         ERR_INVALID,
@@ -31,6 +36,10 @@ static struct err *check_relative(const char *pattern, const char *argument)
 {
         const char *scheme = strstr(argument, "://");
         const char *p = str_starts(str_of(pattern), STR("./")) ? pattern + 2 : pattern;
+        AUTO_FREE char *absolute = !scheme && p[0] == '/' ? realpath(argument, NULL) : NULL;
+        if (absolute && strcmp(absolute, argument) != 0)
+                TRY(check_relative(pattern, absolute));
+        p += p[0] == '/';
         struct str dir = str_of(scheme ? scheme + 3 : argument);
         if (scheme)
                 (void)str_cut(&dir, '/'); /* the bucket */
@@ -40,7 +49,7 @@ static struct err *check_relative(const char *pattern, const char *argument)
                         return err_new(ERR_INVALID,
                                        "--exclude %s: patterns are relative to %s; write '%s', or "
                                        "'**/%s' for a subdirectory of the same name",
-                                       pattern, argument, p + dir.n, p + (p[0] == '/'));
+                                       pattern, argument, p + dir.n, p);
         return NULL;
 }
 

@@ -116,6 +116,8 @@ static void print_report(const struct cli *c, const json_t *report, const char *
         if (without == NULL)
                 print_repair(repair);
         print_lines(c, "blocked", json_object_get(repair, "blockers"));
+        if (json_array_size(json_object_get(repair, "blockers")) > 0)
+                cli__say(c, "note: those lines name what the repair waits for, not failing requests\n");
         print_lines(c, "note", json_object_get(report, "notes"));
 }
 

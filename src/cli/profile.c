@@ -164,6 +164,9 @@ struct err *cli_profile_apply(const struct cli_args *a)
                 endpoint = variable(variable("ORLOP_ENDPOINT") ? "ORLOP_ENDPOINT" : "AIS_ENDPOINT");
         if (!name && !endpoint)
                 name = json_string_value(json_object_get(f.doc, "default"));
+        if (name && cli_has(a, "endpoint"))
+                return err_new(ERR_INVALID, "--endpoint is empty; omit it to use the profile %s",
+                               name);
         if (name)
                 TRY(check_known(&f, name));
         cli__hint_for_profile(name != NULL);
@@ -176,6 +179,10 @@ struct err *cli_profile_apply(const struct cli_args *a)
         TRY(export(entry, "ca_file", "ORLOP_CA_FILE"));
         if (!overrides_certificate)
                 TRY(export_certificate(entry));
+        const char *token_file = cli_opt(a, "token-file");
+        if (token_file &&
+            !token_file[0]) /* a script's unset variable must not select the saved login */
+                return NULL;
         if (token_variable() || (a->command && strcmp(a->command->name, "login") == 0))
                 return NULL;
         TRY(export(entry, "token_file", "AIS_AUTHN_TOKEN_FILE"));

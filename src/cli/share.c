@@ -86,7 +86,11 @@ static int share(const struct cli *c, struct arena *a, const struct cli_uri *u,
         if (orlop_call_stream(c->h, &call, NULL, NULL, NULL, &e) &&
             (upload ? !strstr(e.message, "Content-MD5") : e.code != ORLOP_RANGE)) {
                 cli__error("share %s: the link does not work: %s", u->object, e.message);
-                if (e.code == ORLOP_DENIED || (!is_signed && e.code == ORLOP_CONNECTION))
+                if (is_signed && e.code == ORLOP_DENIED)
+                        cli__error("hint: the login or S3 key must belong to this cluster, and be "
+                                   "allowed to %s the object",
+                                   upload ? "write" : "read");
+                else if (e.code == ORLOP_DENIED || (!is_signed && e.code == ORLOP_CONNECTION))
                         cli__error("hint: run \"orlop login USER\", or set AWS_ACCESS_KEY_ID and "
                                    "AWS_SECRET_ACCESS_KEY to a key of this cluster");
                 return cli__exit_code(e.code);

@@ -333,6 +333,7 @@ static int sync_item(struct cli_work *w, struct cli_item *item)
                 if (b && s->to.local && !cli__plan_path(s->planned, b))
                         return CLI_FAILED;
                 cli__would(s->cli, "copy", a ? a : "", b ? b : "");
+                atomic_fetch_add(&s->work.progress.bytes, from->size);
         } else {
                 code = copy(s, from);
         }
@@ -497,8 +498,13 @@ static int sync_sides(struct sync *s, const struct cli_args *a, unsigned jobs)
                 return CLI_USAGE;
         }
         bool refused = remove && s->from.n == 0 && s->to.n > 0 && !cli_has(a, "force");
+        bool filtered = s->cli->filter.includes + s->cli->filter.excludes > 0;
+        const char *empty = filtered ? "has nothing that the filters select" : "is empty or does not exist";
+        if (!refused && !s->from.local && s->from.n == 0)
+                cli__error("warning: %s %s", a->pos[0], empty);
         if (refused) {
-                cli__error("%s is empty or does not exist: check the name; --force would delete everything in %s", a->pos[0], a->pos[1]);
+                cli__error("%s %s: check the name; --force would delete everything %sin %s", a->pos[0], empty,
+                           filtered ? "that they select " : "", a->pos[1]);
                 if (!s->cli->dry) /* a dry run still lists what --force would delete */
                         return CLI_FAILED;
         }
