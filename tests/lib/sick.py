@@ -109,8 +109,14 @@ def scrub(m: Member) -> None:
                    capture_output=True, timeout=5 * PATIENCE, check=False)
 
 
+def allow_rollbacks() -> None:
+    """A node raises its start count every minute, and refuses to start from disks with an older count.
+    Daemons that start from now on do not raise it, so that a Snapshot always tests the repair."""
+    os.environ["ORLOP_TEST_RENEW"] = "1000000"
+
+
 class Snapshot:
-    """All disks of a running node at one moment."""
+    """All disks of a running node at one moment. It requires allow_rollbacks()."""
 
     def __init__(self, m: Member):
         self.copies = {disk: m.dir / f"snapshot{i}" for i, disk in enumerate(m.dirs)}

@@ -115,6 +115,7 @@ def running(seed: str, own_fs: bool = False) -> Iterator[World]:
     cloud = Node([root / "cloud"], port, args=["--s3-listen", f"127.0.0.1:{port + 1}"],
                  env={"ORLOP_ACCESS_KEY": "cloud-key", "ORLOP_SECRET_KEY": "cloud-secret"})
     # With the smallest memory cache, most reads show what the disks hold.
+    sick.allow_rollbacks()
     cluster = Cluster(0, 0, both=NODES, seed=seed, root=root / "cluster", copies=None,
                       args=["--s3-seal-keys", master_keys, "--cache-size", "4MiB"])
     victim = random.Random(seed).choice(cluster.members)

@@ -537,13 +537,13 @@ static void count_on(struct many *m)
         log_err(LOG_WARN, LOG_FOLDER, e, "cannot record the start count on the disks");
 }
 
-/* Tests do not wait for minutes. */
+/* Tests can shorten or lengthen the interval. */
 static int64_t renew_ns(struct many *m)
 {
 #if ORLOP_FAULTS
         uint64_t s;
         const char *text = getenv("ORLOP_TEST_RENEW");
-        if (text && str_u64(str_of(text), &s) && s < 600)
+        if (text && str_u64(str_of(text), &s) && s <= 1000000)
                 return (int64_t)s * NS_PER_SEC;
 #endif
         AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(m->c);

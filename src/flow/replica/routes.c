@@ -98,7 +98,7 @@ static struct err *do_name(struct rpc_req *rq)
         TRY(flow__await_disk(n, flow__local_rows(n, bid, rpc_query(rq, "name"), false, &a, &state)));
         if (state.rows[0].meta.stamp.hlc == 0)
                 return err_new(ERR_CONFLICT, "the object is no longer on this target");
-        TRY(flow__local_small(n, &a, &state));
+        TRY(flow__await_disk(n, flow__local_small(n, &a, &state)));
         flow__name_state_encode(&state, &out);
         TRY(buf_err(&out));
         size_t size;
@@ -187,7 +187,8 @@ static struct err *do_prefetch(struct rpc_req *rq)
         TRY(read_body(rq->http, &body));
         TRY(flow__name_state_decode(buf_str(&body), &a, &state));
         TRY(flow__enter_caller_bucket(rq, state.rows[0].bid, &s, &b));
-        TRY(flow__replica_prefetch(rq->ctx, s, b, &state, snapshot_member(s, rpc_query(rq, "from")), &prefetch));
+        const struct cluster_member *from = snapshot_member(s, rpc_query(rq, "from"));
+        TRY(flow__await_disk(rq->ctx, flow__replica_prefetch(rq->ctx, s, b, &state, from, &prefetch)));
         TRY(flow__prefetched_keep(rq->ctx, ticket, prefetch));
         return rpc_reply_bytes(rq, STR(""));
 }
@@ -209,7 +210,7 @@ static struct err *do_placeholder(struct rpc_req *rq)
         TRY(flow__claim(rq->ctx, bid, name, clock_mono_ns() + LOCK_WAIT_NS, &claim));
         struct err *e = flow__placeholder_set(rq->ctx, s, bid, name, owner.revision);
         flow__unclaim(rq->ctx, &claim);
-        TRY(e);
+        TRY(flow__await_disk(rq->ctx, e));
         return rpc_reply_bytes(rq, STR(""));
 }
 

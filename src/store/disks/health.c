@@ -99,6 +99,8 @@ bool store_disk_is_failing(struct store *s)
         bool failing = false;
         for (unsigned i = 0; i < atomic_load(&s->nmp); i++) {
                 struct mountpath *mp = s->mp[i];
+                /* A damaged disk may be leaving service since the caller read from it. */
+                failing |= atomic_load(&mp->open) && atomic_load(&mp->fault) == DISK_DAMAGED;
                 if (!mountpath_enter(mp))
                         continue;
                 failing |= store_mountpath_fault(s, i) != DISK_SOUND || records_damaged(mp->records) || store__contents_missing(mp);
