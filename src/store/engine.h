@@ -88,6 +88,7 @@ struct mountpath {
         _Atomic bool unopened;  /* asked for, and could not be opened, or has failed: what it holds is not known */
         _Atomic int fault;      /* enum disk_fault, except DISK_HUNG; until it is opened again */
         _Atomic unsigned missed;  /* checks in a row that missed its files */
+        _Atomic bool abandoned; /* it was taken out for a hang, and has not been opened since */
         _Atomic bool resumes;   /* it was taken out because it hung, and returns when it responds */
         unsigned resumed;       /* how often it has; under store.lock */
         _Atomic unsigned io_errors; /* since the start */

@@ -134,7 +134,7 @@ void store_put_under_lock(struct put *p)
 
 bool store_put_disk_has_left(const struct put *p)
 {
-        return atomic_load(&p->mp->closing) && atomic_load(&p->mp->resumes);
+        return atomic_load(&p->mp->closing) && atomic_load(&p->mp->abandoned);
 }
 
 static struct err *create_file(struct put *p, int64_t size_hint)

@@ -41,15 +41,15 @@ static struct watched_link *find_locked(struct flow_work *w, const char *target,
 
 /* Returns whether it is time to report the target. Each epoch starts afresh, because the target may have been
  * down and returned. */
-static bool note(struct flow_work *w, uint64_t epoch, const char *target, bool failed)
+static bool note(struct flow_work *w, uint64_t epoch, const char *target, enum write_outcome outcome)
 {
         int64_t now = clock_mono_ns();
         LOCK_SCOPE(&w->lock);
         if (w->failing.epoch != epoch)
                 memset(w->failing.links, 0, sizeof(w->failing.links));
         w->failing.epoch = epoch;
-        struct watched_link *l = find_locked(w, target, failed, now);
-        if (l == NULL || !flow__link_note(&l->link, now, failed))
+        struct watched_link *l = find_locked(w, target, outcome != WRITE_DONE, now);
+        if (l == NULL || !flow__link_note(&l->link, now, outcome))
                 return false;
         l->reported_ns = now;
         return true;
@@ -66,9 +66,11 @@ bool flow_cannot_write_to(struct node *n, const char *target)
 
 struct err *flow__write_result(struct node *n, struct err *e, const char *target)
 {
+        enum write_outcome failure = err_code(e) == ERR_TIMEOUT ? WRITE_TIMED_OUT : WRITE_FAILED;
         e = flow__peer_err(e, target);
         bool failed = err_code(e) == ERR_UNAVAILABLE;
-        if ((failed || atomic_load(&n->work->failing.any)) && note(n->work, cluster_open_epoch(n->cluster), target, failed))
+        if ((failed || atomic_load(&n->work->failing.any)) &&
+            note(n->work, cluster_open_epoch(n->cluster), target, failed ? failure : WRITE_DONE))
                 log_err(LOG_WARN, LOG_FOLDER, cluster_report_unreachable(n->cluster, target),
                         "target %s fails writes, and cannot be taken out of service", target);
         return e;

@@ -4,6 +4,8 @@
 #include "os/clock.h"
 
 #define STREAK_NS (8 * NS_PER_SEC)
+/* One hung disk can block all clients. With the timeout itself, this outlasts DISK_HANG_NS. */
+#define TIMEOUT_STREAK_NS (18 * NS_PER_SEC)
 #define WINDOW_NS (10 * NS_PER_SEC)
 #define BAD_WINDOWS 3u
 #define BAD_ONE_IN 10u
@@ -15,9 +17,10 @@ bool flow__link_is_suspect(const struct link *l, int64_t now)
         return l->last_ns != 0 && now - l->last_ns < FORGET_NS;
 }
 
-bool flow__link_note(struct link *l, int64_t now, bool failed)
+bool flow__link_note(struct link *l, int64_t now, enum write_outcome outcome)
 {
-        if (!failed) {
+        if (outcome == WRITE_DONE) {
+                l->timed_out = false;
                 l->writes++;
                 l->streak_ns = 0;
                 return false;
@@ -34,7 +37,9 @@ bool flow__link_note(struct link *l, int64_t now, bool failed)
         l->last_ns = now;
         if (l->streak_ns == 0)
                 l->streak_ns = now;
-        if (now - l->streak_ns < STREAK_NS && l->bad_windows < BAD_WINDOWS)
+        l->timed_out |= outcome == WRITE_TIMED_OUT;
+        if (now - l->streak_ns < (l->timed_out ? TIMEOUT_STREAK_NS : STREAK_NS) &&
+            l->bad_windows < BAD_WINDOWS)
                 return false;
         *l = (struct link){ .last_ns = 0 };
         return true;

@@ -321,6 +321,7 @@ struct err *store_mountpath_abandon(struct store *s, unsigned index)
                 possible = possible && (i == index || store_mountpath_fault(s, i) != DISK_HUNG);
         if (!possible || !mountpath_enter(mp))
                 return err_static(ERR_BUSY);
+        atomic_store(&mp->abandoned, true);
         atomic_store(&mp->resumes, true);
         committer_abandon(mp->committer);
         mountpath_leave(mp);
