@@ -517,6 +517,13 @@ WRAPPED(struct err *, rpc_call, (struct rpc_client *c, const struct rpc_peer *pe
         return __wrap_rpc_call_with(c, peer, &rq, b);
 }
 
+/* One thread does all the work, so that the seed alone decides the order of its calls. */
+WRAPPED(void, crew_run, (const char *name, unsigned n, void (*fn)(void *arg), void *arg))
+{
+        (void)name, (void)n;
+        fn(arg);
+}
+
 WRAPPED(void, rpc_fanout, (struct rpc_client *c, struct rpc_fan *calls, size_t n, int64_t deadline_ns))
 {
         if (in_list || (n > 0 && !virtual_time && str_starts(calls[0].rq.target, STR("/data/list")))) {
