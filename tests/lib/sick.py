@@ -89,10 +89,13 @@ def damage_metadata(disk: pathlib.Path, rng: random.Random) -> None:
 
 def damage_data(disk: pathlib.Path) -> int:
     """Changes a bit in every file of object data, and returns their number."""
-    files = [f for f in (disk / "orlop/content").glob("*/*") if not f.suffix]
-    for file in {f.stat().st_ino: f for f in files}.values():
-        flip(file, 0)
-    return len(files)
+    damaged = set()
+    for file in (disk / "orlop/content").glob("*/*"):
+        with contextlib.suppress(FileNotFoundError):  # a running node removes the files of replaced objects
+            if not file.suffix and (inode := file.stat().st_ino) not in damaged:
+                flip(file, 0)
+                damaged.add(inode)
+    return len(damaged)
 
 
 def fsck_repair(m: Member) -> None:
