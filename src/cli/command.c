@@ -422,7 +422,7 @@ static const struct cli_command commands[] = {
           .options = cp_options, .min_args = 2, .max_args = 100000, .complete = CLI_FILE, .run = cli__run_cp },
         { .name = "mv", .synopsis = "SOURCE... DESTINATION", .summary = "rename or move objects or files",
           .details = "Works like cp, and deletes each source after its copy is stored and verified. Within one bucket,\n"
-                     "objects are renamed. A source is not deleted if its copy lacks its tags or lock.\n"
+                     "objects are renamed, and keep their ACL. A source is not deleted if its copy lacks its tags or lock.\n"
                      "With \"-\" or a device as the destination, the object is deleted once it has been written there.\n"
                      "If two sources have the same destination, the second stays where it is and the command fails.",
           .examples = "  orlop mv ais://data/a ais://data/b",

@@ -73,7 +73,7 @@ static const char *advice(const struct orlop_error *e)
                         return "check the user name and the password";
                 if (strstr(e->message, "has no permission for"))
                         return "\"orlop whoami\" shows your permissions; an administrator can see the deciding rule with \"orlop can\"";
-                return "run \"orlop login USER\", or give a token with --token-file or ORLOP_TOKEN; "
+                return "run \"orlop login USER --save\", or give a token with --token-file or ORLOP_TOKEN; "
                        "\"orlop whoami\" shows its permissions, and the bucket's \"access\" property also applies";
         case ORLOP_NO_SPACE:
                 if (strstr(e->message, "the quota of "))

@@ -41,8 +41,6 @@ static struct err *check_relative(const char *pattern, const char *argument)
                 TRY(check_relative(pattern, absolute));
         p += p[0] == '/';
         struct str dir = str_of(scheme ? scheme + 3 : argument);
-        if (scheme)
-                (void)str_cut(&dir, '/'); /* the bucket */
         dir.n -= str_ends(dir, STR("/"));
         for (; dir.n > 0; (void)str_cut(&dir, '/'))
                 if (str_starts(str_of(p), dir) && p[dir.n] == '/' && p[dir.n + 1])

@@ -91,7 +91,8 @@ static int share(const struct cli *c, struct arena *a, const struct cli_uri *u,
                                    "allowed to %s the object",
                                    upload ? "write" : "read");
                 else if (e.code == ORLOP_DENIED || (!is_signed && e.code == ORLOP_CONNECTION))
-                        cli__error("hint: run \"orlop login USER\", or set AWS_ACCESS_KEY_ID and "
+                        cli__error("hint: run \"orlop login USER --save\", or set "
+                                   "AWS_ACCESS_KEY_ID and "
                                    "AWS_SECRET_ACCESS_KEY to a key of this cluster");
                 return cli__exit_code(e.code);
         }
@@ -148,7 +149,8 @@ int cli__run_share(struct cli *c, const struct cli_args *a)
                 return cli__usage(a,
                                   err_new(ERR_INVALID,
                                           "--upload: a link writes one object, not a directory"));
-        if (!upload && orlop_head(c->h, &u.bucket, u.object, &info, &error) &&
+        /* This also moves on to a node that responds, whose address the link gets. */
+        if (orlop_head(c->h, &u.bucket, u.object, &info, &error) && !upload &&
             error.code != ORLOP_DENIED) /* an S3 key may be allowed */
                 return cli__fail(&error, "share %s", a->pos[0]);
         if (!cli_s3_reaches(c, &u.bucket))
