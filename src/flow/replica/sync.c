@@ -105,6 +105,8 @@ static bool may_defer(const struct syncing *y, const struct sync_request *rq)
         unsigned complete = 0;
         if (y->snap->feature_level < FEATURE_LEVEL_7)
                 return false;
+        if (flow__needs_old_slices(y->snap, y->bucket)) /* deferred data cannot be fetched from those */
+                return false;
         if (stamp_cmp(rq->made.stamp, best->revision.stamp) == 0)
                 return !rq->adds_data;
         for (const struct replica_report *r = y->survey.reports; r < y->survey.reports + y->survey.targets; r++)

@@ -846,6 +846,7 @@ int main(void)
                 cmocka_unit_test(test_upload_outlives_its_owner),
                 cmocka_unit_test(test_versioning_begins_during_a_completion),
                 cmocka_unit_test(test_conversion_during_a_rename),
+                cmocka_unit_test(test_old_owner_is_lost_during_the_takeover),
                 cmocka_unit_test(test_name_reaches_its_limit),
                 cmocka_unit_test(test_repair_of_many_sliced_versions),
                 cmocka_unit_test(test_schedules),

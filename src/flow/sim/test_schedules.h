@@ -702,4 +702,23 @@ static void test_old_owner_responds_only_about_slices(void **state)
         end();
 }
 
+static bool lose_data_reads(const struct transit *t)
+{
+        return t->to == deaf && !str_starts(t->rq.target, STR("/data/replica/"));
+}
+
+/* The new owner gets the record, and then only the old slices have the data. */
+static void test_old_owner_is_lost_during_the_takeover(void **state)
+{
+        (void)state;
+        start_conversion();
+        sim.relays = true;
+        drain(A);
+        deaf = A;
+        w.intercept = lose_data_reads;
+        (void)rebalance_all();
+        lose_disk(A);
+        end();
+}
+
 #endif
