@@ -7,7 +7,6 @@
 #include "flow/object/retention.h"
 #include "flow/object/versions.h"
 #include "flow/object/write.h"
-#include "flow/own/damage.h"
 #include "flow/own/limits.h"
 #include "flow/own/parts.h"
 #include "flow/protocol/table.h"
@@ -96,9 +95,7 @@ bool flow__commits_in_place(struct node *n, const struct bucket *b)
 /* Whether a failure to adopt or link the files leaves a copy to try, which can also read other targets. */
 static bool can_copy_instead(const struct err *e)
 {
-        enum err_code code = err_code(e);
-        return code == ERR_UNSUPPORTED || code == ERR_NOT_FOUND || code == ERR_PRECONDITION ||
-               code == ERR_UNAVAILABLE || flow__is_damage(e);
+        return e != NULL && e->code != ERR_NO_SPACE && e->code != ERR_NO_MEMORY;
 }
 
 /* This target's share of an upload or append. It is empty if the object gets slices. Otherwise the files are adopted
