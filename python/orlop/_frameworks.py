@@ -7,6 +7,7 @@ stack (docs/adr/0044-training-position.md).
 
 from __future__ import annotations
 
+import multiprocessing
 import os
 import sys
 from collections.abc import Iterator
@@ -137,6 +138,18 @@ def iteration() -> Any:
         return next((c for c in _callers(_TORCH, _TORCHDATA) if isinstance(c, _BaseDataLoaderIter)), None)
     fetchers = (f.f_locals.get("self") or f.f_locals.get("fetcher") for f in _frames(_FETCHER, _TORCHDATA_WORKER))
     return next(filter(None, fetchers), None)
+
+
+def first_worker_process() -> int:
+    """The serial number of worker 0 among the processes that the rank has started, or 0 outside a worker."""
+    info = get_worker_info()
+    return multiprocessing.current_process()._identity[-1] - info.id if info else 0
+
+
+def started_with(first_process: int) -> bool:
+    """Whether the caller is one of those workers. Their seed does not tell: it recurs if the random state is restored."""
+    info = get_worker_info()
+    return info is not None and abs(first_worker_process() - first_process) < info.num_workers
 
 
 def fetch_call() -> FrameType | None:

@@ -184,7 +184,7 @@ class _Start:
         passes, number = state["passes"], self._data._position.local.passes_begun
         token = self._group and f"{self._group}/{number}"
         start = passes.pop(token, None)
-        if start is None or self._worker in start["joined"]:
+        if start is None or self._worker in start["joined"] or not _frameworks.started_with(start.get("process", 0)):
             self._choose_seed(state)
             self._choose_epoch(current(state))
             deals = self.blank.at(state).deals
@@ -200,6 +200,7 @@ class _Start:
                 state["preview"] = delivered + _audit.preview(self.blank, self.loader, workers, _frameworks.is_wrapped())
             state.update(begun=state["begun"] + 1, deals=deals)
             start = {"joined": [], **{key: state[key] for key in ("seed", "epoch", "done", "deals")}}
+            start["process"] = _frameworks.first_worker_process()
         start["joined"].append(self._worker)
         if token:
             state["passes"] = dict([*passes.items(), (token, start)][-_PASSES_KEPT:])

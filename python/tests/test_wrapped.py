@@ -345,3 +345,22 @@ def test_datasets_streams_compressed_files(datasets, node, bucket):
     bucket.put("a.jsonl.gz", gzip.compress(jsonl(rows(0, 9))))
     options = {"split": "train", "streaming": True, "storage_options": {"endpoint": node.url}}
     assert list(datasets.load_dataset("json", data_files=f"{bucket.uri}/a.jsonl.gz", **options)) == rows(0, 9)
+
+
+def test_workers_do_not_join_an_abandoned_pass_with_the_same_seed(filled):
+    """accelerate abandons a pass in prepare(), and load_state() makes PyTorch draw its seed again."""
+
+    class OneWorker(Forwarding):
+        def __iter__(self):
+            if torch.utils.data.get_worker_info().id == self.worker:
+                yield from super().__iter__()
+
+    def read(data, epoch, worker):
+        wrapped, seed = OneWorker(data), torch.Generator().manual_seed(1)
+        wrapped.worker = worker
+        data.set_epoch(epoch)
+        return list(DataLoader(wrapped, batch_size=None, num_workers=2, generator=seed))
+
+    used, fresh = (Samples(filled, filled.names()[:20], decode=number) for _ in range(2))
+    read(used, epoch=0, worker=1)
+    assert read(used, epoch=1, worker=0) == read(fresh, epoch=1, worker=0)
