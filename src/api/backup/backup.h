@@ -23,6 +23,8 @@ static inline bool api__backup_is_foreign(const struct bck *b)
 }
 /* The action "backup-settings". */
 api_handler_fn api__backup_settings;
+/* The action "import-digests": merges its value into a document, and returns the earlier one. */
+api_handler_fn api__import_digests;
 /* /v1/orlop/state: both ways. */
 api_handler_fn api__backup_state_get, api__backup_state_put;
 

@@ -207,5 +207,9 @@ const struct api_route api_routes_backup[] = {
           suspend, DOES_ADMINISTER },
         { HTTP_POST, "buckets", "backup-settings", NEED_ENVELOPE | NEED_PRIMARY | NEED_BUCKET_NAME,
           0, api__backup_settings, DOES_ADMINISTER },
+        { HTTP_POST, "buckets", "import-digests", NEED_ENVELOPE | NEED_PRIMARY | NEED_BUCKET, 0,
+          api__import_digests, DOES_ADMINISTER },
+        { HTTP_POST, "orlop", "import-digests", NEED_ENVELOPE | NEED_PRIMARY, 0,
+          api__import_digests, DOES_ADMINISTER },
         { .fn = NULL },
 };

@@ -32,3 +32,9 @@ bool import_is_service(const struct import *m, struct str address)
                         return true;
         return false;
 }
+
+bool import_is_source(const struct import_bucket *b, struct str source)
+{
+        struct str service = str_cut(&source, '/');
+        return str_eq(source, str_of(b->from)) && import_is_service(b->import, service);
+}

@@ -208,6 +208,7 @@ struct err *import_bucket_prepare(struct import_bucket *b)
         json_object_del(versioning, "MFADelete");
         atomic_store(&b->no_acls, lacks_acls(b));
         TRY(create(b));
+        TRY(import_cutover_begin(b));
         if (b->versioned)
                 TRY(write_setting(b, "versioning", versioning, false));
         if (b->locked)

@@ -5,6 +5,7 @@
 #include "os/clock.h"
 
 #define LEVEL_REQUIRED 6u
+#define LEVEL_OF_DIGESTS 7u
 
 /* ---- which buckets ---- */
 
@@ -87,6 +88,7 @@ static struct err *check_cluster(struct import *m)
         TRY(import_call(m, (struct orlop_call){ .method = "GET", .path = "/v1/orlop/upgrade" }, NULL, &status));
         if (cli__number(status, "feature_level") < LEVEL_REQUIRED)
                 return err_new(ERR_UNSUPPORTED, "the cluster must be at feature level %u: run \"orlop cluster upgrade finish\"", LEVEL_REQUIRED);
+        m->has_digests = cli__number(status, "feature_level") >= LEVEL_OF_DIGESTS;
         return NULL;
 }
 
@@ -99,9 +101,12 @@ static void import_bucket(struct import *m, const struct choice *c)
         if (e == NULL) {
                 e = import_objects(&b);
                 import_report_bucket(&b);
+                if (e == NULL)
+                        import_bucket_finish(&b);
+                e = err_first(e, import_cutover_end(&b));
         }
         if (e == NULL)
-                import_bucket_finish(&b);
+                e = import_minio_find_hidden(&b);
         snprintf(subject, sizeof(subject), "bucket %s", c->from);
         if (e != NULL && e->code == ERR_UNAVAILABLE) {
                 import_fail(m, err_wrap(e, "%s", subject));
@@ -120,30 +125,21 @@ static void report_minio_differences(struct import *m)
                                        "in Orlop; add it to the roles of such clients" },
                 { "leading slashes", "MinIO stores \"/a\" as \"a\", but they are two names in "
                                      "Orlop; clients must drop the slash" },
-                { "hidden objects", "MinIO does not list \"a/b\" while an object \"a\" exists, so "
-                                    "such objects are not imported" },
                 { "new buckets", "unlike in MinIO, a public ACL takes effect in them, and browsers "
                                  "require CORS rules or net.http.cors_origins" },
         };
         for (size_t i = 0; i < ARRAY_LEN(notes); i++)
                 import_report(m, IMPORT_NOTE, str_of(notes[i][0]), STR_NONE, "%s", notes[i][1]);
+        if (!cli_has(m->args, "minio-drives"))
+                import_report(m, IMPORT_NOTE, STR("hidden objects"), STR_NONE,
+                              "MinIO does not list \"a/b\" while an object \"a\" exists, so such objects are not "
+                              "imported; find them with --minio-drives before you delete the source");
 }
 
-/* After the cut-over, another run would undo the deletes, tags, locks, settings and keys of Orlop's clients. */
 static struct err *check_unused(struct import *m, const struct choice *c)
 {
         struct import_bucket b = { .import = m, .from = c->from, .to = c->to, .exists = true };
-        bool in_use = false;
-        struct err *e = import_range_is_in_use(&b, &in_use);
-        if (err_code(e) != ERR_NOT_FOUND)
-                TRY(e);
-        err_free(e);
-        if (!in_use)
-                return NULL;
-        return err_new(ERR_CONFLICT,
-                       "clients have written to ais://%s since its import, so nothing was changed. Another run would bring back what "
-                       "they deleted, and reset tags, locks, settings and keys. --dry-run counts the objects, and --in-use accepts that",
-                       c->to.name);
+        return import_cutover_check(&b);
 }
 
 static struct err *run(struct import *m, struct buf *chosen)
@@ -151,6 +147,7 @@ static struct err *run(struct import *m, struct buf *chosen)
         const char *file = cli_opt(m->args, "iam-file");
         TRY(check_cluster(m));
         TRY(check_source(m, chosen));
+        m->shows_all = m->minio && import_minio_shows_all(m);
         for (size_t at = 0; at < chosen->n && !m->dry_run && !cli_has(m->args, "in-use"); at += sizeof(struct choice))
                 TRY(check_unused(m, (const struct choice *)(const void *)(chosen->p + at)));
         if (file != NULL || cli_has(m->args, "iam"))

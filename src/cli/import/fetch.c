@@ -71,7 +71,13 @@ struct err *import_fetch_hider(struct import_bucket *b, struct str name, struct 
 
 /* ---- labels ---- */
 
-static struct err *read_tags(struct import_bucket *b, struct import_version *v, struct arena *a)
+/* The labels that an earlier run has copied. They stay if the source hides the present ones. */
+static struct import_labels earlier_labels(const struct import_version *v)
+{
+        return v->step == IMPORT_KEEP && v->twin != NULL ? v->twin->labels : (struct import_labels){ .tags = STR("") };
+}
+
+static struct err *read_tags(struct import_bucket *b, struct import_version *v, struct arena *a, bool *ret_denied)
 {
         AUTO_ARENA struct arena scratch;
         struct import_read rq = { .root = "Tagging" };
@@ -81,11 +87,13 @@ static struct err *read_tags(struct import_bucket *b, struct import_version *v, 
         struct err *e = request(b, v, &rq, "tagging=", &scratch, NULL);
         if (e == NULL)
                 return import_tags_read(rq.xml, a, &v->labels.tags);
-        if (rq.status != 501)
+        if (rq.status != 403 && rq.status != 405 && rq.status != 501)
                 return err_wrap(e, "read its tags");
-        atomic_store(&b->no_tagging, true);
         err_free(e);
-        return NULL;
+        *ret_denied = rq.status == 403;
+        if (rq.status == 501)
+                atomic_store(&b->no_tagging, true);
+        return import_tags_normalize(earlier_labels(v).tags, a, &v->labels.tags);
 }
 
 static struct err *read_lock(const struct http_reply *r, struct import_version *v)
@@ -96,20 +104,56 @@ static struct err *read_lock(const struct http_reply *r, struct import_version *
         return NULL;
 }
 
+/* For a version without that lock, Amazon S3 responds with 404, and MinIO with 400. */
+static struct err *probe_lock(struct import_bucket *b, const struct import_version *v, const char *query, bool *ret_denied)
+{
+        AUTO_ARENA struct arena a;
+        struct import_read rq = { .head = false };
+        arena_init(&a, 4096, 0);
+        struct err *e = request(b, v, &rq, query, &a, NULL);
+        if (e != NULL && rq.status != 400 && rq.status != 403 && rq.status != 404 && rq.status != 501)
+                return err_wrap(e, "read its locks");
+        err_free(e);
+        *ret_denied = rq.status == 403;
+        return NULL;
+}
+
+/* Headers and listings omit what the key may not read, and a policy can differ by name. Only a request for the label itself
+ * tells a hidden label from a missing one. r: a response with the version's headers, unless it is labeled. */
+static struct err *complete_labels(struct import_bucket *b, struct import_version *v, const struct http_reply *r, struct arena *a)
+{
+        bool tags = false, retention = false, hold = false, listed = v->labeled;
+        if (v->marker || v->confirmed || (listed && b->import->shows_all))
+                return NULL;
+        if (!listed && r != NULL)
+                TRY(read_lock(r, v));
+        if (!listed || v->labels.tags.n == 0)
+                TRY(read_tags(b, v, a, &tags));
+        if (b->locked && v->labels.retention.mode == S3_LOCK_NONE)
+                TRY(probe_lock(b, v, "retention=", &retention));
+        if (b->locked && !v->labels.hold)
+                TRY(probe_lock(b, v, "legal-hold=", &hold));
+        if (retention)
+                v->labels.retention = earlier_labels(v).retention;
+        if (hold)
+                v->labels.hold = earlier_labels(v).hold;
+        if (tags || retention || hold)
+                import_report_version(b, v->name, v->id,
+                                      err_new(ERR_FORBIDDEN, "its tags or locks may be missing, because the source's key lacks%s%s%s",
+                                              !tags ? "" : b->versioned && !listed ? " s3:GetObjectVersionTagging" : " s3:GetObjectTagging",
+                                              retention ? " s3:GetObjectRetention" : "", hold ? " s3:GetObjectLegalHold" : ""));
+        v->labeled = v->confirmed = true;
+        return NULL;
+}
+
 struct err *import_fetch_labels(struct import_bucket *b, struct import_version *v, struct arena *a)
 {
         AUTO_ARENA struct arena scratch;
         AUTO_REPLY struct http_reply *r = NULL;
         arena_init(&scratch, 4096, 0);
-        if (v->labeled)
-                return NULL;
-        if (b->locked) {
+        if (!v->labeled && b->locked)
                 TRY(request(b, v, &(struct import_read){ .head = true }, "", &scratch, &r));
-                TRY(read_lock(r, v));
-        }
-        TRY(read_tags(b, v, a));
-        v->labeled = true;
-        return NULL;
+        return complete_labels(b, v, r, a);
 }
 
 /* ---- ACLs ---- */
@@ -204,13 +248,7 @@ static struct err *read_headers(struct import_fetch *f, struct arena *a)
         add_encryption(f);
         if (v->etag.n > 0)
                 add_pair(f, "s3:etag", v->etag);
-        if (!v->labeled) {
-                struct str count = http_reply_header(f->reply, STR("x-amz-tagging-count"));
-                TRY(read_lock(f->reply, v));
-                if (count.n > 0 && !str_eq(count, STR("0")))
-                        TRY(read_tags(f->bucket, v, a));
-                v->labeled = true;
-        }
+        TRY(complete_labels(f->bucket, v, f->reply, a));
         return buf_err(&f->pairs);
 }
 

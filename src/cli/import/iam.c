@@ -280,6 +280,45 @@ static void remove_others(struct applying *p)
                         remove_one(p, "role", "authn/roles", name, false);
 }
 
+/* ---- changes after the cut-over, as in cutover.c ---- */
+
+static struct err *measure(const struct applying *p, json_t *ret)
+{
+        const char *name;
+        json_t *one;
+        TRY(import_digest_add(ret, p->mark, json_array()));
+        json_object_foreach (p->users, name, one)
+                if (is_our_user(p, one))
+                        TRY(import_digest_add(ret, p->mark, json_incref(one)));
+        json_object_foreach (p->keys, name, one)
+                if (is_our_user(p, json_object_get(p->users, cli__field(one, "user"))))
+                        TRY(import_digest_add(ret, p->mark, json_incref(one)));
+        return NULL;
+}
+
+static struct err *begin_changes(const struct applying *p, bool *ret_cut_over)
+{
+        AUTO_JSON json_t *recorded = NULL, *now = json_object(), *unknown = json_pack("{s:n}", p->mark);
+        TRY(import_digests(p->import, NULL, NULL, &recorded));
+        TRY(measure(p, now));
+        const json_t *digest = json_object_get(recorded, p->mark);
+        if (json_is_integer(digest) && !json_equal(digest, json_object_get(now, p->mark)) && !cli_has(p->import->args, "in-use"))
+                return err_new(ERR_CONFLICT, "imported users, roles or keys were changed in Orlop after the last run, so nothing was changed. "
+                                             "Another run would reset them, and bring back deleted keys; --in-use accepts that");
+        *ret_cut_over = digest != NULL || p->import->final;
+        return digest != NULL ? import_digests(p->import, NULL, unknown, NULL) : NULL;
+}
+
+static struct err *end_changes(struct import *m)
+{
+        AUTO_JSON json_t *now = json_object();
+        __attribute__((cleanup(applying_fini))) struct applying p = { .import = m };
+        TRY(read_cluster(&p));
+        choose_mark(&p);
+        TRY(measure(&p, now));
+        return import_digests(m, NULL, now, NULL);
+}
+
 /* ---- all of it ---- */
 
 static struct err *download(struct import *m, struct buf *ret)
@@ -312,10 +351,13 @@ struct err *import_iam(struct import *m, const char *path)
         TRY_WRAP(read_cluster(&p), "read the cluster's users");
         TRY(check_removals(&p));
         choose_mark(&p);
+        bool cut_over = false;
+        if (!m->dry_run)
+                TRY(begin_changes(&p, &cut_over));
         TRY_WRAP(put_role(&p, p.mark, NULL), "role %s", p.mark);
         report_list(m, IMPORT_NOT_CARRIED, json_object_get(want, "not_carried"));
         report_list(m, IMPORT_NOTE, json_object_get(want, "notes"));
         put_all(&p);
         remove_others(&p);
-        return NULL;
+        return cut_over && !import_stopped(m) ? end_changes(m) : NULL;
 }

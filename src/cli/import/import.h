@@ -1,6 +1,6 @@
 /* cli/import/import.h: what the files of `orlop import` share (docs/migrate/importing-data.md, docs/adr/0057-import.md).
  *
- * The command keeps no state of its own. Each run compares the source's listing with the cluster's, and sends what differs.
+ * The command records no progress. Each run compares the source's listing with the cluster's, and sends what differs.
  * Threads: the main thread lists the source; workers each take a range of names. */
 #ifndef ORLOP_CLI_IMPORT_IMPORT_H
 #define ORLOP_CLI_IMPORT_IMPORT_H
@@ -49,6 +49,8 @@ struct import {
         struct buf addresses; /* the same, and those of --old-url, each with its length */
         unsigned jobs;
         bool dry_run, delete, final, verify, plaintext, allow_loss;
+        bool has_digests; /* the cluster's feature level allows import_digests() */
+        bool shows_all;   /* the source hides no tags or locks from this key */
         bool minio;       /* main thread: the source has shown that it is MinIO */
         atomic_int fatal; /* the exit code of a failure that stops the run */
         atomic_uint failures_in_a_row;
@@ -82,6 +84,8 @@ struct import_bucket {
 MUST_CHECK struct err *import_addresses_read(struct import *m);
 /* Whether this "HOST:PORT" is the source's, or was according to --old-url. Any thread. */
 bool import_is_service(const struct import *m, struct str address);
+/* The same for a bucket's "HOST:PORT/BUCKET". */
+bool import_is_source(const struct import_bucket *b, struct str source);
 
 /* ---- call.c; any thread ---- */
 
@@ -111,6 +115,25 @@ int import_report_end(struct import *m, int64_t elapsed_ns);
 void import_delete_later(struct import_bucket *b, const struct import_version *have);
 /* Deletes those versions, after the workers have ended. INVALID: that requires --allow-loss. */
 MUST_CHECK struct err *import_deletes_run(struct import_bucket *b);
+
+/* ---- cutover.c; main thread ---- */
+
+/* CONFLICT: clients have changed the bucket in Orlop. */
+MUST_CHECK struct err *import_cutover_check(struct import_bucket *b);
+/* These enclose the run's own changes of a bucket. */
+MUST_CHECK struct err *import_cutover_begin(struct import_bucket *b);
+MUST_CHECK struct err *import_cutover_end(struct import_bucket *b);
+/* Reads or changes the digests of a bucket, or of the users if b is null. changes and ret may be null. */
+MUST_CHECK struct err *import_digests(struct import *m, const struct orlop_bucket *b, const json_t *changes, json_t **ret);
+/* Adds an item to one digest, in which order does not matter. Takes the item. */
+MUST_CHECK struct err *import_digest_add(json_t *digests, const char *key, json_t *item);
+
+/* ---- minio.c; main thread ---- */
+
+/* Whether MinIO confirms that the key may read everything. */
+bool import_minio_shows_all(struct import *m);
+/* Reports the objects on --minio-drives that MinIO does not list. */
+MUST_CHECK struct err *import_minio_find_hidden(struct import_bucket *b);
 
 /* ---- the steps; main thread ---- */
 

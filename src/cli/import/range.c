@@ -75,12 +75,6 @@ static struct import_version *group_of(const struct cursor *c, size_t *ret_n)
         return *ret_n > 0 ? (struct import_version *)(void *)c->group.p : NULL;
 }
 
-static bool is_foreign(const struct import_bucket *b, const struct import_version *v)
-{
-        struct str bucket = v->source, service = str_cut(&bucket, '/');
-        return v->id.n > 0 && !(str_eq(bucket, str_of(b->from)) && import_is_service(b->import, service));
-}
-
 static struct err *cursor_next(struct cursor *c)
 {
         const struct import_range *r = c->range;
@@ -105,7 +99,7 @@ static struct err *cursor_next(struct cursor *c)
                 if (str_eq(name, r->after)) /* its older versions */
                         continue;
                 TRY(import_record_read(record, &c->arena, &v));
-                v.foreign = is_foreign(c->bucket, &v);
+                v.foreign = v.id.n > 0 && !import_is_source(c->bucket, v.source);
                 buf_add(&c->group, &v, sizeof(v));
                 TRY(buf_err(&c->group));
         }
@@ -186,23 +180,42 @@ struct err *import_range_is_shared(struct import_bucket *b, bool *ret)
         return NULL;
 }
 
-struct err *import_range_is_in_use(struct import_bucket *b, bool *ret)
+static struct err *add_to_survey(const struct import_version *v, struct str prefix, json_t *digests)
+{
+        AUTO_BUF struct buf key = BUF_INIT, item = BUF_INIT;
+        buf_printf(&key, STR_FMT " ", STR_ARG(v->source));
+        buf_add_percent(&key, prefix, false);
+        buf_add_lstr(&item, v->name);
+        buf_add_u64(&item, v->born);
+        import_labels_pack(&v->labels, &item);
+        if (buf_cstr(&key) == NULL || item.bad)
+                return err_static(ERR_NO_MEMORY);
+        return import_digest_add(digests, key.p, json_pack("[I]", (json_int_t)(hash_xxh64(item.p, item.n, 0) >> 1)));
+}
+
+struct err *import_range_survey(struct import_bucket *b, struct str prefix, json_t *digests, bool *ret_written)
 {
         const struct import_range all = { .after = STR("") };
         __attribute__((cleanup(cursor_fini))) struct cursor c = { .bucket = b, .range = &all };
         uint64_t first_import = UINT64_MAX, last_write = 0;
-        TRY(cursor_start(&c, b->import->prefix));
-        while (c.group.n > 0 && last_write < first_import) {
+        TRY(cursor_start(&c, prefix));
+        while (c.group.n > 0 && (ret_written == NULL || last_write < first_import)) {
                 size_t n;
                 const struct import_version *have = group_of(&c, &n);
-                for (size_t i = 0; i < n; i++)
+                for (size_t i = 0; i < n; i++) {
                         if (have[i].id.n == 0)
                                 last_write = MAX(last_write, have[i].born);
-                        else if (!have[i].foreign && have[i].stamp != 0)
+                        if (have[i].id.n == 0 || have[i].foreign)
+                                continue;
+                        if (have[i].stamp != 0)
                                 first_import = MIN(first_import, have[i].stamp);
+                        if (digests != NULL)
+                                TRY(add_to_survey(&have[i], prefix, digests));
+                }
                 TRY(import_stopped(b->import) ? err_static(ERR_CANCELLED) : cursor_next(&c));
         }
-        *ret = last_write >= first_import;
+        if (ret_written != NULL)
+                *ret_written = last_write >= first_import;
         return NULL;
 }
 

@@ -23,7 +23,8 @@ static inline struct import_version *import_range_at(const struct import_range *
 void import_range_run(struct import_bucket *b, struct import_range *r);
 /* Whether the cluster's bucket has versions from another source. Main thread, after the bucket's ranges have run. */
 MUST_CHECK struct err *import_range_is_shared(struct import_bucket *b, bool *ret);
-/* Whether a client has written below the prefix since the first version came from this source. It lists the bucket. */
-MUST_CHECK struct err *import_range_is_in_use(struct import_bucket *b, bool *ret);
+/* Lists a prefix in the cluster, and adds this source's versions to `digests` (cutover.c). *ret_written: a client has written
+ * there since the first version came from this source, which ends the listing. Both may be null. */
+MUST_CHECK struct err *import_range_survey(struct import_bucket *b, struct str prefix, json_t *digests, bool *ret_written);
 
 #endif

@@ -40,6 +40,7 @@ struct import_version {
         } step;
         struct import_version *twin; /* of an extra version: the source's, if the cluster has that twice */
         /* Of the source's, while it is imported: */
+        bool confirmed;    /* the source hides none of its labels, or that was reported */
         bool given_up;     /* it was counted or reported as not imported */
         uint64_t outdated; /* the birth of the version that this one replaces; 0: none */
 };

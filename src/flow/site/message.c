@@ -128,6 +128,39 @@ static struct err *on_checkpoint(struct receiving *r)
         return json_object_update(r->response, r->history) == 0 ? NULL : err_static(ERR_NO_MEMORY);
 }
 
+struct err *flow_site_lifecycle(struct node *n, const struct bucket *b, struct arena *a,
+                                struct str *ret)
+{
+        AUTO_JSON json_t *rules = NULL, *history = NULL, *replica = NULL;
+        struct site_config c;
+        bool own;
+        TRY(flow__standby_lifecycle(n, b, &rules, &own));
+        TRY(flow_replica_state(n, b->bid, &replica));
+        TRY(flow__site_history(n, b->bid, &history));
+        TRY(flow__site_config_parse(json_object_get(history, "config"), a, &c));
+        bool waits = own && site_text(replica, "source").n > 0 && c.xml.p != NULL &&
+                     replicates_all_deletes(&c.rules);
+        *ret = waits || rules == NULL ? STR("") : str_arena(a, site_text(rules, "lifecycle"));
+        return ret->p != NULL ? NULL : err_static(ERR_NO_MEMORY);
+}
+
+static struct err *report_lifecycle(struct receiving *r, const struct site_config *c)
+{
+        AUTO_JSON json_t *rules = NULL;
+        bool own;
+        TRY(flow__standby_lifecycle(r->node, r->bucket, &rules, &own));
+        if (own && replicates_all_deletes(&c->rules))
+                flow__site_report(
+                        r->differences, "note", STR("lifecycle"),
+                        "the destination has its own rules, which take effect when it is promoted");
+        else if (own)
+                flow__site_report(r->differences, "note",
+                                  STR("whatever expires at the destination"),
+                                  "it has its own lifecycle rules; orlop replication verify lists "
+                                  "the missing objects");
+        return NULL;
+}
+
 static struct err *on_heartbeat(struct receiving *r)
 {
         json_t *config = json_object_get(r->message, "config");
@@ -141,6 +174,7 @@ static struct err *on_heartbeat(struct receiving *r)
                 return err_new(ERR_ACCESS, "only an administrator's key can replicate users");
         if (json_object_get(r->message, "items") != NULL)
                 TRY(flow__standby_follow(r->node, r->bucket, r->by, r->message, r->differences));
+        TRY(report_lifecycle(r, &parsed));
         if (!site_flag(r->message, "dry") && !site_flag(r->history, "own_lifecycle"))
                 TRY(flow__standby_note_lifecycle(r->node, r->bucket));
         if (site_has_restarted(r->history,

@@ -17,5 +17,9 @@ MUST_CHECK struct err *flow_site_receive(struct node *n, const struct bucket *b,
                                          struct str kind, const json_t *message, json_t **ret);
 /* Whether the changes that this replica receives have already passed its policy at the other site. */
 bool flow_site_shares_policy(struct node *n, const struct bucket *b);
+/* The XML of the lifecycle rules that are in force, in the arena; empty: none. If a source replicates all deletes, the replica's own rules
+ * wait for a promotion, because they could expire only what the source counts as replicated. */
+MUST_CHECK struct err *flow_site_lifecycle(struct node *n, const struct bucket *b, struct arena *a,
+                                           struct str *ret);
 
 #endif

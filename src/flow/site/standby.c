@@ -92,16 +92,25 @@ struct err *flow__standby_note_policy(struct node *n, const struct bucket *b)
         return flow__site_doc_put(n, LEDGER_DOC, b->bid, ledger);
 }
 
-struct err *flow__standby_note_lifecycle(struct node *n, const struct bucket *b)
+struct err *flow__standby_lifecycle(struct node *n, const struct bucket *b, json_t **ret,
+                                    bool *ret_own)
 {
         AUTO_JSON json_t *ledger = NULL, *have = NULL;
         TRY(flow_settings_get(n, b, &have));
         TRY(read_ledger(n, b, &ledger));
-        json_int_t rules = digest(json_object_get(have, "lifecycle"));
-        if (rules == ABSENT ||
-            rules == site_number(json_object_get(ledger, "received"), "lifecycle"))
-                return NULL;
-        return flow__site_remember(n, b->bid, json_pack("{s:b}", "own_lifecycle", true));
+        *ret = json_incref(json_object_get(have, "lifecycle"));
+        *ret_own = *ret != NULL &&
+                   digest(*ret) != site_number(json_object_get(ledger, "received"), "lifecycle");
+        return NULL;
+}
+
+struct err *flow__standby_note_lifecycle(struct node *n, const struct bucket *b)
+{
+        AUTO_JSON json_t *rules = NULL;
+        bool own;
+        TRY(flow__standby_lifecycle(n, b, &rules, &own));
+        return own ? flow__site_remember(n, b->bid, json_pack("{s:b}", "own_lifecycle", true))
+                   : NULL;
 }
 
 bool flow__standby_shares_policy(struct node *n, const struct bucket *b)

@@ -44,6 +44,9 @@ MUST_CHECK struct err *flow__standby_returned(struct node *n, const struct bucke
 MUST_CHECK struct err *flow__standby_suspend(struct node *n, const struct bucket *b);
 /* Makes all items the bucket's own, so that a new source cannot remove them. */
 MUST_CHECK struct err *flow__standby_forget(struct node *n, const struct bucket *b);
+/* The setting "lifecycle" or null, and whether no source has sent it. The caller json_decref()s. */
+MUST_CHECK struct err *flow__standby_lifecycle(struct node *n, const struct bucket *b, json_t **ret,
+                                               bool *ret_own);
 /* Records in a replica's history if it has lifecycle rules that its source has not sent. */
 MUST_CHECK struct err *flow__standby_note_lifecycle(struct node *n, const struct bucket *b);
 /* Records the policy that a bucket had for its own clients, when it becomes a replica. */

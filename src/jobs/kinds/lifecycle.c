@@ -13,9 +13,8 @@
 #include "flow/crypt/plaintext.h"
 #include "flow/own/cause.h"
 #include "flow/replica/health.h"
+#include "flow/site/message.h"
 #include "jobs/core/job.h"
-
-#include <stdio.h>
 
 #include "flow/object/retention.h"
 #include "flow/object/versions.h"
@@ -24,7 +23,6 @@
 #include "s3/lifecycle.h"
 
 #define PAGE_RECORDS 1000u
-#define DOC_MAX ((size_t)256 << 10)
 #define SETTLE_POLL_NS (NS_PER_SEC / 5)
 
 /* A version that is judged when the next record is known. */
@@ -59,15 +57,14 @@ static int64_t day_ns_of(const struct node *n)
 
 /* ---- rules ---- */
 
-static struct err *read_rules(void *arg, struct str key, struct str body)
+static struct err *read_rules(struct life *l)
 {
-        struct life *l = arg;
+        AUTO_SNAPSHOT const struct snapshot *snap = NULL;
+        const struct bucket *b;
         struct s3_fault fault;
-        json_t *doc;
-        (void)key;
-        TRY(json_parse(body, DOC_MAX, &doc));
-        struct str text = str_arena(&l->arena, json_str(json_object_get(doc, "lifecycle")));
-        json_decref(doc);
+        struct str text;
+        TRY(job__bucket(l->job, l->bid, &snap, &b));
+        TRY(flow_site_lifecycle(job_node(l->job), b, &l->arena, &text));
         if (text.n > 0 && s3_life_read(&l->arena, text, &l->rules, &fault) != S3_OK)
                 return err_new(ERR_CORRUPT, "lifecycle rules: %s", fault.text);
         return NULL;
@@ -304,10 +301,8 @@ static struct err *abort_uploads(struct life *l)
 static struct err *run_bucket(struct life *l)
 {
         AUTO_BUF struct buf after = BUF_INIT;
-        char key[40];
         bool more = true;
-        snprintf(key, sizeof(key), "s3b/%016lx", (unsigned long)l->bid);
-        TRY(cluster_doc_each(job_node(l->job)->cluster, str_of(key), read_rules, l));
+        TRY(read_rules(l));
         while (more && l->rules.n > 0)
                 TRY(page(l, &after, &more));
         return l->rules.n > 0 ? abort_uploads(l) : NULL;
