@@ -9,6 +9,7 @@
 
 #include "net/http_client_priv.h"
 #include "os/clock.h"
+#include "os/congestion.h"
 #include "os/file.h"
 #include "os/sock.h"
 #include "os/tls.h"
@@ -34,16 +35,16 @@ static int64_t next_deadline(const struct client_patience *w)
 /* Waits with patience; between two pieces of waiting the client's owner may end the request. */
 static struct err *wait_for(int fd, short events, const struct client_patience *w, short *ret_events)
 {
-        int64_t deadline = next_deadline(w);
+        int64_t deadline = next_deadline(w), usual = w->interrupted ? ASK_EACH_NS : CONGESTION_CHECK_NS;
 
-        for (;;) {
-                int64_t until = w->interrupted ? MIN(deadline, clock_mono_ns() + ASK_EACH_NS) : deadline;
+        for (bool starved = false;; starved = congestion_retry(fd) == CONGESTION_STARVED) {
+                int64_t until = MIN(deadline, clock_mono_ns() + (starved ? CONGESTION_RETRY_NS : usual));
                 struct err *e = sock_poll(fd, events, until, ret_events);
 
                 if (err_code(e) != ERR_TIMEOUT || until == deadline)
                         return e;
                 err_free(e);
-                if (w->interrupted(w->interrupted_arg))
+                if (w->interrupted && w->interrupted(w->interrupted_arg))
                         return err_static(ERR_CANCELLED);
         }
 }
@@ -140,6 +141,8 @@ struct err *client__conn_open(const struct http_client_options *o, const struct 
                 e = sock_connect_outside(first->host, first->port, str_of(o->outside), deadline_ns, &c->fd);
         else
                 e = sock_connect(first->host, first->port, deadline_ns, &c->fd);
+        if (!e && o->urgent)
+                congestion_prioritize(c->fd);
         if (!e && proxy && tls)
                 e = open_tunnel(c, at, proxy, deadline_ns);
         if (proxy)

@@ -26,9 +26,12 @@
 #include "base/log.h"
 #include "net/priv.h"
 #include "net/spans.h"
+#include "os/congestion.h"
 #include "os/sock.h"
 
 #define SEND_WINDOWS 3 /* a send's rate is judged over longer windows: the client's buffer opens in leaps */
+
+#define CONGESTED_NS (30 * NS_PER_SEC)
 
 #define TO(s) (1u << CONN_##s)
 static const uint16_t allowed_moves[CONN_STATE_COUNT] = {
@@ -73,10 +76,31 @@ static int64_t rate_window(const struct conn *c)
                                      : net__limits(c)->min_rate_grace_ns;
 }
 
+static void on_unsent(struct loop_timer *t)
+{
+        struct conn *c = CONTAINER_OF(t, struct conn, unsent);
+        int64_t now = loop_now_ns(c->lp->loop);
+        enum congestion state = congestion_retry(c->w.fd);
+        if (state == CONGESTION_STARVED) {
+                c->lp->congested_until_ns = now + CONGESTED_NS;
+                loop_timer_set(c->lp->loop, t, now + CONGESTION_RETRY_NS);
+        } else if (state == CONGESTION_SENDING || c->state == CONN_WORKER) {
+                loop_timer_set(c->lp->loop, t, now + CONGESTION_CHECK_NS);
+        }
+}
+
+/* Whether the end of a response could be lost if the connection were closed now. */
+static bool needs_retries(const struct conn *c)
+{
+        return loop_now_ns(c->lp->loop) < c->lp->congested_until_ns && congestion_retry(c->w.fd) != CONGESTION_NONE;
+}
+
 /* Sets the timer for this state, unless it fires earlier anyway: on_timer looks again. */
 void net__conn_arm(struct conn *c)
 {
         int64_t at = c->since_ns;
+        if (c->unsent.deadline_ns == 0 && c->state != CONN_CLOSED)
+                loop_timer_set(c->lp->loop, &c->unsent, loop_now_ns(c->lp->loop) + CONGESTION_CHECK_NS);
         switch (c->state) {
         case CONN_HANDSHAKE:
         case CONN_HEAD:
@@ -140,6 +164,7 @@ void net__conn_close(struct conn *c)
         struct net_loop *lp = c->lp;
         net__conn_move(c, CONN_CLOSED);
         loop_timer_clear(lp->loop, &c->timer);
+        loop_timer_clear(lp->loop, &c->unsent);
         loop_fd_remove(lp->loop, &c->w);
         if (c->tls) {
                 tls_shutdown(c->tls);
@@ -181,7 +206,7 @@ void net__conn_free_dead(struct net_loop *lp)
  * the connection, and the client might never see the answer. */
 static void conn_finish(struct conn *c, bool all_read)
 {
-        if (all_read) {
+        if (all_read && !needs_retries(c)) {
                 net__conn_close(c);
                 return;
         }
@@ -224,6 +249,7 @@ void net__conn_idle(struct conn *c)
 static void task_arrive(struct loop_task *t)
 {
         struct conn *c = CONTAINER_OF(t, struct conn, task);
+        congestion_prioritize(c->w.fd);
         list_append(&c->lp->conns, &c->link);
         net__count(&c->lp->count[CONN_IDLE], 1);
         struct err *e = loop_fd_set(c->lp->loop, &c->w, NET_EDGES);
@@ -245,6 +271,7 @@ void net__conn_hand_over(struct net_loop *lp)
                         continue;
                 }
                 loop_timer_clear(lp->loop, &c->timer);
+                loop_timer_clear(lp->loop, &c->unsent);
                 loop_fd_remove(lp->loop, &c->w);
                 net__turn_drop(c);
                 net__count(&lp->count[CONN_IDLE], (uint64_t)-1);
@@ -552,7 +579,9 @@ static void on_timer(struct loop_timer *t)
                 on_window(c, now);
                 break;
         case CONN_LINGER:
-                if (age >= net__limits(c)->linger_ns)
+                if (age < net__limits(c)->idle_timeout_ns && needs_retries(c))
+                        loop_timer_set(c->lp->loop, t, now + CONGESTION_CHECK_NS);
+                else if (age >= net__limits(c)->linger_ns)
                         net__conn_close(c);
                 break;
         case CONN_PARKED:
@@ -585,6 +614,7 @@ void net__conn_new(struct net_loop *lp, unsigned listener, int fd, const struct 
                 char text[64];
                 *c = (struct conn){ .w = { .fd = fd, .on_event = on_event },
                                     .timer = { .on_timer = on_timer },
+                                    .unsent = { .on_timer = on_unsent },
                                     .lp = lp,
                                     .listener = listener };
                 c->state = tls ? CONN_HANDSHAKE : CONN_IDLE;

@@ -35,6 +35,7 @@ struct http_client_options {
         int64_t crawl_timeout_ns;   /* an answer that has brought less than 1 KiB/s after it was waited for so long; 0: none */
         int64_t total_timeout_ns;   /* of one request until its reply is read; 0: none */
         unsigned max_idle;          /* kept-alive connections in all; 0: 64 */
+        bool urgent;                /* its packets are sent before bulk data (os/congestion.h) */
         const char *user_agent;     /* static text; null: "orlop" */
         const char *outside;        /* not null: only to addresses that egress_allows() with these networks; lives as long as the client */
         /* Null, or makes all connections, non-blocking ones: to another network than this process is in. */

@@ -137,6 +137,7 @@ struct net_loop;
 struct conn {
         struct loop_fd w;
         struct loop_timer timer;
+        struct loop_timer unsent; /* runs while the kernel may have unsent data (os/congestion.h) */
         struct loop_task task;
         struct pool_task work;
         struct list link;  /* net_loop.conns, .leaving or .dead */
@@ -213,6 +214,7 @@ struct net_loop {
         struct net_listener *listeners;
         struct loop_timer resume; /* of accepting */
         int64_t warn_again_ns;
+        int64_t congested_until_ns; /* a connection was starved recently */
         bool stopping;
         int reserve_fd;
         struct loop_task stop_task, cut_task, done_task, again_task, report_task;

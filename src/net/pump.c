@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "base/list.h"
+#include "os/congestion.h"
 #include "os/thread.h"
 #include "os/tls.h"
 
@@ -237,6 +238,7 @@ static void watch_peer(int fd)
         (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &every_s, sizeof(every_s));
         (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &times, sizeof(times));
         (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &silent_ms, sizeof(silent_ms));
+        congestion_prioritize(fd);
 }
 
 /* fd and tls are p's already. */

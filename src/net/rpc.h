@@ -102,6 +102,7 @@ struct rpc_client_options {
         int64_t connect_timeout_ns; /* 0: 1 s; the handshake may take 5 s more, since many at a time keep a node busy */
         int64_t idle_timeout_ns;    /* longest silence of a peer; 0: 30 s */
         unsigned max_idle;          /* kept connections; 0: 256 */
+        bool urgent;                /* as in http_client_options */
         void (*locate)(void *arg, struct rpc_peer *peer); /* may replace host, port; or null */
         void *locate_arg;
 };

@@ -53,6 +53,7 @@ struct err *rpc_client_new(const struct rpc_client_options *o, struct rpc_client
                 .busy_timeout_ns = 5 * NS_PER_SEC,
                 .idle_timeout_ns = o->idle_timeout_ns ? o->idle_timeout_ns : 30 * NS_PER_SEC,
                 .max_idle = o->max_idle ? o->max_idle : 256,
+                .urgent = o->urgent,
                 .tls = o->tls,
         };
         c->least_idle = ho.max_idle;

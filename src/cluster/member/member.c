@@ -330,7 +330,7 @@ static struct err *open_credentials(struct many *m, bool founder)
                 .tls = m->tls, .pool = m->pool, .locate = cluster__moved_locate, .locate_arg = m
         };
         const struct rpc_client_options to_primary = {
-                .tls = m->tls, .max_idle = RAFT_VOTERS_MAX, .locate = cluster__moved_locate, .locate_arg = m
+                .tls = m->tls, .max_idle = RAFT_VOTERS_MAX, .urgent = true, .locate = cluster__moved_locate, .locate_arg = m
         };
         TRY(rpc_client_new(&to_primary, &m->beat_client));
         TRY(rpc_client_new(&to_primary, &m->watch_client));
