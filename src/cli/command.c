@@ -33,6 +33,9 @@ static const struct cli_option du_options[] = {
         { 'a', "all", NULL, "also show noncurrent versions and unfinished multipart uploads", CLI_NOTHING },
         { 0 },
 };
+#define OPT_BEGUN_BEFORE { 0, "older-than", "DURATION", "only uploads that began at least this long ago, such as 7d", CLI_NOTHING }
+static const struct cli_option uploads_ls_options[] = { OPT_BEGUN_BEFORE, { 0 } };
+static const struct cli_option uploads_rm_options[] = { OPT_RECURSIVE("all uploads in a bucket or directory"), OPT_BEGUN_BEFORE, OPT_DRY_RUN, { 0 } };
 static const struct cli_option promote_options[] = {
         OPT_RECURSIVE("include subdirectories"),
         { 0, "overwrite", NULL, "replace existing objects", CLI_NOTHING },
@@ -441,6 +444,14 @@ static const struct cli_command commands[] = {
                       "  orlop du ais://data\n"
                       "  orlop du --depth 3 ais://data/train/",
           .options = du_options, .max_args = 1000, .complete = CLI_URI, .run = cli__run_du },
+        { .name = "uploads ls", .synopsis = "URI", .summary = "list unfinished multipart uploads",
+          .details = "The columns are the upload ID, the time when it began, the size of its parts, and the object.",
+          .examples = "  orlop uploads ls ais://data",
+          .options = uploads_ls_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_uploads_ls },
+        { .name = "uploads rm", .synopsis = "URI [ID]", .summary = "abort unfinished multipart uploads and delete their parts",
+          .details = "Objects are not changed. A client that is still uploading fails. Exits with code 3 if no upload matches.",
+          .examples = "  orlop uploads rm -r ais://data --older-than 7d",
+          .options = uploads_rm_options, .min_args = 1, .max_args = 2, .complete = CLI_URI, .run = cli__run_uploads_rm },
         { .name = "find", .synopsis = "URI...", .summary = "find objects by name, size or age",
           .details = "Prints the URI of each object in a bucket or directory that meets all conditions.",
           .examples = "  orlop find ais://data --name '*.ckpt' --larger 1GiB --older-than 30d",

@@ -344,6 +344,8 @@ int cli__run_get_batch(struct cli *c, const struct cli_args *a);
 int cli__run_rm(struct cli *c, const struct cli_args *a);
 int cli__run_cp(struct cli *c, const struct cli_args *a);
 int cli__run_sync(struct cli *c, const struct cli_args *a);
+int cli__run_uploads_ls(struct cli *c, const struct cli_args *a);
+int cli__run_uploads_rm(struct cli *c, const struct cli_args *a);
 int cli__run_du(struct cli *c, const struct cli_args *a);
 int cli__run_find(struct cli *c, const struct cli_args *a);
 int cli__run_share(struct cli *c, const struct cli_args *a);

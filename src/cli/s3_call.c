@@ -73,7 +73,7 @@ int cli_s3_call(const struct cli *c, struct arena *a, const struct orlop_call *c
         if (orlop_call(c->h, call, &r, &error))
                 return error.code == ORLOP_NOT_FOUND ? CLI_NOT_FOUND
                                                      : cli__fail(&error, "%s: S3 API", c->command);
-        struct err *e = xml_parse(a, str_of(orlop_reply_body(r, NULL)), &limits, ret);
+        struct err *e = ret ? xml_parse(a, str_of(orlop_reply_body(r, NULL)), &limits, ret) : NULL;
         orlop_reply_free(r);
         return e ? cli__fail_err(err_wrap(e, "response of the server")) : CLI_OK;
 }
@@ -81,15 +81,19 @@ int cli_s3_call(const struct cli *c, struct arena *a, const struct orlop_call *c
 /* ---- unfinished uploads ---- */
 
 /* Without a token, the S3 API can still require a key. */
-static int get(const struct cli *c, struct arena *a, struct str path, struct buf *query,
-               const struct xml_node **ret)
+static int authorize(const struct cli *c, struct arena *a, struct orlop_call *call)
 {
         AUTO_FREE char *token = orlop_token(c->h);
         struct cli_s3_key key =
                 token && token[0] ? (struct cli_s3_key){ 0 } : cli_s3_key_of_environment();
+        return cli__interrupted() ? CLI_INTERRUPTED : cli_s3_presign(c, a, &key, S3_SKEW_S, call);
+}
+
+static int get(const struct cli *c, struct arena *a, struct str path, struct buf *query,
+               const struct xml_node **ret)
+{
         struct orlop_call call = { .method = "GET", .path = path.p, .query = buf_cstr(query) };
-        int code =
-                cli__interrupted() ? CLI_INTERRUPTED : cli_s3_presign(c, a, &key, S3_SKEW_S, &call);
+        int code = authorize(c, a, &call);
         return code ? code : cli_s3_call(c, a, &call, ret);
 }
 
@@ -151,7 +155,7 @@ int cli_s3_each_upload(const struct cli *c, const struct cli_uri *u,
                                    ? get(c, &a, cli_s3_path(&a, &u->bucket, STR("")), &query, &page)
                                    : CLI_NOT_FOUND;
                 if (code == CLI_NOT_FOUND)
-                        cli__error("the uploads of %s cannot be counted: the S3 API does not serve "
+                        cli__error("the uploads of %s cannot be listed: the S3 API does not serve "
                                    "this bucket",
                                    u->bucket.name);
                 if (code)
@@ -160,10 +164,12 @@ int cli_s3_each_upload(const struct cli *c, const struct cli_uri *u,
                      upload = xml_same(upload)) {
                         struct orlop_entry e = {
                                 .name = str_arena(&a, xml_child_text(upload, "Key")).p,
+                                .version = str_arena(&a, xml_child_text(upload, "UploadId")).p,
                                 .modified = str_arena(&a, xml_child_text(upload, "Initiated")).p
                         };
-                        code = e.name ? add_parts(c, &u->bucket, upload, &e.size)
-                                      : cli__fail_err(err_static(ERR_NO_MEMORY));
+                        code = e.name && e.version && e.modified
+                                       ? add_parts(c, &u->bucket, upload, &e.size)
+                                       : cli__fail_err(err_static(ERR_NO_MEMORY));
                         if (code == CLI_NOT_FOUND) /* it has finished meanwhile */
                                 continue;
                         if (code || !fn(arg, &e))
@@ -171,4 +177,22 @@ int cli_s3_each_upload(const struct cli *c, const struct cli_uri *u,
                 }
         } while (is_truncated(page));
         return CLI_OK;
+}
+
+int cli_s3_abort_upload(const struct cli *c, const struct orlop_bucket *b,
+                        const struct orlop_entry *upload)
+{
+        AUTO_ARENA struct arena a;
+        AUTO_BUF struct buf query = BUF_INIT;
+        arena_init(&a, 0, SIZE_MAX / 2);
+        add_parameter(&query, "uploadId", str_of(upload->version));
+        struct orlop_call call = { .method = "DELETE",
+                                   .path = cli_s3_path(&a, b, str_of(upload->name)).p,
+                                   .query = buf_cstr(&query) };
+        if (!call.path || query.bad ||
+            !upload->version[0]) /* without an ID, it would delete the object */
+                return cli__fail_err(
+                        err_new(ERR_INVALID, "the upload of %s has no ID", upload->name));
+        int code = authorize(c, &a, &call);
+        return code ? code : cli_s3_call(c, &a, &call, NULL);
 }

@@ -18,11 +18,14 @@ struct str cli_s3_path(struct arena *a, const struct orlop_bucket *b, struct str
 /* Adds a signature to the call's query, unless the key is empty. */
 int cli_s3_presign(const struct cli *c, struct arena *a, const struct cli_s3_key *key,
                    int64_t life_s, struct orlop_call *call);
-/* Sends a request and parses its response. CLI_NOT_FOUND is not printed. */
+/* Sends a request and parses its response, unless `ret` is null. CLI_NOT_FOUND is not printed. */
 int cli_s3_call(const struct cli *c, struct arena *a, const struct orlop_call *call,
                 const struct xml_node **ret);
-/* Calls fn with the name, the start time and the stored bytes of each unfinished multipart upload below a prefix. */
+/* Calls fn with the name, the ID (as version), the start time and the stored bytes of each unfinished multipart upload below a prefix. */
 int cli_s3_each_upload(const struct cli *c, const struct cli_uri *u,
                        bool (*fn)(void *arg, const struct orlop_entry *e), void *arg);
+/* Aborts one of these uploads. CLI_NOT_FOUND is not printed. */
+int cli_s3_abort_upload(const struct cli *c, const struct orlop_bucket *b,
+                        const struct orlop_entry *upload);
 
 #endif
