@@ -37,8 +37,8 @@ static struct err *wait_for(int fd, short events, const struct client_patience *
 {
         int64_t deadline = next_deadline(w), usual = w->interrupted ? ASK_EACH_NS : CONGESTION_CHECK_NS;
 
-        for (bool starved = false;; starved = congestion_retry(fd) == CONGESTION_STARVED) {
-                int64_t until = MIN(deadline, clock_mono_ns() + (starved ? CONGESTION_RETRY_NS : usual));
+        for (int64_t pause = CONGESTION_URGENT_NS;; pause = congestion_retry(fd)) {
+                int64_t until = MIN(deadline, clock_mono_ns() + (pause > 0 && pause < usual ? pause : usual));
                 struct err *e = sock_poll(fd, events, until, ret_events);
 
                 if (err_code(e) != ERR_TIMEOUT || until == deadline)

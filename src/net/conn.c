@@ -80,19 +80,17 @@ static void on_unsent(struct loop_timer *t)
 {
         struct conn *c = CONTAINER_OF(t, struct conn, unsent);
         int64_t now = loop_now_ns(c->lp->loop);
-        enum congestion state = congestion_retry(c->w.fd);
-        if (state == CONGESTION_STARVED) {
+        int64_t pause = congestion_retry(c->w.fd);
+        if (pause > 0 && pause < CONGESTION_CHECK_NS)
                 c->lp->congested_until_ns = now + CONGESTED_NS;
-                loop_timer_set(c->lp->loop, t, now + CONGESTION_RETRY_NS);
-        } else if (state == CONGESTION_SENDING || c->state == CONN_WORKER) {
-                loop_timer_set(c->lp->loop, t, now + CONGESTION_CHECK_NS);
-        }
+        if (pause > 0 || c->state == CONN_WORKER)
+                loop_timer_set(c->lp->loop, t, now + (pause > 0 ? pause : CONGESTION_CHECK_NS));
 }
 
 /* Whether the end of a response could be lost if the connection were closed now. */
 static bool needs_retries(const struct conn *c)
 {
-        return loop_now_ns(c->lp->loop) < c->lp->congested_until_ns && congestion_retry(c->w.fd) != CONGESTION_NONE;
+        return loop_now_ns(c->lp->loop) < c->lp->congested_until_ns && congestion_retry(c->w.fd) > 0;
 }
 
 /* Sets the timer for this state, unless it fires earlier anyway: on_timer looks again. */
@@ -100,7 +98,8 @@ void net__conn_arm(struct conn *c)
 {
         int64_t at = c->since_ns;
         if (c->unsent.deadline_ns == 0 && c->state != CONN_CLOSED)
-                loop_timer_set(c->lp->loop, &c->unsent, loop_now_ns(c->lp->loop) + CONGESTION_CHECK_NS);
+                loop_timer_set(c->lp->loop, &c->unsent,
+                               loop_now_ns(c->lp->loop) + (c->reserved ? CONGESTION_URGENT_NS : CONGESTION_CHECK_NS));
         switch (c->state) {
         case CONN_HANDSHAKE:
         case CONN_HEAD:

@@ -214,7 +214,7 @@ struct net_loop {
         struct net_listener *listeners;
         struct loop_timer resume; /* of accepting */
         int64_t warn_again_ns;
-        int64_t congested_until_ns; /* a connection was starved recently */
+        int64_t congested_until_ns; /* the card's queue has dropped packets recently */
         bool stopping;
         int reserve_fd;
         struct loop_task stop_task, cut_task, done_task, again_task, report_task;

@@ -21,7 +21,7 @@
 #include "os/file.h"
 #include "os/priv.h"
 
-enum { HOST_MAX = 256 };
+enum { HOST_MAX = 256, CONNECT_ATTEMPTS = 6 };
 
 static struct err *resolve(struct str host, uint16_t port, int flags, struct addrinfo **ret)
 {
@@ -81,27 +81,68 @@ struct err *sock_listen(struct str address, bool reuseport, int backlog, int *re
         return e ? err_wrap(e, "listen on " STR_FMT, STR_ARG(address)) : NULL;
 }
 
-static struct err *connect_to(const struct addrinfo *ai, int64_t deadline_mono_ns, int *ret_fd)
+static struct err *connect_begin(const struct addrinfo *ai, struct pollfd *ret)
 {
         AUTO_FD int fd = socket(ai->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-        int on = 1, sys = 0;
-        socklen_t len = sizeof(sys);
+        int on = 1;
 
         if (fd < 0)
                 return err_sys(errno, "socket");
         (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-        if (connect(fd, ai->ai_addr, ai->ai_addrlen) != 0) {
-                if (errno != EINPROGRESS && errno != EINTR)
-                        return err_sys(errno, "connect");
-                TRY(sock_wait(fd, POLLOUT, deadline_mono_ns));
-                if (getsockopt(fd, SOL_SOCKET, SO_ERROR, &sys, &len) != 0)
-                        sys = errno;
-                if (sys != 0)
-                        return err_sys(sys, "connect");
-        }
-        *ret_fd = fd;
+        if (connect(fd, ai->ai_addr, ai->ai_addrlen) != 0 && errno != EINPROGRESS && errno != EINTR)
+                return err_sys(errno, "connect");
+        *ret = (struct pollfd){ .fd = fd, .events = POLLOUT };
         fd = -1;
         return NULL;
+}
+
+/* Takes the socket of an attempt that has ended, if it succeeded. */
+static struct err *connect_end(struct pollfd *attempt, int *ret_fd)
+{
+        int sys = 0;
+        socklen_t len = sizeof(sys);
+
+        if (getsockopt(attempt->fd, SOL_SOCKET, SO_ERROR, &sys, &len) != 0)
+                sys = errno;
+        if (sys != 0)
+                return err_sys(sys, "connect");
+        *ret_fd = attempt->fd;
+        attempt->fd = -1;
+        return NULL;
+}
+
+/* The kernel repeats a lost SYN only after a second. If the deadline is sooner, further attempts begin beside the first. */
+static struct err *connect_race(const struct addrinfo *ai, int64_t deadline_mono_ns, struct pollfd *attempts, unsigned *n, int *ret_fd)
+{
+        int64_t next = clock_mono_ns();
+        unsigned most = deadline_mono_ns - next <= NS_PER_SEC ? CONNECT_ATTEMPTS : 1;
+
+        for (int64_t now = next;; now = clock_mono_ns()) {
+                if (now >= next) {
+                        TRY(connect_begin(ai, &attempts[*n]));
+                        next = ++*n < most ? now + NS_PER_SEC / CONNECT_ATTEMPTS : INT64_MAX;
+                }
+                int64_t left_ms = (MIN(next, deadline_mono_ns) - now + NS_PER_MS - 1) / NS_PER_MS;
+                if (poll(attempts, *n, left_ms <= 0 ? 0 : (int)MIN(left_ms, 3600 * 1000)) < 0 && errno != EINTR)
+                        return err_sys(errno, "poll");
+                for (unsigned i = 0; i < *n; i++)
+                        if (attempts[i].revents)
+                                return connect_end(&attempts[i], ret_fd);
+                if (now >= deadline_mono_ns)
+                        return err_static(ERR_TIMEOUT);
+        }
+}
+
+static struct err *connect_to(const struct addrinfo *ai, int64_t deadline_mono_ns, int *ret_fd)
+{
+        struct pollfd attempts[CONNECT_ATTEMPTS];
+        unsigned n = 0;
+        struct err *e = connect_race(ai, deadline_mono_ns, attempts, &n, ret_fd);
+
+        for (unsigned i = 0; i < n; i++)
+                if (attempts[i].fd >= 0)
+                        (void)close(attempts[i].fd);
+        return e;
 }
 
 /* Each of the addresses that are left gets its share of the time: one that is silent must not keep us

@@ -11,6 +11,7 @@
 #include "os/clock.h"
 #include "os/file.h"
 #include "os/sock.h"
+#include "os/thread.h"
 
 static void test_split(void **state)
 {
@@ -116,9 +117,41 @@ static void test_refused(void **state)
         assert_int_equal(fd, -1);
 }
 
+static void accept_later(void *listener)
+{
+        clock_sleep_ns(NS_PER_SEC / 4);
+        (void)close(accept(*(int *)listener, NULL, NULL));
+}
+
+/* A full backlog drops the first SYN, and the kernel would repeat it only after the deadline. */
+static bool connects_after_loss(void)
+{
+        AUTO_FD int listener = -1, waiting = -1, fd = -1;
+        struct thread *thread;
+        char at[64];
+        struct str host;
+        uint16_t port;
+
+        assert_ok(sock_listen(STR("127.0.0.1:0"), false, 0, &listener));
+        assert_ok(sock_split_address(str_of(sock_local_text(listener, at)), &host, &port));
+        assert_ok(sock_connect(host, port, clock_mono_ns() + 60 * NS_PER_SEC, &waiting));
+        assert_ok(thread_start(&thread, "accept", THREAD_WORKER, accept_later, &listener));
+        err_free(sock_connect(host, port, clock_mono_ns() + 900 * NS_PER_MS, &fd));
+        thread_join(thread);
+        return fd >= 0;
+}
+
+static void test_lost_syn(void **state)
+{
+        (void)state;
+        for (unsigned tries = 0; !connects_after_loss(); tries++) /* a busy machine may accept too late */
+                assert_true(tries < 30);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = { cmocka_unit_test(test_split), cmocka_unit_test(test_loopback),
-                                            cmocka_unit_test(test_connect), cmocka_unit_test(test_refused) };
+                                            cmocka_unit_test(test_connect), cmocka_unit_test(test_refused),
+                                            cmocka_unit_test(test_lost_syn) };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }
