@@ -37,6 +37,7 @@
 #include "os/missing.h"
 #include "os/notify.h"
 #include "os/egress.h"
+#include "os/guard.h"
 #include "os/sandbox.h"
 #include "os/sock.h"
 #include "os/sysinfo.h"
@@ -505,11 +506,14 @@ static struct err *start(struct service *v, struct settings *s)
         if (s->etl.n > 0)
                 TRY_WRAP(etl_launcher_start(&v->launcher), "--etl");
         TRY_WRAP(backend_helper_start(&v->helper), "credential_process");
+        bool sees_evictions = guard_setup();
         TRY(enter_sandbox(s, &sandbox));
         TRY(start_log(v));
         log_info("sandbox: running programs is %s, writing outside the permitted directories is %s",
                  sandbox.calls ? "forbidden" : "not forbidden", sandbox.writes ? "forbidden" : "not forbidden");
         log_missing_features(v->set);
+        if (!sees_evictions)
+                log_info("cached files are verified on every read: trusting them requires Linux 5.14 and /proc/self/pagemap");
         if (files < 1024)
                 log_warn("only %lu open files are allowed (ulimit -n): few connections can be served", (unsigned long)files);
         TRY(starting_begin());

@@ -24,6 +24,7 @@
 #include "flow/replica/calls.h"
 #include "flow/replica/pass.h"
 #include "flow/replica/stage.h"
+#include "flow/single/lost_disks.h"
 #include "flow/site/sites.h"
 #include "flow/work.h"
 #include "os/clock.h"
@@ -492,6 +493,7 @@ void flow_follow(struct node *n, const struct snapshot *before, const struct sna
         store_set_epoch(n->store, after->placement.epoch);
         follow_tombstones(n, after);
         follow_first_copies(n, after);
+        log_err(LOG_ERROR, LOG_FOLDER, flow__note_new_owners(n, after), "disks that were declared lost");
         err_free(snapshot_buckets_diff(before, after, follow_bucket, &(struct following){ n, before, after })); /* it cannot fail */
         log_err(LOG_ERROR, LOG_FOLDER, follow_codings(n, before, after), "erasure-coded buckets");
         log_err(LOG_ERROR, LOG_FOLDER, follow_replicated(n, before, after), "replicated buckets");

@@ -17,6 +17,7 @@
 #include "flow/replica/holders.h"
 #include "flow/replica/pass.h"
 #include "flow/replica/spare.h"
+#include "flow/single/lost_disks.h"
 #include "flow/work.h"
 #include "store/names.h"
 #include "store/slices.h"
@@ -504,6 +505,7 @@ static struct err *account_for_disks(struct pass *p, uint64_t joined)
                 p->sum.left++;
                 log_warn("the rebalance waits for the disk at %s: bring it back, or declare it lost (orlop mountpath detach %s)", path, path);
         }
+        TRY(flow__note_new_owners(p->node, p->snap));
         struct err *e = p->sum.left == 0 ? store_rebalanced(p->node->store, joined) : NULL;
         if (err_code(e) != ERR_BUSY)
                 return e;

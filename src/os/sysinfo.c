@@ -218,6 +218,7 @@ static struct err *read_process(struct sysinfo_cpu_mem *m, struct buf *b)
         m->proc_size = next_number(&text) * page;
         m->proc_resident = next_number(&text) * page;
         m->proc_share = next_number(&text) * page;
+        m->proc_resident -= MIN(m->proc_share, m->proc_resident); /* mapped files are page cache (guard.c) */
         if (getrusage(RUSAGE_SELF, &ru) == 0) {
                 m->cpu_user_ms = (uint64_t)ru.ru_utime.tv_sec * 1000 + (uint64_t)ru.ru_utime.tv_usec / 1000;
                 m->cpu_system_ms = (uint64_t)ru.ru_stime.tv_sec * 1000 + (uint64_t)ru.ru_stime.tv_usec / 1000;

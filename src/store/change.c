@@ -44,7 +44,7 @@ static struct err *delete(struct store *s, const struct obj_key *key, const stru
         struct mp_set *set = store__set_enter(s);
         struct commit_op op = { .kind = COMMIT_DELETE, .fast = fast, .key = *key, .cond = cond, .set = set };
         struct err *e = mirror__commit(set, store__set_choose(set, obj_key_digest(key)), &op, NULL, 0);
-        if (err_code(e) == ERR_NOT_FOUND) {
+        if (e ? e->code == ERR_NOT_FOUND : !op.result.replaced) {
                 err_free(e);
                 e = store__not_found(set, key);
         }

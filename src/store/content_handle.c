@@ -21,9 +21,6 @@
 #include <stdio.h>
 
 #define FILES_SHARE 8u /* one content keeps at most this part of all data files open */
-/* A read can bring in this much around its range: a large page before it, and read-ahead behind it. */
-#define READ_BEFORE ((uint64_t)2 << 20)
-#define READ_AHEAD ((uint64_t)32 << 20)
 
 static int64_t expiry_ns(const struct content *c)
 {
@@ -215,32 +212,37 @@ static bool slot_is_trusted(struct file_guard *guard, uint64_t offset, uint64_t 
         return !store__verifies(c->store, c->key.bid) && slot_is_verified(guard, offset, n);
 }
 
-static struct err *slot_read(struct file_guard *guard, uint64_t offset, void *p, size_t n)
-{
-        const struct content_slot *s = CONTAINER_OF(guard, struct content_slot, guard);
-        return content_read(s->content, s->offset + offset, p, n);
-}
-
 static void forget_groups(struct content *c, uint64_t word, uint64_t bits)
 {
         bits &= atomic_fetch_and(&c->verified[word], ~bits);
         atomic_fetch_sub(&c->verified_groups, (uint64_t)__builtin_popcountll(bits));
 }
 
-/* Precedes each read of an open file: afterwards, evicted groups would look as if they had never left the page cache. */
+/* Revokes the verification of the groups in this range that have left the page cache since. */
 static void forget_evicted(struct content_slot *s, uint64_t offset, uint64_t n)
 {
         struct content *c = s->content;
-        uint64_t from = offset / CONTENT_BLOCK * CONTENT_BLOCK;
-        uint64_t to = MIN((offset + n + CONTENT_BLOCK - 1) / CONTENT_BLOCK * CONTENT_BLOCK, s->size);
-        if (slot_is_verified(&s->guard, from, to - from) && guard_is_cached(&s->guard, from, to - from))
-                return;
-        to = MIN(to + READ_AHEAD, s->size);
-        for (uint64_t g = (from - MIN(from, READ_BEFORE)) / CONTENT_GROUP; g * CONTENT_GROUP < to; g++) {
+        for (uint64_t g = offset / CONTENT_GROUP; g * CONTENT_GROUP < MIN(offset + n, s->size); g++) {
                 uint64_t start = g * CONTENT_GROUP, bit = s->group + g;
-                if (group_verified(c, bit) && !guard_is_cached(&s->guard, start, MIN(CONTENT_GROUP, s->size - start)))
+                if (group_verified(c, bit) && guard_was_evicted(&s->guard, start, MIN(CONTENT_GROUP, s->size - start)))
                         forget_groups(c, bit / 64, UINT64_C(1) << bit % 64);
         }
+}
+
+static struct err *slot_read(struct file_guard *guard, uint64_t offset, void *p, size_t n)
+{
+        struct content_slot *s = CONTAINER_OF(guard, struct content_slot, guard);
+        forget_evicted(s, offset, n); /* so that the next reader verifies and watches it again */
+        return content_read(s->content, s->offset + offset, p, n);
+}
+
+static void watch_locked(struct content_slot *s, uint64_t offset, uint64_t n)
+{
+        uint64_t before = MIN(offset, GUARD_REACH);
+        if (content_is_streamed(s->content) || !guard_can_watch(&s->guard))
+                return;
+        forget_evicted(s, offset - before, before + n + GUARD_REACH);
+        guard_watch(&s->guard, offset, n);
 }
 
 bool content_is_streamed(const struct content *c)
@@ -372,7 +374,7 @@ static void expire_locked(struct content *c)
         atomic_store(&c->verified_ns, clock_mono_coarse_ns());
 }
 
-static struct err *verify_locked(struct content *c, uint64_t offset, uint64_t length)
+static struct err *verify_locked(struct content *c, uint64_t offset, uint64_t length, bool for_reader)
 {
         expire_locked(c);
         for (unsigned i = slot_at(c, offset); i < c->nslots && c->slots[i].offset < offset + length; i++) {
@@ -385,8 +387,9 @@ static struct err *verify_locked(struct content *c, uint64_t offset, uint64_t le
                         if (group_verified(c, s->group + g))
                                 continue;
                         uint64_t start = g * CONTENT_GROUP, n = MIN(CONTENT_GROUP, s->size - start);
-                        forget_evicted(s, start, n);
                         TRY(content_file_verify(f, start, n));
+                        if (for_reader)
+                                watch_locked(s, start, n);
                         atomic_fetch_add(&c->store->stat_verify_bytes, n);
                         atomic_fetch_or(&c->verified[(s->group + g) / 64], UINT64_C(1) << (s->group + g) % 64);
                         atomic_fetch_add(&c->verified_groups, 1);
@@ -422,14 +425,19 @@ static struct err *check_range(const struct content *c, uint64_t offset, uint64_
         return NULL;
 }
 
-struct err *content__verify(struct content *c, uint64_t offset, uint64_t length)
+static struct err *verify(struct content *c, uint64_t offset, uint64_t length, bool for_reader)
 {
         if (content_range_ready(c, offset, length))
                 return NULL;
         mutex_lock(&c->lock);
-        struct err *e = verify_locked(c, offset, length);
+        struct err *e = verify_locked(c, offset, length, for_reader);
         mutex_unlock(&c->lock);
         return judge(c, e);
+}
+
+struct err *content__verify(struct content *c, uint64_t offset, uint64_t length)
+{
+        return verify(c, offset, length, false);
 }
 
 /* What a reader asks for, so that any copy of the content can give it. */
@@ -447,7 +455,7 @@ static struct err *parts_of(struct content *c, uint64_t offset, uint64_t length,
         if (content_is_streamed(c))
                 return err_new(ERR_UNSUPPORTED, "the object has too many parts to be sent from descriptors");
         if (thread_role() != THREAD_LOOP) /* a loop has found the range ready, and the guards cover later changes */
-                TRY(content__verify(c, offset, length));
+                TRY(verify(c, offset, length, true));
         unsigned first = slot_at(c, offset), end = first, n = 0;
         while (end < c->nslots && c->slots[end].offset < offset + length)
                 end++;
@@ -498,7 +506,6 @@ static struct err *read_slot(struct content *c, struct content_slot *s, uint64_t
                 if (content_is_streamed(c))
                         return content_file_read(f, offset, p, n);
         }
-        forget_evicted(s, offset, n);
         return content_file_read(f, offset, p, n);
 }
 
@@ -572,7 +579,7 @@ static struct err *verify_blocks(struct content *c, struct err *e, uint64_t offs
 struct err *content_verify(struct content *c, uint64_t offset, uint64_t length)
 {
         TRY(check_range(c, offset, length));
-        struct err *e = content__verify(c, offset, length);
+        struct err *e = verify(c, offset, length, true);
         return e ? verify_blocks(c, e, offset, length) : NULL;
 }
 

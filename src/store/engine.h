@@ -103,6 +103,7 @@ struct mp_set {
         bool mixed; /* objects may lie on another mountpath than the chosen one: look on all, the largest stamp wins */
         bool tombstones; /* a mountpath is away that may come back: deletes leave a tombstone */
         bool unmarked;   /* one of those is not marked as outdated (disks/outdated.h) */
+        bool relies_on_tombstones; /* a disk that was declared lost is not marked as unsure (outdated.h) */
         const struct mountpath *unopened; /* one that could not be opened, or null: what is not found may lie there */
         unsigned nunopened;
         uint64_t losses; /* store_losses() */
@@ -165,6 +166,7 @@ struct store {
         unsigned returning;             /* under lock: outdated disks that are being checked */
         unsigned accepted;              /* under lock: those that have passed, and have not joined yet */
         _Atomic uint64_t returns;       /* store_outdated_returns() */
+        _Atomic bool relies_on_tombstones; /* of the current set */
         _Atomic bool may_return;        /* a disk that is away was not given up */
         _Atomic bool needs_away;        /* store_set_needs_away() */
         _Atomic int64_t losses_ns;      /* wall clock: when the last of them was met */

@@ -25,6 +25,11 @@ uint64_t store_disks_joined(struct store *s);
 /* Must succeed before the node reports a complete rebalance, which outdates its absent disks. `joined` is
  * store_disks_joined() from before the pass. BUSY: the pass may have missed a disk and must be repeated. */
 MUST_CHECK struct err *store_rebalanced(struct store *s, uint64_t joined);
+/* Whether a disk that was declared lost relies on the tombstones of buckets with one copy. */
+bool store_tracks_deletes(struct store *s);
+/* Notes that objects with one copy may be deleted without a tombstone on this node. A disk that was declared
+ * lost then returns with such objects only by force. Without such a disk this does not block. */
+MUST_CHECK struct err *store_deletes_untracked(struct store *s);
 /* Returns how many outdated disks have returned, less those that were announced to the cluster. */
 uint64_t store_outdated_returns(struct store *s);
 /* Subtracts from that number. */

@@ -5,82 +5,15 @@
  * another one: try again. If it is the same, the content is lost: CORRUPT. Each new try means that a change happened in
  * between, so they end; the bound only guards against a fault of ours. */
 #include "store/commit/counts.h"
+#include "store/content_load.h"
 #include "store/disks/background.h"
-#include "store/disks/reads.h"
 #include "store/engine.h"
 #include "store/find.h"
 #include "store/mirror/mirror.h"
 #include "store/mirror/move.h"
+#include "store/mirror/read.h"
 
 #define TRIES_MAX 1000
-
-/* ---- contents ---- */
-
-/* STALE: the content belongs to another version than the record. */
-static struct err *load_small(struct mountpath *mp, struct str k, const struct record *r, struct records_value *v,
-                              struct str *ret, bool *ret_stale)
-{
-        struct content_id id;
-        struct err *e = disk_get(mp, RECORDS_SMALL, k, v);
-        if (err_code(e) == ERR_NOT_FOUND) {
-                *ret_stale = true;
-                return NULL;
-        }
-        TRY(e);
-        TRY(record_small_decode(k, v->data, &id, ret));
-        *ret_stale = !content_id_eq(id, r->id) || ret->n != r->size;
-        return NULL;
-}
-
-static struct err *load_first_file(struct content *c, bool *ret_stale)
-{
-        struct content_file *f;
-        struct err *e = content__open_slot(c, &c->slots[0], &f);
-        if (err_code(e) == ERR_NOT_FOUND) {
-                err_free(e);
-                *ret_stale = true;
-                return NULL;
-        }
-        return e;
-}
-
-/* A content of this record, or *ret_stale. */
-static struct err *load_content(struct mountpath *mp, const struct obj_key *key, const struct record *r,
-                                bool may_pass, struct content **ret, bool *ret_stale)
-{
-        AUTO_RECORDS_VALUE struct records_value v = { STR_NONE, NULL };
-        char kb[RECORD_KEY_MAX];
-        struct str k, small = STR_NONE;
-        struct content *c;
-        *ret_stale = false;
-        TRY(record_key(key, kb, &k));
-        if (r->where == RECORD_SMALL)
-                TRY(load_small(mp, k, r, &v, &small, ret_stale));
-        if (*ret_stale)
-                return NULL;
-        TRY(content__new(mp->store, mp, key, obj_key_digest(key), r, small, &c));
-        c->may_pass = may_pass;
-        struct err *e = c->nslots ? load_first_file(c, ret_stale) : NULL;
-        if (e || *ret_stale)
-                content__free(c);
-        else
-                *ret = c;
-        return e;
-}
-
-static struct err *lost(struct mountpath *mp, const struct obj_key *key)
-{
-        atomic_fetch_add(&mp->store->stat_corrupt, 1);
-        return err_new(ERR_CORRUPT, "the data of " STR_FMT " on %s is missing", STR_ARG(key->name), mp->path);
-}
-
-struct err *store__content_open(struct mountpath *mp, const struct obj_key *key, const struct record *r,
-                                struct content **ret)
-{
-        bool stale;
-        TRY(load_content(mp, key, r, false, ret, &stale));
-        return stale ? lost(mp, key) : NULL;
-}
 
 /* Reads of files are spread over the copies, so that their disks share them. */
 static void spread(struct mp_set *set, const struct obj_key *key, struct buf *b, struct record *r,
@@ -127,15 +60,15 @@ static struct err *load(struct store *s, struct mp_set *set, const struct obj_ke
                 struct mountpath *mp;
                 bool stale;
                 uint64_t ticket = cache_ticket(s->cache, digest);
-                TRY(store__record_get(set, key, false, &b, &r, &mp));
+                TRY(mirror__record_get(set, key, false, &b, &r, &mp));
                 spread(set, key, &b, &r, &mp);
                 if (r.layout == RECORD_DEFERRED)
                         return err_new(ERR_CONFLICT, "the object's data has not been copied to this target yet");
                 bool may_pass = r.where == RECORD_FILE && exceeds_memory(set, mp, key->bid);
-                struct err *e = load_content(mp, key, &r, may_pass, ret, &stale);
+                struct err *e = content__load(mp, key, &r, may_pass, ret, &stale);
                 if (!e && stale && last_mp && last_mp == mp && stamp_cmp(r.stamp, last) == 0 &&
                     content_id_eq(record_first_id(&r), last_id))
-                        e = lost(mp, key);
+                        e = content__lost(mp, key);
                 TRY(e ? mirror__open_other(set, mp, key, r.stamp, e, ret) : NULL);
                 if (e || !stale) {
                         (*ret)->may_mend = !(key->bid & BID_SLICES);
@@ -254,7 +187,7 @@ static struct err *head(struct store *s, const struct obj_key *key, bool want_de
         struct record r;
         struct mountpath *mp;
         struct mp_set *set = store__set_enter(s);
-        struct err *e = store__record_get(set, key, want_dead, &b, &r, &mp);
+        struct err *e = mirror__record_get(set, key, want_dead, &b, &r, &mp);
         if (!e) {
                 store__meta_of(&r, mp, &m);
                 count_copies(set, key, &m);

@@ -266,7 +266,7 @@ class Node:
 
     def rss_mib(self) -> float:
         status = pathlib.Path(f"/proc/{self.pid}/status").read_text()
-        return int(status.split("VmRSS:")[1].split()[0]) / 1024
+        return int(status.split("RssAnon:")[1].split()[0]) / 1024
 
     def alive(self) -> bool:
         return self.proc is not None and self.proc.poll() is None

@@ -16,6 +16,7 @@
 #include "flow/object/condition.h"
 #include "flow/object/version_id.h"
 #include "flow/object/versions.h"
+#include "flow/single/lost_disks.h"
 #include "os/clock.h"
 #include "s3/when.h"
 #include "s3/write.h"
@@ -62,6 +63,8 @@ static struct err *drop_version(struct s3_req *q, struct s3_deletion *d)
                         err_free(e); /* changed meanwhile */
                         continue;
                 }
+                if (err_code(e) == ERR_NOT_FOUND)
+                        e = err_first(flow_note_missed_delete(r->node, r->bucket), e);
                 if (err_code(e) != ERR_NOT_FOUND)
                         TRY(e);
                 d->marker = e == NULL && m.marker;

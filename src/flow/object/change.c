@@ -14,6 +14,7 @@
 #include "flow/own/begin.h"
 #include "flow/protocol/table.h"
 #include "flow/replica/holders.h"
+#include "flow/single/lost_disks.h"
 #include "os/clock.h"
 #include "s3/grants.h"
 #include "s3/read.h"
@@ -35,9 +36,9 @@ static struct err *delete_by_marker(struct node *n, const struct bucket *b, stru
         struct obj_cond present = { .kind = COND_PRESENT };
         struct put_result unused;
         struct err *e = flow_put_marker(n, b, name, cond != NULL ? cond : &present, &unused);
-        return cond == NULL && err_code(e) == ERR_PRECONDITION
-                       ? err_recode(e, ERR_NOT_FOUND, "no such object")
-                       : e;
+        if (cond != NULL || err_code(e) != ERR_PRECONDITION)
+                return e;
+        return err_first(flow_note_missed_delete(n, b), err_recode(e, ERR_NOT_FOUND, "no such object"));
 }
 
 /* cond may be null. Bare errors. */

@@ -190,19 +190,28 @@ void decide_bury_as(struct committer *c, const struct commit_op *op, struct entr
                 entry_remove(c, en);
 }
 
+/* Whether a disk that was declared lost may have the object, and would bring it back without a tombstone. */
+static bool may_be_on_lost_disk(const struct committer *c, const struct commit_op *op)
+{
+        bool conditional = op->cond && (op->cond->kind != COND_NONE || op->cond->since != 0);
+        return op->set && op->set->tombstones && !conditional && !(op->key.bid & (BID_SLICES | BID_LAYOUTS)) &&
+               store__knows_all(op->set, op->key.bid) && !store__is_replicated(c->mp->store, op->key.bid);
+}
+
 static struct err *decide_delete(struct committer *c, struct commit_op *op)
 {
         struct entry *en;
         TRY(entry_get(c, &op->key, op->set, &en));
-        if (!entry_alive(en))
+        bool found = entry_alive(en);
+        if (!found && (entry_kept(en) || !may_be_on_lost_disk(c, op)))
                 return err_static(ERR_NOT_FOUND);
         if (op->cond)
                 TRY(decide_cond(en, op->set, op->cond));
-        uint64_t old_version = en->record.version;
+        uint64_t old_version = found ? en->record.version : 0;
         struct stamp stamp = entry_stamp(c, en);
         int64_t now = clock_wall_ns();
         decide_bury(c, op, en, stamp, now);
-        decide_report(op, &(struct record){ .stamp = stamp, .mtime_ns = now }, old_version, false, true);
+        decide_report(op, &(struct record){ .stamp = stamp, .mtime_ns = now }, old_version, false, found);
         op->happened = true;
         return NULL;
 }

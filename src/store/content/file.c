@@ -202,7 +202,7 @@ static struct err *check_blocks(const struct content_file *f, const char *footer
                 if (UNLIKELY(crc != le32toh(sum))) {
                         char path[CONTENT_PATH];
 
-                        /* Another reader of this file may trust what the page cache has. */
+                        /* The next read may get the right bytes from the disk. */
                         (void)posix_fadvise(f->fd, 0, 0, POSIX_FADV_DONTNEED);
                         content__path(f->id, "", path);
                         return err_new(ERR_CORRUPT, "content/%s: block %llu has a wrong checksum", path,

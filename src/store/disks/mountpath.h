@@ -30,6 +30,8 @@ struct peers {
         unsigned nmended;
         char outdated[STORE_MOUNTPATHS_MAX][32]; /* of the absent ones: see outdated.h */
         unsigned noutdated;
+        char unsure[STORE_MOUNTPATHS_MAX][32]; /* the same for buckets with one copy */
+        unsigned nunsure;
         bool mixed;
         bool running;   /* a disk is in use, or was when its last run ended (trust.h) */
         uint64_t doubt; /* not 0: records are missing (trust.h) */

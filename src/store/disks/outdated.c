@@ -21,6 +21,24 @@ struct err *outdated__mark(struct store *s)
         return peers__publish(s, &p);
 }
 
+bool store_tracks_deletes(struct store *s)
+{
+        return atomic_load(&s->relies_on_tombstones);
+}
+
+struct err *store_deletes_untracked(struct store *s)
+{
+        struct peers p;
+        if (!store_tracks_deletes(s))
+                return NULL;
+        LOCK_SCOPE(&s->lock);
+        TRY(peers__load(s, &p));
+        memcpy(p.unsure, p.absent, sizeof(p.unsure));
+        p.nunsure = p.nabsent;
+        store__set_withdraw(s);
+        return peers__publish(s, &p);
+}
+
 void outdated__joined(struct store *s)
 {
         atomic_fetch_add(&s->joined, 1);
@@ -53,18 +71,30 @@ struct err *store_rebalanced(struct store *s, uint64_t joined)
         return outdated__mark(s);
 }
 
-/* The place of a disk in p->outdated, or -1. */
-static int find_mark(const struct peers *p, const char *id)
+enum { MARK_OUTDATED = 1, MARK_UNSURE = 2 };
+
+static unsigned marks_of(const struct peers *p, const char *id)
 {
+        unsigned marks = 0;
         for (unsigned i = 0; i < p->noutdated; i++)
                 if (strcmp(p->outdated[i], id) == 0)
-                        return (int)i;
-        return -1;
+                        marks |= MARK_OUTDATED;
+        for (unsigned i = 0; i < p->nunsure; i++)
+                if (strcmp(p->unsure[i], id) == 0)
+                        marks |= MARK_UNSURE;
+        return marks;
+}
+
+static void unmark(char (*ids)[32], unsigned *n, const char *id)
+{
+        for (unsigned i = 0; i < *n; i++)
+                if (strcmp(ids[i], id) == 0)
+                        memmove(ids[i], ids[--*n], sizeof(ids[0]));
 }
 
 struct err *outdated__refuse(const struct peers *p, const struct mountpath *mp)
 {
-        if (find_mark(p, mp->id) < 0)
+        if (marks_of(p, mp->id) == 0)
                 return NULL;
         return err_new(ERR_BUSY, "%s is outdated, and its check was disturbed: try again", mp->path);
 }
@@ -73,7 +103,7 @@ struct err *outdated__refuse(const struct peers *p, const struct mountpath *mp)
 struct candidate {
         struct mountpath_identity identity;
         int lock;
-        bool marked;
+        unsigned marks;
 };
 
 /* Until end_return(), no tombstone is purged and no rebalance completes, so a check stays true. A disk
@@ -82,15 +112,15 @@ static struct err *begin_return(struct store *s, const char *path, struct candid
 {
         struct peers p;
         LOCK_SCOPE(&s->lock);
-        ret->marked = false;
+        ret->marks = 0;
         TRY(peers__load(s, &p));
-        if (p.noutdated == 0)
+        if (p.noutdated == 0 && p.nunsure == 0)
                 return NULL;
         AUTO_ERR struct err *e = mountpath_lock(path, false, s->cluster_uuid, s->target_id, &ret->lock, &ret->identity);
         if (e != NULL)
                 return NULL;
-        ret->marked = find_mark(&p, ret->identity.id) >= 0;
-        if (ret->marked)
+        ret->marks = marks_of(&p, ret->identity.id);
+        if (ret->marks != 0)
                 s->returning++;
         else
                 close(ret->lock);
@@ -106,11 +136,11 @@ static struct err *end_return(struct store *s, const struct candidate *c, struct
         close(c->lock);
         TRY(refusal);
         TRY(peers__load(s, &p));
-        int mark = find_mark(&p, c->identity.id);
-        if (mark < 0)
-                return NULL;
-        s->accepted++;
-        memmove(p.outdated[mark], p.outdated[--p.noutdated], sizeof(p.outdated[0]));
+        if (marks_of(&p, c->identity.id) != c->marks)
+                return NULL; /* outdated__refuse() reports a new mark */
+        s->accepted += (c->marks & MARK_OUTDATED) != 0;
+        unmark(p.outdated, &p.noutdated, c->identity.id);
+        unmark(p.unsure, &p.nunsure, c->identity.id);
         store__set_withdraw(s);
         return peers__publish(s, &p);
 }
@@ -134,6 +164,16 @@ static bool is_known(struct store *s, uint64_t bid, struct str name, uint64_t bo
         return known;
 }
 
+/* Whether a record without a version ID would return as a noncurrent version (mirror/rescue.c). */
+static bool is_hidden_null(struct store *s, const struct obj_key *key)
+{
+        AUTO_ARENA struct arena a;
+        struct obj_meta head;
+        arena_init(&a, 1024, 0);
+        AUTO_ERR struct err *e = store_record_head(s, &(struct obj_key){ key->bid, object_name_of(key->name) }, &a, &head);
+        return e == NULL && head.has_id && head.revision_epoch == 0;
+}
+
 /* An unknown name would come back. An unknown version would be destroyed, because the newer name replaces it. */
 static bool is_accounted_for(struct store *s, const struct obj_key *key, const struct record *r)
 {
@@ -141,11 +181,11 @@ static bool is_accounted_for(struct store *s, const struct obj_key *key, const s
         struct str name = object_name_of(key->name);
         if (!is_known(s, key->bid, name, 0))
                 return false;
-        return !r->has_id || is_known(s, key->bid, name, record_born(r)) ||
+        return !(r->has_id || is_hidden_null(s, key)) || is_known(s, key->bid, name, record_born(r)) ||
                is_known(s, key->bid, object_version_key(name, record_born(r), older), 0);
 }
 
-static struct err *check_record(struct store *s, const char *path, struct str k, struct str v)
+static struct err *check_record(struct store *s, const char *path, unsigned marks, struct str k, struct str v)
 {
         AUTO_BUF struct buf text = BUF_INIT;
         struct obj_key key;
@@ -156,7 +196,7 @@ static struct err *check_record(struct store *s, const char *path, struct str k,
                 return NULL;
         /* The bucket may have been reduced to one copy since. */
         bool replicated = r.revision_epoch != 0 || r.backup || store__is_replicated(s, key.bid);
-        if (!replicated || is_accounted_for(s, &key, &r))
+        if (!(marks & (replicated ? MARK_OUTDATED : MARK_UNSURE)) || is_accounted_for(s, &key, &r))
                 return NULL;
         return err_new(ERR_CONFLICT,
                        "%s is outdated: it has objects or versions that were deleted, moved or lost since, such as %s. "
@@ -164,13 +204,13 @@ static struct err *check_record(struct store *s, const char *path, struct str k,
                        "docs/operate/disks.md first", path, store__object_text(s, &key, &text));
 }
 
-static struct err *check_records(struct store *s, const char *path, struct records *records)
+static struct err *check_records(struct store *s, const char *path, unsigned marks, struct records *records)
 {
         struct records_iter *it;
         struct err *e = NULL;
         TRY(records_iter_new(records, RECORDS_OBJECTS, STR_NONE, STR_NONE, true, &it));
         for (records_iter_seek(it, STR_NONE); e == NULL && records_iter_valid(it); records_iter_next(it))
-                e = check_record(s, path, records_iter_key(it), records_iter_value(it));
+                e = check_record(s, path, marks, records_iter_key(it), records_iter_value(it));
         e = err_first(e, records_iter_error(it));
         records_iter_free(it);
         return e;
@@ -182,13 +222,13 @@ struct err *outdated__check(struct store *s, const char *path)
         struct records *records;
         char dir[600];
         TRY(begin_return(s, path, &c));
-        if (!c.marked)
+        if (c.marks == 0)
                 return NULL;
         log_info("%s is outdated: comparing its objects with those on the other disks", path);
         (void)snprintf(dir, sizeof(dir), "%s/orlop/records", path);
         struct err *e = records_open(s->env, dir, true, &records);
         if (e == NULL) {
-                e = check_records(s, path, records);
+                e = check_records(s, path, c.marks, records);
                 records_close(records);
         }
         return end_return(s, &c, e);
@@ -198,7 +238,7 @@ struct err *store_mountpath_trust(struct store *s, const char *path)
 {
         struct candidate c;
         TRY(begin_return(s, path, &c));
-        if (!c.marked)
+        if (c.marks == 0)
                 return NULL;
         log_warn("%s is used although it is outdated: deleted objects can come back", path);
         return end_return(s, &c, NULL);
@@ -213,7 +253,7 @@ struct err *outdated__disable(struct store *s)
                 TRY(peers__load_outdated(newest, &p));
         for (unsigned i = 0; i < s->nmp; i++) {
                 struct mountpath *mp = s->mp[i];
-                if (!atomic_load(&mp->open) || find_mark(&p, mp->id) < 0)
+                if (!atomic_load(&mp->open) || marks_of(&p, mp->id) == 0)
                         continue;
                 log_warn("%s was declared lost and is outdated, so it stays disabled. To check it and use it again, "
                          "run `orlop mountpath enable %s`", mp->path, mp->path);

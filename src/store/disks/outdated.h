@@ -6,7 +6,10 @@
  * It is also marked after the repair of its loss, because it may have last copies that its return would destroy.
  *
  * An outdated disk returns only if the other disks have a record of each of its replicated versions. Any
- * other one may have been deleted or lost, and only the operator can know which. */
+ * other one may have been deleted or lost, and only the operator can know which.
+ *
+ * Buckets with one copy have their own mark, "unsure", because their objects are never on the other disks
+ * unless they are mirrored. It is set only when a delete may have left no tombstone on this node. */
 #ifndef ORLOP_STORE_DISKS_OUTDATED_H
 #define ORLOP_STORE_DISKS_OUTDATED_H
 

@@ -60,6 +60,7 @@ void store__set_publish(struct store *s, struct mp_set *set)
         s->sets = set;
         if (atomic_exchange(&s->losses, set->losses) != set->losses)
                 atomic_store(&s->losses_ns, clock_wall_ns());
+        atomic_store(&s->relies_on_tombstones, set->relies_on_tombstones);
         atomic_store(&s->may_return, set->nunopened > 0);
         atomic_store(&s->set, set);
 }

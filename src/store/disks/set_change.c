@@ -219,7 +219,7 @@ static struct err *stop_placing(struct store *s, struct mountpath *mp)
 /* It holds nothing any more, so what it remembers of the others is of no use: it may come back as a new one. */
 static struct err *forget_peers(struct mountpath *mp)
 {
-        static const char *const names[] = { "peers", "absent", "mended", "outdated",
+        static const char *const names[] = { "peers", "absent", "mended", "outdated", "unsure",
                                              "mixed", "opened", "openings" };
         struct commit_row rows[ARRAY_LEN(names)];
         for (unsigned i = 0; i < ARRAY_LEN(names); i++)

@@ -57,17 +57,23 @@ static bool lacks_one(const struct store *s)
         return false;
 }
 
-struct err *peers__load_outdated(struct mountpath *mp, struct peers *p)
+static struct err *load_marks(struct mountpath *mp, struct str row, char (*ids)[32], unsigned *n)
 {
         char marked[STORE_MOUNTPATHS_MAX][32], absent[STORE_MOUNTPATHS_MAX][32];
         unsigned nmarked = 0, nabsent = 0;
         bool found;
-        TRY(get_ids(mp, STR("outdated"), marked, &nmarked, &found));
+        TRY(get_ids(mp, row, marked, &nmarked, &found));
         TRY(get_ids(mp, STR("absent"), absent, &nabsent, &found));
         for (unsigned i = 0; i < nmarked; i++)
                 if (has(absent, nabsent, marked[i])) /* an earlier release attaches a disk and leaves its mark */
-                        add(p->outdated, &p->noutdated, marked[i]);
+                        add(ids, n, marked[i]);
         return NULL;
+}
+
+struct err *peers__load_outdated(struct mountpath *mp, struct peers *p)
+{
+        TRY(load_marks(mp, STR("unsure"), p->unsure, &p->nunsure));
+        return load_marks(mp, STR("outdated"), p->outdated, &p->noutdated);
 }
 
 static struct err *load_trust(struct mountpath *mp, struct peers *p)
@@ -137,6 +143,7 @@ struct err *peers__load(struct store *s, struct peers *ret)
                         add(ret->absent, &ret->nabsent, known[i]);
         keep_absent(ret, ret->mended, &ret->nmended);
         keep_absent(ret, ret->outdated, &ret->noutdated);
+        keep_absent(ret, ret->unsure, &ret->nunsure);
         return NULL;
 }
 
@@ -158,10 +165,13 @@ static void add_ids(struct buf *b, const char (*ids)[32], unsigned n)
 struct err *peers__save(struct store *s, const struct peers *p)
 {
         AUTO_BUF struct buf active_ids = BUF_INIT, absent_ids = BUF_INIT, mended_ids = BUF_INIT, outdated_ids = BUF_INIT;
+        AUTO_BUF struct buf unsure_ids = BUF_INIT;
         add_ids(&active_ids, p->active, p->nactive);
         add_ids(&absent_ids, p->absent, p->nabsent);
         add_ids(&mended_ids, p->mended, p->nmended);
         add_ids(&outdated_ids, p->outdated, p->noutdated);
+        add_ids(&unsure_ids, p->unsure, p->nunsure);
+        TRY(buf_err(&unsure_ids));
         TRY(buf_err(&outdated_ids));
         TRY(buf_err(&active_ids));
         TRY(buf_err(&absent_ids));
@@ -171,6 +181,7 @@ struct err *peers__save(struct store *s, const struct peers *p)
                 { RECORDS_META, STR("absent"), buf_str(&absent_ids), p->nabsent == 0 },
                 { RECORDS_META, STR("mended"), buf_str(&mended_ids), false },
                 { RECORDS_META, STR("outdated"), buf_str(&outdated_ids), p->noutdated == 0 },
+                { RECORDS_META, STR("unsure"), buf_str(&unsure_ids), p->nunsure == 0 },
                 { RECORDS_META, STR("running"), STR(""), false },
                 { RECORDS_META, STR("doubt"), { (const char *)&p->doubt, sizeof p->doubt }, p->doubt == 0 },
                 { RECORDS_META, STR("mixed"), STR(""), !p->mixed }
@@ -213,6 +224,7 @@ struct err *peers__set(struct store *s, const struct peers *p, struct mp_set **r
                         set->unopened = s->mp[i];
                         set->nunopened++;
                 }
+        set->relies_on_tombstones = p->nunsure < p->nabsent && set->nunopened < p->nabsent;
         if (!set->n) {
                 free(set);
                 return err_new(ERR_INVALID, "no mountpath is active");

@@ -359,6 +359,45 @@ static void test_deletes_on_full_disks(void **state)
         test_store_end(&t);
 }
 
+/* Leaves what a failed copy leaves: an empty object or a delete at home, with its intent. */
+static void change_at_home(struct store *s, enum commit_kind kind)
+{
+        AUTO_BUF struct buf b = BUF_INIT;
+        const struct put_attrs attrs = { .fast = false };
+        struct mountpath *home = place(s, "a", 0);
+        struct mp_set *set = store__set_enter(s);
+        struct commit_row intent;
+        struct commit_op op = { .kind = kind, .key = test_key("a"), .attrs = &attrs, .where = RECORD_EMPTY,
+                                .set = set, .rows = &intent, .nrows = 1 };
+        assert_ok(mirror__intent(&op.key, &b, &intent));
+        assert_ok(store__commit(home, &op));
+        store__set_leave(set);
+}
+
+static void test_a_change_that_was_read_survives_its_home(void **state)
+{
+        (void)state;
+        for (unsigned deletes = 0; deletes < 2; deletes++) {
+                AUTO_BUF struct buf b = BUF_INIT;
+                struct test_store t;
+                begin(&t, 2, 2);
+                assert_ok(test_put(t.s, "a", STR("old")));
+                change_at_home(t.s, deletes ? COMMIT_DELETE : COMMIT_PUT);
+                assert_ok(fault_set(STR("point:store.mirror.copy:1:ENOSPC")));
+                assert_err(test_get(t.s, "a", &b), ERR_UNAVAILABLE);
+                assert_ok(fault_set(STR_NONE));
+                for (unsigned lost = 0; lost < 2; lost++) {
+                        if (lost)
+                                lose(&t, place(t.s, "a", 0));
+                        if (deletes)
+                                assert_absent(t.s, "a");
+                        else
+                                assert_content(t.s, "a", STR(""));
+                }
+                test_store_end(&t);
+        }
+}
+
 /* A list tells of each object how many copies there are, wherever the mountpaths stand in their rows meanwhile. */
 static void test_counted(void **state)
 {
@@ -533,6 +572,7 @@ int main(void)
                                             cmocka_unit_test(test_flips), cmocka_unit_test(test_numbers),
                                             cmocka_unit_test(test_fsck),   cmocka_unit_test(test_failing_disk),
                                             cmocka_unit_test(test_deletes_on_full_disks),
+                                            cmocka_unit_test(test_a_change_that_was_read_survives_its_home),
                                             cmocka_unit_test(test_counted), cmocka_unit_test(test_scrub),  cmocka_unit_test(test_made_anew),
                                             cmocka_unit_test(test_lost_before), cmocka_unit_test(test_rename_of_damaged_copy) };
         return cmocka_run_group_tests(tests, NULL, NULL);
