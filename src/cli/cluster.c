@@ -324,6 +324,8 @@ int cli__run_mountpath_ls(struct cli *c, const struct cli_args *a)
                 found = true;
                 print_mountpaths(c, node, lists);
         }
+        if (!only || !found)
+                cli_warn_of_down_targets(c);
         if (!found)
                 cli__error("there is no target \"%s\": \"orlop cluster nodes\" lists the IDs", only);
         return found ? CLI_OK : CLI_NOT_FOUND;

@@ -419,10 +419,13 @@ static const struct cli_command commands[] = {
           .details = "If both sides are URIs, the copy happens inside the cluster. Otherwise cp works like put or get.\n"
                      "URIs need their scheme (ais://). If the destination bucket cannot store an object's tags or lock,\n"
                      "cp copies the rest, names the object and exits with 4. A copy does not get the ACL of its source.\n"
-                     "With --content-type or --custom, a copy of an object onto itself changes only that metadata.",
+                     "With --content-type or --custom, a copy of an object onto itself changes only that metadata.\n"
+                     "A destination is a directory only if it ends in \"/\". Both URIs belong to one cluster: to reach\n"
+                     "another one, use a pipe as below, or \"orlop import\" for a bucket.",
           .examples = "  orlop cp ais://data/a ais://backup/a\n"
                       "  orlop cp -r ais://data/train/ ais://backup/train/\n"
-                      "  orlop cp *.jpg ais://data/pictures/",
+                      "  orlop cp *.jpg ais://data/pictures/\n"
+                      "  orlop cat ais://data/a | orlop put --profile other - ais://data/a",
           .options = cp_options, .min_args = 2, .max_args = 100000, .complete = CLI_FILE, .run = cli__run_cp },
         { .name = "mv", .synopsis = "SOURCE... DESTINATION", .summary = "rename or move objects or files",
           .details = "Works like cp, and deletes each source after its copy is stored and verified. Within one bucket,\n"

@@ -708,9 +708,11 @@ static int copy_or_move(struct cli *c, const struct cli_args *a, bool remove)
                         return cli__usage(a, err_new(ERR_INVALID, "sources must all be local, or all be remote"));
         if (!to_remote && !from_remote)
                 return cli__usage(a, err_new(ERR_INVALID, "%s: source or destination must be a URI with a scheme, like ais://bucket/object", c->command));
-        if (!from_remote)
-                return upload(c, a, remove);
-        int refused = cli__check_paths(a, remove);
+        bool moves_one = remove && to_remote && a->npos == 2 && !cli_has(a, "recursive");
+        int refused = moves_one ? cli__confirm_object_name(c, to, !cli_has(a, "force")) : CLI_OK;
+        if (refused || !from_remote)
+                return refused ? refused : upload(c, a, remove);
+        refused = cli__check_paths(a, remove);
         if (refused)
                 return refused;
         warn_if_given(a, "checksum", "except on uploads");

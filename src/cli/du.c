@@ -137,6 +137,8 @@ static int usage_of(struct usage *u, const char *text)
                 return CLI_OK; /* told by cli__flush */
         if (r)
                 return cli__fail(&e, "list %s", orlop_uri_text(&at.bucket, at.object, uri, sizeof(uri)));
+        if (n > 0 && u->objects == 0)
+                cli__error("warning: %s is empty or does not exist", text);
         print_total(u, &at);
         return hidden_usage(u, &at);
 }

@@ -10,13 +10,16 @@ struct search {
         uint64_t larger, smaller;
         int64_t now_s, newer_ns, older_ns;
         bool has_larger, by_age, details, nul;
+        bool exists;  /* the directory has an object */
         bool undated; /* an object could not be judged by its age */
 };
 
 static bool matches(struct search *s, const struct orlop_entry *e)
 {
-        if (cli_prefix_overreaches(s->at.object, e->name) ||
-            !cli_filter_selects(&s->cli->filter, cli_prefix_relative(s->at.object, e->name)))
+        if (cli_prefix_overreaches(s->at.object, e->name))
+                return false;
+        s->exists = true;
+        if (!cli_filter_selects(&s->cli->filter, cli_prefix_relative(s->at.object, e->name)))
                 return false;
         if (s->name && !cli_pattern_match(str_of(s->name), str_of(cli__basename(e->name))))
                 return false;
@@ -84,17 +87,23 @@ int cli__run_find(struct cli *c, const struct cli_args *a)
         struct orlop_error error;
         struct err *e = read_options(a, &s);
         int code = e ? cli__usage(a, e) : CLI_OK;
+        bool missing = false;
         unsigned flags =
                 ORLOP_LIST_RECURSIVE | (s.by_age || s.details || c->json ? ORLOP_LIST_CONTENT : 0);
         for (unsigned i = 0; i < a->npos && !code; i++) {
                 code = cli__uri(a->pos[i], &s.at);
+                s.exists = !s.at.object[0];
                 if (!code &&
                     orlop_list(c->h, &s.at.bucket, s.at.object, NULL, flags, found, &s, &error) &&
                     !ferror(stdout))
                         code = cli__fail(&error, "list %s", a->pos[i]);
+                if (!code && !s.exists) {
+                        cli__error("%s: no such object or directory", a->pos[i]);
+                        missing = true;
+                }
         }
         if (code || !s.undated)
-                return code;
+                return !code && missing ? CLI_NOT_FOUND : code;
         cli__error("some objects were left out, because the listing has no modification time for "
                    "them");
         return CLI_PARTIAL;

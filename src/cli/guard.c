@@ -85,13 +85,41 @@ int cli__confirm_overreach(const struct cli *c, const struct cli_uri *u, bool *w
 static bool looks_remote(const char *path)
 {
         struct str name = { path, strcspn(path, ":/") }, rest = str_of(path + name.n);
-        AUTO_FREE char *first = strndup(path, strcspn(path, "/"));
         char uri[32];
-        if (name.n == 0 || rest.n == 0 || !first || access(first, F_OK) == 0)
+        if (name.n == 0 || rest.n == 0)
                 return false;
         snprintf(uri, sizeof(uri), "%.*s://b", (int)MIN(name.n, (size_t)16), name.p);
         return str_starts(rest, STR(":/")) || cli_profile_exists(name) ||
                (orlop_uri_has_scheme(uri) && (rest.p[0] == ':' || str_starts(rest, STR("//"))));
+}
+
+static bool note_any(void *found, const struct orlop_entry *e)
+{
+        (void)e;
+        *(bool *)found = true;
+        return false;
+}
+
+int cli__confirm_object_name(const struct cli *c, const char *uri, bool ask)
+{
+        struct cli_uri u;
+        bool found = false;
+        if (orlop_uri_parse(uri, &u.bucket, u.object, NULL) || !cli__basename(u.object)[0])
+                return CLI_OK;
+        AUTO_FREE char *directory = cli__join(u.object, "");
+        /* A user who may not list gets no warning. */
+        if (!directory ||
+            orlop_list(c->h, &u.bucket, directory, NULL, 0, note_any, &found, NULL) !=
+                    ORLOP_CANCELLED ||
+            !found)
+                return CLI_OK;
+        cli__error("warning: %s names an object; write %s/ for the directory of that name", uri,
+                   uri);
+        if (!ask || c->dry || !c->tty_err || !isatty(STDIN_FILENO) ||
+            cli__confirm("Write the object?"))
+                return CLI_OK;
+        cli__error("%s: nothing was moved", uri);
+        return CLI_FAILED;
 }
 
 int cli__check_paths(const struct cli_args *a, bool removes_source)
@@ -105,10 +133,12 @@ int cli__check_paths(const struct cli_args *a, bool removes_source)
                                                      i + 1));
         if (a->npos < 2 || orlop_uri_has_scheme(to) || !looks_remote(to))
                 return CLI_OK;
+        AUTO_FREE char *first = strndup(to, strcspn(to, "/"));
+        bool refuse = removes_source && (!first || access(first, F_OK) != 0);
         cli__error(
                 "%s: %s is a local path; write ais://BUCKET/NAME for an object, or ./%s for a file",
-                removes_source ? "nothing was moved" : "warning", to, to);
-        return removes_source ? CLI_USAGE : CLI_OK;
+                refuse ? "nothing was moved" : "warning", to, to);
+        return refuse ? CLI_USAGE : CLI_OK;
 }
 
 int cli__check_dry_bucket(const struct cli *c, const struct orlop_bucket *b)

@@ -13,6 +13,9 @@ bool cli__is_source(const struct cli_args *a, const struct orlop_bucket *b, cons
 void cli__warn_overreach(const char *prefix, const char *name, bool *warned);
 /* On a terminal, asks before objects outside that directory are moved. Returns an exit code. */
 int cli__confirm_overreach(const struct cli *c, const struct cli_uri *u, bool *warned);
+/* Warns if the destination of one object is a directory without its final "/". With `ask`, a person at a terminal must
+ * confirm it. Returns an exit code. */
+int cli__confirm_object_name(const struct cli *c, const char *uri, bool ask);
 /* Refuses an empty argument, and reports a local destination that looks like a mistyped URI. Returns an exit code. */
 int cli__check_paths(const struct cli_args *a, bool removes_source);
 /* In a dry run, fails if the destination bucket does not exist. Returns an exit code. */

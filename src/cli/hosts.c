@@ -54,3 +54,14 @@ const char *cli_hosts_in(const struct cli *c, const char *text)
         }
         return result.n > 0 && buf_cstr(&result) ? result.p : "";
 }
+
+void cli_warn_of_down_targets(const struct cli *c)
+{
+        const json_t *all = members(c);
+        for (size_t i = 0; i < json_array_size(all); i++) {
+                const json_t *member = json_array_get(all, i);
+                if (cli__field(member, "target")[0] && json_is_false(json_object_get(member, "up")))
+                        cli__error("warning: target %s [%s] is down, and is not shown",
+                                   cli__field(member, "target"), cli_host_of(member));
+        }
+}

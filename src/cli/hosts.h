@@ -12,6 +12,8 @@ const char *cli_host_of(const json_t *member);
 /* " [ID is at host:port]" for the nodes, proxies and targets that a text names; " [host:port]" if the text is only an ID.
  * "" if there are none, or the user may not see the cluster. The first call reads the members. */
 const char *cli_hosts_in(const struct cli *c, const char *text);
+/* Warns that the output lacks the targets that are down. */
+void cli_warn_of_down_targets(const struct cli *c);
 /* The first error of this run that may name nodes, or null (fail.c). The caller frees it. */
 char *cli_take_node_error(void);
 

@@ -154,6 +154,10 @@ struct err *cli_profile_apply(const struct cli_args *a)
         const char *name = cli_opt(a, "profile"), *endpoint = cli_opt(a, "endpoint");
         if (name && endpoint)
                 return err_new(ERR_INVALID, "--profile cannot be combined with --endpoint");
+        if (cli_opt_nth(a, "profile", 1))
+                return err_new(ERR_INVALID,
+                               "--profile is given twice, but a command uses one cluster; \"orlop "
+                               "cp --help\" shows how to copy between two");
         TRY(config_read(&f));
         if (!name && !endpoint)
                 name = variable("ORLOP_PROFILE");

@@ -154,7 +154,8 @@ static int check_names(const struct packing *p, unsigned count, bool overwrite)
                                                      "%s exists: use --overwrite to replace shards",
                                                      name.uri));
                 if (!code)
-                        cli__error("warning: %s and any later shards are left from an earlier run",
+                        cli__error("warning: %s and any later shards are left from an earlier run; "
+                                   "\"orlop rm\" deletes them",
                                    name.uri);
         }
         return CLI_OK;

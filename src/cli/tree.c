@@ -87,6 +87,7 @@ char *cli__real_place(const char *path)
 struct walk {
         struct cli_walk how;
         size_t root_len; /* path bytes before what is below the root */
+        const char *inside; /* the root without links, and a "/"; null after the warning about a link that leaves it */
         unsigned skipped;
         bool stop;
         struct {
@@ -151,6 +152,15 @@ static bool is_inside(const struct walk *w, const struct stat *dir, unsigned dep
         return false;
 }
 
+static void warn_if_outside(struct walk *w, const char *link)
+{
+        AUTO_FREE char *real = w->inside ? realpath(link, NULL) : NULL;
+        if (!real || str_starts(str_of(real), str_of(w->inside)))
+                return;
+        cli__error("warning: symbolic links are followed, and %s leads out of the directory to %s; --exclude leaves a link out", link, real);
+        w->inside = NULL;
+}
+
 static struct err *walk_entry(struct walk *w, const char *path, unsigned depth)
 {
         struct stat st;
@@ -169,6 +179,9 @@ static struct err *walk_entry(struct walk *w, const char *path, unsigned depth)
                         skip(w, path, strerror(errno));
                 return NULL;
         }
+        bool enters = S_ISDIR(st.st_mode) && w->how.follow && !cli_filter_excludes(w->how.filter, below, true) && !is_inside(w, &st, depth);
+        if (link && (enters || (S_ISREG(st.st_mode) && cli_filter_selects(w->how.filter, below))))
+                warn_if_outside(w, path);
         if (S_ISREG(st.st_mode))
                 w->stop = cli_filter_selects(w->how.filter, below) && !w->how.file(w->how.arg, path, below, (uint64_t)st.st_size);
         else if (!S_ISDIR(st.st_mode))
@@ -219,7 +232,8 @@ static struct err *walk_dir(struct walk *w, const char *dir, unsigned depth)
 struct err *cli__tree_walk(const char *root, const struct cli_walk *how, unsigned *ret_skipped)
 {
         size_t n = strlen(root);
-        struct walk w = { .how = *how, .root_len = n && root[n - 1] == '/' ? n : n + 1 };
+        AUTO_FREE char *real = how->follow ? realpath(root, NULL) : NULL, *inside = real ? cli__join(real, "") : NULL;
+        struct walk w = { .how = *how, .inside = inside, .root_len = n && root[n - 1] == '/' ? n : n + 1 };
         TRY(walk_dir(&w, root, 0));
         *ret_skipped = w.skipped;
         return NULL;
