@@ -148,9 +148,9 @@ static const struct cli_option job_wait_options[] = {
         { 0 },
 };
 static const struct cli_option job_start_options[] = {
-        { 0, "node", "ID", "the target of a resilver; other kinds run on all targets", CLI_NOTHING },
+        { 0, "node", "ID", "the only target of resilver, scrub, cleanup-store or load-lom-cache", CLI_NOTHING },
         OPT_WAIT,
-        { 0, "prefix", "TEXT", "only names with this prefix (for a rebalance of one bucket)", CLI_NOTHING },
+        { 0, "prefix", "TEXT", "only names with this prefix (for rebalance, rechunk and prefetch-listrange)", CLI_NOTHING },
         OPT_DRY_RUN,
         { 0 },
 };

@@ -195,6 +195,8 @@ static struct err *take_cluster(struct settings *s, json_t *j)
                 if (json_integer_value(json_object_get(http, "client_auth_tls")) >= VERIFIED_IF_GIVEN)
                         TRY(set_text(s, &s->tls_client_ca, json_str(json_object_get(http, "client_ca_tls"))));
         }
+        if (json_is_true(json_object_get(json_object_get(j, "proxy"), "non_electable")))
+                log_warn("%s: proxy.non_electable has no effect in the file of the whole cluster: use --non-electable", s->config.p);
         for (size_t i = 0; i < ARRAY_LEN(own); i++)
                 drop(j, str_of(own[i]));
         TRY(take_tracing(s, j));

@@ -23,7 +23,6 @@
 #endif
 
 #define STORE_MOUNTPATHS_MAX 64
-#define STORE_SMALL_MAX_DEFAULT (32u * 1024u)
 
 struct commit_op;
 struct commit_row;

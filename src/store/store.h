@@ -24,6 +24,7 @@
 struct store;
 
 /* ---- life ---- */
+#define STORE_SMALL_MAX_DEFAULT (32u * 1024u)
 struct store_options {
         const char *const *paths; /* mountpaths: one directory per disk; created if absent */
         const char *const *labels;/* may be null; items may be null */

@@ -79,6 +79,21 @@ static struct err *head(struct api_req *r)
 
 /* ---- properties ---- */
 
+static struct err *follow_chunks(struct api_req *r, const struct bucket *before, const struct bucket_props *after, char ret_id[static 40])
+{
+        return err_wrap(job_rechunk_of_change(r->api->jobs, before, after, ret_id),
+                        "the properties are stored, but existing objects keep their chunks until you run `orlop job start rechunk`");
+}
+
+static struct err *enable_coding(struct api_req *r, json_t *patch, struct bucket_props *after)
+{
+        const struct bucket before = *r->bucket;
+        char id[40];
+
+        TRY(api__bucket_code(r, patch, after));
+        return follow_chunks(r, &before, after, id);
+}
+
 /* After a change of properties: the objects that are there follow by a job, whose id is the answer
  * then. */
 static struct err *follow_copies(struct api_req *r, const struct bucket_props *before,
@@ -92,6 +107,7 @@ static struct err *follow_copies(struct api_req *r, const struct bucket_props *b
                 log_err(LOG_INFO, LOG_FOLDER, job_start_ec_off(r->api->jobs, r->bucket, id), "slices of %s", r->bucket->bck.name);
         if (always || api__copies_of(before) != api__copies_of(after))
                 TRY(job_start_mirror(r->api->jobs, r->bucket, (unsigned)api__copies_of(after), id));
+        TRY(follow_chunks(r, r->bucket, after, id[0] == '\0' ? id : (char[40]){ 0 }));
         if (id[0] != '\0')
                 api_reply_text(r, 200, str_of(id));
         else
@@ -113,7 +129,7 @@ static struct err *set_props(struct api_req *r)
                 TRY(api__bucket_check(r, r->env.value, &after));
                 TRY(api__check_behind(r, &after));
                 if (after.ec.enabled && !r->bucket->props.ec.enabled)
-                        return api__bucket_code(r, r->env.value, &after);
+                        return enable_coding(r, r->env.value, &after);
                 TRY(cluster_bucket_set_props(r->node->cluster, &r->bck, r->env.value, NULL, &after));
         }
         return follow_copies(r, &r->bucket->props, &after, false);
@@ -126,7 +142,7 @@ static struct err *reset_props(struct api_req *r)
         TRY(bucket_props_reset(r->snap->config, r->bck.provider, &after, r->snap->target_count, UINT_MAX));
         TRY(api__check_copies(r, &r->bucket->props, &after));
         if (after.ec.enabled && !r->bucket->props.ec.enabled)
-                return api__bucket_code(r, NULL, &after);
+                return enable_coding(r, NULL, &after);
         TRY(cluster_bucket_reset_props(r->node->cluster, &r->bck));
         return follow_copies(r, &r->bucket->props, &after, false);
 }

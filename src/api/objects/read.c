@@ -13,6 +13,7 @@
 #include "api/request/request.h"
 #include "flow/crypt/plaintext.h"
 #include "base/log.h"
+#include "flow/object/protection.h"
 #include "flow/site/sites.h"
 #include "jobs/kinds/kinds.h"
 #include "meta/hub.h"
@@ -189,6 +190,9 @@ static const char *mirror_paths(struct api_req *r, const struct obj_meta *m, con
         for (unsigned i = 0; i < 64; i++)
                 if (places >> i & 1)
                         text = str_printf(r->arena, "%s%s%s", text, text[0] ? separator : "", store_mountpath_path(r->node->store, i)).p;
+        struct flow_protection p = flow_protection(r->snap, r->bucket, r->object, m);
+        for (unsigned i = 0; i < p.nothers && text != NULL; i++)
+                text = str_printf(r->arena, "%s%st[%s]", text, separator, p.others[i]).p;
         return text;
 }
 
@@ -196,12 +200,13 @@ static const char *mirror_paths(struct api_req *r, const struct obj_meta *m, con
 static void head_coding(struct api_req *r, const struct obj_meta *m)
 {
         const struct bucket_props *p = &r->bucket->props;
-        if (!p->ec.enabled || m->copies == 0)
+        struct flow_protection own = flow_protection(r->snap, r->bucket, r->object, m);
+        if ((!p->ec.enabled && own.data == 0) || m->copies == 0)
                 return;
-        bool copied = p->data_slices > 0 ? m->layout == 0 : p->ec.objsize_limit < 0 || m->size <= (uint64_t)p->ec.objsize_limit;
+        bool copied = p->data_slices > 0 || own.data > 0 ? m->layout == 0 : p->ec.objsize_limit < 0 || m->size <= (uint64_t)p->ec.objsize_limit;
         http_resp_headerf(r->rs, "Ais-Ec-Generation", "%lu", (unsigned long)m->born);
-        http_resp_headerf(r->rs, "Ais-Ec-Data", "%ld", (long)p->ec.data_slices);
-        http_resp_headerf(r->rs, "Ais-Ec-Parity", "%ld", (long)p->ec.parity_slices);
+        http_resp_headerf(r->rs, "Ais-Ec-Data", "%ld", own.data > 0 ? (long)own.data : (long)p->ec.data_slices);
+        http_resp_headerf(r->rs, "Ais-Ec-Parity", "%ld", own.data > 0 ? (long)own.parity : (long)p->ec.parity_slices);
         http_resp_headerf(r->rs, "Ais-Ec-Replicated", "%s", copied ? "true" : "false");
 }
 
@@ -217,7 +222,7 @@ static void head_v1(struct api_req *r, const struct obj_meta *m)
         http_resp_head_raw(r->rs, m->copies > 0 ? STR("Ais-Present: true\r\n") : STR("Ais-Present: false\r\n"));
         if (m->copies > 0) {
                 http_resp_headerf(r->rs, "Ais-Location", "%s", location_text(r, m));
-                http_resp_headerf(r->rs, "Ais-Mirror-Copies", "%u", m->copies);
+                http_resp_headerf(r->rs, "Ais-Mirror-Copies", "%u", flow_protection(r->snap, r->bucket, r->object, m).copies);
                 http_resp_headerf(r->rs, "Ais-Mirror-Paths", "[%s]", mirror_paths(r, m, " "));
         }
         head_coding(r, m);
@@ -299,7 +304,7 @@ static void head_v2(struct api_req *r, const struct obj_meta *m, unsigned props)
         if (props & P_LOCATION)
                 http_resp_headerf(r->rs, "Ais-Location", "%s", location_text(r, m));
         if (props & P_COPIES) {
-                http_resp_headerf(r->rs, "Ais-Mirror-Copies", "%u", m->copies);
+                http_resp_headerf(r->rs, "Ais-Mirror-Copies", "%u", flow_protection(r->snap, r->bucket, r->object, m).copies);
                 http_resp_headerf(r->rs, "Ais-Mirror-Paths", "%s", mirror_paths(r, m, ","));
         }
         if (props & P_EC)

@@ -8,6 +8,7 @@
 #include "cluster/state/files.h"
 #include "cluster/state/instance.h"
 #include "cluster/state/state.h"
+#include "meta/config_level.h"
 #include "meta/tracing.h"
 
 struct shared_config *cluster__state_config_new(struct config *c)
@@ -346,6 +347,8 @@ struct err *cluster__config_base(struct cluster *c, uint64_t feature_level, stru
         struct err *e = c->config_base ? c->config_base(c->config_arg, config) : NULL;
         if (!e && feature_level < FEATURE_LEVEL_REDUNDANCY) /* earlier releases cannot read this section */
                 e = tracing_clear(config);
+        if (!e && feature_level < FEATURE_LEVEL_7)
+                e = config_check_before_level_7(config);
         if (!e && feature_level < FEATURE_LEVEL_REDUNDANCY && config_has_backend(config, STR("hf")))
                 e = err_new(ERR_CONFLICT, "the backend hf requires feature level 6: upgrade all nodes, then run `orlop cluster upgrade finish`");
         if (!e)

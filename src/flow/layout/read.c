@@ -332,6 +332,7 @@ struct err *flow__slices_open(struct node *n, uint64_t bid, const struct layout_
         const struct bucket *b = snapshot_bucket_by_id(s, bid);
         unsigned width = layout_width(ref->layout);
         TRY(flow__layout_ref_check(ref));
+        stat_activity(&n->stats, bid, ACTIVITY_EC_GET, 1, size);
         if (b == NULL)
                 return err_new(ERR_BUCKET_NOT_FOUND, "the bucket was removed");
         struct slice_reader *r = calloc(1, sizeof(*r) + width * sizeof(struct input) + ref->name.n);

@@ -76,6 +76,7 @@ static struct err *do_store(struct rpc_req *rq)
         }
         TRY(flow__slice_commit(n, put, index, epoch));
         stat_came(&n->stats, size);
+        stat_activity(&n->stats, bid, ACTIVITY_EC_RESP, 1, size);
         return rpc_reply_bytes(rq, STR(""));
 }
 
@@ -132,6 +133,7 @@ static struct err *do_send(struct rpc_req *rq)
         }
         x->end = x->at + length;
         stat_sent(&x->node->stats, length);
+        stat_activity(&x->node->stats, x->bid, ACTIVITY_EC_RESP, 1, length);
         http_resp_gen(rq->resp, send_next, (int64_t)length, send_end, x);
         return NULL;
 }

@@ -324,5 +324,6 @@ struct err *flow__layout_write(struct node *n, const struct snapshot *s, const s
             : joins ? join_and_fill(n, s, b, &w->ref, source, buf_str(&table))
                     : flow__slices_fill(n, s, b, &w->ref, source, STR_NONE, NULL));
         w->epoch = s->placement.epoch;
+        stat_activity(&n->stats, b->bid, ACTIVITY_EC_PUT, fresh, source->size);
         return NULL;
 }

@@ -3,6 +3,7 @@
 
 #include "flow/changes/record.h"
 #include "flow/layout/layout.h"
+#include "flow/object/chunks.h"
 #include "flow/object/cloud.h"
 #include "flow/object/retention.h"
 #include "flow/object/versions.h"
@@ -188,7 +189,12 @@ static struct err *commit(struct node *n, const struct bucket *before, struct st
                 v->same = c.write.result.same;
         }
         buf_fini(&c.locked);
-        return flow__change_end(&change, e, &v->meta);
+        TRY(flow__change_end(&change, e, &v->meta));
+        if (b->props.mirror.enabled)
+                stat_activity(&n->stats, b->bid, ACTIVITY_PUT_COPIES, 1, v->data.size);
+        if (v->data.parts == NULL) /* the parts of an upload are its chunks */
+                flow__chunk_written(n, b, key, v->data.size);
+        return NULL;
 }
 
 struct err *flow__commit(struct node *n, const struct bucket *b, struct str key,

@@ -11,6 +11,7 @@
 #include "flow/crypt/data_key.h"
 #include "flow/crypt/master_keys.h"
 #include "flow/crypt/plaintext.h"
+#include "flow/object/chunks.h"
 #include "flow/object/commit.h"
 #include "flow/object/direct.h"
 #include "flow/object/write.h"
@@ -304,7 +305,7 @@ struct err *flow_put_commit(struct flow_put *p, struct arena *a, struct obj_meta
 bool flow_put_small_now(struct node *n, const struct snapshot *s, const struct bucket *b, struct str name, struct str data,
                         const struct put_attrs *attrs, store_put_done_fn *done, void *arg)
 {
-        return !flow__is_watched(n, s, b) &&
+        return !flow__is_watched(n, s, b) && flow_chunk_size(&b->props, data.n) == 0 &&
                store_put_small_async(n->store, &(struct obj_key){ b->bid, name }, data.p, data.n, attrs, done, arg);
 }
 

@@ -142,7 +142,7 @@ static struct err *read_page(struct job *j, struct page *p)
 {
         struct node *n = job_node(j);
 
-        if (job__kind(j)->change == JOB_CHANGE_NOTHING)
+        if (job__kind(j)->change == JOB_CHANGE_NOTHING && !p->walk->unmoved)
                 return scan_page(n, p);
         if (flow_is_at_owners(n, p->snap, p->bucket->bid)) {
                 struct err *e = scan_page(n, p);

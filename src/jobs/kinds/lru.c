@@ -389,6 +389,7 @@ static struct err *start(struct jobs *js, const struct job_start_args *a, char r
         TRY(job__plan_new(jobs__kind(js, "lru"), &p));
         if (a->nbuckets == 1)
                 p->bck = a->buckets[0]->bck;
+        str_copy(p->node, sizeof(p->node), a->node);
         e = job__plan_text(p, buf_str(&args), &p->args);
         if (e) {
                 job__plan_free(p);
@@ -425,5 +426,6 @@ static struct err *look(struct jobs *js, const struct snapshot *snap)
 }
 
 const struct job_work job_work_lru = {
-        .part = lru, .start = start, .look = look, .look_every_ns = 5 * NS_PER_SEC
+        .part = lru, .start = start, .takes = { .node = true, .buckets = true }, .destroys = true,
+        .look = look, .look_every_ns = 5 * NS_PER_SEC
 };
