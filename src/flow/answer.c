@@ -23,6 +23,7 @@
 #include "flow/shard/cache.h"
 #include "flow/site/sites.h"
 #include "flow/site/transfer.h"
+#include "meta/validation.h"
 #include "os/clock.h"
 #include "os/thread.h"
 
@@ -94,6 +95,26 @@ static struct err *do_head(struct rpc_req *rq)
         struct parcel p = { .bid = q.bid, .name = q.name, .no_content = true };
         TRY(flow_head(rq->ctx, b, q.name, rq->http->arena, &p.meta));
         return reply_parcel(rq, &p);
+}
+
+/* See object/current.h. For validation and eviction this is a read like any other. */
+static struct err *do_current(struct rpc_req *rq)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = NULL;
+        const struct bucket *b;
+        struct question q;
+        struct flow_object o;
+        TRY(read_about(rq, &q, &s, &b));
+        if (bucket_validates_reads(&b->props))
+                TRY(flow_refresh(rq->ctx, b, q.name));
+        TRY(flow_open(rq->ctx, b, q.name, FLOW_OPEN(.stored = true, .cached = true, .unaliased = true), rq->http->arena, &o));
+        if (o.content != NULL) {
+                content_touch(o.content);
+                flow__pins_retain(rq->ctx, o.content);
+        }
+        struct err *e = reply_parcel(rq, &(struct parcel){ .bid = q.bid, .name = q.name, .meta = o.meta, .no_content = true });
+        flow_object_close(&o);
+        return e;
 }
 
 static struct err *do_fetch(struct rpc_req *rq)
@@ -514,6 +535,7 @@ static struct err *do_write(struct rpc_req *rq)
 const struct rpc_route flow__peer_routes[] = {
         { .method = "GET", .path = "/data/record", .cls = POOL_PEER, .handle = do_record },
         { .method = "POST", .path = "/data/fetch", .cls = POOL_BACKEND, .handle = do_fetch },
+        { .method = "GET", .path = "/data/current", .cls = POOL_BACKEND, .handle = do_current },
         { .method = "GET", .path = "/data/head", .cls = POOL_BACKEND, .handle = do_head },
         { .method = "GET", .path = "/data/object", .cls = POOL_PEER, .handle = do_object },
         { .method = "PUT", .path = "/data/objects", .cls = POOL_BACKEND, .handle = do_objects },

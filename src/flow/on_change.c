@@ -12,6 +12,7 @@
 #include "flow/layout/later.h"
 #include "flow/layout/sweep.h"
 #include "flow/list/cursors.h"
+#include "flow/object/heat.h"
 #include "flow/object/upload_sweep.h"
 #include "flow/object/cloud.h"
 #include "flow/hub/hub.h"
@@ -225,6 +226,7 @@ static void stripe_init(struct flow_stripe *s)
         cond_init(&s->ended);
         list_init(&s->claims);
         list_init(&s->flights);
+        list_init(&s->questions);
         list_init(&s->staged);
         list_init(&s->layout_writes);
         list_init(&s->changes);
@@ -251,7 +253,8 @@ struct err *flow_start(struct node *n)
         }
         w->aliases = &flow__hub_aliases;
         n->work = w;
-        struct err *e = flow__limits_new(&w->limits);
+        w->heat = flow__heat_new();
+        struct err *e = w->heat != NULL ? flow__limits_new(&w->limits) : err_static(ERR_NO_MEMORY);
         if (e == NULL)
                 e = flow__hub_new(&w->hub);
         if (e == NULL)
@@ -297,6 +300,7 @@ static void end_work(struct node *n, struct flow_work *w)
                 buf_fini(&w->sizes[i]);
         flow__limits_free(w->limits);
         flow__hub_free(w->hub);
+        flow__heat_free(w->heat);
         flow__list_cursors_free(w->cursors);
         free(w->upkeep);
         mutex_fini(&w->lock);

@@ -19,6 +19,7 @@ struct flow_pace {
 struct bucket;
 struct coded_trims;
 struct flow_aliases;
+struct flow_heat;
 struct flow_hub;
 struct flow_pins;
 struct flow_predecessor;
@@ -53,6 +54,8 @@ struct flow_work {
         } caches[256]; /* by bucket ID; buckets may share an entry */
         atomic_uint splitting; /* objects that object/chunks.c splits in the background */
         struct shard_cache shards;
+        struct flow_heat *heat;             /* object/heat.h */
+        atomic_uint fetches[256];           /* of object/block_reader.c, by the holder's index in the placement */
         struct flow_hub *hub;               /* hub/hub.h */
         const struct flow_aliases *aliases; /* own/alias.h */
         const struct flow_protocol *(*protocol_of)(const struct snapshot *s, const struct bucket *b); /* protocol/table.h */
@@ -74,9 +77,10 @@ struct flow_work {
         /* Operations in progress, spread over many locks by flow__stripe(). */
         struct flow_stripe {
                 struct mutex lock;         /* RANK_FLOW */
-                struct cond ended;         /* a claim or a flight has ended */
+                struct cond ended;         /* a claim, a flight or a question has ended */
                 struct list claims;        /* struct flow_claim of own/claim.h, by key */
                 struct list flights;       /* struct flight of single/settle.c, by key */
+                struct list questions;     /* struct flow_question of object/current.c, by key */
                 struct list staged;        /* struct staged_put of replica/stage.c, by ticket */
                 struct list layout_writes; /* struct layout_write of layout/write.h, by layout */
                 struct list changes;       /* struct flow_change of changes/record.h, by name; oldest first */

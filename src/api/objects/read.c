@@ -9,10 +9,13 @@
 #include "api/objects/objects.h"
 #include "api/request/bucket_find.h"
 #include "api/request/count.h"
+#include "api/request/redirect.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "flow/crypt/plaintext.h"
 #include "base/log.h"
+#include "flow/object/heat.h"
+#include "flow/object/nearby.h"
 #include "flow/object/protection.h"
 #include "flow/site/sites.h"
 #include "jobs/kinds/kinds.h"
@@ -130,14 +133,37 @@ static struct err *add_headers(struct api_req *r, const struct flow_object *o, b
 static struct err *get(struct api_req *r, struct flow_object *o)
 {
         bool partial;
-        uint64_t offset, length;
-        TRY(judge_range(r, o->meta.size, &partial, &offset, &length));
+        uint64_t offset, length, size = o->meta.size;
+        TRY(judge_range(r, size, &partial, &offset, &length));
         TRY(flow_object_select(o, offset, length));
         api__object_status(r->rs, partial, offset, length, o->meta.size);
         TRY(add_headers(r, o, partial, offset, length));
         TRY(api__object_send(r, o, offset, length));
         api__count_done(r, API_OP_GET, length);
+        api__count_heat(r->api, r->snap, r->rq, r->bucket, r->object, length, size);
         return NULL;
+}
+
+/* Closes the object. */
+static struct err *get_stored(struct api_req *r, struct flow_object *o)
+{
+        flow_cache_if_warm(r->node, r->bucket, r->object, o);
+        struct err *e = flow_object_decrypt(r->node, r->bucket, r->object, o);
+        if (e == NULL)
+                e = get(r, o);
+        flow_object_close(o);
+        return e;
+}
+
+/* Serves a hot object of another owner. After any failure the client is redirected to the owner, which also
+ * computes the checksums of ranges. */
+static struct err *get_hot(struct api_req *r, bool partial)
+{
+        struct flow_object o;
+        if ((partial && r->bucket->props.checksum.enable_read_range) || !flow_open_hot(r->node, r->bucket, r->object, r->arena, &o))
+                return err_static(ERR_NOT_OWNER);
+        AUTO_ERR struct err *e = get_stored(r, &o);
+        return e != NULL ? err_static(ERR_NOT_OWNER) : NULL;
 }
 
 /* Of a bucket that lives in a cloud: what lies here may have changed there. With validate_warm_get, every open checks that. */
@@ -161,15 +187,13 @@ struct err *api__object_get(struct api_req *r)
         TRY(api__archive_query(r, &query, &from_archive));
         if (from_archive)
                 return api__archive_send(r, &query);
+        if (flow_can_spread(r->snap) && !snapshot_owns(r->snap, snapshot_digest(r->bucket, r->object)))
+                return get_hot(r, how.partial);
         struct flow_object o;
         TRY(flow_open(r->node, r->bucket, r->object, FLOW_OPEN(.stored = true, .arriving = &how), r->arena, &o));
         if (how.above > 0)
                 log_err(LOG_INFO, "api", job_show_fetch(r->api->jobs, r->bucket, r->object, &o), "a blob download is not shown as a job");
-        struct err *e = flow_object_decrypt(r->node, r->bucket, r->object, &o);
-        if (e == NULL)
-                e = get(r, &o);
-        flow_object_close(&o);
-        return e;
+        return get_stored(r, &o);
 }
 
 /* ---- HEAD ---- */

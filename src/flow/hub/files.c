@@ -10,6 +10,8 @@
 
 #include <stdio.h>
 
+#include "flow/object/heat.h"
+#include "flow/object/nearby.h"
 #include "flow/object/peer_reader.h"
 #include "flow/own/claim.h"
 #include "os/random.h"
@@ -390,6 +392,13 @@ static struct err *open_once(const struct hub_repo *r, const struct hub_entry *f
                 return flow_hub_open_place(r->node, r->bucket, place.name, how, a, ret, ret_suspect);
         if (!place.cached)
                 TRY(ask(&f, 0, OP_FETCH, NULL, &place));
+        if (flow_can_spread(s)) {
+                struct heat_read read = { .digest = snapshot_digest(r->bucket, place.name),
+                                          .length = how != NULL && how->partial ? MIN(file->size, HUB_LARGE) : file->size };
+                flow_heat_count(r->node, &read, clock_mono_ns());
+                if (flow_heat_of(r->node, read.digest, clock_mono_ns()).warm && flow_open_hot_unaliased(r->node, r->bucket, place.name, a, ret))
+                        return NULL;
+        }
         return flow__open_at(r->node, place.member, r->bucket, place.name, a, ret);
 }
 

@@ -130,6 +130,19 @@ struct err *flow__read_from(struct node *n, const struct cluster_member *from,
         return e;
 }
 
+struct err *flow__read_anywhere(struct node *n, const struct bucket *b, struct str key,
+                                struct flow_object *o)
+{
+        struct peer_reader r = { .node = n,
+                                 .row = { .bid = b->bid, .name = key, .meta = o->meta } };
+        struct err *e = flow__read_from(n, NULL, b, key, o);
+        if (e == NULL || !use_local(&r))
+                return e;
+        err_free(e);
+        o->reader = flow_content_reader(r.local);
+        return NULL;
+}
+
 struct err *flow__open_at(struct node *n, const struct cluster_member *from, const struct bucket *b,
                           struct str key, struct arena *a, struct flow_object *ret)
 {

@@ -2,7 +2,7 @@
  *
  *   GET /data/record?bid&name&epoch              the record, as it is                        → one parcel record
  *   GET /data/head?bid&name                      the object, as its owner sees it            → one parcel record
- *   GET /data/object?bid&name&hlc&node&offset    the content with that stamp, to its end     → bytes
+ *   GET /data/object?bid&name&hlc&node&offset    that stamp's content, to its end or &length → bytes
  *   GET /data/shard-index?bid&name               an archive's index, by its owner                → bytes (shard/kept.c)
  *   PUT /data/objects?epoch&from                 a stream of parcels                         → a result for each
  *   POST /data/write?bid&name&merge&absent&moves one parcel: an ordinary write by the owner  → one parcel record
@@ -153,16 +153,28 @@ static struct err *ask_about(struct node *n, const struct cluster_member *m, con
         return answered ? e : expect_failover(n, b, e);
 }
 
-struct err *flow__peer_stat(struct node *n, const struct cluster_member *m, const struct bucket *b, struct str name,
+static struct err *ask_meta(struct node *n, const struct cluster_member *m, const char *path, const struct bucket *b, struct str name,
                             struct arena *a, struct obj_meta *ret)
 {
         AUTO_BUF struct buf body = BUF_INIT;
         struct parcel p = { .bid = 0 };
-        TRY(ask_about(n, m, "GET", "/data/head", b, name, clock_mono_ns() + STAT_WAIT_NS, PARCEL_RECORD_MAX + 4, &body));
+        TRY(ask_about(n, m, "GET", path, b, name, clock_mono_ns() + STAT_WAIT_NS, PARCEL_RECORD_MAX + 4, &body));
         TRY(flow__peer_err(decode_copy(buf_str(&body), a, &p), m->id));
         *ret = p.meta;
         ret->copies = 1;
         return NULL;
+}
+
+struct err *flow__peer_stat(struct node *n, const struct cluster_member *m, const struct bucket *b, struct str name,
+                            struct arena *a, struct obj_meta *ret)
+{
+        return ask_meta(n, m, "/data/head", b, name, a, ret);
+}
+
+struct err *flow__peer_current(struct node *n, const struct cluster_member *m, const struct bucket *b, struct str name,
+                               struct arena *a, struct obj_meta *ret)
+{
+        return ask_meta(n, m, "/data/current", b, name, a, ret);
 }
 
 struct err *flow__peer_fetch(struct node *n, const struct cluster_member *m, const struct bucket *b, struct str name)
@@ -171,8 +183,8 @@ struct err *flow__peer_fetch(struct node *n, const struct cluster_member *m, con
         return ask_about(n, m, "POST", "/data/fetch", b, name, clock_mono_ns() + FETCH_WAIT_NS, 64, &answer);
 }
 
-struct err *flow__peer_open(struct node *n, const struct rpc_peer *peer, uint64_t bid, struct str name,
-                            struct stamp stamp, uint64_t offset, bool retain, struct http_reply **ret)
+static struct err *open_data(struct node *n, const struct rpc_peer *peer, uint64_t bid, struct str name,
+                             struct stamp stamp, uint64_t offset, const char *parameters, struct http_reply **ret)
 {
         AUTO_BUF struct buf target = BUF_INIT;
         AUTO_ARENA struct arena a;
@@ -181,13 +193,26 @@ struct err *flow__peer_open(struct node *n, const struct rpc_peer *peer, uint64_
         TRY(rpc_of(n, &c));
         flow__peer_target(&target, "/data/object", bid, name, &a);
         buf_printf(&target, "&hlc=%lu&node=%u&offset=%lu", (unsigned long)stamp.hlc, stamp.node, (unsigned long)offset);
-        if (retain)
-                buf_adds(&target, STR("&retain=1"));
+        buf_adds(&target, str_of(parameters));
         TRY(buf_err(&target));
         struct rpc_request rq = { .method = "GET", .target = buf_str(&target), .contents = true, .idle_timeout_ns = SILENCE_NS };
         TRY(flow__peer_err(rpc_send(c, peer, &rq, ret), peer->id));
         stat_came(&n->stats, (uint64_t)MAX(http_reply_length(*ret), (int64_t)0));
         return NULL;
+}
+
+struct err *flow__peer_open(struct node *n, const struct rpc_peer *peer, uint64_t bid, struct str name,
+                            struct stamp stamp, uint64_t offset, bool retain, struct http_reply **ret)
+{
+        return open_data(n, peer, bid, name, stamp, offset, retain ? "&retain=1" : "", ret);
+}
+
+struct err *flow__peer_open_range(struct node *n, const struct rpc_peer *peer, const struct obj_key *key,
+                                  struct stamp stamp, uint64_t offset, uint64_t length, struct http_reply **ret)
+{
+        char parameter[32];
+        snprintf(parameter, sizeof(parameter), "&length=%lu", (unsigned long)length);
+        return open_data(n, peer, key->bid, key->name, stamp, offset, parameter, ret);
 }
 
 struct err *flow__peer_bucket(struct node *n, uint64_t bid, const struct snapshot **ret_snapshot,

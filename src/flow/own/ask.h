@@ -60,10 +60,16 @@ MUST_CHECK struct err *flow__peer_send(struct node *n, const struct cluster_memb
 MUST_CHECK struct err *flow__peer_shard_index(struct node *n, const struct cluster_member *m,
                                               const struct bucket *b, struct str name, size_t max,
                                               struct buf *answer);
+/* As flow__peer_stat() for a stored name, but the owner treats it as a read and retains the data. Feature level 7. */
+MUST_CHECK struct err *flow__peer_current(struct node *n, const struct cluster_member *m, const struct bucket *b,
+                                          struct str name, struct arena *a, struct obj_meta *ret);
+/* As flow__peer_open() for `length` bytes. Feature level 7. */
+MUST_CHECK struct err *flow__peer_open_range(struct node *n, const struct rpc_peer *peer, const struct obj_key *key,
+                                             struct stamp stamp, uint64_t offset, uint64_t length, struct http_reply **ret);
 /* Has the owner do flow_fetch(). */
 MUST_CHECK struct err *flow__peer_fetch(struct node *n, const struct cluster_member *m,
                                         const struct bucket *b, struct str name);
-/* Answers with a content from an offset on; takes over c on success. */
+/* Answers with a content from an offset on, up to the call's parameter `length`; takes over c on success. */
 MUST_CHECK struct err *flow__send_content(struct rpc_req *rq, struct content *c, uint64_t offset);
 
 /* The answers: answer.c. */

@@ -407,15 +407,21 @@ static struct err *write_name(struct node *n, const struct bucket *b, struct his
 }
 
 /* Only slices may be unavailable. */
+static void check_bytes(const struct obj_meta *m, const char *data)
+{
+        char sum[CKSUM_HEX_MAX];
+        cksum_of(m->cksum_type, data, (size_t)m->size, sum);
+        require(str_eq(str_of(sum), m->cksum), "an object has wrong bytes");
+}
+
 static struct err *check_data(const struct flow_object *o)
 {
-        char data[OBJECT_MAX], sum[CKSUM_HEX_MAX];
+        char data[OBJECT_MAX];
         require(o->meta.size <= sizeof(data), "an object has the wrong size");
         struct err *e = flow_object_read(o, 0, data, (size_t)o->meta.size);
         require(e == NULL || (o->meta.layout != 0 && e->code == ERR_UNAVAILABLE), "an object cannot be read");
         TRY(e);
-        cksum_of(o->meta.cksum_type, data, (size_t)o->meta.size, sum);
-        require(str_eq(str_of(sum), o->meta.cksum), "an object has wrong bytes");
+        check_bytes(&o->meta, data);
         return NULL;
 }
 
@@ -466,6 +472,32 @@ static struct err *read_nearby(struct cluster *c, const struct bucket *b, struct
         flow_object_close(&o);
         sim.reads += e == NULL;
         return e;
+}
+
+/* Any target reads through its cache. Such reads do not nest, because a question waits for the previous one in real time. */
+static struct err *read_hot(struct cluster *c, const struct bucket *b, struct history *h)
+{
+        static bool asking;
+        AUTO_ARENA struct arena a;
+        struct flow_object o;
+        char data[OBJECT_MAX];
+        int told_before = h->told;
+        arena_init(&a, 4096, 0);
+        if (asking)
+                return err_static(ERR_NOT_OWNER);
+        asking = true;
+        bool opened = flow_open_hot(&c->node, b, h->name, &a, &o);
+        asking = false;
+        if (!opened)
+                return err_static(ERR_NOT_OWNER);
+        tell(h, state_with(h, o.meta.stamp), told_before);
+        require(o.meta.size <= sizeof(data), "an object has the wrong size");
+        AUTO_ERR struct err *e = flow_object_read(&o, 0, data, (size_t)o.meta.size);
+        if (e == NULL)
+                check_bytes(&o.meta, data);
+        flow_object_close(&o);
+        sim.reads += e == NULL;
+        return e != NULL ? err_static(ERR_NOT_OWNER) : NULL;
 }
 
 static void add_listed(void *arg, const struct flow_list_entry *entry)
@@ -564,7 +596,7 @@ static bool request(enum request kind, struct cluster *c, struct history *h)
         else if (kind == LIST)
                 e = list_bucket(c, snapshot_bucket_at(s, 0));
         else if (kind == NEARBY)
-                e = read_nearby(c, snapshot_bucket_at(s, 0), h);
+                e = (sim.seed % 2 == 1 && w.level >= FEATURE_LEVEL_7 ? read_hot : read_nearby)(c, snapshot_bucket_at(s, 0), h);
         else if (kind == WRITE)
                 e = write_name(&c->node, snapshot_bucket_at(s, 0), h);
         else
@@ -791,6 +823,7 @@ static void test_schedules(void **state)
 }
 
 #include "flow/sim/test_schedules.h"
+#include "flow/sim/test_reads.h"
 #include "flow/sim/test_sick.h"
 #include "flow/sim/test_writes.h"
 
@@ -798,6 +831,8 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_unconfirmed_change_is_not_read),
+                cmocka_unit_test(test_reader_arrives_while_an_answer_is_in_transit),
+                cmocka_unit_test(test_cached_object_is_overwritten),
                 cmocka_unit_test(test_two_owners_crash_in_turn),
                 cmocka_unit_test(test_all_holders_of_a_write_are_down),
                 cmocka_unit_test(test_last_holder_knows_every_write),

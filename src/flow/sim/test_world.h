@@ -90,6 +90,7 @@ static struct {
         enum { READS_FAIL, WRITES_FAIL, SLOW, HUNG, SICKNESSES } sickness;
         unsigned loss_pct; /* of calls */
         bool (*intercept)(const struct transit *t); /* if set, says which further calls are lost */
+        void (*during_response)(void);              /* if set, runs once while the next response is in transit */
         struct late_call late[LATE_MAX];
         struct pool *pool;
         struct rpc_client *client;
@@ -504,6 +505,10 @@ WRAPPED(struct err *, rpc_call_with, (struct rpc_client *c, const struct rpc_pee
         struct err *e = __real_rpc_call_with(c, peer, &t.rq, b);
         if (!transit_end(&t))
                 return err_first(unreachable(), e);
+        void (*once)(void) = w.during_response;
+        w.during_response = NULL;
+        if (once != NULL)
+                once();
         world_stall();
         w.caller = t.from;
         return e;
