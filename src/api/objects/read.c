@@ -7,6 +7,7 @@
 
 #include "api/api.h"
 #include "api/objects/objects.h"
+#include "api/objects/slices.h"
 #include "api/request/bucket_find.h"
 #include "api/request/count.h"
 #include "api/request/redirect.h"
@@ -135,10 +136,14 @@ static struct err *get(struct api_req *r, struct flow_object *o)
         bool partial;
         uint64_t offset, length, size = o->meta.size;
         TRY(judge_range(r, size, &partial, &offset, &length));
-        TRY(flow_object_select(o, offset, length));
-        api__object_status(r->rs, partial, offset, length, o->meta.size);
+        bool planned = api__reply_plan(r, o, offset, length);
+        if (!planned) {
+                TRY(flow_object_select(o, offset, length));
+                api__object_status(r->rs, partial, offset, length, size);
+        }
         TRY(add_headers(r, o, partial, offset, length));
-        TRY(api__object_send(r, o, offset, length));
+        if (!planned)
+                TRY(api__object_send(r, o, offset, length));
         api__count_done(r, API_OP_GET, length);
         api__count_heat(r->api, r->snap, r->rq, r->bucket, r->object, length, size);
         return NULL;
@@ -180,6 +185,8 @@ struct err *api__object_get(struct api_req *r)
         struct flow_fetch_options how;
         bool from_archive;
         r->role_target = true;
+        if (api_param(r, ROUTE_SLICE_KEY).p != NULL)
+                return api__slice_get(r);
         TRY(read_how(r, &how));
         TRY(refresh(r));
         if (api__object_is_transformed(r))

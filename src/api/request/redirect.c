@@ -158,13 +158,8 @@ static struct str link_page(struct arena *a, struct str url)
         return (struct str){ p, (size_t)(to - p) + sizeof(after) - 1 };
 }
 
-bool api__redirect(struct api *a, const struct snapshot *s, struct http_req *rq, struct http_resp *rs,
-                   const struct redirect *d)
+static bool add_url(struct api *a, const struct snapshot *s, const struct http_req *rq, const struct redirect *d, struct buf *h)
 {
-        struct buf *h = &rs->head; /* the line is written where it will be sent from */
-        size_t start = h->n;
-        buf_adds(h, STR("Location: "));
-        size_t url_at = h->n;
         buf_adds(h, d->base);
         buf_adds(h, d->path);
         buf_addc(h, '?');
@@ -173,7 +168,17 @@ bool api__redirect(struct api *a, const struct snapshot *s, struct http_req *rq,
         struct sign_request sr = {
                 .method = rq->method, .path = d->path, .length = rq->body_length, .target = d->target
         };
-        if (!api__sign_add(s, &sr, d->hops, cluster_time_ns(a->node->cluster), h, query_at)) {
+        return api__sign_add(s, &sr, d->hops, cluster_time_ns(a->node->cluster), h, query_at);
+}
+
+bool api__redirect(struct api *a, const struct snapshot *s, struct http_req *rq, struct http_resp *rs,
+                   const struct redirect *d)
+{
+        struct buf *h = &rs->head; /* the line is written where it will be sent from */
+        size_t start = h->n;
+        buf_adds(h, STR("Location: "));
+        size_t url_at = h->n;
+        if (!add_url(a, s, rq, d, h)) {
                 h->n = start;
                 return false;
         }
@@ -295,7 +300,8 @@ static struct err *rewrite(struct api_req *r, struct redirect *d)
         return NULL;
 }
 
-static struct err *redirect_to(struct api_req *r, const struct cluster_node *owner, unsigned hops, const char *parameter)
+static struct err *describe(struct api_req *r, const struct cluster_node *owner, unsigned hops, const char *parameter,
+                            struct redirect *ret)
 {
         struct redirect d = { .base = str_of(owner->addr[CLUSTER_NET_PUBLIC].url),
                               .target = owner->id,
@@ -307,6 +313,21 @@ static struct err *redirect_to(struct api_req *r, const struct cluster_node *own
                               .user = api__asker(r) };
         if (must_rewrite(r) || !str_starts(r->rq->path, STR("/v1/objects/")))
                 TRY(rewrite(r, &d));
+        *ret = d;
+        return NULL;
+}
+
+struct err *api__signed_url(struct api_req *r, const struct cluster_node *target, const char *parameter, struct buf *url)
+{
+        struct redirect d;
+        TRY(describe(r, target, 0, parameter, &d));
+        return add_url(r->api, r->snap, r->rq, &d, url) ? buf_err(url) : err_static(ERR_URI_TOO_LONG);
+}
+
+static struct err *redirect_to(struct api_req *r, const struct cluster_node *owner, unsigned hops, const char *parameter)
+{
+        struct redirect d;
+        TRY(describe(r, owner, hops, parameter, &d));
         if (!api__redirect(r->api, r->snap, r->rq, r->rs, &d))
                 return err_new(ERR_URI_TOO_LONG, "path and query are too long to be redirected");
         return NULL;
@@ -383,6 +404,11 @@ static struct err *route_object(struct api_req *r, bool to_owner, bool *ret_done
 {
         const struct cluster_node *named;
         struct route w;
+        if (api_param(r, ROUTE_SLICE_KEY).p != NULL) {
+                enum sign_result sign = api__sign_of(r->api, r->snap, r->rq, &(struct sign_claims){ .hops = 0 });
+                *ret_done = false;
+                return sign == SIGN_GOOD && r->rq->method == HTTP_GET ? NULL : refusal(r, sign == SIGN_RETRY ? ROUTE_RETRY : ROUTE_FORBIDDEN);
+        }
         TRY(named_target(r, &named));
         uint64_t digest = snapshot_digest(r->bucket, r->object);
         api__route(r->api, r->snap, r->rq, digest, named, &w);

@@ -72,6 +72,10 @@ void api__route_sender(struct api_req *r);
  * wait some seconds for the state that the sender knew. Errors in the wire's words: INVALID,
  * DIRECT_ACCESS, UNAVAILABLE. */
 MUST_CHECK struct err *api__route_object(struct api_req *r, bool *ret_done);
+/* A GET with this parameter reads a slice. It is never redirected, so only api__signed_url() signs it. */
+#define ROUTE_SLICE_KEY "orlop-slice"
+/* Appends the URL to which r would be redirected at this target, with one more "key=value". Worker. */
+MUST_CHECK struct err *api__signed_url(struct api_req *r, const struct cluster_node *target, const char *parameter, struct buf *url);
 /* The bits that a redirect of r may tell of; 0: nobody is asked for a token. */
 uint64_t api__route_may(const struct api_req *r);
 /* What row->fn or end() returned: a last attempt to send the request to where it belongs. */
