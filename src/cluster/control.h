@@ -130,6 +130,9 @@ struct snapshot {
 struct cluster_key {
         char id[9];
         unsigned char secret[32];
+        const struct cluster_peppers *peppers; /* complete the secret (state/pepper.h); null below feature level 7 */
+        int64_t expires_ns;                    /* cluster time; 0: it has no successor */
+        int64_t signature_life_ns;             /* 0: the default */
 };
 
 struct rpc_client;

@@ -18,6 +18,8 @@
 #include "os/clock.h"
 
 #define SENDER_WAIT_NS (2 * NS_PER_SEC) /* for the state that the sender of a request knew */
+#define KEY_POLL_NS (20 * NS_PER_MS)
+#define KEY_WAITERS_MAX 64u /* anybody can claim a new key */
 
 /* ---- whose is it ---- */
 
@@ -390,10 +392,27 @@ static void catch_up(struct api_req *r, const struct route *w)
         api__repin(r);
 }
 
+/* A new key comes with the cluster metadata, and a new pepper with the next heartbeat. */
+static enum sign_result await_key(struct api_req *r, struct sign_claims *c)
+{
+        static atomic_uint waiters;
+        enum sign_result sign = api__sign_of(r->api, r->snap, r->rq, c);
+        if (!c->key_awaited)
+                return sign;
+        int64_t end = atomic_fetch_add(&waiters, 1) < KEY_WAITERS_MAX ? clock_mono_ns() + SENDER_WAIT_NS : 0;
+        while (c->key_awaited && clock_mono_ns() < end) {
+                clock_sleep_ns(KEY_POLL_NS);
+                api__repin(r);
+                sign = api__sign_of(r->api, r->snap, r->rq, c);
+        }
+        atomic_fetch_sub(&waiters, 1);
+        return sign;
+}
+
 void api__route_sender(struct api_req *r)
 {
         struct sign_claims c = { .hops = 0 };
-        if (api__sign_of(r->api, r->snap, r->rq, &c) != SIGN_GOOD)
+        if (await_key(r, &c) != SIGN_GOOD)
                 return; /* judged with the object, when it is known */
         struct route w = { .smap_version = c.smap_version, .index = c.index };
         if (route_is_ahead(&w, r->snap))
