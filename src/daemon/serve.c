@@ -22,6 +22,7 @@
 #include "daemon/finding.h"
 #include "daemon/https.h"
 #include "daemon/left.h"
+#include "daemon/load_monitor.h"
 #include "daemon/node_files.h"
 #include "daemon/owner.h"
 #include "daemon/rested.h"
@@ -60,6 +61,7 @@ struct service {
         struct tls_ctx *tls;
         struct jobs *jobs;
         struct withdrawal *withdrawal;
+        struct load_monitor load;
         struct api *api;
         struct http_server *server;
         struct cluster_port *port; /* null: a cluster of one */
@@ -643,6 +645,7 @@ static struct err *start(struct service *v, struct settings *s)
         if (v->port != NULL && v->node.store != NULL)
                 TRY(jobs_withdrawal_start(&v->node, &v->withdrawal));
         TRY(api_provision(v->api));
+        TRY(load_monitor_start(&v->load, &v->node, v->server, v->shares.connections));
         return http_server_start(v->server);
 }
 
@@ -651,6 +654,7 @@ static void stop(struct service *v)
 {
         ending_begin(END_NS);
         ending_step("requests in progress");
+        task_stop(&v->load.task);
         if (v->server != NULL)
                 http_server_stop(v->server, clock_mono_ns() + DRAIN_NS);
         backends_end(v->node.backends);
