@@ -240,11 +240,13 @@ static struct err *create_with_backend(struct api_req *r)
 
 static struct err *set_props_with_backend(struct api_req *r)
 {
+        ASSERT(r->bucket != NULL);
         return change_with_backend(r, set_props);
 }
 
 static struct err *make_n_copies_with_backend(struct api_req *r)
 {
+        ASSERT(r->bucket != NULL);
         return change_with_backend(r, make_n_copies);
 }
 
