@@ -36,6 +36,7 @@ static struct err *create(struct api_req *r)
                 return changed(r);
         }
         TRY(api__bucket_new(r, r->env.value, &props));
+        TRY(api__check_front_redundancy(r, &(struct bucket_props){ .redundancy = 0 }, &props));
         TRY(api__check_behind(r, &props));
         TRY(api__quota_create_bucket(r, &r->bck, &props, false, NULL));
         return changed(r);
@@ -127,6 +128,7 @@ static struct err *set_props(struct api_req *r)
                 TRY(api_permit(r, &r->bck, ACCESS_SET_ACL));
         if (r->env.value) {
                 TRY(api__bucket_check(r, r->env.value, &after));
+                TRY(api__check_front_redundancy(r, &r->bucket->props, &after));
                 TRY(api__check_behind(r, &after));
                 if (after.ec.enabled && !r->bucket->props.ec.enabled)
                         return enable_coding(r, r->env.value, &after);
@@ -213,7 +215,7 @@ static struct err *patch_backend(struct api_req *r, const struct bck *backend, j
         return e;
 }
 
-/* A front's objects are cached in its backend bucket, so that bucket gets the front's mirror and erasure code. The
+/* A front's objects are cached in its backend bucket, so that bucket gets the front's mirror and redundancy. The
  * response then has the ID of the backend's job. */
 static struct err *change_with_backend(struct api_req *r, api_handler_fn *change)
 {
@@ -226,6 +228,7 @@ static struct err *change_with_backend(struct api_req *r, api_handler_fn *change
         if (backend == NULL)
                 return NULL;
         AUTO_JSON json_t *patch = redundancy_patch(&before, &front->props, &backend->props);
+        api__add_redundancy_patch(patch, r, &before, &front->props, &backend->props);
         if (json_object_size(patch) == 0)
                 return patch != NULL ? NULL : err_static(ERR_NO_MEMORY);
         TRY_WRAP(patch_backend(r, &backend->bck, patch), "the properties are stored, but the redundancy was not applied to the cache of %s",

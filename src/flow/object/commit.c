@@ -58,8 +58,9 @@ static struct err *apply_settings(struct flow_write *w, const struct bucket *b)
         struct put_attrs attrs;
         buf_clear(&c->locked);
         flow_put_attrs(b, &attrs);
-        /* A cached copy can be fetched again. An upload cannot, and is removed after the commit. */
-        attrs.fast = o->fetched || (attrs.fast && v->put != NULL);
+        attrs.fast = attrs.fast && v->put != NULL; /* an upload is removed after the commit */
+        if (o->fetched)
+                attrs.mtime_ns = flow__cloud_mtime(o->custom);
         attrs.cksum_type = v->cksum_type;
         attrs.cksum = str_of(v->cksum);
         attrs.rewrites = o->rewrites;
@@ -178,7 +179,7 @@ static struct err *commit(struct node *n, const struct bucket *before, struct st
         if (e != NULL)
                 store_put_abort(put);
         else if (v->options->fetched)
-                e = flow__cache_commit(n, b, key, &c.write);
+                e = flow__cache_commit(n, b, key, v->seen_in, &c.write);
         else if (bck_is_remote(&b->bck))
                 e = flow__cloud_commit(n, b, key, &c.write, a);
         else

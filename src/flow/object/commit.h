@@ -16,6 +16,7 @@ struct flow_version {
         enum cksum_type cksum_type;
         const char *cksum;
         const struct obj_meta *dated; /* see flow__put_date(); null: a new version */
+        uint64_t seen_in;             /* see flow__cache_commit() */
         /* The result: */
         struct obj_meta meta; /* its strings are in the arena */
         bool same;            /* the data was unchanged, so the version number stayed */

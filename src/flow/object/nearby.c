@@ -6,6 +6,7 @@
 #include "flow/object/block_reader.h"
 #include "flow/object/current.h"
 #include "flow/object/heat.h"
+#include "flow/object/cloud_cache.h"
 #include "flow/object/peer_reader.h"
 #include "flow/own/alias.h"
 #include "flow/own/ask.h"
@@ -117,7 +118,7 @@ bool flow_open_nearby(struct node *n, const struct bucket *b, struct str name, s
         struct obj_meta current;
         if (is_warm(n, s, b, name))
                 return flow_open_hot(n, b, name, a, ret);
-        if (b->props.lru.enabled) /* eviction goes by the reads that the owner sees */
+        if (b->props.lru.enabled || flow_is_cache(b)) /* eviction goes by the reads that the owner sees */
                 return false;
         if (n->store == NULL || !flow__is_replicated(s, b) || !is_worth_asking(n, b, name, a))
                 return false;

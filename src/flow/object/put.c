@@ -27,6 +27,7 @@ struct flow_put {
         struct flow_put_options o;
         char verify_value[CKSUM_HEX_MAX];
         char *custom;
+        uint64_t seen_in;
         const struct obj_meta *dated; /* null: the write is a new version */
         struct put *put;
         struct cksum_ctx *stored, *verify; /* verify null: not asked for, or the same as stored */
@@ -61,6 +62,11 @@ struct err *flow_put_set_custom(struct flow_put *p, struct str custom)
         p->custom = copy;
         p->o.custom = (struct str){ copy, custom.n };
         return NULL;
+}
+
+void flow__put_seen_in(struct flow_put *p, uint64_t owners_epoch)
+{
+        p->seen_in = owners_epoch;
 }
 
 void flow__put_date(struct flow_put *p, const struct obj_meta *as)
@@ -254,7 +260,7 @@ static struct err *commit_put(struct flow_put *p, struct arena *a, struct obj_me
                 return e;
         }
         struct flow_version v = { .data = flow__put_source(p->put), .put = p->put, .options = &p->o, .dated = p->dated,
-                                  .cksum_type = p->bucket->props.checksum.type, .cksum = hex };
+                                  .cksum_type = p->bucket->props.checksum.type, .cksum = hex, .seen_in = p->seen_in };
         e = flow__commit(p->node, p->bucket, name, &v, a);
         if (e == NULL) {
                 *ret_meta = p->sealer != NULL ? flow_plain_meta(&v.meta) : v.meta;
