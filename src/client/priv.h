@@ -123,6 +123,7 @@ struct owners {
         json_t *doc;      /* its texts are the ids */
         const char **ids;
         _Atomic(char *) *places; /* of client_request; each owned */
+        uint32_t *weights;       /* behind the digests */
         uint64_t digests[];
 };
 /* Those of now, as far as is known; null: they are of no help. End with client__owners_unref(). */

@@ -141,6 +141,7 @@ static struct err *take_local(struct settings *s, json_t *j)
         json_t *net = json_object_get(j, "host_net");
         TRY(set_text(s, &s->state, json_str(json_object_get(j, "confdir"))));
         TRY(set_text(s, &s->log_dir, json_str(json_object_get(j, "log_dir"))));
+        TRY(set_text(s, &s->weight, json_str(json_object_get(json_object_get(j, "placement"), "weight"))));
         if (net != NULL)
                 TRY(take_net(s, net));
         TRY(take_dirs(s, j));

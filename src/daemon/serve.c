@@ -44,6 +44,7 @@
 #include "os/sock.h"
 #include "os/sysinfo.h"
 #include "store/disks/trust.h"
+#include "store/weights.h"
 
 #define DRAIN_NS (15 * NS_PER_SEC) /* for requests in flight at the end */
 #define END_NS (30 * NS_PER_SEC)   /* for the whole end */
@@ -345,10 +346,29 @@ static struct err *join_again(struct service *v)
         return left_begin(v->set, v->home, &v->left);
 }
 
+static bool weighs_by_size(const struct settings *s)
+{
+        return !str_eq(s->weight, STR("equal"));
+}
+
+static struct err *find_weight(const struct settings *s, struct cluster_opts *o)
+{
+        const char *paths[SETTINGS_DIRS_MAX] = { NULL };
+        if (!weighs_by_size(s))
+                return NULL;
+        if (s->weight.n > 0 && !str_eq(s->weight, STR("size")) && (!str_size(s->weight, &o->weight) || o->weight > INT64_MAX))
+                return err_new(ERR_INVALID, "--weight: expecting size, equal, or a number such as 300 or 4TiB");
+        for (unsigned i = 0; i < s->ndirs; i++)
+                paths[i] = s->dirs[i].p;
+        o->size = store_size_of(paths, s->ndirs);
+        return NULL;
+}
+
 static struct err *open_cluster(struct service *v)
 {
         struct cluster_opts o = { .state_dir = v->home, .disks = v->set->ndirs, .config_base = config_base };
         o.config_arg = (void *)(uintptr_t)v->set;
+        TRY(find_weight(v->set, &o));
         TRY(public_address(v, &o.addr[CLUSTER_NET_PUBLIC]));
         TRY(s3_address(v, &o.addr[CLUSTER_NET_PUBLIC]));
         TRY(authn_address(v, &o.addr[CLUSTER_NET_PUBLIC]));
@@ -422,6 +442,7 @@ static struct err *open_store(struct service *v)
                                    .cache_grows = v->shares.cache_grows,
                                    .page_cache = v->shares.page_cache,
                                    .cache_files = v->shares.cache_files, .render = api_render_object, .clock = { now_of, v->node.cluster } };
+        o.by_size = weighs_by_size(v->set) && snap->mountpath_count == 0 && snap->feature_level >= FEATURE_LEVEL_7;
         struct err *e = store_open(&o, &v->node.store);
         for (size_t i = 0; e == NULL && i < snap->mountpath_count; i++) {
                 bool changed;

@@ -38,7 +38,7 @@ struct slice_targets flow__slice_targets(const struct snapshot *s, const struct 
 {
         struct slice_targets t = { .n = 0 };
         unsigned at[LAYOUT_SLICES_MAX];
-        unsigned count = placement_spread(p->digests, p->domains, p->n, digest, layout_width(layout), at);
+        unsigned count = placement_spread(p->digests, p->weights, p->domains, p->n, digest, layout_width(layout), at);
         for (unsigned i = 0; i < count; i++)
                 if ((t.at[t.n] = snapshot_member(s, str_of(p->ids[at[i]]))) != NULL)
                         t.n++;

@@ -29,7 +29,7 @@ bool flow__holders_have_room(struct node *n, const struct bucket *b, struct str 
         uint64_t shape = flow__shape_for_write(s, b, size, store_small_max(n->store));
         unsigned at[LAYOUT_SLICES_MAX], count = 0;
         unsigned all =
-                placement_spread(p->digests, p->domains, p->n, snapshot_digest(b, name),
+                placement_spread(p->digests, p->weights, p->domains, p->n, snapshot_digest(b, name),
                                  shape != 0 ? layout_width(shape) : bucket_copies(&b->props), at);
         AUTO_FREE struct rpc_fan *calls = calloc(all, sizeof(*calls));
         AUTO_BUF struct buf target = BUF_INIT;

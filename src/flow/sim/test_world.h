@@ -206,7 +206,7 @@ static void world_place(void)
                 if (c->member && c->up && !c->drained)
                         ids[n++] = c->id;
         ASSERT((w.epochs.current.epoch == 0 ? cluster__epochs_first(&w.epochs, ids, n)
-                                            : cluster__epochs_change(&w.epochs, ids, n, NULL, true, &changed)) == NULL);
+                                            : cluster__epochs_change(&w.epochs, ids, n, NULL, NULL, true, &changed)) == NULL);
         world_give_up_removed();
 }
 
