@@ -187,6 +187,10 @@ static struct err *visit(struct walk *w, struct mountpath *mp, struct str k, str
         }
         TRY(bad);
         struct mp_set *set = store__set_enter(w->store);
+        if (atomic_load(&mp->closing)) { /* its objects may count as lost by now, and must not reappear */
+                store__set_leave(set);
+                return err_new(ERR_BUSY, "mountpath %s is being detached or disabled", mp->path);
+        }
         struct mountpath *chosen = store__set_choose(set, obj_key_digest(&key));
         bool mirrored = r.copy || mirror__number(set, key.bid).most > 1;
         struct err *e = chosen != mp || mirrored ? take_space(w, set, mp, k, &key, &r) : NULL;
