@@ -79,7 +79,7 @@ static unsigned usual_width(const struct state *s)
         unsigned usual = (unsigned)config_int(s->config->c, "redundancy.copies");
         for (size_t i = 0; i < s->buckets.n; i++) {
                 const struct bucket *b = cluster__buckets_at(&s->buckets, i);
-                if (!bck_is_system(&b->bck) && !bck_is_remote(&b->bck))
+                if (!bck_is_system(&b->bck))
                         buckets[b->props.data_slices > 0 ? bucket_width(&b->props)
                                                          : bucket_copies(&b->props)]++;
         }
