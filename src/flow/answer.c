@@ -12,6 +12,7 @@
 #include "flow/object/cloud_holders.h"
 #include "flow/object/upload_quota.h"
 #include "flow/object/upload_records.h"
+#include "flow/object/write_ids.h"
 #include "flow/list/merge.h"
 #include "flow/hub/hub.h"
 #include "flow/own/ask.h"
@@ -460,17 +461,6 @@ static struct err *write_content(struct flow_put *put, struct parcel_stream *in)
         }
 }
 
-static struct err *read_cause(struct rpc_req *rq, struct change_cause *ret)
-{
-        uint64_t via;
-        TRY(rpc_query_u64(rq, "via", VIA_PLAIN, &via));
-        *ret = (struct change_cause){ .via = via <= VIA_MAINTENANCE ? (enum change_via)via : VIA_PLAIN,
-                                      .user = rpc_query(rq, "user"), .address = rpc_query(rq, "from") };
-        TRY(rpc_query_u64(rq, "fence", 0, &ret->fence));
-        TRY(rpc_query_u64(rq, "since", 0, &ret->since));
-        return rpc_query_u64(rq, "request", 0, &ret->request);
-}
-
 static struct err *write_parcel(struct rpc_req *rq, struct parcel_stream *in, const struct parcel *p,
                                 struct parcel *ret)
 {
@@ -502,7 +492,7 @@ static struct err *write_parcel(struct rpc_req *rq, struct parcel_stream *in, co
         if (if_hlc != 0)
                 o.cond = (struct obj_cond){ .kind = COND_STAMP, .stamp = { if_hlc, (uint32_t)if_node } };
         struct change_cause cause;
-        TRY(read_cause(rq, &cause));
+        TRY(flow__peer_read_cause(rq, &cause));
         CAUSE_SCOPE(cause);
         TRY(flow_put_begin(n, b, p->name, &o, &put));
         struct err *e = write_content(put, in);
@@ -553,6 +543,7 @@ struct err *flow_routes(struct node *n, struct rpc_server *s)
         TRY(rpc_server_add(s, flow__shard_routes, n));
         TRY(flow__protocols_routes(n, s));
         TRY(rpc_server_add(s, flow__upload_routes, n));
+        TRY(rpc_server_add(s, flow__write_id_routes, n));
         TRY(rpc_server_add(s, flow__transfer_routes, n));
         TRY(rpc_server_add(s, flow__site_routes, n));
         TRY(rpc_server_add(s, flow__batch_routes, n));

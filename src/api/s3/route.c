@@ -24,6 +24,7 @@
 #include "api/state.h"
 #include "base/log.h"
 #include "flow/object/nearby.h"
+#include "flow/object/writer.h"
 #include "net/rpc.h"
 #include "os/clock.h"
 
@@ -308,6 +309,23 @@ static struct err *get_nearby(struct s3_req *q)
         return err_static(ERR_NOT_OWNER);
 }
 
+/* Writes a large body from this node, so that it does not pass through the owner. NOT_OWNER: nothing was done. That
+ * includes every refusal before the body, because the owner may know better. */
+static struct err *write_from_here(struct s3_req *q)
+{
+        if (q->t.appends || !flow_can_stream(q->r->node, q->r->bucket, q->body.rules.length))
+                return err_static(ERR_NOT_OWNER);
+        size_t headers = q->r->rs->head.n;
+        struct err *e = s3_handle(q);
+        if (e == NULL || q->body.got > 0)
+                return e;
+        err_free(e);
+        q->fault = (struct s3_fault){ .code = S3_OK };
+        q->r->rs->head.n = headers;
+        q->r->role_target = false;
+        return err_static(ERR_NOT_OWNER);
+}
+
 static struct err *attempt(void *arg, bool *ret_again)
 {
         struct s3_req *q = arg;
@@ -320,7 +338,7 @@ static struct err *attempt(void *arg, bool *ret_again)
         if (at_leader ? cluster_is_leader(q->r->node->cluster) : own)
                 e = s3_handle(q);
         else if (m != NULL && !own) {
-                e = get_nearby(q);
+                e = is_to_come(q) ? write_from_here(q) : get_nearby(q);
                 if (err_code(e) == ERR_NOT_OWNER) {
                         err_free(e);
                         e = call(q, m, &answered, &index);

@@ -15,8 +15,6 @@
 #include "meta/hub.h"
 #include "os/clock.h"
 
-#define IN_PLACE_TRIES 3u
-
 /* ---- the attributes ---- */
 
 void flow_put_attrs(const struct bucket *b, struct put_attrs *ret)
@@ -58,7 +56,8 @@ static struct err *apply_settings(struct flow_write *w, const struct bucket *b)
         struct put_attrs attrs;
         buf_clear(&c->locked);
         flow_put_attrs(b, &attrs);
-        attrs.fast = attrs.fast && v->put != NULL; /* an upload is removed after the commit */
+        /* An upload is removed after the commit. */
+        attrs.fast = attrs.fast && (v->put != NULL || v->data.slices != NULL);
         if (o->fetched)
                 attrs.mtime_ns = flow__cloud_mtime(o->custom);
         attrs.cksum_type = v->cksum_type;
@@ -102,8 +101,8 @@ static bool can_copy_instead(const struct err *e)
 
 /* This target's share of an upload or append. It is empty if the object gets slices. Otherwise the files are adopted
  * or linked, and copied only if they are small, on another disk, or missing here after a failover. */
-static struct err *put_in_place(struct node *n, const struct bucket *b, struct str name,
-                                const struct flow_source *data, struct put **ret)
+struct err *flow__put_in_place(struct node *n, const struct bucket *b, struct str name,
+                               const struct flow_source *data, struct put **ret)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         const struct obj_key key = { b->bid, name };
@@ -205,7 +204,7 @@ struct err *flow__commit(struct node *n, const struct bucket *b, struct str key,
                 return commit(n, b, key, v, v->put, a);
         for (unsigned i = 1;; i++) {
                 struct put *put = NULL;
-                TRY(put_in_place(n, b, key, &v->data, &put));
+                TRY(flow__put_in_place(n, b, key, &v->data, &put));
                 struct err *e = commit(n, b, key, v, put, a);
                 if (err_code(e) != ERR_CONFLICT || i == IN_PLACE_TRIES)
                         return e;

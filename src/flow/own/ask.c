@@ -67,7 +67,7 @@ void flow__peer_target(struct buf *b, const char *path, uint64_t bid, struct str
         buf_printf(b, "%s?bid=%lu&name=" STR_FMT, path, (unsigned long)bid, STR_ARG(coded));
 }
 
-static struct err *decode_copy(struct str body, struct arena *a, struct parcel *ret)
+struct err *flow__peer_decode(struct str body, struct arena *a, struct parcel *ret)
 {
         if (body.n < 4)
                 return err_new(ERR_MALFORMED, "response of %zu bytes", body.n);
@@ -85,7 +85,7 @@ static struct err *ask_parcel(struct node *n, const struct cluster_member *m, st
         TRY(buf_err(target));
         struct err *e = rpc_call(c, &peer, "GET", buf_cstr(target), STR_NONE, deadline, PARCEL_RECORD_MAX + 4, &body);
         if (e == NULL)
-                e = decode_copy(buf_str(&body), a, ret);
+                e = flow__peer_decode(buf_str(&body), a, ret);
         return flow__peer_err(e, m->id);
 }
 
@@ -159,7 +159,7 @@ static struct err *ask_meta(struct node *n, const struct cluster_member *m, cons
         AUTO_BUF struct buf body = BUF_INIT;
         struct parcel p = { .bid = 0 };
         TRY(ask_about(n, m, "GET", path, b, name, clock_mono_ns() + STAT_WAIT_NS, PARCEL_RECORD_MAX + 4, &body));
-        TRY(flow__peer_err(decode_copy(buf_str(&body), a, &p), m->id));
+        TRY(flow__peer_err(flow__peer_decode(buf_str(&body), a, &p), m->id));
         *ret = p.meta;
         ret->copies = 1;
         return NULL;
@@ -354,7 +354,7 @@ struct err *flow__peer_send(struct node *n, const struct cluster_member *m, uint
 }
 
 /* For the owner's change log. The fence also stops a write that waits in the socket of a paused owner. */
-static void add_cause(struct buf *target)
+void flow__peer_add_cause(struct buf *target)
 {
         const struct change_cause cause = flow_cause();
         if (cause.since != 0)
@@ -364,6 +364,17 @@ static void add_cause(struct buf *target)
         buf_add_percent(target, cause.user, false);
         buf_adds(target, STR("&from="));
         buf_add_percent(target, cause.address, false);
+}
+
+struct err *flow__peer_read_cause(struct rpc_req *rq, struct change_cause *ret)
+{
+        uint64_t via;
+        TRY(rpc_query_u64(rq, "via", VIA_PLAIN, &via));
+        *ret = (struct change_cause){ .via = via <= VIA_MAINTENANCE ? (enum change_via)via : VIA_PLAIN,
+                                      .user = rpc_query(rq, "user"), .address = rpc_query(rq, "from") };
+        TRY(rpc_query_u64(rq, "fence", 0, &ret->fence));
+        TRY(rpc_query_u64(rq, "since", 0, &ret->since));
+        return rpc_query_u64(rq, "request", 0, &ret->request);
 }
 
 struct err *flow__peer_write(struct node *n, const struct cluster_member *m, const struct bucket *b, struct str name,
@@ -382,7 +393,7 @@ struct err *flow__peer_write(struct node *n, const struct cluster_member *m, con
         buf_printf(&target, "&merge=%d&absent=%d&moves=%d", !o->custom_replace, o->cond.kind == COND_ABSENT, o->moves);
         if (o->cond.kind == COND_STAMP) /* older nodes ignore it */
                 buf_printf(&target, "&if_hlc=%lu&if_node=%u", (unsigned long)o->cond.stamp.hlc, o->cond.stamp.node);
-        add_cause(&target);
+        flow__peer_add_cause(&target);
         if (flow_key_exists(o->key)) { /* the owner creates a key of the same kind */
                 ASSERT(o->key->by.kind != ENCRYPTION_CUSTOMER);
                 buf_adds(&target, STR("&encrypt=1&key="));
@@ -398,7 +409,7 @@ struct err *flow__peer_write(struct node *n, const struct cluster_member *m, con
                 return e;
         e = flow__peer_err(e, m->id);
         TRY(begun ? e : expect_failover(n, b, e));
-        TRY(flow__peer_err(decode_copy(buf_str(&answer), &a, &done), m->id));
+        TRY(flow__peer_err(flow__peer_decode(buf_str(&answer), &a, &done), m->id));
         if (ret != NULL)
                 *ret = (struct flow_written){ s->size, done.meta.stamp };
         return NULL;

@@ -3,6 +3,7 @@
 #ifndef ORLOP_FLOW_OWN_ASK_H
 #define ORLOP_FLOW_OWN_ASK_H
 
+#include "flow/own/cause.h"
 #include "flow/own/parcel.h"
 #include "flow/own/source.h"
 #include "net/rpc.h"
@@ -12,6 +13,12 @@
 MUST_CHECK struct err *flow__peer_err(struct err *e, const char *id);
 /* Appends "<path>?bid=<bid>&name=<name>". */
 void flow__peer_target(struct buf *b, const char *path, uint64_t bid, struct str name, struct arena *a);
+/* Appends this thread's cause to a query. */
+void flow__peer_add_cause(struct buf *target);
+/* Reads it from a call. MALFORMED. */
+MUST_CHECK struct err *flow__peer_read_cause(struct rpc_req *rq, struct change_cause *ret);
+/* Decodes a response that is one parcel's record; its strings are in the arena. MALFORMED. */
+MUST_CHECK struct err *flow__peer_decode(struct str body, struct arena *a, struct parcel *ret);
 /* Finds the bucket that another member asks about, which may be newer than this node's snapshot. The
  * caller unpins *ret_snapshot, also after an error. BUCKET_NOT_FOUND. */
 MUST_CHECK struct err *flow__peer_bucket(struct node *n, uint64_t bid, const struct snapshot **ret_snapshot,

@@ -19,6 +19,7 @@
 
 #include "base/log.h"
 #include "base/test_assert.h"
+#include "flow/crypt/data_key.h"
 #include "flow/layout/calls.h"
 #include "flow/layout/convert.h"
 #include "flow/layout/later.h"
@@ -72,12 +73,13 @@ static struct {
         enum write_kind write_kind;
         bool all_large;
         void (*before_lock)(void); /* runs once */
+        void (*before_open_check)(void); /* runs once, when a sweep asks whether a write is open */
         unsigned depth, interleave_pct, nested;
         unsigned calls;    /* since the last request began */
         unsigned calm_pct; /* of failures are recoveries instead */
         struct history *subject; /* of the innermost request */
         int copied;              /* the state that it made of another name, or 0 */
-        unsigned uploads, appends, renames, scans;
+        unsigned uploads, appends, renames, scans, streams;
         int committed; /* the state that the innermost request made, or 0 */
         unsigned acknowledged, refused, reads, lists, losses, purges, conversions, swept, drains, restored, large, returns;
         bool faults; /* of storage, in this seed */
@@ -304,6 +306,15 @@ WRAPPED(struct err *, flow__slice_remove, (struct node *n, uint64_t bid, const s
         require(sim.loss_pending || slices_anywhere(ref) == before || !would_list(NULL, ref),
                 "a slice was removed that no other target has");
         return NULL;
+}
+
+WRAPPED(bool, flow__layout_is_open, (struct node *n, uint64_t layout))
+{
+        void (*once)(void) = sim.before_open_check;
+        sim.before_open_check = NULL;
+        if (once != NULL)
+                once();
+        return __real_flow__layout_is_open(n, layout);
 }
 
 /* The schedule decides when a release is sent, and forgets some as a restart would. */
@@ -564,12 +575,12 @@ static void send_releases(struct cluster *c, const struct snapshot *s)
 
 #include "flow/sim/test_faults.h"
 
-enum request { WRITE, READ, LIST, REBALANCE, SWEEP, RELEASE, NEARBY, ANYWHERE, SCRUB };
+enum request { WRITE, READ, LIST, REBALANCE, SWEEP, RELEASE, NEARBY, ANYWHERE, SCRUB, STREAM };
 
 /* Returns whether it had a definite result. */
 static bool request(enum request kind, struct cluster *c, struct history *h)
 {
-        static const char *const names[] = { "write", "read", "list", "rebalance", "sweep", "release", "read at a holder", "read anywhere", "scrub" };
+        static const char *const names[] = { "write", "read", "list", "rebalance", "sweep", "release", "read at a holder", "read anywhere", "scrub", "streamed write" };
         if (c == NULL || !c->running)
                 return false;
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
@@ -597,6 +608,8 @@ static bool request(enum request kind, struct cluster *c, struct history *h)
                 e = list_bucket(c, snapshot_bucket_at(s, 0));
         else if (kind == NEARBY)
                 e = (sim.seed % 2 == 1 && w.level >= FEATURE_LEVEL_7 ? read_hot : read_nearby)(c, snapshot_bucket_at(s, 0), h);
+        else if (kind == STREAM)
+                e = stream_name(&c->node, snapshot_bucket_at(s, 0), h);
         else if (kind == WRITE)
                 e = write_name(&c->node, snapshot_bucket_at(s, 0), h);
         else
@@ -763,6 +776,7 @@ static void finish(void)
                 if (c->member)
                         bring_up(c);
                 return_to_service(c);
+                flow__write_ids_expire(&c->node, INT64_MAX);
         }
         for (unsigned round = 0; !rebalance_all(); round++)
                 require(round < 4, "the rebalance does not end");
@@ -807,7 +821,7 @@ static void test_schedules(void **state)
         (void)state;
         sim.acknowledged = sim.refused = sim.reads = sim.lists = sim.losses = sim.purges = 0;
         sim.conversions = sim.swept = sim.drains = sim.restored = sim.large = sim.returns = 0;
-        sim.uploads = sim.appends = sim.renames = 0;
+        sim.uploads = sim.appends = sim.renames = sim.streams = 0;
         for (sim.seed = first; sim.seed < first + seeds; sim.seed++) {
                 w.random = hash_mix(sim.seed);
                 begin();
@@ -815,9 +829,9 @@ static void test_schedules(void **state)
                         step();
                 finish();
         }
-        printf("%llu seeds: %u writes, %u uploads, %u appends, %u renames, %u reads, %u lists, %u unavailable, %u losses, %u purges, %u conversions, %u slices swept, "
+        printf("%llu seeds: %u writes, %u streamed, %u uploads, %u appends, %u renames, %u reads, %u lists, %u unavailable, %u losses, %u purges, %u conversions, %u slices swept, "
                "%u drains, %u rebuilt from old slices, %u large names, %u disks returned, %u storage faults, %u checks of progress\n",
-               (unsigned long long)seeds, sim.acknowledged, sim.uploads, sim.appends, sim.renames, sim.reads, sim.lists, sim.refused, sim.losses, sim.purges,
+               (unsigned long long)seeds, sim.acknowledged, sim.streams, sim.uploads, sim.appends, sim.renames, sim.reads, sim.lists, sim.refused, sim.losses, sim.purges,
                sim.conversions, sim.swept, sim.drains, sim.restored, sim.large, sim.returns, sim.storage_faults, sim.progress);
         assert_true(seeds < 20 || (sim.acknowledged > seeds && sim.reads > seeds && sim.losses > 0 && sim.conversions > 0));
 }
@@ -825,6 +839,7 @@ static void test_schedules(void **state)
 #include "flow/sim/test_schedules.h"
 #include "flow/sim/test_reads.h"
 #include "flow/sim/test_sick.h"
+#include "flow/sim/test_streams.h"
 #include "flow/sim/test_writes.h"
 
 int main(void)
@@ -884,6 +899,13 @@ int main(void)
                 cmocka_unit_test(test_old_owner_is_lost_during_the_takeover),
                 cmocka_unit_test(test_name_reaches_its_limit),
                 cmocka_unit_test(test_repair_of_many_sliced_versions),
+                cmocka_unit_test(test_commit_of_a_forgotten_id),
+                cmocka_unit_test(test_commit_arrives_again_after_a_delete),
+                cmocka_unit_test(test_targets_change_before_the_commit),
+                cmocka_unit_test(test_slice_arrives_after_a_drain),
+                cmocka_unit_test(test_stream_loses_a_slice),
+                cmocka_unit_test(test_response_to_a_commit_is_lost),
+                cmocka_unit_test(test_commit_during_a_sweep),
                 cmocka_unit_test(test_schedules),
         };
         sim.verbose = getenv("ORLOP_TEST_VERBOSE") != NULL;
