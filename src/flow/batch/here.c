@@ -30,17 +30,16 @@ static size_t bytes_held(const struct flow_object *o)
         return stored_content(o) ? content_mem(stored_content(o)).n : 0;
 }
 
-void flow__batch_adopt(struct flow_batch *b, unsigned i, const struct flow_object *o)
+/* Keeps the opened object for later, if there is room. */
+static void hold(struct flow_batch *b, struct batch_entry *x, struct flow_object *o)
 {
-        struct batch_entry *x = &b->entries[i];
-        if (o->content && b->items[i].member.n == 0)
-                flow__batch_window_expect(b, x, o->content);
-        if (o->content && !x->passing)
-                content_will_need(o->content, x->offset, x->size);
-        if (flow_object_decrypts(o) && stored_content(o)) /* the ciphertext is at almost the same offsets */
-                content_will_need(stored_content(o), x->offset, x->size);
+        size_t bytes = bytes_held(o);
+        if (b->held >= HOLD_MAX || b->held_bytes + bytes > HOLD_BYTES) {
+                flow_object_close(o);
+                return;
+        }
         b->held++;
-        b->held_bytes += bytes_held(o);
+        b->held_bytes += bytes;
         x->content = o->content;
         x->reader = o->reader;
 }
@@ -101,13 +100,13 @@ void flow__batch_find(struct flow_batch *b, const struct snapshot *s, unsigned i
         }
         if (x->unpacked)
                 return;
-        if (b->o.offers && flow__batch_accept(b, i, &o)) {
-                flow_object_close(&o);
-                return;
-        }
-        flow__batch_adopt(b, i, &o);
-        if (b->held > HOLD_MAX || b->held_bytes > HOLD_BYTES)
-                flow__batch_release(b, x);
+        if (o.content && it->member.n == 0)
+                flow__batch_window_expect(b, x, o.content);
+        if (o.content && !x->passing)
+                content_will_need(o.content, x->offset, x->size);
+        if (flow_object_decrypts(&o) && stored_content(&o)) /* the ciphertext is at almost the same offsets */
+                content_will_need(stored_content(&o), x->offset, x->size);
+        hold(b, x, &o);
 }
 
 struct err *flow__batch_reopen(struct flow_batch *b, unsigned i)
