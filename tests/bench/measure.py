@@ -35,7 +35,7 @@ def cpu_s(members):
 
 def rss_mib(member):
     status = pathlib.Path(f"/proc/{member.pid}/status").read_text()
-    return int(re.search(r"VmRSS:\s+(\d+) kB", status).group(1)) / KIB
+    return int(re.search(r"RssAnon:\s+(\d+) kB", status).group(1)) / KIB
 
 
 @contextlib.contextmanager
