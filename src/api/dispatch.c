@@ -216,7 +216,7 @@ struct err *api__dispatch(struct api_req *r)
         if (!api__tokens_asked(r->api->tokens, r->snap))
                 TRY(browser_check_host(r));
         TRY(check_role(r, resource));
-        if (str_eq(resource, STR("objects")))
+        if (str_eq(resource, STR("objects")) || str_eq(resource, STR("ml")))
                 api__route_sender(r);
         if (!(needs & NEED_NO_TOKEN))
                 TRY(api__identify(r));

@@ -84,7 +84,7 @@ static bool hot_path(struct str path, struct str *ret_bucket, struct str *ret_ob
 /* What a redirect adds to a query; which of it must be there, api__route() judges. */
 static bool redirect_mark(struct str item)
 {
-        static const char *const marks[] = { "pid=", "utm=", "may=", "who=", "vpams=", "x=", "u=" };
+        static const char *const marks[] = { "pid=", "utm=", "may=", "who=", "vpams=", "x=", "u=", ROUTE_HOT };
         for (unsigned i = 0; i < ARRAY_LEN(marks); i++)
                 if (str_starts(item, str_of(marks[i])))
                         return true;
@@ -177,10 +177,11 @@ static bool redirect_away(struct api *a, struct http_req *rq, struct http_resp *
         struct redirect d = { .base = str_of(w->owner->addr[CLUSTER_NET_PUBLIC].url), .target = w->owner->id,
                               .path = rq->path, .query = rq->query, .hops = w->hops + 1,
                               .may = api__tokens_asked(a->tokens, hot_snapshot(rq)) ? access : 0,
-                              .user = rq->about.user };
+                              .user = rq->about.user, .parameter = w->spread ? ROUTE_HOT : NULL };
         if (memchr(rq->path.p, '+', rq->path.n) != NULL || !api__redirect(a, hot_snapshot(rq), rq, rs, &d))
                 return false;
         api__count_hot_asked(a, rq, b, api__op_of_method(rq->method));
+        api__count_heat(a, hot_snapshot(rq), rq, b, rq->about.object, 0, 0);
         return true;
 }
 
@@ -194,9 +195,11 @@ static bool hot_route(struct api *a, struct http_req *rq, struct http_resp *rs, 
         *ret_next = HTTP_WORKER;
         if (LIKELY(owns_all(s)))
                 return true;
-        api__route(a, s, rq, snapshot_digest(b, object), NULL, &w);
+        uint64_t digest = snapshot_digest(b, object);
+        api__route(a, s, rq, digest, NULL, &w);
         if (route_is_ahead(&w, s))
                 return false;
+        api__route_hot(a, s, rq, digest, &w);
         if (w.kind == ROUTE_AWAY && redirect_away(a, rq, rs, b, &w, access))
                 *ret_next = HTTP_ANSWERED;
         return w.kind == ROUTE_HERE;
@@ -250,6 +253,7 @@ static bool api__hot_redirect(struct api *a, struct http_req *rq, struct http_re
         if (snapshot_owns(h->snap.s, digest))
                 return false;
         api__route(a, h->snap.s, rq, digest, NULL, &w);
+        api__route_hot(a, h->snap.s, rq, digest, &w);
         return w.kind == ROUTE_AWAY && !route_is_ahead(&w, h->snap.s) && redirect_away(a, rq, rs, b, &w, access);
 }
 
@@ -297,6 +301,7 @@ static enum http_next hot_get(struct api *a, struct http_req *rq, struct http_re
         http_resp_head_raw(rs, content_rendered(c));
         content_touch(c);
         api__count_hot_done(a, rq, b, API_OP_GET, length);
+        api__count_heat(a, hot_snapshot(rq), rq, b, object, length, size);
         return HTTP_ANSWERED;
 }
 

@@ -8,6 +8,7 @@
 #include "api/s3/keys.h"
 #include "api/users/docs.h"
 #include "api/users/s3_keys.h"
+#include "meta/unused.h"
 #include "orlop_version.h"
 #include "os/background.h"
 #include "os/clock.h"
@@ -15,6 +16,7 @@
 #include "os/sock.h"
 
 #define CALL_NS (5 * NS_PER_SEC)
+#define UNUSED_ROWS_MAX 100
 
 /* ---- this node ---- */
 
@@ -105,6 +107,31 @@ static void add_task(void *tasks, const struct task_status *s)
                                                "error", buf_cstr(&error), "error_age_ns", age_of(s->failed_ns)));
 }
 
+static void add_unused(json_t *rows, const char *of, struct buf *names)
+{
+        if (names->n > 0)
+                json_array_append_new(rows, json_pack("{s:s, s:s%}", "of", of, "names", names->p, names->n));
+        buf_clear(names);
+}
+
+/* Each node reports its own configuration, and the primary also the buckets. */
+static json_t *unused_settings(const struct snapshot *s)
+{
+        AUTO_BUF struct buf names = BUF_INIT;
+        json_t *rows = json_array();
+        bool primary = s->primary != NULL && strcmp(s->primary->member, s->member_id) == 0;
+        char text[192];
+        unused_config(NULL, s->config, &names);
+        add_unused(rows, "the configuration", &names);
+        for (size_t i = 0; primary && i < s->bucket_count && json_array_size(rows) < UNUSED_ROWS_MAX; i++) {
+                const struct bucket *b = snapshot_bucket_at(s, i);
+                if (!bck_is_system(&b->bck) && !bck_is_removed(&b->bck))
+                        unused_props(NULL, &b->props, &names);
+                add_unused(rows, bck_text(&b->bck, text), &names);
+        }
+        return rows;
+}
+
 static struct err *own_facts(struct api *a, struct arena *arena, json_t **ret)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(a->node->cluster);
@@ -116,6 +143,7 @@ static struct err *own_facts(struct api *a, struct arena *arena, json_t **ret)
                                                     "certificates", certificates_of(a), "tracing_failure",
                                                     failure.n > 0 ? failure.p : "", failure.n, "tasks")) != 0)
                 return err_static(ERR_NO_MEMORY);
+        json_object_set_new(facts, "unused_settings", unused_settings(s));
         task_each(add_task, json_object_get(facts, "tasks"));
         if (a->node->store != NULL)
                 TRY(add_mountpaths(a->node->store, facts));

@@ -3,6 +3,7 @@
 #include "api/admin/admin.h"
 #include "api/admin/leave.h"
 #include "api/admin/report.h"
+#include "api/admin/weights.h"
 #include "api/authn/authn.h"
 #include "api/backup/backup.h"
 #include "api/buckets/quota.h"
@@ -38,6 +39,7 @@ static void write_member(struct api_req *r, struct json_w *w, const struct clust
         jw_int(w, "joined", m->joined_ns);
         jw_int(w, "down", m->down_ns);
         jw_cstr(w, "label", m->label);
+        jw_u64s(w, "weight", m->weight);
         jw_object_end(w);
 }
 
@@ -49,6 +51,12 @@ static void write_placement(struct json_w *w, const struct placement *p, bool ea
         for (unsigned i = 0; i < p->n; i++)
                 jw_cstr(w, NULL, p->ids[i]);
         jw_array_end(w);
+        if (p->weights != NULL) {
+                jw_array(w, "weights");
+                for (unsigned i = 0; i < p->n; i++)
+                        jw_uint(w, NULL, p->weights[i]);
+                jw_array_end(w);
+        }
         if (!earlier)
                 return;
         jw_array(w, "pending");
@@ -88,6 +96,7 @@ static struct err *get_cluster(struct api_req *r)
         jw_object(&w, "placement");
         write_placement(&w, &s->placement, false);
         jw_object_end(&w);
+        jw_bool(&w, "by_size", s->by_size);
         write_renamed(&w, s);
         jw_u64s(&w, "open_epoch", cluster_open_epoch(r->node->cluster));
         jw_array(&w, "earlier");
@@ -232,6 +241,7 @@ const struct api_route api_routes_own[] = {
           DOES_NO_DATA },
         { HTTP_POST, "orlop", "finish-upgrade", NEED_ENVELOPE | NEED_PRIMARY, 0, api__upgrade_finish,
           DOES_NO_DATA },
+        { HTTP_POST, "orlop", "weigh-disks", NEED_ENVELOPE, 0, api__weigh_disks, DOES_NO_DATA },
         { HTTP_POST, "orlop", "set-quota", NEED_ENVELOPE | NEED_PRIMARY, 0, api__quota_set, DOES_NO_DATA },
         { .fn = NULL },
 };

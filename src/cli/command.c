@@ -3,6 +3,7 @@
 #include "cli/identity.h"
 #include "cli/keys.h"
 #include "cli/object_options.h"
+#include "cli/placement.h"
 #include "cli/preview.h"
 #include "cli/priv.h"
 #include "cli/profile.h"
@@ -148,9 +149,9 @@ static const struct cli_option job_wait_options[] = {
         { 0 },
 };
 static const struct cli_option job_start_options[] = {
-        { 0, "node", "ID", "the target of a resilver; other kinds run on all targets", CLI_NOTHING },
+        { 0, "node", "ID", "the only target of resilver, scrub, cleanup-store or load-lom-cache", CLI_NOTHING },
         OPT_WAIT,
-        { 0, "prefix", "TEXT", "only names with this prefix (for a rebalance of one bucket)", CLI_NOTHING },
+        { 0, "prefix", "TEXT", "only names with this prefix (for rebalance, rechunk and prefetch-listrange)", CLI_NOTHING },
         OPT_DRY_RUN,
         { 0 },
 };
@@ -726,6 +727,16 @@ static const struct cli_command commands[] = {
                      "for nodes that are down until they return or are removed. Existing join tokens become invalid.",
           .examples = "  orlop cluster rotate-ca",
           .options = rotate_options, .run = cli__run_rotate_ca },
+        { .name = "cluster placement", .synopsis = "", .summary = "show the weight of each target, and the share of the objects that it owns",
+          .examples = "  orlop cluster placement",
+          .run = cli__run_placement },
+        { .name = "cluster placement set", .synopsis = "size|equal|NODE=WEIGHT...", .summary = "change how much data each target gets",
+          .details = "\"size\" measures all targets and their disks. \"equal\" gives all targets the same share.\n"
+                     "A rebalance moves data between targets, and resilver jobs move it between disks.\n"
+                     "--wait waits only for the rebalance.",
+          .examples = "  orlop cluster placement set size --wait\n"
+                      "  orlop cluster placement set NODE=4TiB",
+          .options = moving_options, .min_args = 1, .max_args = 1024, .run = cli__run_placement_set },
         { .name = "cluster rebalance status", .synopsis = "", .summary = "show the progress of the rebalance",
           .examples = "  orlop cluster rebalance status --wait",
           .options = moving_options, .run = cli__run_rebalance_status },

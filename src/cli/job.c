@@ -73,17 +73,19 @@ static bool is_kind(const struct cli_args *a, const char *kind)
         return strcmp(a->pos[0], kind) == 0;
 }
 
-/* The server ignores a limit that a kind does not have. That is refused where objects would be deleted or replaced. */
+/* A limit that a kind does not have is refused where objects would be deleted or replaced. Earlier servers ignore it. */
 static struct err *check_limits(const struct cli_args *a)
 {
         bool destroys = is_kind(a, "lifecycle") || is_kind(a, "lru") || is_kind(a, "lru-eviction") || is_kind(a, "encrypt");
         bool whole_disks = is_kind(a, "resilver") || is_kind(a, "cleanup-store") || is_kind(a, "cleanup");
+        bool by_prefix = is_kind(a, "rebalance") || is_kind(a, "rechunk") || is_kind(a, "prefetch-listrange") || is_kind(a, "prefetch-objects");
+        bool by_node = whole_disks || is_kind(a, "scrub") || is_kind(a, "load-lom-cache") || is_kind(a, "warm-up-metadata");
         const struct {
                 bool ignored;
                 const char *limit, *scope;
         } limits[] = {
-                { cli_has(a, "prefix") && !is_kind(a, "rebalance"), "--prefix", "names" },
-                { cli_has(a, "node") && !is_kind(a, "resilver"), "--node", "targets" },
+                { cli_has(a, "prefix") && !by_prefix, "--prefix", "names" },
+                { cli_has(a, "node") && !by_node, "--node", "targets" },
                 { a->npos > 1 && whole_disks, "a bucket", "buckets" },
         };
         for (size_t i = 0; i < ARRAY_LEN(limits); i++) {

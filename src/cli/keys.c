@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cli/suggest.h"
+#include "meta/unused.h"
 
 static void print_key(const struct cli *c, const struct description *d)
 {
@@ -53,6 +54,16 @@ static struct str key_of(const char *arg)
         return str_cut(&rest, '=');
 }
 
+static void warn_features(struct str mask)
+{
+        AUTO_BUF struct buf names = BUF_INIT;
+        uint64_t features;
+        if (str_u64(mask, &features))
+                unused_features(features, &names);
+        if (names.n > 0)
+                cli__error("warning: these feature flags have no effect: " STR_FMT, STR_ARG(buf_str(&names)));
+}
+
 void cli__keys_warn(enum describe_table table, const char *const *args, unsigned n)
 {
         struct description d;
@@ -61,6 +72,8 @@ void cli__keys_warn(enum describe_table table, const char *const *args, unsigned
                         continue;
                 if (d.no_effect)
                         cli__error("warning: %s is accepted for compatibility with AIStore, but has no effect. %s", d.key, d.text);
+                else if (str_starts(str_of(args[i]), STR("features=")))
+                        warn_features(str_skip(str_of(args[i]), strlen("features=")));
                 else if (strcmp(args[i], "versioning.enabled=true") == 0)
                         cli__error("warning: versioning.enabled only counts overwrites. To keep old versions, enable S3 versioning: "
                                    "orlop bucket settings set BUCKET versioning on");

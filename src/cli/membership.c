@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "cli/hosts.h"
+#include "cli/placement.h"
 #include "cli/priv.h"
 #include "meta/rebalance.h"
 #include "os/clock.h"
@@ -315,7 +316,7 @@ static int check_out_of_service(struct cli *c, const struct cli_args *a)
         return CLI_OK;
 }
 
-static int report(struct cli *c, const struct cli_args *a, const char *what, const char *id)
+int cli__report_rebalance(struct cli *c, const struct cli_args *a, const char *what, const char *id)
 {
         struct moved m = { .objects = 0 };
         char count[32], bytes[32];
@@ -367,7 +368,7 @@ static int change(struct cli *c, const struct cli_args *a, const char *action, c
         jw_bool(&w, "skip_rebalance", cli_has(a, "no-rebalance"));
         jw_object_end(&w);
         int code = cli__act(c, "PUT", "/v1/cluster", NULL, NULL, action, "", buf_cstr(&value), &id);
-        return code ? code : report(c, a, what, id ? str_trim(str_of(id)).n ? id : "" : "");
+        return code ? code : cli__report_rebalance(c, a, what, id ? str_trim(str_of(id)).n ? id : "" : "");
 }
 
 int cli__run_maintenance(struct cli *c, const struct cli_args *a)
@@ -388,7 +389,7 @@ static int cancel_decommission(struct cli *c, const struct cli_args *a)
                 if (code)
                         return code;
         }
-        return report(c, a, "cancel decommission", id ? id : "");
+        return cli__report_rebalance(c, a, "cancel decommission", id ? id : "");
 }
 
 static void show_losses(struct cli *c, const struct cli_args *a)
@@ -461,7 +462,7 @@ int cli__run_cluster_shutdown(struct cli *c, const struct cli_args *a)
                 return CLI_FAILED;
         }
         int code = cli__act(c, "PUT", "/v1/cluster", NULL, NULL, "shutdown", "", NULL, NULL);
-        return code ? code : report(c, a, "shutdown", "");
+        return code ? code : cli__report_rebalance(c, a, "shutdown", "");
 }
 
 /* ---- rebalance ---- */
@@ -470,7 +471,7 @@ int cli__run_rebalance_start(struct cli *c, const struct cli_args *a)
 {
         AUTO_FREE char *id = NULL;
         int code = cli__act(c, "PUT", "/v1/cluster", NULL, NULL, "start", "", "{\"ID\":\"\",\"Kind\":\"rebalance\"}", &id);
-        return code ? code : report(c, a, "rebalance", id ? id : "");
+        return code ? code : cli__report_rebalance(c, a, "rebalance", id ? id : "");
 }
 
 int cli__run_rebalance_stop(struct cli *c, const struct cli_args *a)

@@ -79,7 +79,7 @@ static void check_owner(struct str target, struct str object)
         for (size_t i = 0; i < ARRAY_LEN(ids); i++)
                 digests[i] = placement_digest(str_of(ids[i]));
         assert_ok(bck_make(str_of(f.origin ? f.origin : "b"), STR("ais"), STR(""), &bck));
-        size_t owner = placement_choose(digests, ARRAY_LEN(ids), placement_object_digest(&bck, object));
+        size_t owner = placement_choose(digests, NULL, ARRAY_LEN(ids), placement_object_digest(&bck, object));
         assert_true(str_eq(target, str_of(ids[owner])));
 }
 

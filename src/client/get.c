@@ -1,15 +1,21 @@
 /* client/get.c: reading an object: stream, compare with its checksum, and go on after a lost connection.
  *
  * A body that breaks off is asked for again from where it stopped, at most three times, provided that the object is still the same: the answer's
- * checksum and version must not have changed. */
+ * checksum and version must not have changed.
+ *
+ * For an erasure-coded object the first answer may be a plan (plan.h). If that fails, ordinary requests get the rest. */
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "base/hash.h"
+#include "client/plan.h"
 #include "client/priv.h"
+#include "os/clock.h"
 
 #define READ_SIZE ((size_t)256 << 10)
 #define RESUMES_MAX 3
+#define SLICE_SILENCE_NS (10 * NS_PER_SEC)
+#define NO_PLANS_NS (30 * NS_PER_SEC)
 
 struct get {
         struct orlop *h;
@@ -22,6 +28,8 @@ struct get {
         uint64_t start, length;   /* of the body within the object; length of the whole body */
         uint64_t done;            /* bytes given to the caller */
         struct cksum_ctx *cksum;  /* null: not verified */
+        bool begun;               /* the caller has been told of a version */
+        enum { PLAN_ASSUME, PLAN_SURVEY, PLAN_NONE } plan; /* what the next request asks for */
 };
 
 static bool is_range(const struct orlop_get_options *o)
@@ -53,6 +61,8 @@ static enum orlop_code get_send(struct get *g, struct http_reply **ret, struct o
                 client__query_add(&rq, "latest-ver", "true");
         if (g->o->archive_path)
                 client__query_add(&rq, "archpath", g->o->archive_path);
+        if (g->plan != PLAN_NONE)
+                client__header_add(&rq, "Orlop-Plan", g->plan == PLAN_SURVEY ? "survey" : "assume");
         if (g->done > 0) {
                 char text[64];
                 snprintf(text, sizeof(text), "bytes=%" PRIu64 "-%" PRIu64, g->start + g->done, g->start + g->length - 1);
@@ -82,13 +92,20 @@ static bool content_range_size(const struct http_reply *r, uint64_t *ret)
         return str_u64(v, ret);
 }
 
-static enum orlop_code first_head(struct get *g, const struct http_reply *r, struct orlop_error *ret_error)
+static enum orlop_code first_head(struct get *g, const struct http_reply *r, const struct plan *plan, struct orlop_error *ret_error)
 {
         client__info(r, &g->info);
         g->length = g->info.size;
         g->start = content_range_start(r);
         (void)content_range_size(r, &g->info.size);
-        bool whole = !is_range(g->o) && !g->o->archive_path && http_reply_status(r) == 200;
+        if (plan) {
+                g->info.size = plan->size;
+                g->start = plan->offset;
+                g->length = plan->end - plan->offset;
+        }
+        g->begun = true;
+        g->plan = PLAN_NONE;
+        bool whole = !is_range(g->o) && !g->o->archive_path && (plan || http_reply_status(r) == 200);
         enum cksum_type type;
         if (whole && !g->o->no_verify && g->info.cksum_value[0] && cksum_type_parse(str_of(g->info.cksum_type), &type)) {
                 g->cksum = cksum_new(type);
@@ -111,11 +128,16 @@ static enum orlop_code next_head(const struct get *g, const struct http_reply *r
         return ORLOP_OK;
 }
 
-static enum orlop_code read_body(struct get *g, struct http_reply *r, char *piece, struct orlop_error *ret_error)
+static struct err *read_reply(void *reply, void *p, size_t n, size_t *ret_n)
+{
+        return http_reply_read(reply, p, n, ret_n);
+}
+
+static enum orlop_code read_body(struct get *g, source_fn *read, void *from, char *piece, struct orlop_error *ret_error)
 {
         for (;;) {
                 size_t n;
-                struct err *e = http_reply_read(r, piece, READ_SIZE, &n);
+                struct err *e = read(from, piece, READ_SIZE, &n);
                 if (e)
                         return client__error_of(ret_error, e);
                 if (n == 0)
@@ -128,6 +150,38 @@ static enum orlop_code read_body(struct get *g, struct http_reply *r, char *piec
         }
 }
 
+/* Before the caller is told of a version, a failure is OK and leaves g->begun false. */
+static enum orlop_code follow_plan(struct get *g, struct http_reply *r, char *piece, struct orlop_error *ret_error)
+{
+        AUTO_BUF struct buf text = BUF_INIT;
+        __attribute__((cleanup(client__plan_fini))) struct plan plan = { .size = 0 };
+        if (g->plan == PLAN_NONE)
+                return client__error(ret_error, ORLOP_FAILED, "the server sent a read plan instead of the data");
+        AUTO_ERR struct err *e = http_reply_read_all(r, PLAN_BYTES_MAX, &text);
+        if (!e)
+                e = client__plan_parse(buf_str(&text), &plan);
+        if (!e)
+                e = client__plan_open(&plan, g->h->http, MIN(g->h->timeout_ns, SLICE_SILENCE_NS));
+        if (!e) {
+                enum orlop_code code = first_head(g, r, &plan, ret_error);
+                return code ? code : read_body(g, client__plan_read, &plan, piece, ret_error);
+        }
+        if (e->code == ERR_CANCELLED)
+                return client__error(ret_error, ORLOP_CANCELLED, "cancelled");
+        if (e->code == ERR_IO || e->code == ERR_TIMEOUT)
+                g->h->no_plans_until_ns = clock_mono_ns() + NO_PLANS_NS;
+        g->plan = e->code == ERR_NOT_FOUND && g->plan == PLAN_ASSUME ? PLAN_SURVEY : PLAN_NONE;
+        return ORLOP_OK;
+}
+
+static enum orlop_code take_reply(struct get *g, struct http_reply *r, char *piece, struct orlop_error *ret_error)
+{
+        if (http_reply_status(r) == 203 && http_reply_header(r, STR("Orlop-Plan")).p)
+                return follow_plan(g, r, piece, ret_error);
+        enum orlop_code code = g->begun ? next_head(g, r, ret_error) : first_head(g, r, NULL, ret_error);
+        return code ? code : read_body(g, read_reply, r, piece, ret_error);
+}
+
 static bool worth_resuming(const struct get *g, enum orlop_code code)
 {
         return (code == ORLOP_CONNECTION || code == ORLOP_TIMEOUT) && g->done < g->length && (g->done == 0 || !g->o->archive_path);
@@ -136,16 +190,14 @@ static bool worth_resuming(const struct get *g, enum orlop_code code)
 static enum orlop_code get_all(struct get *g, char *piece, struct orlop_error *ret_error)
 {
         enum orlop_code code = ORLOP_OK;
-        for (int attempt = 0; attempt <= RESUMES_MAX; attempt++) {
+        for (int attempt = 0; attempt <= RESUMES_MAX; attempt += g->begun) {
                 struct http_reply *r;
                 code = get_send(g, &r, ret_error);
                 if (code)
                         return code;
-                code = attempt == 0 ? first_head(g, r, ret_error) : next_head(g, r, ret_error);
-                if (!code)
-                        code = read_body(g, r, piece, ret_error);
+                code = take_reply(g, r, piece, ret_error);
                 http_reply_close(r);
-                if (!worth_resuming(g, code))
+                if (code ? !worth_resuming(g, code) : g->begun)
                         break;
         }
         return code;
@@ -169,6 +221,8 @@ enum orlop_code orlop_get(struct orlop *h, const struct orlop_bucket *b, const c
 {
         static const struct orlop_get_options none;
         struct get g = { .h = h, .b = b, .object = object, .o = o ? o : &none, .write = write, .arg = arg };
+        if (g.o->archive_path || clock_mono_ns() < h->no_plans_until_ns)
+                g.plan = PLAN_NONE;
         AUTO_FREE char *piece = malloc(READ_SIZE);
         if (!piece)
                 return client__error(ret_error, ORLOP_NO_MEMORY, "out of memory");

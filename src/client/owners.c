@@ -28,13 +28,15 @@ static struct owners *parse(struct str text)
         struct err *e = json_parse(text, ANSWER_MAX, &doc);
         err_free(e);
         const json_t *ids = json_object_get(json_object_get(doc, "placement"), "targets");
+        const json_t *weights = json_object_get(json_object_get(doc, "placement"), "weights");
         size_t n = json_array_size(ids);
         if (e || n < 2 || n > UINT16_MAX)
                 return NULL;
-        struct owners *o = calloc(1, sizeof(*o) + n * sizeof(o->digests[0]));
+        struct owners *o = calloc(1, sizeof(*o) + n * (sizeof(o->digests[0]) + sizeof(*o->weights)));
         if (!o)
                 return NULL;
         atomic_init(&o->refs, 1);
+        o->weights = (void *)(o->digests + n);
         o->ids = calloc(n, sizeof(*o->ids));
         o->places = calloc(n, sizeof(*o->places));
         for (size_t i = 0; o->ids && o->places && i < n; i++) {
@@ -42,6 +44,7 @@ static struct owners *parse(struct str text)
                 if (!o->ids[i])
                         break;
                 o->digests[i] = placement_digest(str_of(o->ids[i]));
+                o->weights[i] = weights ? (uint32_t)json_integer_value(json_array_get(weights, i)) : 1;
                 o->n++;
         }
         if (o->n < n) {
@@ -111,6 +114,6 @@ void client__owners_of(const struct owners *o, struct bck b, const struct orlop_
                 struct str name = str_of(items[i].object);
                 name.n = MIN(name.n, (size_t)OBJECT_NAME_MAX); /* a longer one is refused by any */
                 uint64_t digest = placement_bucket_digest(&in, name);
-                ret[i] = (uint16_t)placement_choose(o->digests, o->n, digest);
+                ret[i] = (uint16_t)placement_choose(o->digests, o->weights, o->n, digest);
         }
 }

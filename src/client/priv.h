@@ -28,6 +28,7 @@ struct orlop {
         bool (*interrupted)(void *arg); /* of the options; may be null */
         void *interrupted_arg;
         atomic_bool redirects; /* a body was redirected: ask before sending the next ones */
+        _Atomic int64_t no_plans_until_ns; /* get.c: a target with a slice could not be reached */
         struct list link;      /* process.c */
         struct mutex lock;     /* the rest */
         char *token;
@@ -122,6 +123,7 @@ struct owners {
         json_t *doc;      /* its texts are the ids */
         const char **ids;
         _Atomic(char *) *places; /* of client_request; each owned */
+        uint32_t *weights;       /* behind the digests */
         uint64_t digests[];
 };
 /* Those of now, as far as is known; null: they are of no help. End with client__owners_unref(). */

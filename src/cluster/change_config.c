@@ -68,6 +68,11 @@ struct err *cluster_config_edit(struct cluster *c, struct err *(*fn)(void *arg, 
                 cluster__state_config_unref(edited);
                 return err_new(ERR_CONFLICT, "%s requires feature level 6: upgrade all nodes, then run `orlop cluster upgrade finish`", newer);
         }
+        struct err *e = ch.next.feature_level < FEATURE_LEVEL_7 ? config_check_before_level_7(edited->c) : NULL;
+        if (e) {
+                cluster__state_config_unref(edited);
+                return e;
+        }
         return config_replace(&ch, edited);
 }
 

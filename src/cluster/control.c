@@ -11,6 +11,7 @@
 #include "cluster/state/instance.h"
 #include "cluster/state/publish.h"
 #include "cluster/state/state.h"
+#include "cluster/state/weights.h"
 #include "os/clock.h"
 #include "os/file.h"
 #include "os/random.h"
@@ -40,6 +41,8 @@ static struct err *founded(struct cluster *c, const struct cluster_opts *o, stru
                 return err_static(ERR_NO_MEMORY);
         TRY(cluster__state_config_take(s, shared));
         TRY(cluster__state_found(s, &c->id, c->feature_level));
+        s->by_size = o->size != 0 && s->feature_level >= FEATURE_LEVEL_7;
+        TRY(cluster__weights_admit(s, &s->members[0], o->size, o->weight));
         s->smap_version = s->bmd_version = s->config_version = s->next_bid = 1;
         set_addresses(s, &c->id, o);
         return cluster__state_config_stamp(s, c->id.created_ns);

@@ -43,6 +43,7 @@ struct cluster_node {
         bool target; /* else a proxy */
         unsigned flags;
         uint64_t digest; /* placement_digest(id) */
+        uint64_t weight; /* of a target, if the operator has set it; else 0 */
         struct cluster_addr addr[CLUSTER_NETS];
 };
 
@@ -58,6 +59,7 @@ struct cluster_member {
         int64_t joined_ns, down_ns;         /* wall clock; down_ns 0: up */
         uint64_t incarnation; /* differs with each start of the process */
         char label[CLUSTER_LABEL_MAX + 1]; /* of what it shares with others and may be lost with: a rack, a zone; "": nothing */
+        uint64_t weight; /* of its target: a size in bytes, or the operator's number; 0: the cluster has no weights */
 };
 /* Whether it can be one: printable characters without blanks. */
 bool cluster_label_check(struct str label);
@@ -73,6 +75,7 @@ struct placement {
         const unsigned *domains; /* a number for each target, the same for those with one label; null: each has its own, or none */
         const bool *departed; /* it was removed from the cluster when it was no longer pending; null: none was */
         const bool *crashed;  /* it crashed while it was pending, and may have lost writes; null: none did */
+        const uint32_t *weights; /* for meta/placement.h; null: all are equal */
 };
 #define CLUSTER_EARLIER_MAX 32 /* placements that are not settled; above it changes that are not forced are refused (CONFLICT) */
 
@@ -117,6 +120,7 @@ struct snapshot {
         unsigned member_count;
         uint64_t index;                        /* of the state's last command; follows its order; 0 without a cluster port */
         struct placement placement;            /* the current one */
+        bool by_size;                          /* the weights of members are their sizes */
         uint64_t renewals;                     /* how many epochs in a row before it had the same targets */
         const struct placement *earlier;       /* not settled yet, newest first */
         unsigned earlier_count;
@@ -130,6 +134,9 @@ struct snapshot {
 struct cluster_key {
         char id[9];
         unsigned char secret[32];
+        const struct cluster_peppers *peppers; /* complete the secret (state/pepper.h); null below feature level 7 */
+        int64_t expires_ns;                    /* cluster time; 0: it has no successor */
+        int64_t signature_life_ns;             /* 0: the default */
 };
 
 struct rpc_client;
@@ -149,6 +156,8 @@ struct cluster_opts {
         const char *join;
         struct str join_secret; /* lets in who has it, besides tokens; borrowed for the cluster's life; none: nobody */
         unsigned disks;         /* of this node, for a join; 0: not known */
+        /* For the first start: the size of its disks, and the weight that it asks for instead; 0: none. */
+        uint64_t size, weight;
         /* Not null: a join is refused unless clients must prove there who they are, or, if it is not "", there is a
          * document whose key begins with it. */
         const char *needs;

@@ -141,6 +141,7 @@ static struct err *take_local(struct settings *s, json_t *j)
         json_t *net = json_object_get(j, "host_net");
         TRY(set_text(s, &s->state, json_str(json_object_get(j, "confdir"))));
         TRY(set_text(s, &s->log_dir, json_str(json_object_get(j, "log_dir"))));
+        TRY(set_text(s, &s->weight, json_str(json_object_get(json_object_get(j, "placement"), "weight"))));
         if (net != NULL)
                 TRY(take_net(s, net));
         TRY(take_dirs(s, j));
@@ -195,6 +196,8 @@ static struct err *take_cluster(struct settings *s, json_t *j)
                 if (json_integer_value(json_object_get(http, "client_auth_tls")) >= VERIFIED_IF_GIVEN)
                         TRY(set_text(s, &s->tls_client_ca, json_str(json_object_get(http, "client_ca_tls"))));
         }
+        if (json_is_true(json_object_get(json_object_get(j, "proxy"), "non_electable")))
+                log_warn("%s: proxy.non_electable has no effect in the file of the whole cluster: use --non-electable", s->config.p);
         for (size_t i = 0; i < ARRAY_LEN(own); i++)
                 drop(j, str_of(own[i]));
         TRY(take_tracing(s, j));

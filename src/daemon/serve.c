@@ -22,11 +22,13 @@
 #include "daemon/finding.h"
 #include "daemon/https.h"
 #include "daemon/left.h"
+#include "daemon/load_monitor.h"
 #include "daemon/node_files.h"
 #include "daemon/owner.h"
 #include "daemon/rested.h"
 #include "daemon/shares.h"
 #include "daemon/starting.h"
+#include "daemon/unused_settings.h"
 #include "etl/etl.h"
 #include "flow/crypt/master_keys.h"
 #include "flow/own/owner.h"
@@ -42,9 +44,11 @@
 #include "os/sock.h"
 #include "os/sysinfo.h"
 #include "store/disks/trust.h"
+#include "store/weights.h"
 
 #define DRAIN_NS (15 * NS_PER_SEC) /* for requests in flight at the end */
 #define END_NS (30 * NS_PER_SEC)   /* for the whole end */
+#define STALLED_PERIODS 3          /* of timeout.send_file_time: a training run may pause for long */
 
 struct service {
         bool crash_noted; /* the store is open, and the cluster knows how its last run ended */
@@ -58,6 +62,7 @@ struct service {
         struct tls_ctx *tls;
         struct jobs *jobs;
         struct withdrawal *withdrawal;
+        struct load_monitor load;
         struct api *api;
         struct http_server *server;
         struct cluster_port *port; /* null: a cluster of one */
@@ -67,6 +72,7 @@ struct service {
         const char *home;          /* the directory with this node's state: one of the settings' */
         char state_path[PATH_MAX]; /* the same, absolute */
         struct left left;
+        _Atomic int64_t stopped_reader_ns; /* the server reads it */
         _Atomic bool shut_down;    /* by a request: it leaves, or stays in maintenance until somebody ends that */
 };
 
@@ -89,14 +95,24 @@ static void apply_watermarks(struct store *s, const struct config *c)
         store_set_watermarks(s, &w);
 }
 
+static void apply_limits(struct service *v, const struct config *c)
+{
+        logfile_set_limits(v->log, (uint64_t)config_int(c, "log.max_size"), (uint64_t)config_int(c, "log.max_total"));
+        atomic_store(&v->stopped_reader_ns, MIN(config_int(c, "timeout.send_file_time"), INT64_MAX / STALLED_PERIODS) * STALLED_PERIODS);
+}
+
 static void on_change(void *arg, const struct snapshot *before, const struct snapshot *after)
 {
         struct service *v = arg;
         if (v->node.store != NULL)
                 flow_follow(&v->node, before, after);
         backends_share(v->node.backends, after->target_count);
+        if (before->primary != NULL && after->primary != NULL && strcmp(before->primary->id, after->primary->id) != 0)
+                atomic_store(&v->node.stats.elected, after->smap_version);
+        unused_settings_log(before, after);
         if (before->config == after->config)
                 return;
+        apply_limits(v, after->config);
         backends_follow(v->node.backends, config_str(after->config, "backend"));
         if (v->node.store != NULL)
                 apply_watermarks(v->node.store, after->config);
@@ -117,7 +133,8 @@ static struct err *start_log(struct service *v)
         if (s->log_format.n > 0 && !str_eq(s->log_format, STR("text")) && !str_eq(s->log_format, STR("json")))
                 return err_new(ERR_INVALID, "--log-format: expecting text or json");
         log_set_json(str_eq(s->log_format, STR("json")));
-        struct logfile_options o = { .dir = s->log_dir.p, .name = "orlopd", .max_size = 64u << 20, .max_total = 512u << 20, .to_stderr = true };
+        /* Until the configuration is known, the largest log.max_total applies. */
+        struct logfile_options o = { .dir = s->log_dir.p, .name = "orlopd", .max_size = 64u << 20, .max_total = (uint64_t)10 << 30, .to_stderr = true };
         TRY(logfile_open(&o, &v->log));
         log_err(LOG_WARN, LOG_FOLDER, node_files_log_name(s), "link to the log file");
         return NULL;
@@ -220,6 +237,7 @@ static struct err *bind_server(struct service *v, const struct http_app *app)
                 l[v->authn_at = n++] = (struct http_listener){ .address = s->authn_listen.p, .tls = v->tls, .app = &v->authn };
         struct http_server_options o = { .listeners = l, .nlisteners = n, .loops = v->shares.loops, .pool = v->pool, .app = *app,
                                          .trusted_proxies = s->trusted_proxies, .limits = { .max_connections = v->shares.connections } };
+        o.limits.stopped_reader_now_ns = &v->stopped_reader_ns;
         TRY_WRAP(egress_check(s->trusted_proxies), "--trusted-proxies");
         struct err *e = http_server_new(&o, &v->server);
         if (err_code(e) != ERR_IN_USE)
@@ -328,10 +346,29 @@ static struct err *join_again(struct service *v)
         return left_begin(v->set, v->home, &v->left);
 }
 
+static bool weighs_by_size(const struct settings *s)
+{
+        return !str_eq(s->weight, STR("equal"));
+}
+
+static struct err *find_weight(const struct settings *s, struct cluster_opts *o)
+{
+        const char *paths[SETTINGS_DIRS_MAX] = { NULL };
+        if (!weighs_by_size(s))
+                return NULL;
+        if (s->weight.n > 0 && !str_eq(s->weight, STR("size")) && (!str_size(s->weight, &o->weight) || o->weight > INT64_MAX))
+                return err_new(ERR_INVALID, "--weight: expecting size, equal, or a number such as 300 or 4TiB");
+        for (unsigned i = 0; i < s->ndirs; i++)
+                paths[i] = s->dirs[i].p;
+        o->size = store_size_of(paths, s->ndirs);
+        return NULL;
+}
+
 static struct err *open_cluster(struct service *v)
 {
         struct cluster_opts o = { .state_dir = v->home, .disks = v->set->ndirs, .config_base = config_base };
         o.config_arg = (void *)(uintptr_t)v->set;
+        TRY(find_weight(v->set, &o));
         TRY(public_address(v, &o.addr[CLUSTER_NET_PUBLIC]));
         TRY(s3_address(v, &o.addr[CLUSTER_NET_PUBLIC]));
         TRY(authn_address(v, &o.addr[CLUSTER_NET_PUBLIC]));
@@ -405,6 +442,7 @@ static struct err *open_store(struct service *v)
                                    .cache_grows = v->shares.cache_grows,
                                    .page_cache = v->shares.page_cache,
                                    .cache_files = v->shares.cache_files, .render = api_render_object, .clock = { now_of, v->node.cluster } };
+        o.by_size = weighs_by_size(v->set) && snap->mountpath_count == 0 && snap->feature_level >= FEATURE_LEVEL_7;
         struct err *e = store_open(&o, &v->node.store);
         for (size_t i = 0; e == NULL && i < snap->mountpath_count; i++) {
                 bool changed;
@@ -598,6 +636,10 @@ static struct err *start(struct service *v, struct settings *s)
         {
                 AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(v->node.cluster);
                 TRY(check_id(s, snap));
+                if (s->log_level.n == 0)
+                        apply_log_level(config_str(snap->config, "log.level"));
+                apply_limits(v, snap->config);
+                unused_settings_log(NULL, snap);
                 backends_share(v->node.backends, snap->target_count);
                 backends_follow(v->node.backends, config_str(snap->config, "backend"));
                 if (snap->target != NULL) {
@@ -624,6 +666,7 @@ static struct err *start(struct service *v, struct settings *s)
         if (v->port != NULL && v->node.store != NULL)
                 TRY(jobs_withdrawal_start(&v->node, &v->withdrawal));
         TRY(api_provision(v->api));
+        TRY(load_monitor_start(&v->load, &v->node, v->server, v->shares.connections));
         return http_server_start(v->server);
 }
 
@@ -632,6 +675,7 @@ static void stop(struct service *v)
 {
         ending_begin(END_NS);
         ending_step("requests in progress");
+        task_stop(&v->load.task);
         if (v->server != NULL)
                 http_server_stop(v->server, clock_mono_ns() + DRAIN_NS);
         backends_end(v->node.backends);

@@ -46,6 +46,8 @@ static const struct setting table[] = {
         TEXT("expect", "ORLOP_EXPECT", expect, "N", "minimum number of nodes for --discover to form a cluster; use a majority of the nodes (default 3)"),
         TEXT("role", "ORLOP_ROLE", role, "both|proxy|target", "role of this node, the same at every start (default both)"),
         TEXT("label", "ORLOP_LABEL", label, "TEXT", "failure domain of this node, such as zone=a"),
+        TEXT("weight", "ORLOP_WEIGHT", weight, "size|equal|N",
+             "on the first start: this node's share of the data, such as 4TiB; equal ignores the sizes of nodes and disks (default size)"),
         SWITCH("non-electable", "ORLOP_NON_ELECTABLE", non_electable, "never make this proxy the primary"),
         TEXT("peers", "ORLOP_PEERS", peers, "HOST:PORT[,…]", "after all nodes have changed address at once: the new cluster address of any node"),
         TEXT("feature-level", "ORLOP_FEATURE_LEVEL", feature_level, "N",

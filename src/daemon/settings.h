@@ -15,7 +15,7 @@ struct settings {
         struct str config;  /* path of the JSON file, if any */
         struct str listen, public_url, s3_listen, authn_listen, authn_url, token_key, s3_keys, s3_seal_keys, s3_webhook, s3_webhook_token_file, s3_domain, s3_day, state,
                 tls_cert, tls_key, tls_client_ca, tls_client_auth, log_level, log_format, log_dir, audit, tracing_token_file, provision, loops, memory, cache_size,
-                cluster_listen, cluster_url, peers, role, join, feature_level, label,
+                cluster_listen, cluster_url, peers, role, join, feature_level, label, weight,
                 local_config, daemon_id, ntargets, sandbox, download_from, etl,
                 join_secret, discover, expect, cloud_identity, cloud_ca, allowed_hosts, trusted_proxies, cluster_tokens;
         struct str join_secret_text; /* what the file of join_secret has (finding.h) */

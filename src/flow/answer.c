@@ -9,8 +9,10 @@
 #include "base/log.h"
 #include "flow/batch/batch_priv.h"
 #include "flow/crypt/data_key.h"
+#include "flow/object/cloud_holders.h"
 #include "flow/object/upload_quota.h"
 #include "flow/object/upload_records.h"
+#include "flow/object/write_ids.h"
 #include "flow/list/merge.h"
 #include "flow/hub/hub.h"
 #include "flow/own/ask.h"
@@ -23,6 +25,7 @@
 #include "flow/shard/cache.h"
 #include "flow/site/sites.h"
 #include "flow/site/transfer.h"
+#include "meta/validation.h"
 #include "os/clock.h"
 #include "os/thread.h"
 
@@ -94,6 +97,26 @@ static struct err *do_head(struct rpc_req *rq)
         struct parcel p = { .bid = q.bid, .name = q.name, .no_content = true };
         TRY(flow_head(rq->ctx, b, q.name, rq->http->arena, &p.meta));
         return reply_parcel(rq, &p);
+}
+
+/* See object/current.h. For validation and eviction this is a read like any other. */
+static struct err *do_current(struct rpc_req *rq)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = NULL;
+        const struct bucket *b;
+        struct question q;
+        struct flow_object o;
+        TRY(read_about(rq, &q, &s, &b));
+        if (bucket_validates_reads(&b->props))
+                TRY(flow_refresh(rq->ctx, b, q.name));
+        TRY(flow_open(rq->ctx, b, q.name, FLOW_OPEN(.stored = true, .cached = true, .unaliased = true), rq->http->arena, &o));
+        if (o.content != NULL) {
+                content_touch(o.content);
+                flow__pins_retain(rq->ctx, o.content);
+        }
+        struct err *e = reply_parcel(rq, &(struct parcel){ .bid = q.bid, .name = q.name, .meta = o.meta, .no_content = true });
+        flow_object_close(&o);
+        return e;
 }
 
 static struct err *do_fetch(struct rpc_req *rq)
@@ -438,17 +461,6 @@ static struct err *write_content(struct flow_put *put, struct parcel_stream *in)
         }
 }
 
-static struct err *read_cause(struct rpc_req *rq, struct change_cause *ret)
-{
-        uint64_t via;
-        TRY(rpc_query_u64(rq, "via", VIA_PLAIN, &via));
-        *ret = (struct change_cause){ .via = via <= VIA_MAINTENANCE ? (enum change_via)via : VIA_PLAIN,
-                                      .user = rpc_query(rq, "user"), .address = rpc_query(rq, "from") };
-        TRY(rpc_query_u64(rq, "fence", 0, &ret->fence));
-        TRY(rpc_query_u64(rq, "since", 0, &ret->since));
-        return rpc_query_u64(rq, "request", 0, &ret->request);
-}
-
 static struct err *write_parcel(struct rpc_req *rq, struct parcel_stream *in, const struct parcel *p,
                                 struct parcel *ret)
 {
@@ -480,7 +492,7 @@ static struct err *write_parcel(struct rpc_req *rq, struct parcel_stream *in, co
         if (if_hlc != 0)
                 o.cond = (struct obj_cond){ .kind = COND_STAMP, .stamp = { if_hlc, (uint32_t)if_node } };
         struct change_cause cause;
-        TRY(read_cause(rq, &cause));
+        TRY(flow__peer_read_cause(rq, &cause));
         CAUSE_SCOPE(cause);
         TRY(flow_put_begin(n, b, p->name, &o, &put));
         struct err *e = write_content(put, in);
@@ -514,6 +526,7 @@ static struct err *do_write(struct rpc_req *rq)
 const struct rpc_route flow__peer_routes[] = {
         { .method = "GET", .path = "/data/record", .cls = POOL_PEER, .handle = do_record },
         { .method = "POST", .path = "/data/fetch", .cls = POOL_BACKEND, .handle = do_fetch },
+        { .method = "GET", .path = "/data/current", .cls = POOL_BACKEND, .handle = do_current },
         { .method = "GET", .path = "/data/head", .cls = POOL_BACKEND, .handle = do_head },
         { .method = "GET", .path = "/data/object", .cls = POOL_PEER, .handle = do_object },
         { .method = "PUT", .path = "/data/objects", .cls = POOL_BACKEND, .handle = do_objects },
@@ -526,9 +539,11 @@ struct err *flow_routes(struct node *n, struct rpc_server *s)
         TRY(rpc_server_add(s, flow__peer_routes, n));
         TRY(rpc_server_add(s, flow__room_routes, n));
         TRY(rpc_server_add(s, flow__upload_quota_routes, n));
+        TRY(rpc_server_add(s, flow__cache_routes, n));
         TRY(rpc_server_add(s, flow__shard_routes, n));
         TRY(flow__protocols_routes(n, s));
         TRY(rpc_server_add(s, flow__upload_routes, n));
+        TRY(rpc_server_add(s, flow__write_id_routes, n));
         TRY(rpc_server_add(s, flow__transfer_routes, n));
         TRY(rpc_server_add(s, flow__site_routes, n));
         TRY(rpc_server_add(s, flow__batch_routes, n));

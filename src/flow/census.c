@@ -1,16 +1,13 @@
 /* flow/census.c: see census.h. */
 #include "flow/census.h"
 
+#include "flow/object/cloud_cache.h"
 #include "flow/protocol/table.h"
-
-static bool has_cloud(const struct bucket *b)
-{
-        return bck_is_remote(&b->bck) || b->props.backend_bck.name[0] != '\0';
-}
+#include "flow/replica/spare.h"
 
 bool flow_census_is_unprotected(const struct bucket *b)
 {
-        return !has_cloud(b) && !b->props.ec.enabled && b->props.redundancy <= 1;
+        return !flow__has_cloud(b) && !b->props.ec.enabled && b->props.redundancy <= 1;
 }
 
 struct err *flow_census(struct node *n, const struct snapshot *s, const struct bucket *b, const struct census_options *o,
@@ -18,11 +15,16 @@ struct err *flow_census(struct node *n, const struct snapshot *s, const struct b
 {
         struct store_held held;
         store_held(n->store, b->bid, &held);
-        if (has_cloud(b) && b->props.redundancy <= 1) {
+        if (flow__has_cloud(b) && b->props.redundancy <= 1) {
                 ret->objects[CENSUS_HEALTHY] = held.objects;
                 return NULL;
         }
         struct err *e = flow__counting_protocol(s, b)->count(&(struct census_walk){ n, s, b, o, ret, held.objects });
+        if (flow_is_cache(b)) { /* the cloud still has them */
+                ret->objects[CENSUS_AT_RISK] += ret->objects[CENSUS_UNAVAILABLE];
+                ret->objects[CENSUS_UNAVAILABLE] = ret->name_count = 0;
+                buf_clear(&ret->names);
+        }
         if (e == NULL)
                 return buf_err(&ret->names);
         uint64_t examined = 0;

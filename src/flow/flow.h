@@ -13,6 +13,7 @@
 #include "meta/bucket.h"
 #include "store/store.h"
 
+struct flow_stream;
 struct flow_work;
 struct pool;
 struct etls;
@@ -79,6 +80,8 @@ struct flow_put_options {
         bool moves;                   /* the object has another name here, which goes: no quota is touched */
         bool rewrites;                /* other bytes for the version that `cond` names, which stays the same for clients */
         bool parts_suffice;           /* of an upload: its parts have checksums, and are not read to make one of the whole */
+        bool streams;                 /* `size` is exact, and the bytes may go to their targets as they arrive (object/writer.h) */
+        bool anywhere;                /* with `streams`: such a write may also begin at a node that is not the owner */
         /* Encrypts the bytes (flow/crypt/data_key.h). Without a key the bucket's default encryption applies, unless `custom`
          * has CUSTOM_SEALED at the begin: then the bytes are ciphertext already. Borrowed until the begin returns. */
         const struct data_key *key;
@@ -95,7 +98,7 @@ MUST_CHECK struct err *flow_put_begin(struct node *n, const struct bucket *b, st
 MUST_CHECK struct err *flow_put_write(struct flow_put *p, const void *data, size_t len);
 /* Replaces the custom pairs given at the begin (packed, copied): for what is known only when all bytes have passed. */
 MUST_CHECK struct err *flow_put_set_custom(struct flow_put *p, struct str custom);
-/* Where the bytes lie until the commit, for reading them back; not beside flow_put_write(). Null: they are encrypted. */
+/* Where the bytes lie until the commit, for reading them back; not beside flow_put_write(). Null: they are encrypted, or not here. */
 struct put *flow_put_content(const struct flow_put *p);
 /* Checks the checksum (BAD_CHECKSUM), commits. Ends the put whatever the outcome. *ret_meta (strings in the arena) is what was stored;
  * *ret_noop: the data was the same, so the version stayed. */
@@ -126,8 +129,9 @@ MUST_CHECK struct err *flow_head_anywhere(struct node *n, const struct bucket *b
 
 /* A part or a piece that is being written. */
 struct flow_part {
-        struct put *put;
-        struct s3_sealer *sealer; /* null: the upload is not encrypted, and `put` may be read back */
+        struct put *put;            /* with a stream, it is the stream's and may be null */
+        struct flow_stream *stream; /* null: the bytes stay here until the commit */
+        struct s3_sealer *sealer;   /* null: the upload is not encrypted, and `put` may be read back */
         struct {
                 struct node *node;
                 uint64_t bid;
@@ -167,9 +171,13 @@ const struct cluster_node *flow_upload_target(const struct snapshot *s, const st
 MUST_CHECK struct err *flow_upload_missing(const struct snapshot *s, struct str id);
 /* Starts one; custom: packed pairs for the object. Without CUSTOM_SEALED among them the bucket's default encryption applies. NOT_OWNER. */
 MUST_CHECK struct err *flow_upload_create(struct node *n, const struct bucket *b, struct str name, struct str custom, char ret_id[static FLOW_UPLOAD_ID_MAX]);
-/* Begins writing a part. key: the upload's, if the caller has opened it; else null. UPLOAD_NOT_FOUND, NOT_OWNER: the parts are another target's. */
+/* Begins writing a part. size_hint is exact, or -1. key: the upload's, if the caller has opened it; else null. UPLOAD_NOT_FOUND, NOT_OWNER: the parts are another target's. */
 MUST_CHECK struct err *flow_upload_part_begin(struct node *n, const struct bucket *b, struct str name, struct str id, unsigned part, int64_t size_hint,
                                               const struct data_key *key, struct flow_part *ret);
+/* The same, also at a node that is not the owner if the part can be streamed (object/writer.h). The caller has just read
+ * the upload with flow_upload_custom(), and `key` is not null. */
+MUST_CHECK struct err *flow_upload_part_begin_anywhere(struct node *n, const struct bucket *b, struct str name, struct str id, unsigned part,
+                                                       int64_t size, const struct data_key *key, struct flow_part *ret);
 /* A sink_fn over a struct flow_part; on error abort. */
 struct err *flow_part_write(void *part, const void *data, size_t len);
 /* After the checksum of a part, this may introduce its CRC32C, from which that of a large object is then computed. */
@@ -189,7 +197,7 @@ MUST_CHECK struct err *flow_uploads_local(struct node *n, const struct bucket *b
 MUST_CHECK struct err *flow_uploads_replicated(struct node *n, const struct bucket *b, struct arena *a, struct upload_info **ret, unsigned *ret_n);
 /* Whether new uploads to this bucket are replicated. */
 bool flow_uploads_are_replicated(const struct snapshot *s, const struct bucket *b);
-/* The packed pairs that it was started with; in the arena. */
+/* The packed pairs that it was started with; in the arena. Any target can read those of a replicated upload. */
 MUST_CHECK struct err *flow_upload_custom(struct node *n, const struct bucket *b, struct str name, struct str id, struct arena *a, struct str *ret);
 /* Makes the listed parts (ascending) the object, here or at its owner. Of o (may be null) custom, merged into the pairs of the upload, cond and parts_suffice count.
  * On error the upload stays. *ret_stamp (may be null): of the object. */

@@ -12,7 +12,9 @@
 #include "flow/layout/later.h"
 #include "flow/layout/sweep.h"
 #include "flow/list/cursors.h"
+#include "flow/object/heat.h"
 #include "flow/object/upload_sweep.h"
+#include "flow/object/write_ids.h"
 #include "flow/object/cloud.h"
 #include "flow/hub/hub.h"
 #include "flow/own/begin.h"
@@ -179,6 +181,7 @@ static struct err *expire(void *arg)
         }
         flow__list_cursors_expire(w->cursors, clock_mono_ns());
         flow__staged_expire(n, clock_mono_ns());
+        flow__write_ids_expire(n, clock_mono_ns());
         return e;
 }
 
@@ -225,8 +228,10 @@ static void stripe_init(struct flow_stripe *s)
         cond_init(&s->ended);
         list_init(&s->claims);
         list_init(&s->flights);
+        list_init(&s->questions);
         list_init(&s->staged);
         list_init(&s->layout_writes);
+        list_init(&s->write_ids);
         list_init(&s->changes);
 }
 
@@ -250,8 +255,10 @@ struct err *flow_start(struct node *n)
                 list_init(&w->arrivals[i]);
         }
         w->aliases = &flow__hub_aliases;
+        w->write_ids = &flow__write_id_ops;
         n->work = w;
-        struct err *e = flow__limits_new(&w->limits);
+        w->heat = flow__heat_new();
+        struct err *e = w->heat != NULL ? flow__limits_new(&w->limits) : err_static(ERR_NO_MEMORY);
         if (e == NULL)
                 e = flow__hub_new(&w->hub);
         if (e == NULL)
@@ -275,6 +282,7 @@ void flow_release_store(struct node *n)
         flow__upload_sweep_stop(n);
         flow__protocols_stop(n);
         flow__staged_expire(n, INT64_MAX);
+        flow__write_ids_expire(n, INT64_MAX);
 }
 
 static void end_work(struct node *n, struct flow_work *w)
@@ -297,6 +305,7 @@ static void end_work(struct node *n, struct flow_work *w)
                 buf_fini(&w->sizes[i]);
         flow__limits_free(w->limits);
         flow__hub_free(w->hub);
+        flow__heat_free(w->heat);
         flow__list_cursors_free(w->cursors);
         free(w->upkeep);
         mutex_fini(&w->lock);

@@ -16,6 +16,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/err.h"
 #include "os/lane.h"
 
 #define FLOW_STATS(X)                                                                                                  \
@@ -136,6 +137,8 @@ enum flow_stat {
 struct stat_lane {
         _Alignas(LANE_GAP) _Atomic int64_t v[STAT_HOT];
 };
+/* Work of ordinary requests that AIStore shows as jobs (jobs/kinds/activity.c). */
+enum flow_activity { ACTIVITY_LIST, ACTIVITY_PUT_COPIES, ACTIVITY_EC_PUT, ACTIVITY_EC_GET, ACTIVITY_EC_RESP, ACTIVITY_COUNT };
 /* The counters of one bucket, and of one kind of job (null: clients). Never freed: a bucket that is
  * gone makes room for another one. */
 struct stat_series {
@@ -144,6 +147,9 @@ struct stat_series {
         const char *_Atomic job;
         struct stat_lane *_Atomic lanes; /* LANES of them, or null */
         _Atomic int64_t v[STAT_COUNT];   /* without the lanes: see stat_get_of() */
+        struct {
+                _Atomic uint64_t objects, bytes;
+        } activity[ACTIVITY_COUNT]; /* since stat_activity_take() */
 };
 #define STAT_CHAINS 256
 #define STAT_SERIES_MAX 16384 /* what is beyond it is counted without a name */
@@ -154,6 +160,9 @@ struct flow_stats {
         struct stat_series unnamed;
         unsigned series; /* how many there are, the free ones too; guarded by busy */
         atomic_flag busy;
+        atomic_bool watched;      /* activity is counted from the first stat_activity_take() on */
+        atomic_bool active;       /* some series has activity */
+        _Atomic uint64_t elected; /* the map version with a new primary, until it is shown as a job; or 0 */
 };
 /* What other targets have handed over to this one since the start of the process: by rebalances. */
 struct flow_received {
@@ -199,6 +208,11 @@ void stat_job_put(struct flow_stats *s, uint64_t bid, const char *job, uint64_t 
 /* Calls fn for all series that are in use, and once with bid 0 for what has no name. Those for which
  * it answers false are of buckets that are gone: they are free then. */
 void stat_series_each(struct flow_stats *s, bool (*fn)(void *arg, const struct stat_series *of), void *arg);
+/* Counts activity in a bucket. */
+void stat_activity(struct flow_stats *s, uint64_t bid, enum flow_activity kind, uint64_t objects, uint64_t bytes);
+typedef struct err *stat_activity_fn(void *arg, uint64_t bid, enum flow_activity kind, uint64_t objects, uint64_t bytes);
+/* Passes the activity since the last call to fn, until its first error. */
+MUST_CHECK struct err *stat_activity_take(struct flow_stats *s, stat_activity_fn *fn, void *arg);
 /* Frees them, when nobody counts any more. */
 void stat_series_end(struct flow_stats *s);
 /* Forgets what was counted: all, or the errors alone. */

@@ -19,6 +19,7 @@ struct flow_pace {
 struct bucket;
 struct coded_trims;
 struct flow_aliases;
+struct flow_heat;
 struct flow_hub;
 struct flow_pins;
 struct flow_predecessor;
@@ -29,6 +30,7 @@ struct change_subscriber;
 struct layout_queues;
 struct list_cursors;
 struct upload_sweep;
+struct write_id_ops;
 struct flow_sites;
 #define FLOW_KEY_LISTS 256u
 #define FLOW_GRANTS 512u
@@ -42,6 +44,7 @@ struct flow_work {
         int64_t started_ns; /* clock_mono */
         uint64_t name_bytes_max; /* replica/name_limit.h */
         struct flow_pace pace;
+        atomic_int stream_slots; /* replica/chain.h */
         _Atomic uint64_t range_bytes; /* in buffers of object/cloud_read.c */
         struct flow_grant grants[FLOW_GRANTS]; /* by the index in the placement */
         _Atomic uint64_t cache_reserved; /* object/cloud_cache.c, as are the next two members */
@@ -51,11 +54,15 @@ struct flow_work {
                 _Atomic uint64_t for_disks, for_quota, refusals, idle_hits; /* see struct flow_cache_demand */
                 _Atomic int64_t longest_idle_ns;
         } caches[256]; /* by bucket ID; buckets may share an entry */
+        atomic_uint splitting; /* objects that object/chunks.c splits in the background */
         struct shard_cache shards;
+        struct flow_heat *heat;             /* object/heat.h */
+        atomic_uint fetches[256];           /* of object/block_reader.c, by the holder's index in the placement */
         struct flow_hub *hub;               /* hub/hub.h */
         const struct flow_aliases *aliases; /* own/alias.h */
         const struct flow_protocol *(*protocol_of)(const struct snapshot *s, const struct bucket *b); /* protocol/table.h */
         const struct flow_predecessor *predecessor; /* replica/predecessor.h */
+        const struct write_id_ops *write_ids;       /* object/write_ids.h */
         struct flow_pins *pins;     /* own/pins.h */
         struct flow_limits *limits; /* own/limits.h */
         const struct change_subscriber *_Atomic subscriber; /* changes/log.h; null: none */
@@ -73,11 +80,13 @@ struct flow_work {
         /* Operations in progress, spread over many locks by flow__stripe(). */
         struct flow_stripe {
                 struct mutex lock;         /* RANK_FLOW */
-                struct cond ended;         /* a claim or a flight has ended */
+                struct cond ended;         /* a claim, a flight or a question has ended */
                 struct list claims;        /* struct flow_claim of own/claim.h, by key */
                 struct list flights;       /* struct flight of single/settle.c, by key */
+                struct list questions;     /* struct flow_question of object/current.c, by key */
                 struct list staged;        /* struct staged_put of replica/stage.c, by ticket */
                 struct list layout_writes; /* struct layout_write of layout/write.h, by layout */
+                struct list write_ids;     /* struct open_write of object/write_ids.c, by id */
                 struct list changes;       /* struct flow_change of changes/record.h, by name; oldest first */
                 atomic_uint nchanges;      /* may be read without the lock */
                 _Atomic uint64_t full_name; /* the digest of a name at its limit (replica/name_limit.c) */

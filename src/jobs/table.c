@@ -3,8 +3,8 @@
  *
  * Columns: name, name for display, scope, what may run beside it, what a change of the set of
  * targets does to it, the same below feature level 7, how clients learn of it: values of
- * jobs/core/jobs.h without their prefix; then its functions, job_work_…. A kind with none exists
- * by name alone: questions about it find nothing, and it can not be started by name. */
+ * jobs/core/jobs.h without their prefix; then its functions, job_work_…. A kind with none only
+ * records what requests have done, and cannot be started by name. */
 #include "jobs/table.h"
 
 #include "jobs/core/kind.h"
@@ -42,7 +42,7 @@
         ROW("move-bck", "rename-bucket", BUCKET, WALKS, NOTHING, NOTHING, NOTIFIES, none)             \
         ROW("copy-bck", "copy-bucket", BUCKET, WALKS, AGAIN, ENDS, NOTIFIES, copy_bucket)             \
         ROW("etl-bck", "etl-bucket", BUCKET, WALKS, AGAIN, ENDS, NOTIFIES, etl_bucket)                \
-        ROW("list", "list", BUCKET, FREE, NOTHING, NOTHING, DEMAND, none)                             \
+        ROW("list", "list", BUCKET, FREE, NOTHING, NOTHING, DEMAND, activity)                         \
         ROW("get-batch", "get-batch", BUCKET_OR_ALL, FREE, NOTHING, NOTHING, DEMAND, none)            \
         ROW("create-inventory", "create-inventory", BUCKET, WALKS, AGAIN, ENDS, NOTIFIES, inventory)  \
         ROW("lifecycle", "lifecycle", BUCKET_OR_ALL, FREE, AGAIN, NOTHING, NOTIFIES, lifecycle)       \

@@ -177,22 +177,10 @@ bool bucket_redundancy_from_ec(struct bucket_props *p)
         return true;
 }
 
-/* A backend only hides the bucket's own objects, so they keep their redundancy. A new redundancy is refused, because it
- * would not apply to the objects that clients see. */
-static struct err *check_redundancy(const struct bucket_props *old, const struct bucket_props *p)
-{
-        char text[24];
-        bool unchanged = p->redundancy == old->redundancy && p->data_slices == old->data_slices;
-        if (unchanged || p->redundancy <= 1 || p->backend_bck.name[0] == '\0' || p->ec.enabled || old->ec.enabled)
-                return NULL;
-        return err_new(ERR_INVALID, "redundancy=%s cannot be combined with backend_bck", bucket_redundancy_text(p, text));
-}
-
 struct err *bucket__props_check(const struct bucket_props *old, struct bucket_props *p, bool force, unsigned targets,
                                 unsigned mountpaths)
 {
         TRY(check_backend(p));
-        TRY(check_redundancy(old, p));
         TRY(check_mirror(old, p, mountpaths));
         TRY(check_extra(p));
         TRY(bucket__sections_check(p, false));

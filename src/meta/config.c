@@ -180,6 +180,8 @@ static struct err *config_scope_check(const struct option *o, enum config_scope 
         section = str_cut(&section, '.');
         if (o->flags & F_RO)
                 return err_new(ERR_INVALID, "property \"%s\" is readonly", o->path);
+        if (scope == CONFIG_SCOPE_CLUSTER && o == &options[CONFIG_O_PROXY_NON_ELECTABLE])
+                return err_new(ERR_INVALID, "%s can be set only for one node, because a cluster needs a primary", o->path);
         if (scope == CONFIG_SCOPE_NODE && (o->flags & F_C))
                 return err_new(ERR_INVALID, STR_FMT " configuration can only be globally updated", STR_ARG(section));
         return NULL;
@@ -367,6 +369,20 @@ const char *config_newer_option(const struct config *c)
                     i != CONFIG_O_LOG_SLOW_REQUESTS && i != CONFIG_O_SPACE_KEEP_REMOVED)
                         return options[i].path;
         return NULL;
+}
+
+struct err *config_check_before_level_7(const struct config *c)
+{
+        bool buffers = c->v[CONFIG_O_NET_L4_SNDRCV_BUF_SIZE].i < 0;
+        if (!buffers && c->v[CONFIG_O_NET_HTTP_ALT_TLS_DNS_NAME].s[0] == '\0')
+                return NULL;
+        return err_new(ERR_CONFLICT, "%s requires feature level 7: upgrade all nodes, then run `orlop cluster upgrade finish`",
+                       buffers ? "net.l4.sndrcv_buf_size=-1" : "net.http.alt_tls_dns_name");
+}
+
+bool config__is_changed(const struct config *before, const struct config *c, enum config_option o)
+{
+        return (before == NULL || !value_eq(&before->v[o], &c->v[o])) && !config_is_default(&options[o], &c->v[o]);
 }
 
 /* Authentication, and TLS on the ports for clients. */

@@ -6,5 +6,7 @@
 
 /* The name of an option that differs from its default and requires feature level 6, or null. */
 const char *config_newer_option(const struct config *c);
+/* CONFLICT if it has a value that releases before feature level 7 cannot read. */
+MUST_CHECK struct err *config_check_before_level_7(const struct config *c);
 
 #endif

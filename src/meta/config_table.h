@@ -182,15 +182,16 @@
         X(PROXY_PRIMARY_URL, "proxy.primary_url", STR, "", 0, 0, NULL, F_C | F_OWN)                                    \
         X(PROXY_ORIGINAL_URL, "proxy.original_url", STR, "", 0, 0, NULL, F_C | F_OWN)                                  \
         X(PROXY_DISCOVERY_URL, "proxy.discovery_url", STR, "", 0, 0, NULL, F_C | F_OWN)                                \
-        X(PROXY_NON_ELECTABLE, "proxy.non_electable", BOOL, "false", 0, 0, NULL, F_C | F_OWN)                          \
+        X(PROXY_NON_ELECTABLE, "proxy.non_electable", BOOL, "false", 0, 0, NULL, 0)                                    \
         X(NET_L4_PROTO, "net.l4.proto", STR, "tcp", 0, 0, "tcp", F_C | F_R | F_OWN)                                    \
-        X(NET_L4_SNDRCV_BUF_SIZE, "net.l4.sndrcv_buf_size", INT, "131072", 0, INT32_MAX, NULL, F_C | F_R | F_OWN)      \
+        X(NET_L4_SNDRCV_BUF_SIZE, "net.l4.sndrcv_buf_size", INT, "131072", -1, INT32_MAX, NULL, F_C | F_R)             \
         X(NET_HTTP_SERVER_CRT, "net.http.server_crt", STR, "", 0, 0, NULL, F_C | F_R)                                  \
         X(NET_HTTP_SERVER_KEY, "net.http.server_key", STR, "", 0, 0, NULL, F_C | F_R)                                  \
         X(NET_HTTP_CLIENT_CA_TLS, "net.http.client_ca_tls", STR, "", 0, 0, NULL, F_C | F_R)                            \
         X(NET_HTTP_CORS_ORIGINS, "net.http.cors_origins", STR, "", 0, 0, NULL, F_C | F_OMIT | F_APART)                 \
         X(NET_HTTP_CLIENT_AUTH_TLS, "net.http.client_auth_tls", INT, "0", 0, 4, NULL, F_C | F_R)                       \
         X(NET_HTTP_DOMAIN_TLS, "net.http.domain_tls", STR, "", 0, 0, "", F_C | F_R)                                    \
+        X(NET_HTTP_ALT_TLS_DNS_NAME, "net.http.alt_tls_dns_name", STR, "", 0, 0, NULL, F_C | F_OMIT | F_APART)         \
         X(NET_HTTP_IDLE_CONN_TIME, "net.http.idle_conn_time", DURATION, "6s", 1, SECS(30), NULL, F_C | F_R | F_Z)      \
         X(NET_HTTP_BACKEND_IDLE_CONN_TIME, "net.http.backend_idle_conn_time", DURATION, "6s", 1, INT64_MAX,            \
           NULL, F_C | F_R | F_Z)                                                                                       \

@@ -50,6 +50,8 @@ void option__value_fini(struct option_value *v);
 
 /* The row of the configuration's table. */
 const struct option *option__config(enum config_option o);
+/* Whether a value differs from its default, and from that in `before` unless this is null. */
+bool config__is_changed(const struct config *before, const struct config *c, enum config_option o);
 /* Whether values of this type are text. */
 bool option__is_text(enum config_type t);
 /* Reads a value from text, as in "path=value". Checked. */

@@ -30,15 +30,49 @@ uint64_t placement_object_digest(const struct bck *bck, struct str object)
         return placement_bucket_digest(&b, object);
 }
 
-size_t placement_choose(const uint64_t *candidates, size_t n, uint64_t digest)
+/* -log2(hash / 2^64) in units of 2^-32. It never rises with the hash. Stored data depends on every bit of the
+ * result, so it uses no floating point. */
+static uint64_t distance(uint64_t hash)
+{
+        static const uint32_t logs[33] = { /* log2(1 + i / 32) * 2^24 */
+                0, 744810, 1467383, 2169009, 2850868, 3514044, 4159533, 4788255, 5401057,
+                5998727, 6581994, 7151536, 7707984, 8251926, 8783912, 9304457, 9814042, 10313120,
+                10802114, 11281425, 11751428, 12212479, 12664911, 13109041, 13545168, 13973576, 14394532,
+                14808293, 15215099, 15615181, 16008758, 16396036, 16777216
+        };
+        unsigned zeros = (unsigned)__builtin_clzll(hash | 1);
+        uint64_t mantissa = (hash | 1) << zeros, i = mantissa >> 58 & 31, fraction = mantissa >> 26 & UINT32_MAX;
+        return ((uint64_t)(zeros + 1) << 32) - ((uint64_t)logs[i] << 8) - ((logs[i + 1] - logs[i]) * fraction >> 24);
+}
+
+struct draw {
+        uint64_t hash;
+        uint32_t weight;
+};
+
+static inline struct draw draw_of(const uint64_t *candidates, const uint32_t *weights, size_t i, uint64_t digest)
+{
+        return (struct draw){ hash_mix(candidates[i] ^ digest), weights ? weights[i] : 1 };
+}
+
+/* The smaller distance per weight wins, and then the larger hash. */
+static inline bool beats(struct draw a, struct draw b)
+{
+        if (a.weight == b.weight)
+                return a.hash > b.hash;
+        uint64_t x = distance(a.hash) * b.weight, y = distance(b.hash) * a.weight;
+        return x != y ? x < y : a.hash > b.hash;
+}
+
+size_t placement_choose(const uint64_t *candidates, const uint32_t *weights, size_t n, uint64_t digest)
 {
         ASSERT(n > 0);
         size_t best = 0;
-        uint64_t weight = hash_mix(candidates[0] ^ digest);
+        struct draw top = draw_of(candidates, weights, 0, digest);
         for (size_t i = 1; i < n; i++) {
-                uint64_t w = hash_mix(candidates[i] ^ digest);
-                if (w > weight) {
-                        weight = w;
+                struct draw d = draw_of(candidates, weights, i, digest);
+                if (beats(d, top)) {
+                        top = d;
                         best = i;
                 }
         }
@@ -46,39 +80,40 @@ size_t placement_choose(const uint64_t *candidates, size_t n, uint64_t digest)
 }
 
 /* How many of its domain come before this one. */
-static unsigned rank_of(const uint64_t *candidates, const unsigned *domains, unsigned n, uint64_t digest, unsigned i)
+static unsigned rank_of(const uint64_t *candidates, const uint32_t *weights, const unsigned *domains, unsigned n, uint64_t digest, unsigned i)
 {
-        uint64_t mine = hash_mix(candidates[i] ^ digest);
+        struct draw mine = draw_of(candidates, weights, i, digest);
         unsigned before = 0;
         for (unsigned k = 0; k < n; k++) {
                 if (k == i || domains[k] != domains[i])
                         continue;
-                uint64_t w = hash_mix(candidates[k] ^ digest);
-                before += w > mine || (w == mine && k < i);
+                struct draw d = draw_of(candidates, weights, k, digest);
+                before += k < i ? !beats(mine, d) : beats(d, mine);
         }
         return before;
 }
 
-unsigned placement_spread(const uint64_t *candidates, const unsigned *domains, unsigned n, uint64_t digest, unsigned want, unsigned *ret)
+unsigned placement_spread(const uint64_t *candidates, const uint32_t *weights, const unsigned *domains, unsigned n, uint64_t digest,
+                          unsigned want, unsigned *ret)
 {
         unsigned have = 0, ranks[PLACEMENT_SPREAD_MAX] = { 0 };
-        uint64_t weights[PLACEMENT_SPREAD_MAX] = { 0 };
+        struct draw draws[PLACEMENT_SPREAD_MAX] = { { 0 } };
         ASSERT(want <= PLACEMENT_SPREAD_MAX);
         for (unsigned i = 0; i < n; i++) {
-                uint64_t w = hash_mix(candidates[i] ^ digest);
-                unsigned rank = domains ? rank_of(candidates, domains, n, digest, i) : 0, at = have;
-                while (at > 0 && (ranks[at - 1] > rank || (ranks[at - 1] == rank && weights[at - 1] < w)))
+                struct draw d = draw_of(candidates, weights, i, digest);
+                unsigned rank = domains ? rank_of(candidates, weights, domains, n, digest, i) : 0, at = have;
+                while (at > 0 && (ranks[at - 1] > rank || (ranks[at - 1] == rank && beats(d, draws[at - 1]))))
                         at--;
                 if (at >= want)
                         continue;
                 have = MIN(have + 1, want);
                 for (unsigned k = have - 1; k > at; k--) {
                         ranks[k] = ranks[k - 1];
-                        weights[k] = weights[k - 1];
+                        draws[k] = draws[k - 1];
                         ret[k] = ret[k - 1];
                 }
                 ranks[at] = rank;
-                weights[at] = w;
+                draws[at] = d;
                 ret[at] = i;
         }
         return have;

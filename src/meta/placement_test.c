@@ -46,14 +46,14 @@ static void test_choice_is_even_and_stable(void **state)
                 char name[32];
                 snprintf(name, sizeof(name), "object-%u", i);
                 uint64_t d = placement_object_digest(&b, str_of(name));
-                size_t with4 = placement_choose(nodes, 4, d), with3 = placement_choose(nodes, 3, d);
+                size_t with4 = placement_choose(nodes, NULL, 4, d), with3 = placement_choose(nodes, NULL, 3, d);
                 count[with4]++;
                 moved += with4 != with3 && with4 != 3; /* only what the fourth node takes may move */
         }
         assert_int_equal(moved, 0);
         for (size_t i = 0; i < 4; i++)
                 assert_in_range(count[i], 1800, 2200);
-        assert_int_equal(placement_choose(nodes, 1, 42), 0);
+        assert_int_equal(placement_choose(nodes, NULL, 1, 42), 0);
 }
 
 /* Plainly by weight. */
@@ -79,9 +79,9 @@ static void test_without_domains_the_order_is_that_of_the_weights(void **state)
                 uint64_t digest = hash_mix(turn);
                 unsigned n = turn % 20 + 1, want = turn / 20 % 22 + 1, expected[20], got[22];
                 by_weight(nodes, n, digest, expected);
-                assert_int_equal(placement_spread(nodes, NULL, n, digest, want, got), MIN(n, want));
+                assert_int_equal(placement_spread(nodes, NULL, NULL, n, digest, want, got), MIN(n, want));
                 assert_memory_equal(got, expected, MIN(n, want) * sizeof(got[0]));
-                assert_int_equal(got[0], placement_choose(nodes, n, digest));
+                assert_int_equal(got[0], placement_choose(nodes, NULL, n, digest));
         }
 }
 
@@ -90,8 +90,8 @@ static void check_spread(const uint64_t *nodes, const unsigned *domains, unsigne
 {
         unsigned got[20], size[20] = { 0 }, used[20] = { 0 };
         uint64_t last[20];
-        assert_int_equal(placement_spread(nodes, domains, n, digest, n, got), n);
-        assert_int_equal(got[0], placement_choose(nodes, n, digest)); /* the owner is as clients know it */
+        assert_int_equal(placement_spread(nodes, NULL, domains, n, digest, n, got), n);
+        assert_int_equal(got[0], placement_choose(nodes, NULL, n, digest)); /* the owner is as clients know it */
         for (unsigned i = 0; i < n; i++)
                 size[domains[i]]++;
         for (unsigned k = 0; k < n; k++) {
@@ -111,7 +111,7 @@ static void check_spread(const uint64_t *nodes, const unsigned *domains, unsigne
                 for (unsigned i = 0; i < want; i++)
                         gone += lost[got[i]];
                 assert_true(gone <= placement_spread_lost(domains, lost, n, want));
-                assert_int_equal(placement_spread(nodes, domains, n, digest, want, fewer), want);
+                assert_int_equal(placement_spread(nodes, NULL, domains, n, digest, want, fewer), want);
                 assert_memory_equal(fewer, got, want * sizeof(got[0]));
         }
 }
@@ -159,7 +159,7 @@ static void test_shares_are_close_to_the_placement(void **state)
                 assert_true(placement_shares(domains, (const bool[N]){ [N - 1] = true }, N, want, shares));
                 for (unsigned k = 0; k < KEYS; k++) {
                         uint64_t digest = placement_digest((struct str){ (const char *)&k, sizeof(k) });
-                        for (unsigned i = placement_spread(candidates, domains, N - 1, digest, want, at); i-- > 0;)
+                        for (unsigned i = placement_spread(candidates, NULL, domains, N - 1, digest, want, at); i-- > 0;)
                                 counts[at[i]]++;
                 }
                 for (unsigned i = 0; i < N; i++)

@@ -509,7 +509,7 @@ static bool may_stop(struct conn *c, int64_t now)
                 return false;
         if (c->x->out.stopped_ns == 0)
                 c->x->out.stopped_ns = c->window_ns;
-        return now - c->x->out.stopped_ns < l->stopped_reader_ns;
+        return now - c->x->out.stopped_ns < (l->stopped_reader_now_ns ? atomic_load(l->stopped_reader_now_ns) : l->stopped_reader_ns);
 }
 
 /* Who does not read keeps what the kernel has for him, beyond the close: it is dropped, and he is told by a reset. */

@@ -282,7 +282,7 @@ void net__conn_completed(struct exchange *x)
 
 void net__conn_work(struct conn *c)
 {
-        if (to_worker(c, worker_handle))
+        if (!net__turn_is_shed(c, c->x->cls) && to_worker(c, worker_handle))
                 return;
         if (watch(c))
                 net__conn_refuse(c, ERR_OVERLOAD, "too many requests in progress", 0, false);

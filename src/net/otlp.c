@@ -190,6 +190,15 @@ static struct err *post(struct otlp *x, const struct buf *body, int64_t retry_ns
         rq.head = buf_str(&head);
         o->retry_ns = retry_ns;
         TRY(http_client_send(x->client, &rq, &reply));
+        if (http_reply_status(reply) == 404 && !str_ends(rq.target, STR("/v1/traces"))) { /* it may be a base URL, as for the SDKs */
+                AUTO_BUF struct buf path = BUF_INIT;
+                AUTO_REPLY struct http_reply *second = NULL;
+                buf_printf(&path, STR_FMT "%sv1/traces", STR_ARG(rq.target), str_ends(rq.target, STR("/")) ? "" : "/");
+                TRY(buf_err(&path));
+                rq.target = buf_str(&path);
+                TRY(http_client_send(x->client, &rq, &second));
+                return judge(second, o);
+        }
         return judge(reply, o);
 }
 

@@ -160,6 +160,7 @@ struct conn {
         bool proxy;           /* it comes from a trusted proxy */
         bool queued;          /* waits for a turn there */
         bool reserved;        /* belongs on the reserved loop */
+        int64_t queued_ns;    /* when it began to wait for its last turn */
         unsigned low_water;   /* SO_RCVLOWAT, 0: never set */
         unsigned listener;
         int64_t since_ns;      /* of this state; HEAD: first byte; PARKED: since when waiting is not counted yet */
@@ -336,6 +337,8 @@ bool net__turns_take(struct net_loop *lp, struct list *ret);
 bool net__turn_work(struct conn *c, bool begins);
 /* On a worker that begins with c. */
 void net__turn_late(struct conn *c);
+/* Whether a client's request for a worker of this class is refused, because the node cannot keep up. */
+bool net__turn_is_shed(struct conn *c, enum pool_class cls);
 
 /* conn_answer.c: on the loop. */
 /* Hands the request to a worker, or refuses it. */

@@ -16,6 +16,8 @@
  * A request that http_req.collect names is received whole in the same way, before its handler runs. */
 #include <errno.h>
 #include <linux/sockios.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/ioctl.h>
 
@@ -28,7 +30,7 @@
 #define WAIT_NS (20 * NS_PER_MS)        /* of a worker, for the next bytes */
 #define CHUNK_END 7u                    /* "\r\n0\r\n\r\n" */
 #define RECORD ((size_t)17 * 1024)      /* of TLS, with its overhead */
-#define PAUSE_NS (300 * NS_PER_SEC)     /* of a patient request: two pieces at the minimum rate, and more */
+#define PAUSE_NS (1200 * NS_PER_SEC)    /* of a patient request: the widest stripe at the minimum rate, and more */
 
 void http_req_receive(struct http_req *rq, const struct http_sink *sink, void *arg)
 {
@@ -116,6 +118,15 @@ static struct err *lost(const struct conn *c)
         return c->x->body.lost ? err_static(c->x->body.lost) : NULL;
 }
 
+/* A patient request may pause for long, so the kernel has to notice a sender that has lost power. That takes two minutes. */
+static void probe_sender(const struct conn *c)
+{
+        const int on = 1, seconds = 12;
+        (void)setsockopt(c->w.fd, IPPROTO_TCP, TCP_KEEPIDLE, &seconds, sizeof(seconds));
+        (void)setsockopt(c->w.fd, IPPROTO_TCP, TCP_KEEPINTVL, &seconds, sizeof(seconds));
+        (void)setsockopt(c->w.fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
+}
+
 bool net__receive(struct conn *c)
 {
         struct exchange *x = c->x;
@@ -129,6 +140,8 @@ bool net__receive(struct conn *c)
                 x->body.failed = true;
         }
         if (!e && dry) {
+                if (x->rq.patient && x->body.visits == 1)
+                        probe_sender(c);
                 set_low_water(c, certain(c));
                 return false;
         }

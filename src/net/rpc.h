@@ -84,6 +84,9 @@ MUST_CHECK struct err *rpc_reply_json(struct rpc_req *rq, json_t *body);
 MUST_CHECK struct err *rpc_reply_bytes(struct rpc_req *rq, struct str body);
 /* Members that go into the error's JSON if this call fails ("leader", "epoch"); takes the reference. */
 void rpc_error_extra(struct rpc_req *rq, json_t *object);
+/* From the end() of a sink that the handler gave to http_req_receive(): makes the response as if the handler had
+ * returned e (taken). */
+void rpc_received(struct rpc_req *rq, struct err *e);
 /* Ends a pending call: rq->resp is the answer, or e says why not (taken). Any thread, exactly once; rq is gone
  * afterwards. */
 void rpc_complete(struct rpc_req *rq, struct err *e);

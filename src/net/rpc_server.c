@@ -215,6 +215,11 @@ static void refuse(void *ctx, struct http_req *rq, struct http_resp *rs, enum er
         answer_error(rq, rs, err_new(code, "%s", why), NULL);
 }
 
+void rpc_received(struct rpc_req *rq, struct err *e)
+{
+        finish(rq, e);
+}
+
 void rpc_complete(struct rpc_req *rq, struct err *e)
 {
         finish(rq, e);

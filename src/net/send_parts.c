@@ -16,6 +16,7 @@
 #include "os/bulk.h"
 #include "os/file.h"
 #include "os/guard.h"
+#include "os/missing.h"
 
 #define PARTS_IOV 512u                /* pieces of memory in one call */
 #define TLS_ALONE ((int64_t)4 * 1024) /* a part of so many bytes is worth records of its own */
@@ -138,6 +139,8 @@ static ssize_t read_part(const struct body_part *part, int64_t off, char *p, siz
         do {
                 k = preadv2(part->fd, &iov, 1, part->offset + off, flags);
                 if (k < 0 && errno == EOPNOTSUPP && flags) {
+                        if (missing_nowait())
+                                return 0;
                         flags = 0; /* tmpfs and others that never wait long */
                         errno = EINTR;
                 }

@@ -49,6 +49,7 @@ struct http_limits {
         /* how long a reader may be slower while at most half of the connections are open;
          * default 15 min */
         int64_t stopped_reader_ns;
+        const _Atomic int64_t *stopped_reader_now_ns; /* if not null, replaces it and may change */
         unsigned max_connections; /* all listeners; default 3/4 of RLIMIT_NOFILE (1/16 if all are internal); internal ones may go an eighth above it */
         unsigned max_per_address; /* default 0 = no limit on loopback, 1,024 otherwise */
         int64_t linger_ns;        /* lingering close: keep reading and dropping; default 10 s or 64 MiB */

@@ -664,12 +664,13 @@ static void test_slow_ones_are_cut(void **state)
 {
         struct fixture f;
         struct client reader, dripping, idle, body, taken, awaited;
+        static _Atomic int64_t stopped_reader_ns = NS_PER_SEC;
         (void)state;
         start(&f,
               (struct http_limits){ .head_timeout_ns = 300 * NS_PER_MS,
                                     .idle_timeout_ns = 400 * NS_PER_MS,
                                     .min_rate_grace_ns = 200 * NS_PER_MS,
-                                    .stopped_reader_ns = NS_PER_SEC,
+                                    .stopped_reader_now_ns = &stopped_reader_ns,
                                     .linger_ns = 2 * NS_PER_SEC },
               NULL);
         client_open(&dripping, &f, NULL);

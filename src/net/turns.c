@@ -14,6 +14,7 @@
  * heartbeats must not wait for their data. */
 #include "base/hash.h"
 #include "net/priv.h"
+#include "os/load.h"
 
 #define WINDOW_NS (10 * NS_PER_MS) /* who was heard from in this window or the one before is there */
 
@@ -24,6 +25,7 @@
 #define MUCH 8u           /* so many times as much */
 #define AMONG 8u
 #define PASS_NS NS_PER_MS /* what takes longer waits for something else than the processor */
+#define BACKLOG 64u       /* connections of one client that wait for a turn */
 
 /* Whether others than these places are there. */
 static bool has_others(const struct net_turns *t, uint64_t bit)
@@ -120,6 +122,19 @@ void net__turn_late(struct conn *c)
                 atomic_store_explicit(&c->lp->server->short_until_ns, now + SHORT_FOR_NS, memory_order_relaxed);
 }
 
+/* It takes a backlog of this node's own, for workers or for turns. That backlog keeps the workers busy while requests are refused. */
+bool net__turn_is_shed(struct conn *c, enum pool_class cls)
+{
+        struct http_server *s = c->lp->server;
+        if (c->who || (cls != POOL_DATA && cls != POOL_UPLOAD))
+                return false;
+        if (c->lp->turns.queued[c->place] >= BACKLOG && c->queued_ns != 0 &&
+            loop_now_ns(c->lp->loop) - c->queued_ns > load_queue_limit_ns())
+                return true;
+        int64_t late = atomic_load_explicit(&s->late_ns, memory_order_relaxed);
+        return late > PATIENCE_NS && pool_is_crowded(s->pool, cls) && late > load_queue_limit_ns();
+}
+
 void net__turns_init(struct net_turns *t)
 {
         for (unsigned i = 0; i < NET_PLACES; i++)
@@ -139,6 +154,8 @@ bool net__turn_waits(struct conn *c)
                 return false;
         new_round(t, loop_now_ns(c->lp->loop));
         t->here |= bit;
+        if (!c->queued)
+                c->queued_ns = 0;
         if (LIKELY(!has_others(t, bit))) {
                 t->went_ns[c->place] = t->round_ns;
                 return false;
@@ -156,6 +173,7 @@ void net__turn_add(struct conn *c)
         if (list_empty(&c->again)) {
                 list_append(&t->waits[c->place], &c->again);
                 c->queued = true;
+                c->queued_ns = loop_now_ns(c->lp->loop);
                 t->queued[c->place]++;
         }
         t->waiting |= UINT64_C(1) << c->place;

@@ -1,5 +1,6 @@
 /* Who goes on next: one client alone without delay, of several each once in a round, and few with workers while the processor is short. */
 #include "net/priv.h"
+#include "os/load.h"
 #include "os/test_util.h"
 
 #define FEW 7u
@@ -220,9 +221,55 @@ static void test_nodes(void **state)
         end(&f);
 }
 
+static atomic_bool released;
+
+static void hold(struct pool_task *t)
+{
+        (void)t;
+        while (!atomic_load(&released))
+                clock_sleep_ns(NS_PER_MS);
+}
+
+/* A refusal requires all three: a shortage, a backlog and a long wait. */
+static void test_shedding(void **state)
+{
+        const struct load busy = { .cpu = 100, .disk_high = 80, .disk_max = 95 };
+        const struct pool_limits one = { .max_running[POOL_DATA] = 1, .max_queued[POOL_DATA] = 1 };
+        (void)state;
+        for (unsigned i = 0; i < 16; i++) {
+                bool shortage = i & 1, backlog = i & 2, slow = i & 4, for_turns = i & 8;
+                struct pool_task tasks[2] = { { .run = hold }, { .run = hold } };
+                int64_t waited = slow ? NS_PER_SEC : NS_PER_SEC / 10;
+                struct fixture f;
+                begin(&f);
+                struct conn *c = &f.busy[0];
+                assert_ok(pool_new(&one, &f.server.pool));
+                atomic_store(&released, false);
+                load_publish(shortage ? &busy : NULL);
+                if (for_turns) {
+                        f.lp.turns.queued[c->place] = backlog ? 100 : 10;
+                        c->queued_ns = f.other.queued_ns = loop_now_ns(f.lp.loop) - waited;
+                        assert_false(net__turn_is_shed(&f.other, POOL_DATA));
+                } else {
+                        atomic_store(&f.server.late_ns, waited);
+                        for (unsigned k = 0; k < (backlog ? 2u : 1u); k++)
+                                assert_true(pool_submit(f.server.pool, POOL_DATA, &tasks[k]));
+                }
+                assert_int_equal(net__turn_is_shed(c, POOL_DATA), shortage && backlog && slow);
+                assert_false(net__turn_is_shed(c, POOL_CONTROL));
+                struct net_ident node = { .id = "node" };
+                c->who = &node;
+                assert_false(net__turn_is_shed(c, POOL_DATA));
+                atomic_store(&released, true);
+                pool_free(f.server.pool);
+                end(&f);
+        }
+}
+
 int main(void)
 {
-        const struct CMUnitTest tests[] = { cmocka_unit_test(test_alone), cmocka_unit_test(test_each_once), cmocka_unit_test(test_workers),
+        const struct CMUnitTest tests[] = { cmocka_unit_test(test_shedding),
+                cmocka_unit_test(test_alone), cmocka_unit_test(test_each_once), cmocka_unit_test(test_workers),
                                             cmocka_unit_test(test_fills_the_gaps),
                                             cmocka_unit_test(test_lets_pass), cmocka_unit_test(test_nodes) };
         return cmocka_run_group_tests(tests, NULL, NULL);

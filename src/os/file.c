@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "os/file_priv.h"
+#include "os/missing.h"
 
 #ifndef SYS_cachestat
 #define SYS_cachestat 451 /* on all processors of Debian but MIPS */
@@ -56,7 +57,7 @@ bool file_is_warm(int fd, int64_t offset)
 {
         char byte;
         struct iovec v = { &byte, 1 };
-        return preadv2(fd, &v, 1, offset, RWF_NOWAIT) >= 0 || errno != EAGAIN;
+        return preadv2(fd, &v, 1, offset, RWF_NOWAIT) >= 0 || (errno != EAGAIN && !(errno == EOPNOTSUPP && missing_nowait()));
 }
 
 /* file_is_warm is second choice: newer kernels begin to read ahead when it finds nothing. */

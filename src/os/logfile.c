@@ -19,7 +19,7 @@
 #include "os/logfile_priv.h"
 #include "os/thread.h"
 
-enum { TAIL_SIZE = 256 * 1024, NAME_TEXT_MAX = 128 };
+enum { TAIL_SIZE = 256 * 1024, NAME_TEXT_MAX = 128, FILES_MAX = 1000 };
 
 struct logfile {
         struct mutex lock;
@@ -103,7 +103,7 @@ static struct err *drop_oldest(const struct logfile *l)
                 size[i] = fstatat(l->dirfd, names->name[i], &st, AT_SYMLINK_NOFOLLOW) == 0 ? (uint64_t)st.st_size : 0;
                 total += size[i];
         }
-        for (unsigned i = 0; !e && i + 1 < names->n && total > l->max_total; i++) {
+        for (unsigned i = 0; !e && i + 1 < names->n && (total > l->max_total || (!l->alone && names->n - i > FILES_MAX)); i++) {
                 (void)unlinkat(l->dirfd, names->name[i], 0);
                 total -= size[i];
         }
@@ -242,6 +242,13 @@ void logfile_close(struct logfile *l)
         mutex_fini(&l->lock);
         free(l->tail);
         free(l);
+}
+
+void logfile_set_limits(struct logfile *l, uint64_t max_size, uint64_t max_total)
+{
+        LOCK_SCOPE(&l->lock);
+        l->max_size = max_size;
+        l->max_total = max_total;
 }
 
 struct err *logfile_rotate(struct logfile *l)

@@ -5,14 +5,18 @@
 #include <fcntl.h>
 #include <linux/landlock.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/prctl.h>
+#include <sys/statfs.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include "os/file.h"
 
-enum feature { PROC, SECCOMP, LANDLOCK, AIO, NAMESPACES, TMPFILE, FALLOCATE, FEATURES };
+enum feature { PROC, SECCOMP, LANDLOCK, AIO, NAMESPACES, TMPFILE, FALLOCATE, NOWAIT, FEATURES };
 
+#define ZFS_MAGIC 0x2fc12fc1
 #define LOCAL_DISK "Use ext4 or XFS on a local disk."
 
 static const struct {
@@ -24,12 +28,14 @@ static const struct {
         [LANDLOCK] = { "Landlock", "the sandbox cannot restrict writes, even with --sandbox strict",
                        "Use Linux 5.19 or later with Landlock enabled, or Orlop's systemd unit." },
         [AIO] = { "asynchronous I/O", "it cannot be a Raft voter in a cluster",
-                  "Allow the system call io_setup." },
+                  "Allow the system call io_setup, and keep the sysctl fs.aio-max-nr above "
+                  "fs.aio-nr." },
         [NAMESPACES] = { "unprivileged user namespaces", "ETL transformers cannot be sandboxed",
                          "For ETL, check the sysctls user.max_user_namespaces and "
                          "kernel.apparmor_restrict_unprivileged_userns." },
         [TMPFILE] = { "O_TMPFILE", "checks for a full or hanging disk are incomplete", LOCAL_DISK },
         [FALLOCATE] = { "fallocate", "space cannot be reserved in advance", LOCAL_DISK },
+        [NOWAIT] = { "RWF_NOWAIT", "cached files are sent more slowly", LOCAL_DISK },
 };
 
 static struct missing found[FEATURES];
@@ -44,11 +50,12 @@ static void note(enum feature f, const char *where)
         found[f].minor = f == NAMESPACES;
 }
 
-static bool begins_with(const char *path, char digit)
+/* -1: it cannot be read. */
+static long number_in(const char *path)
 {
         AUTO_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
-        char first;
-        return fd >= 0 && read(fd, &first, 1) == 1 && first == digit;
+        char text[24] = "";
+        return fd >= 0 && read(fd, text, sizeof(text) - 1) > 0 ? strtol(text, NULL, 10) : -1;
 }
 
 void missing_probe_kernel(void)
@@ -63,8 +70,11 @@ void missing_probe_kernel(void)
                 note(LANDLOCK, here);
         if (syscall(SYS_io_setup, 0, NULL) < 0 && (errno == ENOSYS || errno == EPERM))
                 note(AIO, here);
-        if (begins_with("/proc/sys/user/max_user_namespaces", '0') ||
-            begins_with("/proc/sys/kernel/apparmor_restrict_unprivileged_userns", '1'))
+        long most = number_in("/proc/sys/fs/aio-max-nr");
+        if (most >= 0 && number_in("/proc/sys/fs/aio-nr") >= most)
+                note(AIO, here);
+        if (number_in("/proc/sys/user/max_user_namespaces") == 0 ||
+            number_in("/proc/sys/kernel/apparmor_restrict_unprivileged_userns") == 1)
                 note(NAMESPACES, here);
 }
 
@@ -75,6 +85,16 @@ void missing_probe_dir(const char *path)
                 note(TMPFILE, path);
         if (fd >= 0 && fallocate(fd, 0, 0, 1) != 0 && (errno == EOPNOTSUPP || errno == ENOSYS))
                 note(FALLOCATE, path);
+        struct statfs fs;
+        char byte;
+        if (fd >= 0 && fstatfs(fd, &fs) == 0 && fs.f_type == ZFS_MAGIC &&
+            preadv2(fd, &(struct iovec){ &byte, 1 }, 1, 0, RWF_NOWAIT) < 0 && errno == EOPNOTSUPP)
+                note(NOWAIT, path);
+}
+
+bool missing_nowait(void)
+{
+        return found[NOWAIT].advice != NULL;
 }
 
 const struct missing *missing_at(unsigned i)

@@ -17,6 +17,8 @@ void missing_probe_kernel(void);
 /* Creates an unnamed file in the directory. A feature is reported only for the first directory
  * that lacks it. Other errors are left to the code that uses the directory. */
 void missing_probe_dir(const char *path);
+/* Whether a file without RWF_NOWAIT may wait for a disk, as on ZFS and unlike on tmpfs. */
+bool missing_nowait(void);
 /* The i-th result, or null after the last. */
 const struct missing *missing_at(unsigned i);
 

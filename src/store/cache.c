@@ -315,7 +315,7 @@ void cache_insert(struct cache *c, struct content *x, uint64_t ticket, bool ahea
         struct content **pp = find_locked(sh, &x->key, x->digest);
         if (!slot->changing && ticket == (uint64_t)slot->generation + 1 && x->cost <= room(c) &&
             x->nslots <= c->max_files) {
-                bool stays = *pp && !(*pp)->ahead;
+                bool stays = (*pp && !(*pp)->ahead) || !x->mp; /* a block (blocks.h) is known to be in demand */
                 if (*pp) /* Another reader loaded the same. */
                         remove_locked(sh, pp, &dropped);
                 if (choose_place_locked(c, sh, x, stays, ahead))

@@ -23,7 +23,6 @@
 #endif
 
 #define STORE_MOUNTPATHS_MAX 64
-#define STORE_SMALL_MAX_DEFAULT (32u * 1024u)
 
 struct commit_op;
 struct commit_row;
@@ -60,6 +59,8 @@ struct mountpath {
         char id[32];     /* of the identity file: text, also the key of placement */
         uint64_t digest; /* of id */
         dev_t dev;
+        uint64_t size;          /* of its file system; under store.lock */
+        _Atomic unsigned share; /* its weight in the last set that had it, 1 to 1024 */
         int orlop_fd; /* <path>/orlop, locked */
         struct records *records;
         struct content_dir *contents;
@@ -98,6 +99,8 @@ struct mountpath {
  * that time; a change of the set waits until all left. */
 struct mp_set {
         struct mountpath *mp[STORE_MOUNTPATHS_MAX];
+        uint64_t digests[STORE_MOUNTPATHS_MAX]; /* of the first n, for meta/placement.h */
+        uint32_t weights[STORE_MOUNTPATHS_MAX];
         unsigned n;      /* the first n take new objects */
         unsigned nall;   /* those from n on are being emptied: they are only looked at */
         bool mixed; /* objects may lie on another mountpath than the chosen one: look on all, the largest stamp wins */

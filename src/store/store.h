@@ -24,6 +24,7 @@
 struct store;
 
 /* ---- life ---- */
+#define STORE_SMALL_MAX_DEFAULT (32u * 1024u)
 struct store_options {
         const char *const *paths; /* mountpaths: one directory per disk; created if absent */
         const char *const *labels;/* may be null; items may be null */
@@ -49,6 +50,7 @@ struct store_options {
         /* Renders bytes that the upper layer wants beside a cached content (ready-made response headers); may be null.
          * Pure, any thread. */
         void (*render)(const struct obj_key *key, const struct obj_meta *meta, struct buf *out);
+        bool by_size; /* if all disks are new, they get objects in proportion to their sizes; requires feature level 7 */
 };
 /* Before anything is opened in a directory that may have been a mountpath: if its disk is full, the space that was kept
  * for this is given back. */

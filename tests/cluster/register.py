@@ -35,6 +35,7 @@ class Recorder:
         self.heads: list[tuple[str, float, float, int, str]] = []
         self.wrong: list[str] = []
         self.renamed: list[str] = []  # names that are gone
+        self.hot = False  # whether GETs go to any target, as those of hot objects do
         self.uploads = False  # whether some writes are multipart uploads
         self.versions: list[tuple[str, str, int]] = []  # key, version ID, generation
         self.outcomes: collections.Counter[str] = collections.Counter()
@@ -201,7 +202,7 @@ class Client(threading.Thread):
             else:
                 self.failed(status)
         elif dice < 0.85:
-            status, head, data = self.request("GET", path)
+            status, head, data = self.request("GET", path + ("?orlop-hot=1" if self.r.hot else ""))
             if status == 200:
                 found = self.r.gen_of(key, data)
                 if found is not None:

@@ -138,9 +138,9 @@ class Cluster:
 
     def __init__(self, proxies: int = 3, targets: int = 3, both: int = 0, mountpaths: int = 2,
                  netns: bool = False, args: Iterable[object] = (), seed: int | str | None = None,
-                 root: str | pathlib.Path | None = None, copies: int | None = 1):
+                 root: str | pathlib.Path | None = None, copies: int | None = 1, mtu: int = 1500):
         need_binary()
-        self.rng, self.copies = random.Random(seed), copies
+        self.rng, self.copies, self.mtu = random.Random(seed), copies, mtu
         self.netns, self.mountpaths, self.args = netns, mountpaths, [str(a) for a in args]
         if netns:
             need_namespaces()
@@ -187,7 +187,7 @@ class Cluster:
     def start(self) -> Cluster:
         try:
             if self.netns:
-                self.network = Network(self.base, self.net)
+                self.network = Network(self.base, self.net, self.mtu)
                 for m in self.members:
                     self.network.add(m)
             self.members[0].start("--init")

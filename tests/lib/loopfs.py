@@ -16,6 +16,9 @@ SHUTDOWN = 0x8004587D
 NO_LOG_FLUSH = 2
 LOOP_CONFIGURE, LOOP_CLR_FD, LOOP_CTL_GET_FREE = 0x4C0A, 0x4C01, 0x4C82  # linux/loop.h; `losetup` would be two processes more for each image
 
+# Tests put a small file system beside large ones to fill or break it, so it must get a full share of the objects.
+os.environ.setdefault("ORLOP_WEIGHT", "equal")
+
 libc = ctypes.CDLL(None, use_errno=True)
 
 

@@ -52,11 +52,11 @@ def rule(change: str, frm: Host, to: Host) -> list[str]:
 class Network:
     """One bridge with the address 10.77.`net`.1, and a namespace for each host."""
 
-    def __init__(self, number: int, net: int):
-        self.number, self.bridge = number, f"orl{number}"
+    def __init__(self, number: int, net: int, mtu: int = 1500):
+        self.number, self.bridge, self.mtu = number, f"orl{number}", ["mtu", str(mtu)]
         self.hosts: list[Host] = []
         self.cuts: set[tuple[Host, Host]] = set()
-        run("ip", "link", "add", self.bridge, "type", "bridge")
+        run("ip", "link", "add", self.bridge, *self.mtu, "type", "bridge")
         run("ip", "addr", "add", f"10.77.{net}.1/24", "dev", self.bridge)
         run("ip", "link", "set", self.bridge, "up")
 
@@ -64,7 +64,7 @@ class Network:
         veth = f"v{self.number}-{host.number}"
         self.hosts.append(host)
         run("ip", "netns", "add", host.ns)
-        run("ip", "link", "add", veth, "type", "veth", "peer", "name", "eth0", "netns", host.ns)
+        run("ip", "link", "add", veth, *self.mtu, "type", "veth", "peer", "name", "eth0", *self.mtu, "netns", host.ns)
         run("ip", "link", "set", veth, "master", self.bridge, "up")
         run("ip", "-n", host.ns, "addr", "add", f"{host.host}/24", "dev", "eth0")
         run("ip", "-n", host.ns, "link", "set", "eth0", "up")

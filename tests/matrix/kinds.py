@@ -91,7 +91,7 @@ class Kind:
     @property
     def replicates_uploads(self) -> bool:
         """Whether an upload that begins before the event has more than one copy."""
-        return "cloud" not in self.features and any(name in (*REDUNDANT, "coded") for name in self.features)
+        return any(name in (*REDUNDANT, "coded") for name in self.features)
 
     def survives(self, fault: str) -> bool:
         return any(fault in FEATURES[name].survives for name in self.features)

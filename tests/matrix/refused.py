@@ -27,8 +27,6 @@ class RefusedOperation:
 
 
 PAIRS = [
-    RefusedPair(("cloud", "replicated"), (400,), "The cloud has the object; Orlop caches one copy."),
-    RefusedPair(("cloud", "sliced"), (400,), "The cloud has the object; Orlop caches one copy."),
     RefusedPair(("cloud", "versioned"), (501,), "Versioning is a setting of the cloud's bucket, which Orlop never changes. "
                 "It can be enabled there; Orlop then serves the current version."),
     RefusedPair(("cloud", "locked"), (501,), "Object lock requires versioning."),

@@ -206,6 +206,9 @@ def tls_and_token():
         w.expect(configure(w, skip_verify=True))
         receiver.trace(ask(w))
         assert receiver.calls[-1][0] == "/own/path" and receiver.calls[-1][1]["Authorization"] == "Bearer first"
+        receiver.statuses = [404]
+        receiver.trace(ask(w))
+        assert "/own/path/v1/traces" in [call[0] for call in receiver.calls]
         token.write_text("second")
         w.expect(configure(w, exporter_auth={"token_header": "X-Key", "token_file": str(token)}))
         receiver.trace(ask(w))

@@ -29,7 +29,7 @@ ALLOWED = {
     "flow/object/upload.c": "multipart uploads that are not replicated",
     "flow/object/complete.c": "completed multipart uploads",
     "flow/object/append.c": "appends",
-    "flow/object/cloud.c": "the way of cloud buckets",
+    "flow/object/cloud_copy.c": "the way of cloud buckets",
     "flow/coded/": "the way of erasure-coded buckets",
     "flow/changes/record.c": "entries of the change log",
     "flow/replica/install.c": "changes that the owner has decided",

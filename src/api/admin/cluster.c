@@ -6,6 +6,7 @@
 #include <limits.h>
 
 #include "api/admin/admin.h"
+#include "api/admin/weights.h"
 #include "api/admin/wire_json.h"
 #include "api/buckets/jobs.h"
 #include "api/request/access.h"
@@ -325,6 +326,8 @@ static struct err *put(struct api_req *r)
                 { "shutdown-node", api__member_change },
                 { "decommission-node", api__member_change },
                 { "rm-unsafe", api__member_change },
+                { "set-placement-weights", api__weights_set },
+                { "weigh-by-size", api__weigh_by_size },
                 { "start", api__job_start },
                 { "stop", api__job_stop },
         };

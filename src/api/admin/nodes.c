@@ -1,10 +1,12 @@
 /* api/admin/nodes.c: what the routes of the cluster and of its nodes have in common. */
+#define LOG_FOLDER "api"
 #include "api/admin/admin.h"
 #include "api/admin/wire_json.h"
 #include "api/request/access.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "api/request/tokens.h"
+#include "base/log.h"
 
 struct err *api__common_what(struct api_req *r, struct str what, bool *ret_done)
 {
@@ -82,8 +84,12 @@ static struct err *apply(void *arg, struct config *c)
 {
         const struct config_change *ch = arg;
         bool asked = config_bool_at(c, CONFIG_O_AUTH_CLIENT_AUTH_REQUIRED);
+        bool electable = !config_bool_at(c, CONFIG_O_PROXY_NON_ELECTABLE);
+        const struct snapshot *s = ch->r->snap;
 
         TRY(ch->apply(ch, c));
+        if (electable && config_bool_at(c, CONFIG_O_PROXY_NON_ELECTABLE) && strcmp(s->primary->member, s->member_id) == 0)
+                return err_new(ERR_INVALID, "proxy.non_electable: node %s is the primary: make another proxy the primary first", s->primary->id);
         if (asked && !config_bool_at(c, CONFIG_O_AUTH_CLIENT_AUTH_REQUIRED))
                 TRY(api__tokens_judge_opening(ch->r));
         return api__tokens_judge_config(ch->r, asked, ch->admin, c);
@@ -115,18 +121,24 @@ struct err *api__config_set_query(struct api_req *r, enum config_scope scope)
 }
 
 /* Where the primary is, the cluster knows better than who configures it: said, and passed over. */
-static void drop_own(json_t *config)
+static void drop_own(json_t *config, enum config_scope scope)
 {
-        static const char *const own[] = { "primary_url", "original_url", "discovery_url", "non_electable" };
+        static const char *const own[] = { "primary_url", "original_url", "discovery_url" };
+        json_t *proxy = json_object_get(config, "proxy");
         for (size_t i = 0; i < ARRAY_LEN(own); i++)
-                json_object_del(json_object_get(config, "proxy"), own[i]);
+                json_object_del(proxy, own[i]);
+        if (scope == CONFIG_SCOPE_NODE)
+                return;
+        if (json_is_true(json_object_get(proxy, "non_electable")))
+                log_warn("proxy.non_electable has no effect on the whole cluster: set it for one node");
+        json_object_del(proxy, "non_electable");
 }
 
 struct err *api__config_set_value(struct api_req *r, enum config_scope scope)
 {
         if (r->env.value && !json_is_object(r->env.value))
                 return err_new(ERR_MALFORMED, "failed to unmarshal set-config: expecting an object");
-        drop_own(r->env.value);
+        drop_own(r->env.value, scope);
         if (r->env.value)
                 TRY(edit(r, scope, apply_value));
         api_reply_empty(r, 200);

@@ -24,7 +24,7 @@ static bool survives(struct node *n, const struct snapshot *s, unsigned lost)
         AUTO_ROLL_CALL struct roll_call roll = { 0 };
         for (size_t i = 0; i < s->bucket_count; i++) {
                 const struct bucket *b = snapshot_bucket_at(s, i);
-                if (b->bck.provider != PROVIDER_AIS)
+                if (b->bck.provider != PROVIDER_AIS && b->props.redundancy <= 1)
                         continue;
                 bool coded = b->props.ec.enabled && bucket_is_coded(b) && !snapshot_is_encoding(s, b->bid) && b->coding.parity >= (int64_t)lost;
                 if (!coded && !(b->props.redundancy > 1 && has_other_copies(n, s, b, &roll)))

@@ -16,6 +16,7 @@
 #include "api/request/reply.h"
 #include "api/state.h"
 #include "cluster/coding.h"
+#include "flow/object/cloud_cache.h"
 #include "flow/replica/health.h"
 #include "flow/replica/spare.h"
 #include "flow/site/sites.h"
@@ -289,7 +290,7 @@ static void add_shares(const struct report *r, const struct bucket *b, const cha
 
 static json_t *redundancy_of(const struct snapshot *s, const struct bucket *b)
 {
-        if (bck_is_remote(&b->bck) || b->props.backend_bck.name[0] != '\0')
+        if ((bck_is_remote(&b->bck) && b->props.redundancy <= 1) || b->props.backend_bck.name[0] != '\0')
                 return json_string("cloud");
         if (b->props.ec.enabled)
                 return json_sprintf("ec %lld+%lld", (long long)b->props.ec.data_slices, (long long)b->props.ec.parity_slices);
@@ -306,7 +307,7 @@ static bool may_hide_losses(const struct report *r, const struct bucket *b, cons
         if (b->props.ec.enabled && bucket_is_coded(b))
                 return (int64_t)r->targets_lost + r->targets_left_out > b->coding.parity ||
                        (r->targets_lost > 0 && snapshot_is_encoding(r->snap, b->bid));
-        if (b->props.redundancy <= 1 || r->targets_lost == 0)
+        if (b->props.redundancy <= 1 || r->targets_lost == 0 || flow_is_cache(b))
                 return false;
         AUTO_ERR struct err *e = flow_replica_missing(r->api->node, r->snap, b, roll, missing);
         if (e != NULL)

@@ -25,6 +25,11 @@ void api__view_snode(struct json_w *w, const char *key, const struct cluster_nod
         jw_cstr(w, "daemon_id", n->id);
         jw_uint(w, "flags", n->flags);
         jw_uint(w, "id_digest", n->digest);
+        if (n->weight != 0) {
+                jw_object(w, "placement");
+                jw_u64s(w, "weight", n->weight);
+                jw_object_end(w);
+        }
         jw_object_end(w);
 }
 

@@ -36,6 +36,7 @@ static struct err *create(struct api_req *r)
                 return changed(r);
         }
         TRY(api__bucket_new(r, r->env.value, &props));
+        TRY(api__check_front_redundancy(r, &(struct bucket_props){ .redundancy = 0 }, &props));
         TRY(api__check_behind(r, &props));
         TRY(api__quota_create_bucket(r, &r->bck, &props, false, NULL));
         return changed(r);
@@ -79,6 +80,21 @@ static struct err *head(struct api_req *r)
 
 /* ---- properties ---- */
 
+static struct err *follow_chunks(struct api_req *r, const struct bucket *before, const struct bucket_props *after, char ret_id[static 40])
+{
+        return err_wrap(job_rechunk_of_change(r->api->jobs, before, after, ret_id),
+                        "the properties are stored, but existing objects keep their chunks until you run `orlop job start rechunk`");
+}
+
+static struct err *enable_coding(struct api_req *r, json_t *patch, struct bucket_props *after)
+{
+        const struct bucket before = *r->bucket;
+        char id[40];
+
+        TRY(api__bucket_code(r, patch, after));
+        return follow_chunks(r, &before, after, id);
+}
+
 /* After a change of properties: the objects that are there follow by a job, whose id is the answer
  * then. */
 static struct err *follow_copies(struct api_req *r, const struct bucket_props *before,
@@ -92,6 +108,7 @@ static struct err *follow_copies(struct api_req *r, const struct bucket_props *b
                 log_err(LOG_INFO, LOG_FOLDER, job_start_ec_off(r->api->jobs, r->bucket, id), "slices of %s", r->bucket->bck.name);
         if (always || api__copies_of(before) != api__copies_of(after))
                 TRY(job_start_mirror(r->api->jobs, r->bucket, (unsigned)api__copies_of(after), id));
+        TRY(follow_chunks(r, r->bucket, after, id[0] == '\0' ? id : (char[40]){ 0 }));
         if (id[0] != '\0')
                 api_reply_text(r, 200, str_of(id));
         else
@@ -111,9 +128,10 @@ static struct err *set_props(struct api_req *r)
                 TRY(api_permit(r, &r->bck, ACCESS_SET_ACL));
         if (r->env.value) {
                 TRY(api__bucket_check(r, r->env.value, &after));
+                TRY(api__check_front_redundancy(r, &r->bucket->props, &after));
                 TRY(api__check_behind(r, &after));
                 if (after.ec.enabled && !r->bucket->props.ec.enabled)
-                        return api__bucket_code(r, r->env.value, &after);
+                        return enable_coding(r, r->env.value, &after);
                 TRY(cluster_bucket_set_props(r->node->cluster, &r->bck, r->env.value, NULL, &after));
         }
         return follow_copies(r, &r->bucket->props, &after, false);
@@ -126,7 +144,7 @@ static struct err *reset_props(struct api_req *r)
         TRY(bucket_props_reset(r->snap->config, r->bck.provider, &after, r->snap->target_count, UINT_MAX));
         TRY(api__check_copies(r, &r->bucket->props, &after));
         if (after.ec.enabled && !r->bucket->props.ec.enabled)
-                return api__bucket_code(r, NULL, &after);
+                return enable_coding(r, NULL, &after);
         TRY(cluster_bucket_reset_props(r->node->cluster, &r->bck));
         return follow_copies(r, &r->bucket->props, &after, false);
 }
@@ -197,7 +215,7 @@ static struct err *patch_backend(struct api_req *r, const struct bck *backend, j
         return e;
 }
 
-/* A front's objects are cached in its backend bucket, so that bucket gets the front's mirror and erasure code. The
+/* A front's objects are cached in its backend bucket, so that bucket gets the front's mirror and redundancy. The
  * response then has the ID of the backend's job. */
 static struct err *change_with_backend(struct api_req *r, api_handler_fn *change)
 {
@@ -210,6 +228,7 @@ static struct err *change_with_backend(struct api_req *r, api_handler_fn *change
         if (backend == NULL)
                 return NULL;
         AUTO_JSON json_t *patch = redundancy_patch(&before, &front->props, &backend->props);
+        api__add_redundancy_patch(patch, r, &before, &front->props, &backend->props);
         if (json_object_size(patch) == 0)
                 return patch != NULL ? NULL : err_static(ERR_NO_MEMORY);
         TRY_WRAP(patch_backend(r, &backend->bck, patch), "the properties are stored, but the redundancy was not applied to the cache of %s",
@@ -224,11 +243,13 @@ static struct err *create_with_backend(struct api_req *r)
 
 static struct err *set_props_with_backend(struct api_req *r)
 {
+        ASSERT(r->bucket != NULL);
         return change_with_backend(r, set_props);
 }
 
 static struct err *make_n_copies_with_backend(struct api_req *r)
 {
+        ASSERT(r->bucket != NULL);
         return change_with_backend(r, make_n_copies);
 }
 

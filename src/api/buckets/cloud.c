@@ -40,6 +40,7 @@ struct err *api__cloud_forget(struct api_req *r)
         if (keep)
                 TRY(cluster_bucket_create(r->node->cluster, &r->bck, &props, &bid));
         api__buckets_spread(r);
+        log_err(LOG_INFO, LOG_FOLDER, job_note_bucket_evicted(r->api->jobs, &r->bck, id), "the eviction of %s is not shown as a job", r->bck.name);
         if (pieces) /* they are not stored under the bucket's id */
                 log_err(LOG_WARN, LOG_FOLDER, job_start_cleanup(r->api->jobs, id), "cached pieces of %s stay until the next cleanup", r->bck.name);
         api_reply_empty(r, 200);

@@ -56,11 +56,11 @@ static struct err *named_buckets(struct api_req *r, const struct args *a, struct
                 TRY(bck_from_json(i == 0 ? a->bck : json_array_get(a->buckets, i - 1), &bck));
                 if (bck.name[0])
                         TRY(api_find_bucket(r, &bck, &all[s->nbuckets++]));
+                else if (i > 0 && (a->flags & JOB_FLAG_ZERO_SIZE)) /* a provider alone would mean all buckets */
+                        return err_new(ERR_INVALID, "to remove empty objects, name each bucket, or none for all buckets");
         }
         s->buckets = all;
         s->bucket = s->nbuckets > 0 ? all[0] : NULL;
-        if (s->nbuckets > 1 && s->kind->scope != JOB_BUCKET_OR_ALL)
-                return err_new(ERR_INVALID, "xaction \"%s\" takes one bucket, not %u", s->kind->name, s->nbuckets);
         return NULL;
 }
 
@@ -75,6 +75,7 @@ struct err *api__job_start(struct api_req *r)
         TRY(named_buckets(r, &a, &s));
         s.node = a.node;
         s.force = a.force;
+        s.flags = (uint64_t)a.flags;
         TRY(job_start_kind(r->api->jobs, &s, id));
         api_reply_text(r, 200, str_of(id));
         return NULL;

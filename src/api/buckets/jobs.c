@@ -13,6 +13,7 @@
 #include "api/request/bucket_find.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
+#include "flow/object/chunks.h"
 #include "meta/hub.h"
 
 /* Takes s, also on error. */
@@ -306,6 +307,7 @@ struct rechunk_msg {
         int64_t objsize_limit, chunk_size;
         struct str prefix;
         bool sync_remote;
+        bool continues; /* the job always reports an object that it cannot convert, and continues */
 };
 
 struct err *api__bucket_rechunk(struct api_req *r)
@@ -315,11 +317,16 @@ struct err *api__bucket_rechunk(struct api_req *r)
                 JSON_FIELD(struct rechunk_msg, "chunk-size", JSON_F_INT, chunk_size),
                 JSON_FIELD(struct rechunk_msg, "prefix", JSON_F_STR, prefix),
                 JSON_FIELD(struct rechunk_msg, "sync-remote", JSON_F_BOOL, sync_remote),
+                JSON_FIELD(struct rechunk_msg, "coer", JSON_F_BOOL, continues),
         };
         struct rechunk_msg m = { .prefix = STR_NONE };
         char id[40];
 
         TRY(api_value(r, fields, ARRAY_LEN(fields), "rechunk", &m));
+        if (!json_get_nocase(r->env.value, "objsize-limit") && !json_get_nocase(r->env.value, "chunk-size")) { /* AIStore 5.2 */
+                m.objsize_limit = (int64_t)flow_chunk_limit(&r->bucket->props);
+                m.chunk_size = (int64_t)r->bucket->props.chunks.chunk_size;
+        }
         if (m.objsize_limit < 0 || m.chunk_size < 0)
                 return err_new(ERR_INVALID, "rechunk: objsize-limit and chunk-size must not be negative");
         if (m.sync_remote && bck_is_remote(&r->bck))

@@ -20,6 +20,7 @@
 #include "base/msgpack.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/inventory.h"
+#include "flow/object/protection.h"
 #include "flow/shard/shard.h"
 #include "os/clock.h"
 #include "os/random.h"
@@ -387,7 +388,7 @@ static void add_msgpack(struct page *p, const struct flow_list_entry *e, unsigne
                 add_rich(p, e);
                 if (p->want.copies) {
                         mp_str(&p->b, STR("c"));
-                        mp_uint(&p->b, m->copies);
+                        mp_uint(&p->b, flow_listed_copies(p->r->snap, p->r->bucket, e->name, m));
                 }
         }
         mp_str(&p->b, STR("f"));
@@ -409,7 +410,7 @@ static void add_json(struct page *p, const struct flow_list_entry *e, unsigned f
                 }
                 if (p->want.copies) {
                         buf_adds(&p->b, STR(",\"copies\":"));
-                        buf_addu(&p->b, m->copies);
+                        buf_addu(&p->b, flow_listed_copies(p->r->snap, p->r->bucket, e->name, m));
                 }
         }
         buf_adds(&p->b, STR(",\"flags\":"));

@@ -58,7 +58,7 @@ struct err *api__bucket_archive(struct api_req *r)
 struct shard_msg {
         struct str uuid, prefix;
         int64_t workers;
-        bool skip_verify;
+        bool skip_verify, cache;
 };
 
 struct err *api__shard_index(struct api_req *r)
@@ -67,12 +67,13 @@ struct err *api__shard_index(struct api_req *r)
                 JSON_FIELD(struct shard_msg, "prefix", JSON_F_STR, prefix),
                 JSON_FIELD(struct shard_msg, "num-workers", JSON_F_INT, workers),
                 JSON_FIELD(struct shard_msg, "skip-verify", JSON_F_BOOL, skip_verify),
+                JSON_FIELD(struct shard_msg, "cache", JSON_F_BOOL, cache),
         };
         struct shard_msg m = { .prefix = STR_NONE };
         char id[40];
 
         TRY(api_value(r, fields, ARRAY_LEN(fields), "index-shard", &m));
-        TRY(job_start_index_shards(r->api->jobs, r->bucket, m.prefix, m.workers, m.skip_verify, id));
+        TRY(job_start_index_shards(r->api->jobs, r->bucket, m.prefix, m.workers, m.skip_verify, m.cache, id));
         return api__reply_id(r, id);
 }
 

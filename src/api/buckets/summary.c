@@ -8,17 +8,8 @@
 #include "api/request/request.h"
 #include "jobs/kinds/kinds.h"
 
-static void write_summary(struct json_w *w, const struct job_summary_row *row, uint64_t disks)
+static void write_counts(struct json_w *w, const struct flow_summary *s, uint64_t disks)
 {
-        const struct flow_summary *s = &row->sum;
-
-        jw_object(w, NULL);
-        jw_cstr(w, "name", row->bck.name);
-        jw_cstr(w, "provider", provider_name(row->bck.provider));
-        jw_object(w, "namespace");
-        jw_cstr(w, "uuid", row->bck.ns_uuid);
-        jw_cstr(w, "name", row->bck.ns_name);
-        jw_object_end(w);
         jw_object(w, "ObjCount");
         jw_u64s(w, "obj_count_present", s->objects);
         jw_u64s(w, "obj_count_remote", s->cloud_objects);
@@ -36,6 +27,27 @@ static void write_summary(struct json_w *w, const struct job_summary_row *row, u
         jw_object_end(w);
         jw_int(w, "used_pct", disks ? (int64_t)(s->bytes * 100 / disks) : 0);
         jw_bool(w, "is_present", true);
+}
+
+static void write_summary(struct json_w *w, const struct job_summary_row *row, uint64_t disks)
+{
+        jw_object(w, NULL);
+        jw_cstr(w, "name", row->bck.name);
+        jw_cstr(w, "provider", provider_name(row->bck.provider));
+        jw_object(w, "namespace");
+        jw_cstr(w, "uuid", row->bck.ns_uuid);
+        jw_cstr(w, "name", row->bck.ns_name);
+        jw_object_end(w);
+        write_counts(w, &row->sum, disks);
+        if (row->shares) {
+                jw_object(w, "per_target");
+                for (const struct job_summary_share *s = row->shares; s; s = s->next) {
+                        jw_object(w, s->target);
+                        write_counts(w, &s->sum, s->disks);
+                        jw_object_end(w);
+                }
+                jw_object_end(w);
+        }
         jw_object_end(w);
 }
 
@@ -55,9 +67,9 @@ static struct err *counts_only_bucket(struct api_req *r, struct str id, bool *re
 
 /* wire: an unknown summary is "not found" like an object, where other questions about unknown jobs
  * have a code of their own. */
-static struct err *found_so_far(struct api_req *r, struct str id, struct job_summary *ret)
+static struct err *found_so_far(struct api_req *r, struct str id, bool per_target, struct job_summary *ret)
 {
-        struct err *e = job_summary_get(r->api->jobs, id, r->arena, ret);
+        struct err *e = job_summary_get(r->api->jobs, id, per_target, r->arena, ret);
         unsigned kept = 0;
         bool own = false;
 
@@ -91,7 +103,7 @@ struct err *api__summary_head(struct api_req *r)
                 api_reply_empty(r, 202);
                 return NULL;
         }
-        TRY(found_so_far(r, uuid, &sum));
+        TRY(found_so_far(r, uuid, false, &sum));
         jw_init(&w, &b, false);
         if (sum.n > 0)
                 write_summary(&w, &sum.rows[0], sum.disks);
@@ -106,7 +118,7 @@ struct err *api__summary_head(struct api_req *r)
 
 struct summary_msg {
         struct str uuid, prefix;
-        bool cached, present, dont_add;
+        bool cached, present, dont_add, per_target;
 };
 
 struct err *api__summary_get(struct api_req *r)
@@ -117,6 +129,7 @@ struct err *api__summary_get(struct api_req *r)
                 JSON_FIELD(struct summary_msg, "cached", JSON_F_BOOL, cached),
                 JSON_FIELD(struct summary_msg, "present", JSON_F_BOOL, present),
                 JSON_FIELD(struct summary_msg, "dont_add_remote", JSON_F_BOOL, dont_add),
+                JSON_FIELD(struct summary_msg, "per_target", JSON_F_BOOL, per_target),
         };
         struct summary_msg m = { .uuid = STR_NONE };
         AUTO_BUF struct buf b = BUF_INIT;
@@ -140,11 +153,14 @@ struct err *api__summary_get(struct api_req *r)
                 api_reply_text(r, 202, str_of(id));
                 return NULL;
         }
-        TRY(found_so_far(r, m.uuid, &sum));
+        TRY(found_so_far(r, m.uuid, m.per_target, &sum));
         if (!sum.done) {
                 api_reply_text(r, 202, m.uuid);
                 return NULL;
         }
+        for (unsigned i = 0; i < sum.n && m.per_target; i++)
+                if (sum.rows[i].listed)
+                        return err_new(ERR_CONFLICT, "cannot count bucket %s per target until the rebalance is complete", sum.rows[i].bck.name);
         api__json(r, &w, &b);
         jw_array(&w, NULL);
         for (unsigned i = 0; i < sum.n; i++)

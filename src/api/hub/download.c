@@ -8,6 +8,8 @@
 #include "api/request/author.h"
 #include "api/request/count.h"
 #include "api/request/redirect.h"
+#include "flow/object/heat.h"
+#include "flow/object/nearby.h"
 
 static struct str range_of(const struct api_req *r)
 {
@@ -62,29 +64,69 @@ static struct err *send_object(struct api_req *r, struct flow_object *o, bool su
         return e;
 }
 
+static struct err *redirect_to(struct api_req *r, const struct cluster_node *target, struct str name, const char *parameter)
+{
+        if (target == NULL)
+                return err_new(ERR_UNAVAILABLE, "the download cannot be redirected, because its target is down");
+        struct redirect d = { .base = str_of(target->addr[CLUSTER_NET_PUBLIC].url),
+                              .path = str_printf(r->arena, HUB_PLACES "%s/" STR_FMT, r->bucket->bck.name, STR_ARG(name)),
+                              .target = target->id, .hops = 1, .may = ACCESS_GET, .user = api__asker(r), .parameter = parameter };
+        if (d.base.n == 0 || d.path.p == NULL || !api__redirect(r->api, r->snap, r->rq, r->rs, &d))
+                return err_new(ERR_UNAVAILABLE, "the download cannot be redirected to target %s", d.target);
+        http_resp_status(r->rs, 302);
+        return NULL;
+}
+
+/* Serves a hot file that another target holds. After any failure the client is redirected to that target. */
+static struct err *serve_hot(struct api_req *r, struct str name, uint64_t digest)
+{
+        struct flow_object o;
+        AUTO_ERR struct err *e = flow_open_hot_unaliased(r->node, r->bucket, name, r->arena, &o) ? send_object(r, &o, false) : err_static(ERR_NOT_OWNER);
+        if (e == NULL)
+                return NULL;
+        http_resp_reset(r->rs);
+        return redirect_to(r, snapshot_owner_of(r->snap, digest), name, ROUTE_HOT_KEY "=0");
+}
+
+/* Counts a download of a cached file. If the file is hot, returns the other target whose turn it is. */
+static const struct cluster_node *next_target(struct api_req *r, struct str name, uint64_t digest, uint64_t size)
+{
+        uint64_t offset, length;
+        if (range_of(r).n == 0 || http_range(range_of(r), size, &offset, &length) != RANGE_ONE)
+                length = size;
+        api__count_heat(r->api, r->snap, r->rq, r->bucket, name, length, size);
+        if (!flow_can_spread(r->snap) || !flow_heat_of(r->node, digest, r->rq->start_ns).hot)
+                return NULL;
+        const struct cluster_node *next = flow_heat_next_target(r->node, r->snap, digest);
+        return next != NULL && strcmp(next->member, r->snap->member_id) != 0 ? next : NULL;
+}
+
 struct err *hub__serve_place(struct api_req *r, struct str name)
 {
         struct flow_object o;
         bool suspect = false;
+        uint64_t digest = snapshot_digest(r->bucket, name);
         r->role_target = true;
+        if (api__sign_number(r->rq->query, ROUTE_HOT_KEY) != 0 && !snapshot_owns(r->snap, digest))
+                return serve_hot(r, name, digest);
         struct err *e = flow_hub_open_place(r->node, r->bucket, name, &(struct flow_fetch_options){ .partial = range_of(r).n > 0 }, r->arena, &o,
                                             &suspect);
         if (err_code(e) == ERR_CONFLICT || err_code(e) == ERR_NOT_OWNER)
                 return err_recode(e, ERR_UNAVAILABLE, "this target no longer holds the file; repeat the download");
         TRY(e);
+        bool may_spread = (o.content != NULL || o.meta.layout != 0) && !suspect && !api__query_has(r->rq->query, ROUTE_HOT_KEY);
+        const struct cluster_node *next = may_spread ? next_target(r, name, digest, o.meta.size) : NULL;
+        if (next != NULL) {
+                flow_object_close(&o);
+                return redirect_to(r, next, name, ROUTE_HOT);
+        }
+        flow_cache_if_warm(r->node, r->bucket, name, &o);
         return send_object(r, &o, suspect);
 }
 
 static struct err *redirect(struct api_req *r, const struct hub_place *place, const struct hub_entry *file)
 {
-        struct redirect d = { .path = str_printf(r->arena, HUB_PLACES "%s/" STR_FMT, r->bucket->bck.name, STR_ARG(place->name)),
-                              .target = place->member->target, .hops = 1, .may = ACCESS_GET, .user = api__asker(r) };
-        for (unsigned i = 0; i < r->snap->node_count; i++)
-                if (r->snap->nodes[i].target && strcmp(r->snap->nodes[i].id, d.target) == 0)
-                        d.base = str_of(r->snap->nodes[i].addr[CLUSTER_NET_PUBLIC].url);
-        if (d.base.n == 0 || d.path.p == NULL || !api__redirect(r->api, r->snap, r->rq, r->rs, &d))
-                return err_new(ERR_UNAVAILABLE, "the download cannot be redirected to target %s", d.target);
-        http_resp_status(r->rs, 302);
+        TRY(redirect_to(r, snapshot_node(r->snap, str_of(place->member->target)), place->name, NULL));
         http_resp_headerf(r->rs, "X-Linked-Etag", "\"" STR_FMT "\"", STR_ARG(hub_entry_hash(file)));
         http_resp_headerf(r->rs, "X-Linked-Size", "%llu", (unsigned long long)file->size);
         return NULL;

@@ -7,12 +7,17 @@
 
 #include "api/api.h"
 #include "api/objects/objects.h"
+#include "api/objects/slices.h"
 #include "api/request/bucket_find.h"
 #include "api/request/count.h"
+#include "api/request/redirect.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "flow/crypt/plaintext.h"
 #include "base/log.h"
+#include "flow/object/heat.h"
+#include "flow/object/nearby.h"
+#include "flow/object/protection.h"
 #include "flow/site/sites.h"
 #include "jobs/kinds/kinds.h"
 #include "meta/hub.h"
@@ -129,14 +134,41 @@ static struct err *add_headers(struct api_req *r, const struct flow_object *o, b
 static struct err *get(struct api_req *r, struct flow_object *o)
 {
         bool partial;
-        uint64_t offset, length;
-        TRY(judge_range(r, o->meta.size, &partial, &offset, &length));
-        TRY(flow_object_select(o, offset, length));
-        api__object_status(r->rs, partial, offset, length, o->meta.size);
+        uint64_t offset, length, size = o->meta.size;
+        TRY(judge_range(r, size, &partial, &offset, &length));
+        bool planned = api__reply_plan(r, o, offset, length);
+        if (!planned) {
+                TRY(flow_object_select(o, offset, length));
+                api__object_status(r->rs, partial, offset, length, size);
+        }
         TRY(add_headers(r, o, partial, offset, length));
-        TRY(api__object_send(r, o, offset, length));
+        if (!planned)
+                TRY(api__object_send(r, o, offset, length));
         api__count_done(r, API_OP_GET, length);
+        api__count_heat(r->api, r->snap, r->rq, r->bucket, r->object, length, size);
         return NULL;
+}
+
+/* Closes the object. */
+static struct err *get_stored(struct api_req *r, struct flow_object *o)
+{
+        flow_cache_if_warm(r->node, r->bucket, r->object, o);
+        struct err *e = flow_object_decrypt(r->node, r->bucket, r->object, o);
+        if (e == NULL)
+                e = get(r, o);
+        flow_object_close(o);
+        return e;
+}
+
+/* Serves a hot object of another owner. After any failure the client is redirected to the owner, which also
+ * computes the checksums of ranges. */
+static struct err *get_hot(struct api_req *r, bool partial)
+{
+        struct flow_object o;
+        if ((partial && r->bucket->props.checksum.enable_read_range) || !flow_open_hot(r->node, r->bucket, r->object, r->arena, &o))
+                return err_static(ERR_NOT_OWNER);
+        AUTO_ERR struct err *e = get_stored(r, &o);
+        return e != NULL ? err_static(ERR_NOT_OWNER) : NULL;
 }
 
 /* Of a bucket that lives in a cloud: what lies here may have changed there. With validate_warm_get, every open checks that. */
@@ -153,6 +185,8 @@ struct err *api__object_get(struct api_req *r)
         struct flow_fetch_options how;
         bool from_archive;
         r->role_target = true;
+        if (api_param(r, ROUTE_SLICE_KEY).p != NULL)
+                return api__slice_get(r);
         TRY(read_how(r, &how));
         TRY(refresh(r));
         if (api__object_is_transformed(r))
@@ -160,15 +194,13 @@ struct err *api__object_get(struct api_req *r)
         TRY(api__archive_query(r, &query, &from_archive));
         if (from_archive)
                 return api__archive_send(r, &query);
+        if (flow_can_spread(r->snap) && !snapshot_owns(r->snap, snapshot_digest(r->bucket, r->object)))
+                return get_hot(r, how.partial);
         struct flow_object o;
         TRY(flow_open(r->node, r->bucket, r->object, FLOW_OPEN(.stored = true, .arriving = &how), r->arena, &o));
         if (how.above > 0)
                 log_err(LOG_INFO, "api", job_show_fetch(r->api->jobs, r->bucket, r->object, &o), "a blob download is not shown as a job");
-        struct err *e = flow_object_decrypt(r->node, r->bucket, r->object, &o);
-        if (e == NULL)
-                e = get(r, &o);
-        flow_object_close(&o);
-        return e;
+        return get_stored(r, &o);
 }
 
 /* ---- HEAD ---- */
@@ -189,6 +221,9 @@ static const char *mirror_paths(struct api_req *r, const struct obj_meta *m, con
         for (unsigned i = 0; i < 64; i++)
                 if (places >> i & 1)
                         text = str_printf(r->arena, "%s%s%s", text, text[0] ? separator : "", store_mountpath_path(r->node->store, i)).p;
+        struct flow_protection p = flow_protection(r->snap, r->bucket, r->object, m);
+        for (unsigned i = 0; i < p.nothers && text != NULL; i++)
+                text = str_printf(r->arena, "%s%st[%s]", text, separator, p.others[i]).p;
         return text;
 }
 
@@ -196,12 +231,13 @@ static const char *mirror_paths(struct api_req *r, const struct obj_meta *m, con
 static void head_coding(struct api_req *r, const struct obj_meta *m)
 {
         const struct bucket_props *p = &r->bucket->props;
-        if (!p->ec.enabled || m->copies == 0)
+        struct flow_protection own = flow_protection(r->snap, r->bucket, r->object, m);
+        if ((!p->ec.enabled && own.data == 0) || m->copies == 0)
                 return;
-        bool copied = p->data_slices > 0 ? m->layout == 0 : p->ec.objsize_limit < 0 || m->size <= (uint64_t)p->ec.objsize_limit;
+        bool copied = p->data_slices > 0 || own.data > 0 ? m->layout == 0 : p->ec.objsize_limit < 0 || m->size <= (uint64_t)p->ec.objsize_limit;
         http_resp_headerf(r->rs, "Ais-Ec-Generation", "%lu", (unsigned long)m->born);
-        http_resp_headerf(r->rs, "Ais-Ec-Data", "%ld", (long)p->ec.data_slices);
-        http_resp_headerf(r->rs, "Ais-Ec-Parity", "%ld", (long)p->ec.parity_slices);
+        http_resp_headerf(r->rs, "Ais-Ec-Data", "%ld", own.data > 0 ? (long)own.data : (long)p->ec.data_slices);
+        http_resp_headerf(r->rs, "Ais-Ec-Parity", "%ld", own.data > 0 ? (long)own.parity : (long)p->ec.parity_slices);
         http_resp_headerf(r->rs, "Ais-Ec-Replicated", "%s", copied ? "true" : "false");
 }
 
@@ -217,7 +253,7 @@ static void head_v1(struct api_req *r, const struct obj_meta *m)
         http_resp_head_raw(r->rs, m->copies > 0 ? STR("Ais-Present: true\r\n") : STR("Ais-Present: false\r\n"));
         if (m->copies > 0) {
                 http_resp_headerf(r->rs, "Ais-Location", "%s", location_text(r, m));
-                http_resp_headerf(r->rs, "Ais-Mirror-Copies", "%u", m->copies);
+                http_resp_headerf(r->rs, "Ais-Mirror-Copies", "%u", flow_protection(r->snap, r->bucket, r->object, m).copies);
                 http_resp_headerf(r->rs, "Ais-Mirror-Paths", "[%s]", mirror_paths(r, m, " "));
         }
         head_coding(r, m);
@@ -299,7 +335,7 @@ static void head_v2(struct api_req *r, const struct obj_meta *m, unsigned props)
         if (props & P_LOCATION)
                 http_resp_headerf(r->rs, "Ais-Location", "%s", location_text(r, m));
         if (props & P_COPIES) {
-                http_resp_headerf(r->rs, "Ais-Mirror-Copies", "%u", m->copies);
+                http_resp_headerf(r->rs, "Ais-Mirror-Copies", "%u", flow_protection(r->snap, r->bucket, r->object, m).copies);
                 http_resp_headerf(r->rs, "Ais-Mirror-Paths", "%s", mirror_paths(r, m, ","));
         }
         if (props & P_EC)

@@ -36,7 +36,7 @@ static struct err *put_end(struct api_req *r, void *arg, struct err *e)
 
 static struct err *put_object(struct api_req *r)
 {
-        struct flow_put_options o = { .size = r->rq->body_length };
+        struct flow_put_options o = { .size = r->rq->body_length, .streams = true };
         TRY(api__checksum_headers(r, &o.verify, &o.verify_type, &o.verify_value));
         TRY(api__custom_headers(r, &o.has_custom, &o.custom));
         TRY(api_param_bool(r, "skip_vc", &o.skip_vc));

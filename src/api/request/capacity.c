@@ -6,7 +6,7 @@
 
 #include <stdio.h>
 
-#include "meta/placement.h"
+#include "meta/weights.h"
 #include "net/rpc.h"
 #include "os/clock.h"
 #include "store/space.h"
@@ -140,7 +140,8 @@ static struct err *spread(const struct placement *p, const struct load *l, const
         for (unsigned width = 1; width < ARRAY_LEN(l->by_width); width++) {
                 if (l->by_width[width] <= 0)
                         continue;
-                if (shares == NULL || !placement_shares(p->domains, gone, p->n, width, shares))
+                if (shares == NULL ||
+                    !weights_shares(p->weights, p->domains, gone, p->n, width, shares))
                         return err_static(ERR_NO_MEMORY);
                 for (unsigned i = 0; i < p->n; i++)
                         bytes[i] += sign * shares[i] * l->by_width[width];
@@ -218,12 +219,13 @@ struct err *capacity_check_leave(struct node *n, const struct snapshot *s, const
                        shortage);
 }
 
-/* The nodes of a domain are alike. Two of them are tried, so that each is among the survivors once. */
+/* The nodes of a domain with one weight are alike. Two of them are tried, so that each is among the survivors once. */
 static bool stands_for_domain(const struct placement *p, unsigned i)
 {
         unsigned earlier = 0;
         for (unsigned k = 0; k < i; k++)
-                earlier += p->domains == NULL || p->domains[k] == p->domains[i];
+                earlier += (p->domains == NULL || p->domains[k] == p->domains[i]) &&
+                           (p->weights == NULL || p->weights[k] == p->weights[i]);
         return earlier < 2;
 }
 

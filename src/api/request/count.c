@@ -76,6 +76,8 @@ void api__count_hot_done(struct api *a, const struct http_req *rq, const struct 
                 stat_add_of(s, of, ops[op].asked, 1);
         stat_add_of(s, of, ops[op].done, 1);
         add_sums(s, of, op, bytes, rq->start_ns);
+        if (op == API_OP_PUT && b->props.mirror.enabled) /* other writes are counted by their commit */
+                stat_activity(s, b->bid, ACTIVITY_PUT_COPIES, 1, bytes);
 }
 
 void api__count_done(struct api_req *r, enum api_op op, uint64_t bytes)

@@ -14,9 +14,12 @@
 #include "api/request/tokens.h"
 #include "api/state.h"
 #include "flow/flow.h"
+#include "flow/object/heat.h"
 #include "os/clock.h"
 
 #define SENDER_WAIT_NS (2 * NS_PER_SEC) /* for the state that the sender of a request knew */
+#define KEY_POLL_NS (20 * NS_PER_MS)
+#define KEY_WAITERS_MAX 64u /* anybody can claim a new key */
 
 /* ---- whose is it ---- */
 
@@ -85,6 +88,8 @@ const char *api__own_id(const struct snapshot *s)
 static void add_query(const struct snapshot *s, const struct redirect *d, struct buf *url)
 {
         char utm[16], may[16];
+        if (d->parameter != NULL)
+                buf_printf(url, "%s&", d->parameter);
         if (d->marked) {
                 buf_adds(url, d->query);
                 return;
@@ -155,13 +160,8 @@ static struct str link_page(struct arena *a, struct str url)
         return (struct str){ p, (size_t)(to - p) + sizeof(after) - 1 };
 }
 
-bool api__redirect(struct api *a, const struct snapshot *s, struct http_req *rq, struct http_resp *rs,
-                   const struct redirect *d)
+static bool add_url(struct api *a, const struct snapshot *s, const struct http_req *rq, const struct redirect *d, struct buf *h)
 {
-        struct buf *h = &rs->head; /* the line is written where it will be sent from */
-        size_t start = h->n;
-        buf_adds(h, STR("Location: "));
-        size_t url_at = h->n;
         buf_adds(h, d->base);
         buf_adds(h, d->path);
         buf_addc(h, '?');
@@ -170,7 +170,17 @@ bool api__redirect(struct api *a, const struct snapshot *s, struct http_req *rq,
         struct sign_request sr = {
                 .method = rq->method, .path = d->path, .length = rq->body_length, .target = d->target
         };
-        if (!api__sign_add(s, &sr, d->hops, cluster_time_ns(a->node->cluster), h, query_at)) {
+        return api__sign_add(s, &sr, d->hops, cluster_time_ns(a->node->cluster), h, query_at);
+}
+
+bool api__redirect(struct api *a, const struct snapshot *s, struct http_req *rq, struct http_resp *rs,
+                   const struct redirect *d)
+{
+        struct buf *h = &rs->head; /* the line is written where it will be sent from */
+        size_t start = h->n;
+        buf_adds(h, STR("Location: "));
+        size_t url_at = h->n;
+        if (!add_url(a, s, rq, d, h)) {
                 h->n = start;
                 return false;
         }
@@ -183,6 +193,50 @@ bool api__redirect(struct api *a, const struct snapshot *s, struct http_req *rq,
         http_resp_status(rs, rq->method == HTTP_GET && !d->with_body ? 301 : 307);
         http_resp_mem(rs, page, NULL, NULL);
         return true;
+}
+
+/* ---- hot objects ---- */
+
+/* Archive members, transformations and the like are the owner's work. A browser loses its origin at a second redirect. */
+static bool is_plain_get(const struct http_req *rq)
+{
+        struct str rest = rq->query, key, value;
+        while (http_query_next(&rest, &key, &value))
+                if (!is_mark(key) && !str_eq(key, STR("provider")) && !str_eq(key, STR("namespace")) && !str_eq(key, STR(ROUTE_HOT_KEY)))
+                        return false;
+        return rq->body_length == 0 && http_req_header(rq, STR("Origin")).p == NULL;
+}
+
+void api__route_hot(struct api *a, const struct snapshot *s, const struct http_req *rq, uint64_t digest, struct route *w)
+{
+        if (rq->method != HTTP_GET || !flow_can_spread(s) || (w->kind != ROUTE_HERE && w->kind != ROUTE_AWAY))
+                return;
+        if (api__query_has(rq->query, ROUTE_HOT_KEY)) {
+                if (s->target != NULL && is_plain_get(rq))
+                        w->kind = ROUTE_HERE;
+                return;
+        }
+        struct heat heat = flow_heat_of(a->node, digest, rq->start_ns);
+        if (!heat.hot || (w->kind == ROUTE_HERE && heat.length <= HEAT_SHORT) || !is_plain_get(rq))
+                return;
+        bool can_return = w->hops + 2 <= SIGN_HOPS_MAX; /* a target that fails redirects to the owner */
+        const struct cluster_node *next = can_return ? flow_heat_next_target(a->node, s, digest) : NULL;
+        if (next == NULL)
+                return;
+        w->kind = ROUTE_AWAY;
+        w->owner = next;
+        w->spread = true;
+}
+
+void api__count_heat(struct api *a, const struct snapshot *s, const struct http_req *rq, const struct bucket *b,
+                     struct str name, uint64_t length, uint64_t size)
+{
+        if (!flow_can_spread(s) || rq->method != HTTP_GET)
+                return;
+        struct str range = http_req_header(rq, STR("Range"));
+        struct heat_read read = { snapshot_digest(b, name),
+                                  range.n > 0 ? hash_xxh3(range.p, range.n) : api__sign_number(rq->query, "partNumber"), length, size };
+        flow_heat_count(a->node, &read, rq->start_ns);
 }
 
 /* ---- on a worker ---- */
@@ -248,10 +302,12 @@ static struct err *rewrite(struct api_req *r, struct redirect *d)
         return NULL;
 }
 
-static struct err *redirect_to(struct api_req *r, const struct cluster_node *owner, unsigned hops)
+static struct err *describe(struct api_req *r, const struct cluster_node *owner, unsigned hops, const char *parameter,
+                            struct redirect *ret)
 {
         struct redirect d = { .base = str_of(owner->addr[CLUSTER_NET_PUBLIC].url),
                               .target = owner->id,
+                              .parameter = parameter,
                               .path = r->rq->path,
                               .query = r->rq->query,
                               .hops = hops + 1,
@@ -259,6 +315,21 @@ static struct err *redirect_to(struct api_req *r, const struct cluster_node *own
                               .user = api__asker(r) };
         if (must_rewrite(r) || !str_starts(r->rq->path, STR("/v1/objects/")))
                 TRY(rewrite(r, &d));
+        *ret = d;
+        return NULL;
+}
+
+struct err *api__signed_url(struct api_req *r, const struct cluster_node *target, const char *parameter, struct buf *url)
+{
+        struct redirect d;
+        TRY(describe(r, target, 0, parameter, &d));
+        return add_url(r->api, r->snap, r->rq, &d, url) ? buf_err(url) : err_static(ERR_URI_TOO_LONG);
+}
+
+static struct err *redirect_to(struct api_req *r, const struct cluster_node *owner, unsigned hops, const char *parameter)
+{
+        struct redirect d;
+        TRY(describe(r, owner, hops, parameter, &d));
         if (!api__redirect(r->api, r->snap, r->rq, r->rs, &d))
                 return err_new(ERR_URI_TOO_LONG, "path and query are too long to be redirected");
         return NULL;
@@ -321,28 +392,55 @@ static void catch_up(struct api_req *r, const struct route *w)
         api__repin(r);
 }
 
+/* A new key comes with the cluster metadata, and a new pepper with the next heartbeat. */
+static enum sign_result await_key(struct api_req *r, struct sign_claims *c)
+{
+        static atomic_uint waiters;
+        enum sign_result sign = api__sign_of(r->api, r->snap, r->rq, c);
+        if (!c->key_awaited)
+                return sign;
+        int64_t end = atomic_fetch_add(&waiters, 1) < KEY_WAITERS_MAX ? clock_mono_ns() + SENDER_WAIT_NS : 0;
+        while (c->key_awaited && clock_mono_ns() < end) {
+                clock_sleep_ns(KEY_POLL_NS);
+                api__repin(r);
+                sign = api__sign_of(r->api, r->snap, r->rq, c);
+        }
+        atomic_fetch_sub(&waiters, 1);
+        return sign;
+}
+
 void api__route_sender(struct api_req *r)
 {
         struct sign_claims c = { .hops = 0 };
-        if (api__sign_of(r->api, r->snap, r->rq, &c) != SIGN_GOOD)
+        if (await_key(r, &c) != SIGN_GOOD)
                 return; /* judged with the object, when it is known */
         struct route w = { .smap_version = c.smap_version, .index = c.index };
         if (route_is_ahead(&w, r->snap))
                 catch_up(r, &w);
 }
 
-struct err *api__route_object(struct api_req *r, bool *ret_done)
+static struct err *route_object(struct api_req *r, bool to_owner, bool *ret_done)
 {
         const struct cluster_node *named;
         struct route w;
+        if (api_param(r, ROUTE_SLICE_KEY).p != NULL) {
+                enum sign_result sign = api__sign_of(r->api, r->snap, r->rq, &(struct sign_claims){ .hops = 0 });
+                *ret_done = false;
+                return sign == SIGN_GOOD && r->rq->method == HTTP_GET ? NULL : refusal(r, sign == SIGN_RETRY ? ROUTE_RETRY : ROUTE_FORBIDDEN);
+        }
         TRY(named_target(r, &named));
-        api__route(r->api, r->snap, r->rq, snapshot_digest(r->bucket, r->object), named, &w);
+        uint64_t digest = snapshot_digest(r->bucket, r->object);
+        api__route(r->api, r->snap, r->rq, digest, named, &w);
+        if (!to_owner)
+                api__route_hot(r->api, r->snap, r->rq, digest, &w);
         *ret_done = w.kind == ROUTE_AWAY;
         switch (w.kind) {
         case ROUTE_HERE:
                 return NULL;
         case ROUTE_AWAY:
-                return redirect_to(r, w.owner, w.hops);
+                if (!to_owner && is_plain_get(r->rq))
+                        api__count_heat(r->api, r->snap, r->rq, r->bucket, r->object, 0, 0);
+                return redirect_to(r, w.owner, w.hops, w.spread ? ROUTE_HOT : NULL);
         case ROUTE_UNMARKED:
         case ROUTE_FORBIDDEN:
         case ROUTE_RETRY:
@@ -350,6 +448,11 @@ struct err *api__route_object(struct api_req *r, bool *ret_done)
                 break;
         }
         return refusal(r, w.kind);
+}
+
+struct err *api__route_object(struct api_req *r, bool *ret_done)
+{
+        return route_object(r, r->internal || !str_eq(r->items[0], STR("objects")), ret_done);
 }
 
 static struct err *api__route_again(struct api_req *r, struct err *e)
@@ -360,7 +463,7 @@ static struct err *api__route_again(struct api_req *r, struct err *e)
         r->bucket = snapshot_bucket(r->snap, &r->bck);
         if (r->bucket == NULL)
                 return err_recode(e, ERR_UNAVAILABLE, "the bucket is being deleted");
-        struct err *e2 = api__route_object(r, &done);
+        struct err *e2 = route_object(r, true, &done);
         if (e2 != NULL || done) {
                 err_free(e);
                 return e2;

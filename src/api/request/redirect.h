@@ -19,6 +19,7 @@ enum route_kind {
 struct route {
         enum route_kind kind;
         const struct cluster_node *owner; /* of ROUTE_AWAY; borrowed from the snapshot */
+        bool spread;                      /* `owner` is any target, which is to serve a hot object */
         unsigned hops;                    /* redirects before this node */
         /* of the node that sent the request here, when it is signed; else 0 */
         uint64_t smap_version, index;
@@ -32,6 +33,15 @@ static inline bool route_is_ahead(const struct route *w, const struct snapshot *
 {
         return w->smap_version > s->smap_version || w->index > s->index;
 }
+
+/* A GET with this parameter is served by the target at which it arrives, if that is possible. */
+#define ROUTE_HOT_KEY "orlop-hot"
+#define ROUTE_HOT ROUTE_HOT_KEY "=1"
+/* Changes the route of a plain GET, so that all targets serve a hot object in turn (flow/object/heat.h). */
+void api__route_hot(struct api *a, const struct snapshot *s, const struct http_req *rq, uint64_t digest, struct route *w);
+/* Counts a GET for that purpose. `length` is that of its response; it and `size` are 0 if they are unknown. */
+void api__count_heat(struct api *a, const struct snapshot *s, const struct http_req *rq, const struct bucket *b,
+                     struct str name, uint64_t length, uint64_t size);
 
 /* The id by which this process signs and is signed for: its proxy's, if it has one. */
 const char *api__own_id(const struct snapshot *s);
@@ -47,6 +57,7 @@ struct redirect {
         /* access bits that the request has been permitted, where tokens are asked for; else 0 */
         uint64_t may;
         struct str user;        /* whom they were permitted; may be empty */
+        const char *parameter;  /* "key=value" to add to the query, or null */
         bool with_body;         /* of a GET: its body must be sent again */
 };
 /* Answers with a redirect: 301 for a GET without body, else 307. False: it can not be signed, too
@@ -61,6 +72,10 @@ void api__route_sender(struct api_req *r);
  * wait some seconds for the state that the sender knew. Errors in the wire's words: INVALID,
  * DIRECT_ACCESS, UNAVAILABLE. */
 MUST_CHECK struct err *api__route_object(struct api_req *r, bool *ret_done);
+/* A GET with this parameter reads a slice. It is never redirected, so only api__signed_url() signs it. */
+#define ROUTE_SLICE_KEY "orlop-slice"
+/* Appends the URL to which r would be redirected at this target, with one more "key=value". Worker. */
+MUST_CHECK struct err *api__signed_url(struct api_req *r, const struct cluster_node *target, const char *parameter, struct buf *url);
 /* The bits that a redirect of r may tell of; 0: nobody is asked for a token. */
 uint64_t api__route_may(const struct api_req *r);
 /* What row->fn or end() returned: a last attempt to send the request to where it belongs. */

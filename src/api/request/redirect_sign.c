@@ -5,6 +5,7 @@
 
 #include "api/state.h"
 #include "base/hash.h"
+#include "cluster/state/pepper.h"
 #include "os/clock.h"
 #include "os/random.h"
 
@@ -191,6 +192,39 @@ static const struct cluster_key *find_key(const struct snapshot *s, struct str i
         return NULL;
 }
 
+/* A tag names a pepper. Its low half is a checksum, which tells an altered tag from that of an unknown pepper. */
+static uint64_t tag_of(uint32_t name)
+{
+        return (uint64_t)name << 32 | (uint32_t)(name * UINT32_C(2654435761) + 1);
+}
+
+/* Mixes a pepper into a copy of the key, and returns the tag; 0: there is no such pepper. */
+static uint64_t complete(const struct cluster_key *key, enum pepper_slot slot, struct cluster_key *ret)
+{
+        unsigned char pepper[PEPPER_BYTES];
+        *ret = *key;
+        if (key->peppers == NULL || !cluster_pepper_get(key->peppers, slot, pepper))
+                return 0;
+        for (size_t i = 0; i < sizeof(ret->secret); i++)
+                ret->secret[i] ^= pepper[i];
+        return tag_of((uint32_t)hash_xxh64(pepper, sizeof(pepper), 0));
+}
+
+/* name: "<key id>" or "<key id>.<tag>". */
+static enum sign_result choose_key(const struct snapshot *s, struct str name, uint64_t index, struct cluster_key *ret)
+{
+        const struct cluster_key *key = find_key(s, str_cut(&name, '.'));
+        uint64_t tag;
+        if (key == NULL)
+                return index > s->index ? SIGN_RETRY : SIGN_BAD;
+        *ret = *key;
+        if (key->peppers == NULL)
+                return SIGN_GOOD;
+        if (!str_from_base36(name, &tag) || tag != tag_of((uint32_t)(tag >> 32)))
+                return SIGN_BAD;
+        return complete(key, PEPPER_CURRENT, ret) == tag || complete(key, PEPPER_OTHER, ret) == tag ? SIGN_GOOD : SIGN_RETRY;
+}
+
 /* ---- checking and signing ---- */
 
 enum sign_result api__sign_check(const struct snapshot *s, const struct sign_request *rq, int64_t now_ns,
@@ -207,19 +241,21 @@ enum sign_result api__sign_check(const struct snapshot *s, const struct sign_req
         if (!parse_x(param(rq->query, "x"), &c, &id) ||
             !str_from_base36(param(rq->query, "vpams"), &c.smap_version))
                 return SIGN_BAD;
-        const struct cluster_key *key = find_key(s, id);
-        if (key == NULL)
-                return c.index > s->index ? SIGN_RETRY : SIGN_BAD;
+        struct cluster_key key;
+        enum sign_result known = choose_key(s, id, c.index, &key);
+        ret->key_awaited = known == SIGN_RETRY && now_ns / NS_PER_SEC < c.expiry_s;
+        if (known != SIGN_GOOD)
+                return known;
         if (u.n != SIGN_HMAC_CHARS)
                 return SIGN_BAD;
         write_text(&t, rq, rq->query, &count);
         if (t.bad || count != 1)
                 return SIGN_BAD;
-        sign(key, &t, expected);
+        sign(&key, &t, expected);
         if (!hash_equal_ct(expected, u.p, SIGN_HMAC_CHARS) || c.hops == 0)
                 return SIGN_BAD;
         /* The time is looked at last: until here it is only what somebody claims. */
-        if (now_ns / NS_PER_SEC >= c.expiry_s)
+        if (now_ns / NS_PER_SEC >= c.expiry_s || (key.expires_ns != 0 && now_ns >= key.expires_ns))
                 return SIGN_RETRY;
         *ret = c;
         return SIGN_GOOD;
@@ -233,15 +269,20 @@ bool api__sign_add(const struct snapshot *s, const struct sign_request *rq, unsi
         char version[16], nonce[16], expiry[16], hop[16], index[16], hmac[SIGN_HMAC_CHARS];
         if (s->key_count == 0)
                 return true;
+        struct cluster_key key;
+        uint64_t tag = complete(&s->keys[0], PEPPER_CURRENT, &key);
+        int64_t life_s = key.signature_life_ns > 0 ? MAX(key.signature_life_ns / NS_PER_SEC, INT64_C(2)) : SIGN_LIFE_S;
         buf_printf(url, "&vpams=%s&x=%s-%s-%s-%s-%s", str_base36(s->smap_version, version),
-                   str_base36(random_u64(), nonce), str_base36((uint64_t)(now_ns / NS_PER_SEC + SIGN_LIFE_S), expiry),
-                   str_base36(hops, hop), str_base36(s->index, index), s->keys[0].id);
+                   str_base36(random_u64(), nonce), str_base36((uint64_t)(now_ns / NS_PER_SEC + life_s), expiry),
+                   str_base36(hops, hop), str_base36(s->index, index), key.id);
+        if (tag != 0)
+                buf_printf(url, ".%s", str_base36(tag, nonce));
         if (url->bad)
                 return false;
         write_text(&t, rq, (struct str){ url->p + query_at, url->n - query_at }, &count);
         if (t.bad || count != 0)
                 return false;
-        sign(&s->keys[0], &t, hmac);
+        sign(&key, &t, hmac);
         buf_add(url, "&u=", 3);
         buf_add(url, hmac, sizeof(hmac));
         return !url->bad;

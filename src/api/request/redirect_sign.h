@@ -17,7 +17,7 @@
 #include "cluster/control.h"
 #include "net/http_parse.h"
 
-#define SIGN_LIFE_S 60                   /* a redirect is good for so long */
+#define SIGN_LIFE_S 60                   /* a redirect is good for so long by default */
 #define SIGN_HOPS_MAX 3                  /* redirects of one request */
 #define SIGN_TEXT_MAX ((size_t)8 * 1024) /* of what is signed; longer: not signed, never good */
 #define SIGN_HMAC_CHARS 43
@@ -35,6 +35,7 @@ struct sign_claims {
         uint64_t smap_version, index; /* of the signer's snapshot */
         int64_t expiry_s;             /* cluster time */
         unsigned hops;                /* redirects so far, this one counted */
+        bool key_awaited;             /* set with SIGN_RETRY too: its key may be about to arrive */
 };
 enum sign_result {
         SIGN_NONE,

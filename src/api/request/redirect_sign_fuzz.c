@@ -5,7 +5,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
-        static const struct cluster_key key = { "k1aaaaaa", { 1 } };
+        static const struct cluster_key key = { .id = "k1aaaaaa", .secret = { 1 } };
         struct snapshot s = { .keys = &key, .key_count = 1 };
         struct sign_claims c;
         struct str rest = { (const char *)data, n };

@@ -7,11 +7,14 @@
 #include <cmocka.h>
 
 #include "api/request/redirect_sign.h"
+#include "cluster/state/pepper.h"
 #include "os/clock.h"
 
 #define NOW (INT64_C(1700000000) * NS_PER_SEC)
 
-static struct cluster_key keys[3] = { { "k3aaaaaa", { 3, 1 } }, { "k2aaaaaa", { 2, 1 } }, { "k1aaaaaa", { 1, 1 } } };
+static struct cluster_key keys[3] = { { .id = "k3aaaaaa", .secret = { 3, 1 } },
+                                      { .id = "k2aaaaaa", .secret = { 2, 1 } },
+                                      { .id = "k1aaaaaa", .secret = { 1, 1 } } };
 
 static struct snapshot snapshot_of(unsigned first_key, unsigned n)
 {
@@ -265,9 +268,45 @@ static void test_every_character(void **state)
         buf_fini(&u.url);
 }
 
+static enum sign_result signed_and_checked(const struct cluster_key *signer, const struct cluster_key *checker, int64_t after_s)
+{
+        struct signed_url u;
+        make(&u, &(struct snapshot){ .keys = signer, .key_count = 1 });
+        enum sign_result result = check(&(struct snapshot){ .keys = checker, .key_count = 1 }, HTTP_PUT, u.path, u.query, 11, "tgt00001",
+                                        NOW + after_s * NS_PER_SEC);
+        buf_fini(&u.url);
+        return result;
+}
+
+static void test_peppers_and_lifetimes(void **state)
+{
+        static struct cluster_peppers first, second;
+        struct cluster_key a = keys[0], b = keys[0];
+        char text[2 * PEPPER_BYTES + 1];
+        (void)state;
+        a.peppers = &first;
+        b.peppers = &second;
+        assert_int_equal(signed_and_checked(&keys[0], &a, 0), SIGN_BAD); /* the stored part is not enough */
+        cluster__pepper_ensure(&first);
+        cluster__pepper_ensure(&second);
+        assert_int_equal(signed_and_checked(&keys[0], &a, 0), SIGN_BAD);
+        assert_int_equal(signed_and_checked(&a, &keys[0], 0), SIGN_BAD);
+        assert_int_equal(signed_and_checked(&a, &b, 0), SIGN_RETRY);
+        cluster__pepper_take(&first, PEPPER_OTHER, str_of(cluster__pepper_text(&second, text)));
+        assert_int_equal(signed_and_checked(&b, &a, 0), SIGN_GOOD);
+        cluster__pepper_take(&second, PEPPER_CURRENT, str_of(cluster__pepper_text(&first, text)));
+        a.signature_life_ns = 300 * NS_PER_SEC;
+        assert_int_equal(signed_and_checked(&a, &b, 299), SIGN_GOOD);
+        assert_int_equal(signed_and_checked(&a, &b, 300), SIGN_RETRY);
+        b.expires_ns = NOW + 10 * NS_PER_SEC;
+        assert_int_equal(signed_and_checked(&a, &b, 9), SIGN_GOOD);
+        assert_int_equal(signed_and_checked(&a, &b, 10), SIGN_RETRY);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_peppers_and_lifetimes),
                 cmocka_unit_test(test_good),           cmocka_unit_test(test_no_signature), cmocka_unit_test(test_get_serves_head),
                 cmocka_unit_test(test_other_spelling), cmocka_unit_test(test_repeated), cmocka_unit_test(test_keys),         cmocka_unit_test(test_too_long),
                 cmocka_unit_test(test_mutations),      cmocka_unit_test(test_every_character),

@@ -5,7 +5,7 @@
 #include "meta/placement.h"
 #include "os/clock.h"
 
-static struct cluster_key key = { "k1aaaaaa", { 1 } };
+static struct cluster_key key = { .id = "k1aaaaaa", .secret = { 1 } };
 
 /* A state as three processes see it; T1 owns every key unless `owner` says T2. */
 struct world {

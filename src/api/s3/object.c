@@ -2,6 +2,7 @@
 #include "api/objects/objects.h"
 #include "api/request/count.h"
 #include "api/request/loop.h"
+#include "api/request/redirect.h"
 #include "api/request/request.h"
 #include "api/s3/body.h"
 #include "api/s3/encrypt.h"
@@ -11,6 +12,7 @@
 #include "api/s3/request.h"
 #include "api/s3/rules.h"
 #include "flow/object/decrypt.h"
+#include "flow/object/nearby.h"
 #include "flow/object/tags.h"
 #include "flow/site/sites.h"
 #include "os/clock.h"
@@ -94,6 +96,8 @@ static struct err *answer_object(struct s3_req *q, struct flow_object *o)
                 TRY(s3_rules_load(q, &rules));
         TRY(judge_range(q, m, &w));
         TRY(s3_seal_of(q, "", m->custom, &key));
+        if (q->r->rq->method == HTTP_GET)
+                flow_cache_if_warm(q->r->node, q->r->bucket, q->r->object, o);
         TRY(flow_object_decrypt_with(o, &key));
         TRY(flow_object_select(o, w.offset, w.length));
         http_resp_status(rs, w.partial ? 206 : 200);
@@ -108,8 +112,10 @@ static struct err *answer_object(struct s3_req *q, struct flow_object *o)
                 api__count_done(q->r, API_OP_HEAD, 0);
                 return NULL;
         }
+        uint64_t size = m->size;
         TRY(api__object_send(q->r, o, w.offset, w.length));
         api__count_done(q->r, API_OP_GET, w.length);
+        api__count_heat(q->r->api, q->r->snap, q->r->rq, q->r->bucket, q->r->object, w.length, size);
         return NULL;
 }
 

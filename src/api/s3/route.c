@@ -15,6 +15,7 @@
 #include "api/s3/route.h"
 
 #include "api/request/ask.h"
+#include "api/request/redirect.h"
 #include "api/s3/ask.h"
 #include "api/s3/body.h"
 #include "api/s3/ops.h"
@@ -23,6 +24,7 @@
 #include "api/state.h"
 #include "base/log.h"
 #include "flow/object/nearby.h"
+#include "flow/object/writer.h"
 #include "net/rpc.h"
 #include "os/clock.h"
 
@@ -214,6 +216,12 @@ static bool takes_long(const struct s3_req *q)
                op == S3_OP_RENAME_OBJECT || q->t.appends;
 }
 
+/* Older versions, archive members and transformations are the owner's work. */
+static bool is_plain_get(struct s3_req *q)
+{
+        return q->t.op == S3_OP_GET_OBJECT && s3_param(q, S3_P_VERSION_ID).p == NULL && str_find_str(q->r->rq->query, STR("x-orlop-")) < 0;
+}
+
 static struct err *call(struct s3_req *q, const struct cluster_member *m, bool *ret_answered, uint64_t *ret_index)
 {
         AUTO_BUF struct buf head = BUF_INIT, target = BUF_INIT;
@@ -253,6 +261,8 @@ static struct err *call(struct s3_req *q, const struct cluster_member *m, bool *
                 http_reply_close(reply);
                 return err_static(ERR_NOT_OWNER);
         }
+        if (is_plain_get(q) && http_reply_length(reply) > 0 && str_starts(http_reply_header(reply, STR("Orlop-Status")), STR("2")))
+                api__count_heat(q->r->api, q->r->snap, q->r->rq, q->r->bucket, q->r->object, (uint64_t)http_reply_length(reply), 0);
         return api__take_answer(q->r, reply, ret_index);
 }
 
@@ -279,20 +289,41 @@ static struct err *place(struct s3_req *q, const struct cluster_member **ret)
         return NULL;
 }
 
-/* Serves a GET from this node's copy or from the slices, so that the data does not pass through the owner.
+/* Serves a GET from this node's copy, its cache or the slices, so that the data does not pass through the owner.
  * NOT_OWNER: nothing was done. */
 static struct err *get_nearby(struct s3_req *q)
 {
         struct flow_object o;
-        if (q->t.op != S3_OP_GET_OBJECT || s3_param(q, S3_P_VERSION_ID).p != NULL ||
-            !flow_open_nearby(q->r->node, q->r->bucket, q->r->object, q->r->arena, &o))
+        if (!is_plain_get(q) || !flow_open_nearby(q->r->node, q->r->bucket, q->r->object, q->r->arena, &o))
                 return err_static(ERR_NOT_OWNER);
+        size_t head = q->r->rs->head.n;
         q->opened = &o;
         struct err *e = s3_handle(q);
-        if (q->opened != NULL) /* archive members and transformations are the owner's work */
+        if (q->opened != NULL)
                 flow_object_close(&o);
         q->opened = NULL;
-        return e;
+        if (e == NULL || q->fault.code != S3_OK)
+                return e;
+        err_free(e);
+        q->r->rs->head.n = head;
+        return err_static(ERR_NOT_OWNER);
+}
+
+/* Writes a large body from this node, so that it does not pass through the owner. NOT_OWNER: nothing was done. That
+ * includes every refusal before the body, because the owner may know better. */
+static struct err *write_from_here(struct s3_req *q)
+{
+        if (q->t.appends || !flow_can_stream(q->r->node, q->r->bucket, q->body.rules.length))
+                return err_static(ERR_NOT_OWNER);
+        size_t headers = q->r->rs->head.n;
+        struct err *e = s3_handle(q);
+        if (e == NULL || q->body.got > 0)
+                return e;
+        err_free(e);
+        q->fault = (struct s3_fault){ .code = S3_OK };
+        q->r->rs->head.n = headers;
+        q->r->role_target = false;
+        return err_static(ERR_NOT_OWNER);
 }
 
 static struct err *attempt(void *arg, bool *ret_again)
@@ -307,7 +338,7 @@ static struct err *attempt(void *arg, bool *ret_again)
         if (at_leader ? cluster_is_leader(q->r->node->cluster) : own)
                 e = s3_handle(q);
         else if (m != NULL && !own) {
-                e = get_nearby(q);
+                e = is_to_come(q) ? write_from_here(q) : get_nearby(q);
                 if (err_code(e) == ERR_NOT_OWNER) {
                         err_free(e);
                         e = call(q, m, &answered, &index);

@@ -215,6 +215,15 @@ static void check_tasks(struct doctor *d, const json_t *tasks)
         }
 }
 
+static void check_settings(struct doctor *d, const json_t *unused)
+{
+        for (size_t i = 0; i < json_array_size(unused); i++) {
+                const json_t *row = json_array_get(unused, i);
+                doctor_say(d, DOCTOR_WARNING, "settings", "Restore their defaults. `orlop config keys KEY` has the default and the reason.",
+                           "these settings of %s have no effect: %s", cli__field(row, "of"), cli__field(row, "names"));
+        }
+}
+
 void doctor_check_machine(struct doctor *d, const json_t *machine)
 {
         check_dirs(d, json_object_get(machine, "dirs"));
@@ -229,6 +238,7 @@ void doctor_check_machine(struct doctor *d, const json_t *machine)
                            "the certificate files cannot be loaded, so the next start will fail");
         check_ports(d, json_object_get(machine, "ports"));
         check_tasks(d, json_object_get(machine, "tasks"));
+        check_settings(d, json_object_get(machine, "unused_settings"));
         if (cli__field(machine, "tracing_failure")[0] != '\0')
                 doctor_say(d, DOCTOR_WARNING, "tracing", "Check the receiver and `orlop config show tracing`.", "spans cannot be exported: %s",
                            cli__field(machine, "tracing_failure"));

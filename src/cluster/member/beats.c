@@ -200,6 +200,8 @@ static json_t *beat_body(struct many *m, bool ends)
         jw_u64s(&w, "stamp", largest_stamp(m));
         jw_u64s(&w, "authority", atomic_load(&m->authority));
         jw_bool(&w, "ends", ends);
+        char pepper[2 * PEPPER_BYTES + 1];
+        jw_cstr(&w, "pepper", cluster__pepper_text(&m->c->peppers, pepper));
         jw_object(&w, "mark");
         jw_u64s(&w, "term", mark.term);
         jw_u64s(&w, "by", mark.by);
@@ -279,6 +281,8 @@ static struct err *beat_once(struct many *m, const struct rpc_peer *peer)
         TRY(json_parse(buf_str(&body), 1 << 20, &out));
         struct beat_answer a = { .lasts = LEASE_NS }; /* an older leader does not say */
         TRY(json_decode(out, fields, ARRAY_LEN(fields), false, "beat", &a));
+        /* before the time, with which this node begins to sign */
+        cluster__pepper_take(&m->c->peppers, PEPPER_CURRENT, json_str(json_object_get(out, "pepper")));
         m->hint = *peer;
         cluster__watch_primary(m, peer);
         mark_take(m, a.term, a.mark);
@@ -442,12 +446,14 @@ static struct err *take_beat(struct rpc_req *rq)
         if (a != LEASE_UNKNOWN && a != LEASE_OLD_PROCESS) {
                 note_self(m, &self);
                 note_authority(m, rq->peer_id, d.authority);
+                cluster__pepper_take(&m->c->peppers, PEPPER_OTHER, json_str(json_object_get(j, "pepper")));
         }
         const struct { const char *key; uint64_t value; } numbers[] = {
                 { "open", said.open }, { "observe", said.observe }, { "time", (uint64_t)cluster_time_ns(m->c) },
                 { "lasts", (uint64_t)said.lasts }, { "term", said.term }, { "mark", (uint64_t)said.mark },
         };
-        json_t *out = json_pack("{s:s}", "lease", answers[a]);
+        char pepper[2 * PEPPER_BYTES + 1];
+        json_t *out = json_pack("{s:s, s:s}", "lease", answers[a], "pepper", cluster__pepper_text(&m->c->peppers, pepper));
         for (unsigned i = 0; i < ARRAY_LEN(numbers); i++) {
                 char text[24];
                 snprintf(text, sizeof(text), "%llu", (unsigned long long)numbers[i].value);

@@ -283,7 +283,11 @@ struct err *cluster__keys_rotate(struct many *m, struct state *s, bool *ret_chan
                         oldest = cluster__docs_at(&s->docs, i)->key;
                 }
         }
-        if (n && now - newest_ns < KEY_LIFE_NS)
+        struct cluster_key keys[SNAPSHOT_KEYS_MAX];
+        int64_t ttl_ns = config_int_at(s->in_force->c, CONFIG_O_AUTH_INTRA_CLUSTER_TTL);
+        bool peppered = s->feature_level >= FEATURE_LEVEL_7;
+        bool upgraded = peppered && cluster__keys_open(m->c, s, keys) > 0 && keys[0].peppers == NULL;
+        if (n && !upgraded && now - newest_ns < (ttl_ns > 0 ? ttl_ns : KEY_LIFE_NS))
                 return NULL;
         AUTO_BUF struct buf b = BUF_INIT, sealed = BUF_INIT;
         unsigned char secret[32];
@@ -294,7 +298,9 @@ struct err *cluster__keys_rotate(struct many *m, struct state *s, bool *ret_chan
         TRY(pki_seal(m->cred.member_key, (struct str){ (const char *)secret, sizeof(secret) }, &sealed));
         jw_init(&w, &b, false);
         jw_object(&w, NULL);
-        jw_i64s(&w, "created", now);
+        jw_i64s(&w, "created", MAX(now, newest_ns + 1));
+        if (peppered)
+                jw_bool(&w, "peppered", true);
         jw_str(&w, "secret", buf_str(&sealed));
         jw_object_end(&w);
         TRY(buf_err(&b));

@@ -12,6 +12,7 @@
 #include "cluster/state/change_frame.h"
 #include "cluster/state/instance.h"
 #include "cluster/state/state.h"
+#include "cluster/state/weights.h"
 #include "os/clock.h"
 #include "os/random.h"
 
@@ -238,9 +239,11 @@ static struct err *join_decided(struct many *m, struct rpc_req *rq, const struct
 {
         struct cluster *c = m->c;
         char *cert = NULL;
-        uint64_t disks; /* 0: an older program, or no target */
+        uint64_t disks, size, weight; /* 0: an older program, or no target */
         AUTO_CHANGE struct change ch = { .c = NULL };
         TRY(rpc_query_u64(rq, "disks", 0, &disks));
+        TRY(rpc_query_u64(rq, "size", 0, &size));
+        TRY(rpc_query_u64(rq, "weight", 0, &weight));
         char *csr = str_dup(r->csr);
         struct err *e = csr ? cluster__change_begin(c, &ch) : err_static(ERR_NO_MEMORY);
         if (!e)
@@ -254,6 +257,10 @@ static struct err *join_decided(struct many *m, struct rpc_req *rq, const struct
                 e = disks_suffice(&ch.next, disks);
         if (!e)
                 e = asks_clients(&ch.next, rpc_query(rq, "needs"));
+        if (!e)
+                e = cluster__weights_admit(&ch.next, new, size, weight);
+        if (!e && weight != 0 && new->m.weight == 0)
+                log_warn("the weight of node %s is not used: it is no target, or the cluster has no weights", new->m.id);
         if (!e) {
                 /* It is up when it has been heard. */
                 new->m.up = false;

@@ -151,7 +151,7 @@ static struct err *ask(struct joining *j, struct rpc_peer *peer)
         AUTO_JSON json_t *hello = NULL, *reply = NULL;
         AUTO_BUF struct buf request = BUF_INIT, body = BUF_INIT;
         unsigned char key[TOKEN_KEY_BYTES];
-        char proof[2 * HASH_SHA256_BYTES + 1], target[80];
+        char proof[2 * HASH_SHA256_BYTES + 1], target[160];
         struct json_w w;
         TRY(call(j, peer, "/cluster/hello", STR("{}"), &hello));
         struct str nonce = json_str(json_object_get(hello, "nonce"));
@@ -165,7 +165,8 @@ static struct err *ask(struct joining *j, struct rpc_peer *peer)
         jw_cstr(&w, "proof", proof);
         jw_object_end(&w);
         TRY(buf_err(&body));
-        snprintf(target, sizeof(target), "/cluster/join?disks=%u%s%s", j->id.target[0] ? j->o->disks : 0,
+        snprintf(target, sizeof(target), "/cluster/join?disks=%u&size=%llu&weight=%llu%s%s", j->id.target[0] ? j->o->disks : 0,
+                 (unsigned long long)j->o->size, (unsigned long long)j->o->weight,
                  j->o->needs ? "&needs=" : "", j->o->needs ? j->o->needs : "");
         TRY(call(j, peer, target, buf_str(&body), &reply));
         return take_reply(j, reply);

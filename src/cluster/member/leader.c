@@ -182,6 +182,7 @@ static struct err *take_over(struct many *m)
         struct member *me = cluster__state_member(s, str_of(c->id.member));
         if (!me)
                 return err_new(ERR_FOREIGN, "this node is no longer a member of the cluster");
+        cluster__pepper_ensure(&c->peppers);
         cluster__clock_lead(m, ceiling_of(s));
         TRY(set_ceiling(s, cluster__clock_now(m) + CEILING_AHEAD_NS));
         struct member self;

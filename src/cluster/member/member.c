@@ -118,6 +118,8 @@ void cluster__many_self(const struct many *m, struct member *ret)
         ret->feature_level = m->c->feature_level;
         memcpy(ret->addr, m->addr, sizeof(ret->addr));
         LOCK_SCOPE(&m->c->publish);
+        if (m->c->state.in_force && config_bool_at(m->c->state.in_force->c, CONFIG_O_PROXY_NON_ELECTABLE))
+                ret->m.voter = false;
         ret->m.incarnation = m->c->local.starts;
         ret->crash = m->c->state.feature_level >= FEATURE_LEVEL_7 ? atomic_load(&m->crash) : 0;
         if (m->c->state.feature_level >= LEVEL_LABELS) /* else whoever leads may be too old to read it */

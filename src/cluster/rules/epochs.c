@@ -21,7 +21,7 @@ static struct err *set_clone(const struct epoch_set *s, struct epoch_set *ret)
         return NULL;
 }
 
-static struct err *set_new(uint64_t epoch, const char *const *ids, unsigned n, const unsigned *domains, struct epoch_set *ret)
+static struct err *set_new(uint64_t epoch, const char *const *ids, unsigned n, const unsigned *domains, const uint32_t *weights, struct epoch_set *ret)
 {
         if (n > EPOCHS_TARGETS_MAX)
                 return err_new(ERR_INVALID, "%u targets, at most %d", n, EPOCHS_TARGETS_MAX);
@@ -32,6 +32,7 @@ static struct err *set_new(uint64_t epoch, const char *const *ids, unsigned n, c
                 ASSERT(i == 0 || strcmp(ids[i - 1], ids[i]) < 0);
                 str_copy(t[i].id, sizeof(t[i].id), str_of(ids[i]));
                 t[i].domain = domains ? domains[i] : i;
+                t[i].weight = weights ? weights[i] : 0;
         }
         *ret = (struct epoch_set){ .epoch = epoch, .n = n, .targets = t };
         return NULL;
@@ -47,12 +48,13 @@ static struct epoch_target *set_find(const struct epoch_set *s, const char *id)
         return s->n ? bsearch(id, s->targets, s->n, sizeof(*s->targets), target_cmp) : NULL;
 }
 
-static bool set_is(const struct epoch_set *s, const char *const *ids, unsigned n, const unsigned *domains)
+static bool set_is(const struct epoch_set *s, const char *const *ids, unsigned n, const unsigned *domains, const uint32_t *weights)
 {
         if (s->n != n)
                 return false;
         for (unsigned i = 0; i < n; i++)
-                if (strcmp(s->targets[i].id, ids[i]) != 0 || s->targets[i].domain != (domains ? domains[i] : i))
+                if (strcmp(s->targets[i].id, ids[i]) != 0 || s->targets[i].domain != (domains ? domains[i] : i) ||
+                    s->targets[i].weight != (weights ? weights[i] : 0))
                         return false;
         return true;
 }
@@ -84,7 +86,7 @@ void cluster__epochs_fini(struct epochs *e)
 
 struct err *cluster__epochs_first(struct epochs *e, const char *const *ids, unsigned n)
 {
-        return set_new(1, ids, n, NULL, &e->current);
+        return set_new(1, ids, n, NULL, NULL, &e->current);
 }
 
 /* Placements that nobody is pending for are settled. */
@@ -125,14 +127,14 @@ static struct err *advance(struct epochs *e, struct epoch_set next, bool forced)
         return NULL;
 }
 
-struct err *cluster__epochs_change(struct epochs *e, const char *const *ids, unsigned n, const unsigned *domains, bool forced,
+struct err *cluster__epochs_change(struct epochs *e, const char *const *ids, unsigned n, const unsigned *domains, const uint32_t *weights, bool forced,
                                    bool *ret_changed)
 {
         *ret_changed = false;
-        if (set_is(&e->current, ids, n, domains))
+        if (set_is(&e->current, ids, n, domains, weights))
                 return NULL;
         struct epoch_set next;
-        TRY(set_new(e->current.epoch + 1, ids, n, domains, &next));
+        TRY(set_new(e->current.epoch + 1, ids, n, domains, weights, &next));
         TRY(advance(e, next, forced));
         *ret_changed = true;
         return NULL;

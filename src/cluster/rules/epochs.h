@@ -18,6 +18,7 @@ struct epoch_target {
         unsigned domain; /* index of the first one that it may be lost together with; its own: nobody before it */
         bool departed;   /* it was removed from the cluster after it had completed a rebalance of this placement */
         bool crashed;    /* it crashed while it was pending, and may have lost writes */
+        uint32_t weight; /* for meta/placement.h; 0 for all targets or for none */
 };
 struct epoch_set {
         uint64_t epoch;
@@ -38,11 +39,11 @@ MUST_CHECK struct err *cluster__epochs_clone(const struct epochs *e, struct epoc
 void cluster__epochs_fini(struct epochs *e);
 /* The first placement: epoch 1. ids sorted, without repetition. */
 MUST_CHECK struct err *cluster__epochs_first(struct epochs *e, const char *const *ids, unsigned n);
-/* Another set of targets, or the same with other domains (null: each alone), becomes the next epoch; the same one changes
+/* Another set of targets, or the same with other domains (null: each alone) or weights (null: equal), becomes the next epoch; the same one changes
  * nothing (*ret_changed false). The one before becomes an earlier placement with all its targets pending. CONFLICT when too many are unsettled: CLUSTER_EARLIER_MAX,
  * forced: EPOCHS_EARLIER_HARD. */
 MUST_CHECK struct err *cluster__epochs_change(struct epochs *e, const char *const *ids, unsigned n, const unsigned *domains,
-                                              bool forced, bool *ret_changed);
+                                              const uint32_t *weights, bool forced, bool *ret_changed);
 /* Begins the next epoch with the same targets. CONFLICT: too many placements are unsettled. */
 MUST_CHECK struct err *cluster__epochs_renew(struct epochs *e);
 /* This target holds nothing foreign under this epoch: it is struck off every earlier placement; those without pending

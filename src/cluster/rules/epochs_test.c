@@ -14,13 +14,13 @@ static void test_placements(void **state)
         struct epochs e = { .earlier_count = 0 }, copy;
         bool changed;
         assert_ok(cluster__epochs_first(&e, ab, 2));
-        assert_ok(cluster__epochs_change(&e, ab, 2, NULL, false, &changed));
+        assert_ok(cluster__epochs_change(&e, ab, 2, NULL, NULL, false, &changed));
         assert_false(changed);
-        assert_ok(cluster__epochs_change(&e, abc, 3, NULL, false, &changed));
+        assert_ok(cluster__epochs_change(&e, abc, 3, NULL, NULL, false, &changed));
         assert_true(changed && e.current.epoch == 2 && e.earlier_count == 1 && e.earlier[0].epoch == 1);
         assert_true(cluster__epochs_pending(&e, "a") && cluster__epochs_pending(&e, "b"));
         assert_false(cluster__epochs_pending(&e, "c") || cluster__epochs_must_confirm(&e, "c"));
-        assert_ok(cluster__epochs_change(&e, bc, 2, NULL, false, &changed));
+        assert_ok(cluster__epochs_change(&e, bc, 2, NULL, NULL, false, &changed));
         assert_true(e.earlier_count == 2 && e.earlier[0].epoch == 2 && cluster__epochs_pending(&e, "c"));
         assert_false(cluster__epochs_owns(&e, "a"));
         assert_err(cluster__epochs_clean(&e, "a", 2, &changed), ERR_CONFLICT);
@@ -50,10 +50,10 @@ static void test_domains(void **state)
         struct epochs e = { .earlier_count = 0 }, copy;
         bool changed;
         assert_ok(cluster__epochs_first(&e, ab, 2));
-        assert_ok(cluster__epochs_change(&e, ab, 2, together, true, &changed));
+        assert_ok(cluster__epochs_change(&e, ab, 2, together, NULL, true, &changed));
         assert_true(changed && e.current.epoch == 2 && e.current.n == 2 && e.current.targets[1].domain == 0);
         assert_true(cluster__epochs_pending(&e, "a") && cluster__epochs_pending(&e, "b") && e.earlier[0].targets[1].domain == 1);
-        assert_ok(cluster__epochs_change(&e, ab, 2, together, true, &changed));
+        assert_ok(cluster__epochs_change(&e, ab, 2, together, NULL, true, &changed));
         assert_false(changed);
         assert_ok(cluster__epochs_clone(&e, &copy));
         assert_int_equal(copy.current.targets[1].domain, 0);
@@ -62,7 +62,7 @@ static void test_domains(void **state)
         assert_int_equal(e.earlier_count, 1);
         assert_ok(cluster__epochs_clean(&e, "b", 2, &changed));
         assert_int_equal(e.earlier_count, 0);
-        assert_ok(cluster__epochs_change(&e, ab, 2, NULL, true, &changed));
+        assert_ok(cluster__epochs_change(&e, ab, 2, NULL, NULL, true, &changed));
         assert_true(changed);
         cluster__epochs_fini(&e);
 }
@@ -74,20 +74,20 @@ static void test_bounds(void **state)
         bool changed;
         assert_ok(cluster__epochs_first(&e, ab, 2));
         for (unsigned i = 0; i < CLUSTER_EARLIER_MAX; i++)
-                assert_ok(cluster__epochs_change(&e, i & 1 ? ab : abc, i & 1 ? 2 : 3, NULL, false, &changed));
-        assert_err(cluster__epochs_change(&e, bc, 2, NULL, false, &changed), ERR_CONFLICT);
+                assert_ok(cluster__epochs_change(&e, i & 1 ? ab : abc, i & 1 ? 2 : 3, NULL, NULL, false, &changed));
+        assert_err(cluster__epochs_change(&e, bc, 2, NULL, NULL, false, &changed), ERR_CONFLICT);
         for (unsigned i = CLUSTER_EARLIER_MAX; i < EPOCHS_EARLIER_HARD; i++)
-                assert_ok(cluster__epochs_change(&e, i & 1 ? ab : abc, i & 1 ? 2 : 3, NULL, true, &changed));
-        assert_err(cluster__epochs_change(&e, bc, 2, NULL, true, &changed), ERR_CONFLICT);
+                assert_ok(cluster__epochs_change(&e, i & 1 ? ab : abc, i & 1 ? 2 : 3, NULL, NULL, true, &changed));
+        assert_err(cluster__epochs_change(&e, bc, 2, NULL, NULL, true, &changed), ERR_CONFLICT);
         assert_int_equal(e.current.epoch, EPOCHS_EARLIER_HARD + 1);
         for (unsigned i = 0; i < 3; i++)
                 assert_ok(cluster__epochs_clean(&e, abc[i], e.current.epoch, &changed));
         assert_int_equal(e.earlier_count, 0);
         /* From nobody to somebody: there is nothing to wait for. */
-        assert_ok(cluster__epochs_change(&e, NULL, 0, NULL, false, &changed));
+        assert_ok(cluster__epochs_change(&e, NULL, 0, NULL, NULL, false, &changed));
         assert_ok(cluster__epochs_clean(&e, "a", e.current.epoch, &changed));
         assert_ok(cluster__epochs_clean(&e, "b", e.current.epoch, &changed));
-        assert_ok(cluster__epochs_change(&e, ab, 2, NULL, false, &changed));
+        assert_ok(cluster__epochs_change(&e, ab, 2, NULL, NULL, false, &changed));
         assert_int_equal(e.earlier_count, 0);
         cluster__epochs_fini(&e);
 }
@@ -159,7 +159,7 @@ static void test_openings(void **state)
         assert_int_equal(cluster__leases_open(&l, t, &e), 0);
         cluster__leases_lead(&l, t, false);
         assert_int_equal(cluster__leases_open(&l, t, &e), 1); /* nothing earlier: nothing to wait for */
-        assert_ok(cluster__epochs_change(&e, abc, 3, NULL, false, &changed));
+        assert_ok(cluster__epochs_change(&e, abc, 3, NULL, NULL, false, &changed));
         assert_int_equal(cluster__leases_open(&l, t, &e), 1);
         t += LEASE_GRACE_NS;
         assert_int_equal(cluster__leases_beat(&l, t, true, "m-a", 1, 2), LEASE_GIVEN);
@@ -167,7 +167,7 @@ static void test_openings(void **state)
         assert_int_equal(cluster__leases_open(&l, t, &e), 1);
         assert_int_equal(cluster__leases_beat(&l, t, true, "m-b", 1, 2), LEASE_GIVEN);
         assert_int_equal(cluster__leases_open(&l, t, &e), 2);
-        assert_ok(cluster__epochs_change(&e, ab, 2, NULL, false, &changed));
+        assert_ok(cluster__epochs_change(&e, ab, 2, NULL, NULL, false, &changed));
         assert_int_equal(cluster__leases_beat(&l, t, true, "m-a", 1, 3), LEASE_GIVEN);
         assert_int_equal(cluster__leases_open(&l, t, &e), 2);
         cluster__leases_condemn(&l, "m-b");
@@ -176,7 +176,7 @@ static void test_openings(void **state)
         /* Who has said goodbye may come back, and is not waited for when that would hold others up. */
         tick(&l, t - LEASE_GRACE_NS, t);
         leases_of(&l, true, 1, t);
-        assert_ok(cluster__epochs_change(&e, abc, 3, NULL, false, &changed));
+        assert_ok(cluster__epochs_change(&e, abc, 3, NULL, NULL, false, &changed));
         assert_int_equal(cluster__leases_beat(&l, t, true, "m-b", 2, 3), LEASE_GIVEN);
         assert_false(cluster__leases_goodbye(&l, "m-b", 1)); /* of an earlier process */
         assert_int_equal(cluster__leases_beat(&l, t, true, "m-a", 1, 4), LEASE_GIVEN);
@@ -200,12 +200,12 @@ static void test_openings(void **state)
         assert_false(cluster__leases_told(&l, "m-p", t + 3));
         assert_true(cluster__leases_told(&l, "m-p", t + 2)); /* nobody tells who has gone */
         l.spares = false;
-        assert_ok(cluster__epochs_change(&e, ab, 2, NULL, false, &changed));
+        assert_ok(cluster__epochs_change(&e, ab, 2, NULL, NULL, false, &changed));
         assert_int_equal(cluster__leases_beat(&l, t, true, "m-a", 1, 5), LEASE_GIVEN);
         assert_int_equal(cluster__leases_beat(&l, t, true, "m-b", 4, 5), LEASE_GIVEN);
         assert_int_equal(cluster__leases_open(&l, t, &e), 5);
         /* A member that vanishes while it may hold a lease holds the next opening back. */
-        assert_ok(cluster__epochs_change(&e, abc, 3, NULL, false, &changed));
+        assert_ok(cluster__epochs_change(&e, abc, 3, NULL, NULL, false, &changed));
         const struct lease_member one[] = { { "m-b", "b", false, 1, false }, { "m-p", "", true, 1, false } };
         assert_ok(cluster__leases_state(&l, one, 2, t));
         assert_int_equal(cluster__leases_open(&l, t + LEASE_GRACE_NS - 1, &e), 5);

@@ -116,7 +116,7 @@ static void owners(struct world_state *s)
                         for (unsigned i = 0; i < set->n; i++)
                                 digests[i] = placement_digest(str_of(set->targets[i].id));
                         if (set->n)
-                                at = set->targets[placement_choose(digests, set->n, hash_mix(k + 77))].id[6] - '0';
+                                at = set->targets[placement_choose(digests, NULL, set->n, hash_mix(k + 77))].id[6] - '0';
                         *(p < 0 ? &s->owner[k] : &s->earlier_owner[p][k]) = at;
                 }
         }
@@ -146,7 +146,7 @@ static bool place(struct world_state *s, bool forced)
         for (unsigned i = 0; i < TARGETS; i++)
                 if (s->up[i] && !s->aside[i])
                         ids[n++] = names[i];
-        struct err *e = cluster__epochs_change(&s->e, ids, n, NULL, forced, &changed);
+        struct err *e = cluster__epochs_change(&s->e, ids, n, NULL, NULL, forced, &changed);
         w.epochs += changed;
         bool ok = !e;
         err_free(e);

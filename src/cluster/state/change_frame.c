@@ -87,14 +87,14 @@ static bool seen_equal(const struct member *a, const struct member *b)
 {
         return strcmp(a->m.proxy, b->m.proxy) == 0 && strcmp(a->m.target, b->m.target) == 0 &&
                strcmp(a->m.host, b->m.host) == 0 && a->m.port == b->m.port && a->m.up == b->m.up &&
-               a->m.voter == b->m.voter && a->m.proxy_flags == b->m.proxy_flags &&
+               a->m.voter == b->m.voter && a->m.weight == b->m.weight && a->m.proxy_flags == b->m.proxy_flags &&
                a->m.target_flags == b->m.target_flags && memcmp(a->addr, b->addr, sizeof(a->addr)) == 0;
 }
 
 /* Whether clients would see another map. */
 static bool map_differs(const struct state *a, const struct state *b)
 {
-        if (a->member_count != b->member_count || strcmp(a->primary, b->primary) != 0)
+        if (a->member_count != b->member_count || a->by_size != b->by_size || strcmp(a->primary, b->primary) != 0)
                 return true;
         for (unsigned i = 0; i < a->member_count; i++)
                 if (strcmp(a->members[i].m.id, b->members[i].m.id) != 0 || !seen_equal(&a->members[i], &b->members[i]))

@@ -1,6 +1,8 @@
 /* cluster/state/earlier_doc.c: see earlier_doc.h. */
 #include "cluster/state/earlier_doc.h"
 
+#include "meta/placement.h"
+
 static const char digits[] = "0123456789abcdef";
 
 /* Predicts the domains of a placement's targets, in their order: a target is in the domain of the last one before it with
@@ -48,6 +50,30 @@ static void write_indexes(struct json_w *w, const char *key, const struct epoch_
         jw_array_end(w);
 }
 
+/* The weight that a target has in `newer`, which may be null, or 0. Targets must be asked for in their order. */
+static uint32_t weight_in(const struct epoch_set *newer, unsigned *at, const char *id)
+{
+        for (; newer != NULL && *at < newer->n; ++*at) {
+                int order = strcmp(newer->targets[*at].id, id);
+                if (order >= 0)
+                        return order == 0 ? newer->targets[*at].weight : 0;
+        }
+        return 0;
+}
+
+void cluster__encode_weights(struct json_w *w, const struct epoch_set *s, const struct epoch_set *newer)
+{
+        if (s->n == 0 || s->targets[0].weight == 0)
+                return;
+        jw_array(w, "weights");
+        for (unsigned i = 0, at = 0; i < s->n; i++)
+                if (weight_in(newer, &at, s->targets[i].id) != s->targets[i].weight) {
+                        jw_uint(w, NULL, i);
+                        jw_uint(w, NULL, s->targets[i].weight);
+                }
+        jw_array_end(w);
+}
+
 void cluster__encode_earlier(struct json_w *w, const struct epoch_set *s, const struct epoch_set *newer)
 {
         struct prediction p = { .newer = newer };
@@ -83,6 +109,7 @@ void cluster__encode_earlier(struct json_w *w, const struct epoch_set *s, const 
         jw_str(w, "pending", (struct str){ pending, (s->n + 3) / 4 });
         write_indexes(w, "departed", s, has_departed);
         write_indexes(w, "crashed", s, has_crashed);
+        cluster__encode_weights(w, s, newer);
         jw_object_end(w);
 }
 
@@ -130,6 +157,22 @@ static bool read_domains(const json_t *exceptions, const struct epoch_set *newer
         return at == json_array_size(exceptions);
 }
 
+bool cluster__decode_weights(const json_t *pairs, const struct epoch_set *newer, struct epoch_set *s)
+{
+        size_t next = 0;
+        for (unsigned i = 0, at = 0; pairs != NULL && i < s->n; i++) {
+                json_int_t weight = weight_in(newer, &at, s->targets[i].id);
+                if (number_at(pairs, next) == (json_int_t)i) {
+                        weight = number_at(pairs, next + 1);
+                        next += 2;
+                }
+                if (weight < 1 || weight > (json_int_t)PLACEMENT_WEIGHT_MAX)
+                        return false;
+                s->targets[i].weight = (uint32_t)weight;
+        }
+        return next == json_array_size(pairs);
+}
+
 static bool read_pending(struct str text, struct epoch_set *s)
 {
         if (text.n != (s->n + 3) / 4)
@@ -167,7 +210,7 @@ static bool read_crashed(const json_t *indexes, struct epoch_set *s)
 
 struct earlier_doc {
         uint64_t epoch, first_bid, renewals;
-        const json_t *differs, *domains, *departed, *crashed;
+        const json_t *differs, *domains, *departed, *crashed, *weights;
         struct str pending;
 };
 
@@ -182,6 +225,7 @@ struct err *cluster__decode_earlier(const json_t *j, const struct epoch_set *new
                 JSON_FIELD(struct earlier_doc, "pending", JSON_F_STR, pending),
                 JSON_FIELD(struct earlier_doc, "departed", JSON_F_ARRAY, departed),
                 JSON_FIELD(struct earlier_doc, "crashed", JSON_F_ARRAY, crashed),
+                JSON_FIELD(struct earlier_doc, "weights", JSON_F_ARRAY, weights),
         };
         struct earlier_doc d = { .epoch = 0 };
         TRY(json_decode(j, fields, ARRAY_LEN(fields), true, "placement", &d));
@@ -189,7 +233,8 @@ struct err *cluster__decode_earlier(const json_t *j, const struct epoch_set *new
         if (!s.targets)
                 return err_static(ERR_NO_MEMORY);
         if (d.epoch <= d.renewals || !read_targets(d.differs, newer, &s) || !read_domains(d.domains, newer, &s) ||
-            !read_pending(d.pending, &s) || !read_departed(d.departed, &s) || !read_crashed(d.crashed, &s)) {
+            !read_pending(d.pending, &s) || !read_departed(d.departed, &s) || !read_crashed(d.crashed, &s) ||
+            !cluster__decode_weights(d.weights, newer, &s)) {
                 free(s.targets);
                 return err_new(ERR_MALFORMED, "targets of placement %llu", (unsigned long long)d.epoch);
         }

@@ -13,5 +13,9 @@ void cluster__encode_earlier(struct json_w *w, const struct epoch_set *s, const 
 bool cluster__earlier_is_difference(const json_t *j);
 /* The caller frees ret->targets. MALFORMED, NO_MEMORY. */
 MUST_CHECK struct err *cluster__decode_earlier(const json_t *j, const struct epoch_set *newer, struct epoch_set *ret);
+/* Writes the member "weights", if the placement has any. `newer` is null for the current placement. */
+void cluster__encode_weights(struct json_w *w, const struct epoch_set *s, const struct epoch_set *newer);
+/* Reads that member, which may be null, into the targets of `s`. False: it is malformed. */
+bool cluster__decode_weights(const json_t *pairs, const struct epoch_set *newer, struct epoch_set *s);
 
 #endif

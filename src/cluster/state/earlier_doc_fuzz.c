@@ -12,7 +12,7 @@ static struct err *decode(struct str text, const struct epoch_set *newer, struct
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-        static struct epoch_target targets[] = { { "target-a", false, 0, false, false }, { "target-c", false, 1, false, false }, { "target-d", false, 0, false, false } };
+        static struct epoch_target targets[] = { { "target-a", false, 0, false, false, 0 }, { "target-c", false, 1, false, false, 0 }, { "target-d", false, 0, false, false, 0 } };
         const struct epoch_set newer = { .epoch = 8, .n = ARRAY_LEN(targets), .targets = targets };
         struct epoch_set s = { .n = 0 }, again = { .n = 0 };
         AUTO_BUF struct buf b = BUF_INIT;
@@ -28,7 +28,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         ASSERT(!e && again.n == s.n);
         for (unsigned i = 0; i < s.n; i++) {
                 const struct epoch_target *x = &s.targets[i], *y = &again.targets[i];
-                ASSERT(strcmp(x->id, y->id) == 0 && x->domain == y->domain && x->pending == y->pending && x->domain <= i);
+                ASSERT(strcmp(x->id, y->id) == 0 && x->domain == y->domain && x->weight == y->weight && x->pending == y->pending && x->domain <= i);
                 ASSERT(x->departed == y->departed && x->crashed == y->crashed);
                 ASSERT(i == 0 || strcmp(s.targets[i - 1].id, x->id) < 0);
         }

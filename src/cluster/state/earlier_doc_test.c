@@ -4,7 +4,7 @@
 
 #include "base/hash.h"
 
-static struct epoch_target now[] = { { "target-a", false, 0, false, false }, { "target-c", false, 1, false, false }, { "target-d", false, 0, false, false } };
+static struct epoch_target now[] = { { "target-a", false, 0, false, false, 0 }, { "target-c", false, 1, false, false, 0 }, { "target-d", false, 0, false, false, 0 } };
 static const struct epoch_set current = { .epoch = 8, .n = 3, .targets = now };
 
 static struct err *decode(struct str text, const struct epoch_set *newer, struct epoch_set *ret)
@@ -29,6 +29,7 @@ static void round_trip(const struct epoch_set *s, const struct epoch_set *newer,
         for (unsigned i = 0; i < got.n; i++) {
                 assert_string_equal(got.targets[i].id, s->targets[i].id);
                 assert_int_equal(got.targets[i].domain, s->targets[i].domain);
+                assert_int_equal(got.targets[i].weight, s->targets[i].weight);
                 assert_int_equal(got.targets[i].pending, s->targets[i].pending);
                 assert_int_equal(got.targets[i].departed, s->targets[i].departed);
                 assert_int_equal(got.targets[i].crashed, s->targets[i].crashed);
@@ -39,8 +40,8 @@ static void round_trip(const struct epoch_set *s, const struct epoch_set *newer,
 static void test_example(void **state)
 {
         (void)state;
-        struct epoch_target before[] = { { "target-a", false, 0, false, false }, { "target-b", true, 1, false, false },
-                                         { "target-c", true, 1, false, false }, { "target-d", false, 0, false, false } };
+        struct epoch_target before[] = { { "target-a", false, 0, false, false, 0 }, { "target-b", true, 1, false, false, 0 },
+                                         { "target-c", true, 1, false, false, 0 }, { "target-d", false, 0, false, false, 0 } };
         round_trip(&(struct epoch_set){ .epoch = 7, .n = 4, .targets = before }, &current,
                    "{\"epoch\":\"7\",\"differs\":[\"target-b\"],\"domains\":[2,1],\"pending\":\"6\"}");
 }
@@ -54,7 +55,7 @@ static unsigned below(unsigned n)
 static void make_set(struct epoch_set *s, unsigned of, unsigned labels)
 {
         static unsigned first[EPOCHS_TARGETS_MAX]; /* by label: 1 + its first target */
-        unsigned absent_pct = below(3) * 50 * below(2), relabelled_pct = below(2) * 20;
+        unsigned absent_pct = below(3) * 50 * below(2), relabelled_pct = below(2) * 20, weights = below(3);
         memset(first, 0, sizeof(first));
         *s = (struct epoch_set){ 10 + below(9), below(3), 0, s->targets, below(3) };
         for (unsigned i = 0; i < of; i++) {
@@ -66,6 +67,7 @@ static void make_set(struct epoch_set *s, unsigned of, unsigned labels)
                 *t = (struct epoch_target){ .pending = below(2), .domain = first[label] - 1 };
                 t->departed = !t->pending && below(8) == 0;
                 t->crashed = below(64) == 0;
+                t->weight = weights ? 1 + below(weights) : 0;
                 snprintf(t->id, sizeof(t->id), "target%04u", i);
         }
 }

@@ -7,6 +7,7 @@
 #define ORLOP_CLUSTER_STATE_INSTANCE_H
 
 #include "cluster/rules/gate.h"
+#include "cluster/state/pepper.h"
 #include "cluster/state/places.h"
 #include "cluster/state/state.h"
 #include "os/lane.h"
@@ -74,6 +75,7 @@ struct cluster {
         /* Orders what differs, and returns when it is published here. Errors of engine_propose. */
         struct err *(*order)(struct cluster *c, const struct diff *d);
         const unsigned char *member_key; /* unseals what all members may know */
+        struct cluster_peppers peppers;
 };
 
 #endif

@@ -16,7 +16,7 @@ uint64_t snapshot_digest(const struct bucket *b, struct str object)
 
 int placement_owner(const struct placement *p, uint64_t digest)
 {
-        return p->n ? (int)placement_choose(p->digests, p->n, digest) : -1;
+        return p->n ? (int)placement_choose(p->digests, p->weights, p->n, digest) : -1;
 }
 
 bool placement_concerns(const struct placement *p, uint64_t bid)
@@ -36,7 +36,7 @@ const struct cluster_node *snapshot_owner_of(const struct snapshot *s, uint64_t 
 {
         if (s->placement.n == 0)
                 return NULL;
-        size_t i = placement_choose(s->placement.digests, s->placement.n, digest);
+        size_t i = placement_choose(s->placement.digests, s->placement.weights, s->placement.n, digest);
         return snapshot_node(s, str_of(s->placement.ids[i]));
 }
 

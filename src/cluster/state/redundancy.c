@@ -11,8 +11,9 @@ static struct err *check(const struct state *s, const struct bucket *b)
         if (b->props.redundancy != 0 && s->feature_level < FEATURE_LEVEL_REDUNDANCY)
                 return err_new(ERR_NOT_IMPLEMENTED, "the redundancy property requires a finished upgrade: "
                                                     "run `orlop cluster upgrade finish`");
-        if (b->props.redundancy > 1 && bck_is_remote(&b->bck))
-                return err_new(ERR_INVALID, "%s caches a remote bucket, so it keeps one copy", bck_text(&b->bck, text));
+        if (b->props.redundancy > 1 && bck_is_remote(&b->bck) && s->feature_level < FEATURE_LEVEL_7)
+                return err_new(ERR_INVALID, "%s caches a remote bucket, so its redundancy requires a finished upgrade: "
+                                            "run `orlop cluster upgrade finish`", bck_text(&b->bck, text));
         return NULL;
 }
 
@@ -56,7 +57,7 @@ static bool has_cloud(const struct bucket *b)
 
 bool cluster__redundancy_from_ec(uint64_t feature_level, struct bucket *b)
 {
-        return feature_level >= FEATURE_LEVEL_REDUNDANCY && (b->props.redundancy > 1 || !has_cloud(b)) &&
+        return feature_level >= FEATURE_LEVEL_REDUNDANCY && (b->props.redundancy > 1 || !has_cloud(b) || feature_level >= FEATURE_LEVEL_7) &&
                bucket_redundancy_from_ec(&b->props);
 }
 
@@ -96,9 +97,11 @@ struct err *cluster__redundancy_follow_ec(const struct state *s, struct bucket *
 struct err *cluster__redundancy_of_new(const struct state *s, struct bucket *b)
 {
         unsigned copies = (unsigned)config_int(s->in_force->c, "redundancy.copies");
+        /* A hub's cache can be a site's only copy. Other caches get one copy unless they ask for more. */
+        bool has_default = !bck_is_remote(&b->bck) || (b->bck.provider == PROVIDER_HF && s->feature_level >= FEATURE_LEVEL_7);
         if (b->props.ec.enabled)
                 (void)cluster__redundancy_from_ec(s->feature_level, b);
-        else if (b->props.redundancy == 0 && copies > 1 && s->feature_level >= FEATURE_LEVEL_REDUNDANCY && !bck_is_remote(&b->bck))
+        else if (b->props.redundancy == 0 && copies > 1 && s->feature_level >= FEATURE_LEVEL_REDUNDANCY && has_default)
                 b->props.redundancy = copies;
         TRY(check(s, b));
         TRY(check_versions(s, b));

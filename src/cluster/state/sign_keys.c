@@ -5,7 +5,10 @@
 #include "cluster/state/instance.h"
 #include "cluster/state/publish.h"
 #include "cluster/state/state.h"
+#include "os/clock.h"
 #include "os/pki.h"
+
+#define GRACE_NS (60 * NS_PER_SEC)
 
 struct key_found {
         struct cluster_key key;
@@ -23,6 +26,7 @@ static struct err *key_decode(const struct cluster *c, const struct doc_ref *d, 
         if (plain.n != sizeof(ret->key.secret))
                 return err_new(ERR_MALFORMED, "a key of %zu bytes", plain.n);
         memcpy(ret->key.secret, plain.p, plain.n);
+        ret->key.peppers = json_is_true(json_object_get(j, "peppered")) ? &c->peppers : NULL;
         str_copy(ret->key.id, sizeof(ret->key.id), str_skip(d->key, strlen("key/")));
         return NULL;
 }
@@ -55,7 +59,12 @@ unsigned cluster__keys_open(const struct cluster *c, const struct state *s, stru
                 list[at] = k;
                 n = MIN(n + 1, (unsigned)SNAPSHOT_KEYS_MAX);
         }
-        for (unsigned i = 0; i < n; i++)
+        int64_t grace_ns = config_int_at(s->in_force->c, CONFIG_O_AUTH_INTRA_CLUSTER_ROTATION_GRACE);
+        for (unsigned i = 0; i < n; i++) {
                 ret[i] = list[i].key;
+                ret[i].signature_life_ns = config_int_at(s->in_force->c, CONFIG_O_AUTH_INTRA_CLUSTER_NONCE_WINDOW);
+                if (i > 0)
+                        ret[i].expires_ns = list[i - 1].created_ns + (grace_ns > 0 ? grace_ns : GRACE_NS);
+        }
         return n;
 }

@@ -65,6 +65,7 @@ static void node_fill(struct cluster_node *n, const struct member *m, bool targe
         if (!target && !m->m.voter)
                 n->flags |= NODE_NON_ELECTABLE;
         n->digest = placement_digest(str_of(n->id));
+        n->weight = target ? m->m.weight : 0;
         memcpy(n->addr, m->addr, sizeof(n->addr));
         for (unsigned i = CLUSTER_NET_DATA; m->m.port && i < CLUSTER_NETS; i++) {
                 bool v6 = strchr(m->m.host, ':') != NULL;
@@ -158,16 +159,18 @@ static bool fill_nodes(struct full *f, const struct state *s, const char *self)
         if (!f->first.pub.primary) /* nobody has led yet, or it was removed: some proxy, for want of a better one */
                 f->first.pub.primary = f->first.pub.proxy_count ? &f->nodes[0] : &f->nodes[f->first.pub.node_count + extra];
         mark_ic(f);
+        for (unsigned i = 0; s->by_size && i < f->first.pub.node_count + extra; i++)
+                f->nodes[i].weight = 0; /* AIStore before 5.2 cannot decode a map with weights */
         return true;
 }
 
 /* ---- placements ---- */
 
 static struct placement set_fill(const struct epoch_set *s, char (**ids)[NODE_ID_MAX + 1], uint64_t **digests,
-                                 unsigned **domains, bool **pending)
+                                 unsigned **domains, uint32_t **weights, bool **pending)
 {
         bool *departed = *pending + s->n, *crashed = departed + s->n;
-        struct placement p = { s->epoch, 0, s->n, (const char (*)[NODE_ID_MAX + 1])*ids, *digests, *pending, NULL, departed, crashed };
+        struct placement p = { s->epoch, 0, s->n, (const char (*)[NODE_ID_MAX + 1])*ids, *digests, *pending, NULL, departed, crashed, NULL };
         for (unsigned i = 0; i < s->n; i++) {
                 memcpy((*ids)[i], s->targets[i].id, sizeof((*ids)[i]));
                 (*digests)[i] = placement_digest(str_of(s->targets[i].id));
@@ -177,10 +180,14 @@ static struct placement set_fill(const struct epoch_set *s, char (**ids)[NODE_ID
                 (*domains)[i] = s->targets[i].domain;
                 if (s->targets[i].domain != i)
                         p.domains = *domains;
+                (*weights)[i] = s->targets[i].weight;
+                if (s->targets[i].weight != 0)
+                        p.weights = *weights;
         }
         *ids += s->n;
         *digests += s->n;
         *domains += s->n;
+        *weights += s->n;
         *pending = crashed + s->n;
         return p;
 }
@@ -190,19 +197,21 @@ static bool fill_placements(struct full *f, const struct state *s)
         size_t n = s->epochs.current.n;
         for (unsigned i = 0; i < s->epochs.earlier_count; i++)
                 n += s->epochs.earlier[i].n;
-        f->sets = calloc(n + 1, sizeof(uint64_t) + sizeof(unsigned) + NODE_ID_MAX + 1 + 3 * sizeof(bool));
+        f->sets = calloc(n + 1, sizeof(uint64_t) + sizeof(unsigned) + sizeof(uint32_t) + NODE_ID_MAX + 1 + 3 * sizeof(bool));
         f->earlier = calloc((size_t)s->epochs.earlier_count + 1, sizeof(*f->earlier));
         if (!f->sets || !f->earlier)
                 return false;
         uint64_t *digests = f->sets;
         unsigned *domains = (void *)(digests + n);
-        char(*ids)[NODE_ID_MAX + 1] = (void *)(domains + n);
+        uint32_t *weights = (void *)(domains + n);
+        char(*ids)[NODE_ID_MAX + 1] = (void *)(weights + n);
         bool *pending = (void *)(ids + n);
-        f->first.pub.placement = set_fill(&s->epochs.current, &ids, &digests, &domains, &pending);
+        f->first.pub.placement = set_fill(&s->epochs.current, &ids, &digests, &domains, &weights, &pending);
         for (unsigned i = 0; i < s->epochs.earlier_count; i++) {
-                f->earlier[i] = set_fill(&s->epochs.earlier[i], &ids, &digests, &domains, &pending);
+                f->earlier[i] = set_fill(&s->epochs.earlier[i], &ids, &digests, &domains, &weights, &pending);
                 f->earlier[i].until_bid = (i ? &s->epochs.earlier[i - 1] : &s->epochs.current)->first_bid;
         }
+        f->first.pub.by_size = s->by_size;
         f->first.pub.renewals = s->epochs.current.renewals;
         f->first.pub.earlier = f->earlier;
         f->first.pub.earlier_count = s->epochs.earlier_count;

@@ -8,7 +8,10 @@
 #include "cluster/state/files.h"
 #include "cluster/state/instance.h"
 #include "cluster/state/state.h"
+#include "cluster/state/weights.h"
+#include "meta/config_level.h"
 #include "meta/tracing.h"
+#include "meta/weights.h"
 
 struct shared_config *cluster__state_config_new(struct config *c)
 {
@@ -226,7 +229,9 @@ struct err *cluster__state_place(struct state *s, bool forced)
         const struct cluster_member *list[EPOCHS_TARGETS_MAX];
         const char *ids[EPOCHS_TARGETS_MAX];
         unsigned n = 0, domains[EPOCHS_TARGETS_MAX];
+        uint32_t weights[EPOCHS_TARGETS_MAX] = { 0 };
         bool changed;
+        TRY(cluster__weights_fit(s));
         for (unsigned i = 0; i < s->member_count; i++) {
                 const struct cluster_member *m = &s->members[i].m;
                 if (!m->up || !m->target[0] || (m->target_flags & (NODE_MAINTENANCE | NODE_DECOMMISSION)))
@@ -238,11 +243,12 @@ struct err *cluster__state_place(struct state *s, bool forced)
         qsort(list, n, sizeof(list[0]), place_cmp);
         for (unsigned i = 0; i < n; i++) {
                 ids[i] = list[i]->target;
+                weights[i] = cluster__state_member(s, str_of(list[i]->id))->fitted;
                 domains[i] = list[i]->label[0] ? 0 : i;
                 while (strcmp(list[domains[i]]->label, list[i]->label) != 0)
                         domains[i]++;
         }
-        TRY(cluster__epochs_change(&s->epochs, ids, n, domains, forced, &changed));
+        TRY(cluster__epochs_change(&s->epochs, ids, n, domains, weights_differ(weights, n) ? weights : NULL, forced, &changed));
         if (changed)
                 s->epochs.current.first_bid = s->next_bid;
         give_up_gone(s);
@@ -346,6 +352,8 @@ struct err *cluster__config_base(struct cluster *c, uint64_t feature_level, stru
         struct err *e = c->config_base ? c->config_base(c->config_arg, config) : NULL;
         if (!e && feature_level < FEATURE_LEVEL_REDUNDANCY) /* earlier releases cannot read this section */
                 e = tracing_clear(config);
+        if (!e && feature_level < FEATURE_LEVEL_7)
+                e = config_check_before_level_7(config);
         if (!e && feature_level < FEATURE_LEVEL_REDUNDANCY && config_has_backend(config, STR("hf")))
                 e = err_new(ERR_CONFLICT, "the backend hf requires feature level 6: upgrade all nodes, then run `orlop cluster upgrade finish`");
         if (!e)

@@ -38,6 +38,7 @@ struct member {
         struct cluster_addr addr[CLUSTER_NETS];
         uint64_t voter_id, since, feature_level; /* since: epoch with which it came (back) */
         uint64_t crash; /* identifies its last start after a crash (member/crash.h), or 0 */
+        uint32_t fitted; /* m.weight as placements use it (weights.h); 0: not computed yet */
 };
 
 /* The state as a value: what a change edits. */
@@ -49,6 +50,7 @@ struct state {
         char primary[NODE_ID_MAX + 1]; /* member; "" until one has led */
         uint64_t term;                 /* in which it began to */
         uint64_t settled_hlc;
+        bool by_size; /* a target that joins gets its size as its weight */
         struct epochs epochs;
         struct member *members; /* sorted by id */
         unsigned member_count;

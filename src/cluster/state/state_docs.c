@@ -11,6 +11,7 @@
 #include "cluster/state/earlier_doc.h"
 #include "cluster/state/state.h"
 #include "meta/bucket_brief.h"
+#include "meta/placement.h"
 
 
 /* ---- encoding ---- */
@@ -36,6 +37,7 @@ static void encode_set(struct json_w *w, const char *key, const struct epoch_set
                         jw_uint(w, NULL, s->targets[i].domain);
                 jw_array_end(w);
         }
+        cluster__encode_weights(w, s, NULL);
         if (pending) {
                 jw_array(w, "pending");
                 for (unsigned i = 0; i < s->n; i++)
@@ -62,6 +64,8 @@ struct err *cluster__encode_cluster(const struct state *s, struct buf *b)
         jw_cstr(&w, "primary", s->primary);
         jw_u64s(&w, "term", s->term);
         jw_u64s(&w, "settled_hlc", s->settled_hlc);
+        if (s->by_size) /* never below level 7, like all weights */
+                jw_bool(&w, "by_size", true);
         encode_set(&w, "placement", &s->epochs.current, s->feature_level, false);
         jw_array(&w, "earlier");
         for (unsigned i = 0; i < s->epochs.earlier_count; i++) {
@@ -98,6 +102,10 @@ struct err *cluster__encode_member(const struct member *m, struct buf *b)
         jw_u64s(&w, "feature_level", m->feature_level);
         if (m->crash) /* none is reported below level 7 */
                 jw_u64s(&w, "crash", m->crash);
+        if (m->m.weight) {
+                jw_u64s(&w, "weight", m->m.weight);
+                jw_u64s(&w, "fitted", m->fitted);
+        }
         if (m->m.label[0]) /* none is set below LEVEL_LABELS */
                 jw_cstr(&w, "label", m->m.label);
         for (unsigned i = 0; i < CLUSTER_NETS; i++) {
@@ -170,7 +178,7 @@ struct err *cluster__encode_config(const struct config *c, bool apart, struct bu
 
 struct set_doc {
         uint64_t epoch, first_bid, renewals;
-        const json_t *targets, *domains, *pending;
+        const json_t *targets, *domains, *pending, *weights;
 };
 
 /* Of the next target: its own index, or that of one before who is the first of his domain; else UINT_MAX. */
@@ -191,6 +199,7 @@ static struct err *decode_set(const json_t *j, struct epoch_set *ret)
                 JSON_FIELD(struct set_doc, "targets", JSON_F_ARRAY, targets),
                 JSON_FIELD(struct set_doc, "domains", JSON_F_ARRAY, domains),
                 JSON_FIELD(struct set_doc, "pending", JSON_F_ARRAY, pending),
+                JSON_FIELD(struct set_doc, "weights", JSON_F_ARRAY, weights),
         };
         struct set_doc d = { .epoch = 0 };
         TRY(json_decode(j, fields, ARRAY_LEN(fields), true, "placement", &d));
@@ -212,7 +221,7 @@ static struct err *decode_set(const json_t *j, struct epoch_set *ret)
                 s.targets[k].pending = str_eq(json_str(json_array_get(d.pending, marked)), str_of(s.targets[k].id));
                 marked += s.targets[k].pending;
         }
-        if (s.n < n || marked != json_array_size(d.pending)) {
+        if (s.n < n || marked != json_array_size(d.pending) || !cluster__decode_weights(d.weights, NULL, &s)) {
                 free(s.targets);
                 return err_new(ERR_MALFORMED, "targets of placement %llu", (unsigned long long)d.epoch);
         }
@@ -241,6 +250,7 @@ struct cluster_doc {
         int64_t created;
         uint64_t generation, feature_level, smap_version, bmd_version, config_version, next_bid, term, settled_hlc;
         const json_t *placement, *earlier;
+        bool by_size;
 };
 
 static struct err *decode_cluster(const json_t *j, struct state *s)
@@ -259,6 +269,7 @@ static struct err *decode_cluster(const json_t *j, struct state *s)
                 JSON_FIELD(struct cluster_doc, "settled_hlc", JSON_F_U64S, settled_hlc),
                 JSON_FIELD(struct cluster_doc, "placement", JSON_F_OBJECT, placement),
                 JSON_FIELD(struct cluster_doc, "earlier", JSON_F_ARRAY, earlier),
+                JSON_FIELD(struct cluster_doc, "by_size", JSON_F_BOOL, by_size),
         };
         struct cluster_doc d = { .created = 0 };
         TRY(json_decode(j, fields, ARRAY_LEN(fields), true, "cluster", &d));
@@ -281,6 +292,7 @@ static struct err *decode_cluster(const json_t *j, struct state *s)
         s->bmd_version = d.bmd_version;
         s->config_version = d.config_version;
         s->next_bid = d.next_bid;
+        s->by_size = d.by_size;
         s->term = d.term;
         s->settled_hlc = d.settled_hlc;
         return NULL;
@@ -309,7 +321,7 @@ struct member_doc {
         struct str proxy, target, host, label;
         int64_t port, proxy_flags, target_flags, joined, down;
         bool up, electable;
-        uint64_t incarnation, voter, since, feature_level, crash;
+        uint64_t incarnation, voter, since, feature_level, crash, weight, fitted;
         const json_t *addr[CLUSTER_NETS];
 };
 
@@ -339,6 +351,8 @@ struct err *cluster__decode_member(struct str id, const json_t *j, struct member
                 JSON_FIELD(struct member_doc, "since", JSON_F_U64S, since),
                 JSON_FIELD(struct member_doc, "feature_level", JSON_F_U64S, feature_level),
                 JSON_FIELD(struct member_doc, "crash", JSON_F_U64S, crash),
+                JSON_FIELD(struct member_doc, "weight", JSON_F_U64S, weight),
+                JSON_FIELD(struct member_doc, "fitted", JSON_F_U64S, fitted),
                 JSON_FIELD(struct member_doc, "label", JSON_F_STR, label),
                 JSON_FIELD(struct member_doc, "public", JSON_F_OBJECT, addr[CLUSTER_NET_PUBLIC]),
                 JSON_FIELD(struct member_doc, "data", JSON_F_OBJECT, addr[CLUSTER_NET_DATA]),
@@ -348,7 +362,8 @@ struct err *cluster__decode_member(struct str id, const json_t *j, struct member
         struct member m;
         memset(&m, 0, sizeof(m)); /* members are compared as bytes */
         TRY(json_decode(j, fields, ARRAY_LEN(fields), true, "member", &d));
-        if (!id_check(id) || d.port < 0 || d.port > 65535 || (d.proxy.n == 0 && d.target.n == 0) || d.voter == 0)
+        if (!id_check(id) || d.port < 0 || d.port > 65535 || (d.proxy.n == 0 && d.target.n == 0) || d.voter == 0 ||
+            d.fitted > PLACEMENT_WEIGHT_MAX)
                 return err_new(ERR_MALFORMED, "a part is missing or invalid");
         str_copy(m.m.id, sizeof(m.m.id), id);
         TRY(id_or_empty(d.proxy, m.m.proxy));
@@ -368,6 +383,8 @@ struct err *cluster__decode_member(struct str id, const json_t *j, struct member
         m.voter_id = d.voter;
         m.since = d.since;
         m.crash = d.crash;
+        m.m.weight = d.weight;
+        m.fitted = (uint32_t)d.fitted;
         m.feature_level = d.feature_level;
         for (unsigned i = 0; i < CLUSTER_NETS; i++)
                 TRY(decode_addr(d.addr[i], &m.addr[i]));

@@ -87,8 +87,11 @@ void flow_batch_close(struct flow_batch *b)
                 return;
         for (unsigned i = b->released; b->entries && i < b->count; i++)
                 flow__batch_release(b, &b->entries[i]);
-        for (unsigned i = 0; b->entries && i < b->count; i++)
+        for (unsigned i = 0; b->entries && i < b->count; i++) {
                 err_free(b->entries[i].err);
+                if (b->entries[i].failed_copy)
+                        content_unref(b->entries[i].failed_copy);
+        }
         while (b->streams) {
                 b->streams->n = 1;
                 flow__batch_stream_done(b, b->streams);
@@ -123,6 +126,17 @@ struct flow_batch_work flow_batch_work(const struct flow_batch *b)
 
 /* ---- taking ---- */
 
+static struct err *find_again(struct flow_batch *b)
+{
+        TRY(find(b, b->cur));
+        if (b->entries[b->cur].stream)
+                b->entries[b->cur].stream->skip = b->at;
+        for (unsigned i = b->cur; i < b->count; i++) /* what was promised must be there */
+                if (b->entries[i].err && b->entries[i].promised)
+                        return err_new(ERR_CONFLICT, "item %u of the batch is gone: %s", i, b->entries[i].err->msg);
+        return NULL;
+}
+
 /* A stream broke off: what it owed is found again. */
 static struct err *replace_stream(struct flow_batch *b, struct err *e)
 {
@@ -139,13 +153,21 @@ static struct err *replace_stream(struct flow_batch *b, struct err *e)
                 x->stream = NULL;
                 x->state = BATCH_UNKNOWN;
         }
-        TRY(find(b, b->cur));
-        if (b->entries[b->cur].stream)
-                b->entries[b->cur].stream->skip = b->at;
-        for (unsigned i = b->cur; i < b->count; i++) /* what was promised must be there */
-                if (b->entries[i].err && b->entries[i].promised)
-                        return err_new(ERR_CONFLICT, "item %u of the batch is gone: %s", i, b->entries[i].err->msg);
-        return NULL;
+        return find_again(b);
+}
+
+/* This target has failed to read an item that it offered to read, so the owner sends the rest. Parts that have not
+ * left yet may refer to the local copy, which therefore stays open. */
+static struct err *withdraw_offer(struct flow_batch *b, struct err *e)
+{
+        struct batch_entry *x = &b->entries[b->cur];
+        log_err(LOG_INFO, LOG_FOLDER, e, "batch: requesting an item from its owner");
+        x->failed_copy = x->content ? content_ref(x->content) : NULL;
+        flow__batch_release(b, x);
+        x->place.object_size = 0;
+        x->offer_failed = true;
+        x->state = BATCH_UNKNOWN;
+        return find_again(b);
 }
 
 struct err *flow__batch_note(struct batch_entry *x, uint64_t size, struct stamp stamp)
@@ -171,6 +193,13 @@ static struct err *take(struct flow_batch *b, struct flow_parts *to, uint64_t *r
         struct batch_entry *x = &b->entries[b->cur];
         if (b->changed)
                 return flow__batch_take_changed(b, to, ret_n);
+        if (x->place.object_size > 0) {
+                uint64_t before = to->bytes;
+                struct err *e = flow__batch_take_here(b, to, ret_n);
+                if (!e || to->bytes != before)
+                        return e;
+                TRY(withdraw_offer(b, e));
+        }
         while (x->stream) {
                 struct err *e = flow__batch_take_stream(b, to, ret_n);
                 if (!e)
@@ -186,6 +215,8 @@ struct err *flow_batch_take(struct flow_batch *b, struct flow_parts *to, bool *r
                 b->cur++;
         struct batch_entry *x = &b->entries[b->cur];
         uint64_t n = 0;
+        if (b->o.here && x->place.object_size > 0) /* the asking target reads it */
+                b->at = x->size;
         if (b->at < x->size) {
                 TRY(take(b, to, &n));
                 if (n == 0)

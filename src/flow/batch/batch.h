@@ -28,6 +28,7 @@ struct flow_batch_options {
         unsigned again;    /* how often a target that breaks off is asked again */
         bool here;         /* what this target owns alone: items of others are NOT_OWNER */
         bool quick;        /* with here: what would have to wait for other targets is BUSY */
+        const uint8_t *offers; /* with here: an enum batch_offer for each item, or null */
 };
 struct flow_batch;
 /* Finds the items; they and their strings live as long as the batch. An item that is not there, or not as long as its

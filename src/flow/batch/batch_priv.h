@@ -35,6 +35,11 @@ struct batch_entry {
         char *mem;                   /* the whole content, in the window */
         uint64_t offset, size;       /* the range that was asked for */
         struct stamp stamp;
+        uint64_t digest;             /* of the object, once its owner was asked */
+        enum batch_offer offer;      /* made to the owner */
+        bool offer_failed;           /* none is made again */
+        struct content *failed_copy; /* stays open until the batch ends */
+        struct batch_place place;    /* set at both targets if the owner accepted it */
 };
 struct flow_batch {
         struct node *node;
@@ -46,6 +51,7 @@ struct flow_batch {
         struct batch_stream *streams;
         unsigned held;                 /* contents that are open, and the memory of those that have it */
         size_t held_bytes;
+        unsigned offers;               /* made so far */
         unsigned copied;               /* small ranges of files that had not been verified */
         struct arena scratch;          /* until what was taken has left */
         struct batch_shard {           /* shards that stay open because members will be unpacked from them */
@@ -89,6 +95,18 @@ MUST_CHECK struct err *flow__batch_take_here(struct flow_batch *b, struct flow_p
 MUST_CHECK struct err *flow__batch_reopen(struct flow_batch *b, unsigned i);
 /* Lets go of what an entry holds. */
 void flow__batch_release(struct flow_batch *b, struct batch_entry *e);
+
+/* Keeps an opened item until it is due, whatever the batch holds already. */
+void flow__batch_adopt(struct flow_batch *b, unsigned i, const struct flow_object *o);
+
+/* ---- offer.c ---- */
+
+/* Chooses the offer for an item that another target owns. */
+enum batch_offer flow__batch_offer(struct flow_batch *b, const struct snapshot *s, unsigned i, int64_t now_mono_ns);
+/* At the owner, which has opened the item as `o`. True: it has accepted the offer, and sends no data. */
+bool flow__batch_accept(struct flow_batch *b, unsigned i, const struct flow_object *o);
+/* Opens an item for which the owner has accepted the offer. */
+bool flow__batch_open_offered(struct flow_batch *b, unsigned i, const struct batch_answer *a, struct flow_object *ret);
 
 /* ---- window.c ---- */
 

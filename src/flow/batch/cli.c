@@ -5,6 +5,7 @@
  * then with their contents in one go. So all targets find, read and send at the same time, and what the reader is not
  * ready for waits in sockets. */
 #include "flow/batch/batch_priv.h"
+#include "flow/object/heat.h"
 #include "os/clock.h"
 
 #include <stdio.h>
@@ -22,6 +23,8 @@ struct asking {
 struct round {
         struct asking *slots;
         unsigned n;
+        bool offers; /* the first questions have them */
+        int64_t now_ns;
 };
 
 static struct err *read_full(struct http_reply *r, char *p, size_t n)
@@ -56,6 +59,11 @@ static struct err *add_item(struct flow_batch *b, const struct snapshot *s, stru
         }
         struct batch_question q = { it->bucket->bid, it->name, it->member, it->start, it->length };
         flow__batch_ask(&a->items, &q);
+        x->offer = BATCH_OFFER_NONE;
+        if (r->offers && !unsettled) {
+                x->offer = flow__batch_offer(b, s, i, r->now_ns);
+                buf_addc(&a->items, (char)x->offer);
+        }
         x->stream = a->stream;
         a->stream->n++;
         return NULL;
@@ -67,7 +75,8 @@ static struct err *gather(struct flow_batch *b, const struct snapshot *s, unsign
                 const struct flow_batch_item *it = &b->items[i];
                 if (b->entries[i].state != BATCH_UNKNOWN && b->entries[i].state != BATCH_UNSETTLED)
                         continue;
-                int owner = placement_owner(&s->placement, snapshot_digest(it->bucket, it->name));
+                b->entries[i].digest = snapshot_digest(it->bucket, it->name);
+                int owner = placement_owner(&s->placement, b->entries[i].digest);
                 if (owner < 0)
                         return err_new(ERR_UNAVAILABLE, "no target is active");
                 if (s->target && strcmp(s->placement.ids[owner], s->target->id) == 0)
@@ -112,6 +121,7 @@ static void find_here(void *arg)
 
 static void call_all(struct beside *x, struct rpc_client *c, struct round *r, struct rpc_fan *calls)
 {
+        struct str quick = r->offers ? STR("/data/batch?offers=1") : STR("/data/batch");
         unsigned n = 0;
         for (unsigned i = 0; i < r->n; i++) {
                 struct asking *a = &r->slots[i];
@@ -121,7 +131,7 @@ static void call_all(struct beside *x, struct rpc_client *c, struct round *r, st
                 calls[n++] = (struct rpc_fan){
                         .peer = a->stream->peer,
                         .rq = { .method = "POST",
-                                .target = a->stream->unsettled ? STR("/data/batch-unsettled") : STR("/data/batch"),
+                                .target = a->stream->unsettled ? STR("/data/batch-unsettled") : quick,
                                 .body = buf_str(&a->items),
                                 .replay_any = true,
                                 .contents = true,
@@ -142,15 +152,41 @@ static void call_all(struct beside *x, struct rpc_client *c, struct round *r, st
         }
 }
 
-/* What a target said of one item. */
-static struct err *take_answer(struct batch_entry *x, struct asking *a)
+static void count_heat(struct flow_batch *b, unsigned i, uint64_t length, int64_t now_ns)
 {
+        const struct flow_batch_item *it = &b->items[i];
+        uint64_t range = it->member.n > 0 ? hash_xxh64(it->member.p, it->member.n, it->start) : it->start;
+        flow_heat_count(b->node, &(struct heat_read){ b->entries[i].digest, range, length, 0 }, now_ns + i);
+}
+
+/* An item that cannot be opened here stays unknown, and the owner sends it in the next round. */
+static struct err *take_place(struct flow_batch *b, unsigned i, const struct batch_answer *t)
+{
+        struct batch_entry *x = &b->entries[i];
+        struct flow_object o;
+        if (x->offer == BATCH_OFFER_NONE)
+                return err_new(ERR_MALFORMED, "batch: an item has no data");
+        x->offer_failed = !flow__batch_open_offered(b, i, t, &o);
+        if (x->offer_failed)
+                return NULL;
+        x->place = t->place;
+        x->offset = t->place.offset;
+        x->size = t->size;
+        flow__batch_adopt(b, i, &o);
+        return flow__batch_note(x, t->size, t->stamp);
+}
+
+/* What a target said of one item. */
+static struct err *take_answer(struct flow_batch *b, unsigned i, const struct round *r, struct asking *a)
+{
+        struct batch_entry *x = &b->entries[i];
         struct batch_answer t;
         TRY(flow__batch_told(&a->told, &t));
         switch (t.code) {
         case ERR_NONE:
-                TRY(flow__batch_note(x, t.size, t.stamp));
-                return NULL;
+                if (r->offers)
+                        count_heat(b, i, t.size, r->now_ns);
+                return t.place.object_size > 0 ? take_place(b, i, &t) : flow__batch_note(x, t.size, t.stamp);
         case ERR_NOT_OWNER:
                 x->state = BATCH_UNKNOWN;
                 return NULL;
@@ -182,13 +218,13 @@ static struct err *take_answers(struct flow_batch *b, unsigned from, struct roun
                 if (!a || a->stream != x->stream)
                         a = asking_of(r, x->stream);
                 ASSERT(a);
-                struct err *e = a->err ? NULL : take_answer(x, a);
+                struct err *e = a->err ? NULL : take_answer(b, i, r, a);
                 if (err_code(e) == ERR_CONFLICT) {
                         flow__batch_fail(x, e);
                         e = NULL;
                 }
                 TRY(e);
-                if (x->state == BATCH_FOUND)
+                if (x->state == BATCH_FOUND && x->place.object_size == 0)
                         continue;
                 flow__batch_stream_done(b, x->stream);
                 x->stream = NULL;
@@ -214,7 +250,8 @@ struct err *flow__batch_ask_owners(struct flow_batch *b, const struct snapshot *
         struct rpc_client *c = cluster_rpc(b->node->cluster);
         if (!c)
                 return err_new(ERR_UNAVAILABLE, "this node has no cluster port");
-        struct round r = { calloc(2 * (size_t)s->placement.n, sizeof(*r.slots)), 2 * s->placement.n };
+        struct round r = { calloc(2 * (size_t)s->placement.n, sizeof(*r.slots)), 2 * s->placement.n,
+                           b->node->store && flow_can_spread(s), clock_mono_ns() };
         AUTO_FREE struct rpc_fan *calls = calloc(r.n, sizeof(*calls));
         if (!r.slots || !calls) {
                 free(r.slots);

@@ -6,6 +6,8 @@
 #define MEMBER_MAX 4096u
 #define WHY_MAX 4096u
 
+enum { ANSWER_SENT, ANSWER_FAILED, ANSWER_PLACE };
+
 static struct err *malformed(const char *what)
 {
         return err_new(ERR_MALFORMED, "batch: %s", what);
@@ -41,7 +43,8 @@ struct err *flow__batch_asked(struct buf_reader *r, struct batch_question *ret)
 
 void flow__batch_tell(struct buf *b, const struct batch_answer *a)
 {
-        buf_addc(b, a->code != ERR_NONE);
+        int found = a->place.object_size > 0 ? ANSWER_PLACE : ANSWER_SENT;
+        buf_addc(b, (char)(a->code != ERR_NONE ? ANSWER_FAILED : found));
         if (a->code != ERR_NONE) {
                 buf_add_lstr(b, str_of(err_code_name(a->code)));
                 buf_add_lstr(b, (struct str){ a->why.p, MIN(a->why.n, WHY_MAX) });
@@ -50,15 +53,20 @@ void flow__batch_tell(struct buf *b, const struct batch_answer *a)
         buf_add_varint(b, a->size);
         buf_add_u64(b, a->stamp.hlc);
         buf_add_u32(b, a->stamp.node);
+        if (found == ANSWER_SENT)
+                return;
+        buf_add_varint(b, a->place.object_size);
+        buf_add_varint(b, a->place.offset);
+        buf_add_u64(b, a->place.layout);
 }
 
 struct err *flow__batch_told(struct buf_reader *r, struct batch_answer *ret)
 {
         struct batch_answer a = { .code = ERR_NONE };
-        uint8_t failed = buf_get_u8(r);
-        if (failed > 1)
+        uint8_t kind = buf_get_u8(r);
+        if (kind > ANSWER_PLACE)
                 return malformed("answer");
-        if (failed) {
+        if (kind == ANSWER_FAILED) {
                 struct str name = buf_get_lstr(r);
                 a.why = buf_get_lstr(r);
                 a.code = err_code_find(name.p ? name.p : "", name.n);
@@ -68,6 +76,13 @@ struct err *flow__batch_told(struct buf_reader *r, struct batch_answer *ret)
                 a.size = buf_get_varint(r);
                 a.stamp.hlc = buf_get_u64(r);
                 a.stamp.node = buf_get_u32(r);
+        }
+        if (kind == ANSWER_PLACE) {
+                a.place.object_size = buf_get_varint(r);
+                a.place.offset = buf_get_varint(r);
+                a.place.layout = buf_get_u64(r);
+                if (a.place.offset >= a.place.object_size || a.size > a.place.object_size - a.place.offset)
+                        return malformed("an item is outside its object");
         }
         if (r->bad || a.size > INT64_MAX || a.why.n > WHY_MAX)
                 return malformed("the list of results is damaged");

@@ -5,6 +5,17 @@
 #include "base/buf.h"
 #include "store/object.h"
 
+/* What the asking target can read without the owner. The values are part of the format. */
+enum batch_offer {
+        BATCH_OFFER_NONE,
+        BATCH_OFFER_COPY, /* it should have a copy */
+        BATCH_OFFER_HOT,  /* it reads the object through its cache */
+};
+/* Where an item is, if the owner accepts the offer and sends no data. */
+struct batch_place {
+        uint64_t object_size; /* 0: the owner sends the data */
+        uint64_t offset, layout;
+};
 /* An item as it is asked for; strings are borrowed. */
 struct batch_question {
         uint64_t bid;
@@ -18,6 +29,7 @@ struct batch_answer {
         struct str why;
         uint64_t size;
         struct stamp stamp;
+        struct batch_place place;
 };
 /* Appends one item. */
 void flow__batch_ask(struct buf *b, const struct batch_question *q);

@@ -30,16 +30,17 @@ static size_t bytes_held(const struct flow_object *o)
         return stored_content(o) ? content_mem(stored_content(o)).n : 0;
 }
 
-/* Keeps the opened object for later, if there is room. */
-static void hold(struct flow_batch *b, struct batch_entry *x, struct flow_object *o)
+void flow__batch_adopt(struct flow_batch *b, unsigned i, const struct flow_object *o)
 {
-        size_t bytes = bytes_held(o);
-        if (b->held >= HOLD_MAX || b->held_bytes + bytes > HOLD_BYTES) {
-                flow_object_close(o);
-                return;
-        }
+        struct batch_entry *x = &b->entries[i];
+        if (o->content && b->items[i].member.n == 0)
+                flow__batch_window_expect(b, x, o->content);
+        if (o->content && !x->passing)
+                content_will_need(o->content, x->offset, x->size);
+        if (flow_object_decrypts(o) && stored_content(o)) /* the ciphertext is at almost the same offsets */
+                content_will_need(stored_content(o), x->offset, x->size);
         b->held++;
-        b->held_bytes += bytes;
+        b->held_bytes += bytes_held(o);
         x->content = o->content;
         x->reader = o->reader;
 }
@@ -100,13 +101,13 @@ void flow__batch_find(struct flow_batch *b, const struct snapshot *s, unsigned i
         }
         if (x->unpacked)
                 return;
-        if (o.content && it->member.n == 0)
-                flow__batch_window_expect(b, x, o.content);
-        if (o.content && !x->passing)
-                content_will_need(o.content, x->offset, x->size);
-        if (flow_object_decrypts(&o) && stored_content(&o)) /* the ciphertext is at almost the same offsets */
-                content_will_need(stored_content(&o), x->offset, x->size);
-        hold(b, x, &o);
+        if (b->o.offers && flow__batch_accept(b, i, &o)) {
+                flow_object_close(&o);
+                return;
+        }
+        flow__batch_adopt(b, i, &o);
+        if (b->held > HOLD_MAX || b->held_bytes > HOLD_BYTES)
+                flow__batch_release(b, x);
 }
 
 struct err *flow__batch_reopen(struct flow_batch *b, unsigned i)

@@ -17,6 +17,7 @@ struct serving {
         const struct snapshot *snap; /* the items' buckets are its */
         struct flow_batch *batch;
         unsigned count, next;
+        uint8_t *offers; /* null: the question has none */
         struct buf table;
         bool told;
         struct flow_parts parts;
@@ -75,6 +76,10 @@ static struct err *read_items(const struct serving *s, struct str body, struct f
                         return err_new(ERR_TOO_LARGE, "more than %u items", FLOW_BATCH_MAX);
                 items[n] = (struct flow_batch_item){ snapshot_bucket_by_id(s->snap, q.bid), q.name, q.member, q.start,
                                                      q.length };
+                if (s->offers)
+                        s->offers[n] = buf_get_u8(&r);
+                if (r.bad)
+                        return err_new(ERR_MALFORMED, "batch: the list of items is cut off");
                 *ret_missing = *ret_missing || !items[n].bucket;
         }
         *ret_n = n;
@@ -94,9 +99,9 @@ static struct err *write_table(struct serving *s, uint64_t *ret_bytes)
                 if (x->err)
                         a.why = str_of(err_text(x->err, text, sizeof(text)));
                 else
-                        a = (struct batch_answer){ .size = x->size, .stamp = x->stamp };
+                        a = (struct batch_answer){ .size = x->size, .stamp = x->stamp, .place = x->place };
                 flow__batch_tell(b, &a);
-                bytes += a.size;
+                bytes += a.place.object_size > 0 ? 0 : a.size;
         }
         TRY(buf_err(b));
         for (unsigned i = 0; i < 4; i++)
@@ -114,7 +119,9 @@ static struct err *serve(struct rpc_req *rq, struct serving *s, bool quick)
         TRY(http_req_read_all(rq->http, ASKED_MAX, &body));
         size_t most = MIN(body.n / 12 + 1, (size_t)FLOW_BATCH_MAX); /* an item has 13 bytes at least */
         struct flow_batch_item *items = arena_alloc(rq->http->arena, most * sizeof(*items));
-        if (!items)
+        bool has_offers = rpc_query(rq, "offers").n > 0;
+        s->offers = has_offers ? arena_alloc(rq->http->arena, most) : NULL;
+        if (!items || (has_offers && !s->offers))
                 return err_static(ERR_NO_MEMORY);
         TRY(read_items(s, body, items, &s->count, &missing));
         if (missing && quick)
@@ -125,9 +132,10 @@ static struct err *serve(struct rpc_req *rq, struct serving *s, bool quick)
         }
         if (missing)
                 return err_new(ERR_BUCKET_NOT_FOUND, "a bucket of the batch does not exist any more");
-        struct flow_batch_options o = { .wait_ns = FLOW_WAIT_NS, .here = true, .quick = quick };
+        struct flow_batch_options o = { .wait_ns = FLOW_WAIT_NS, .here = true, .quick = quick, .offers = s->offers };
         TRY(flow_batch_open(n, items, s->count, &o, &s->batch));
         TRY(write_table(s, &bytes));
+        stat_sent(&n->stats, bytes);
         http_resp_parts(rq->resp, next_parts, (int64_t)(s->table.n + bytes), serving_free, s);
         return NULL;
 }

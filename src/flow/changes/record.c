@@ -18,11 +18,12 @@
 #include "flow/object/etag.h"
 #include "flow/replica/txn.h"
 #include "flow/work.h"
+#include "meta/weights.h"
 #include "os/clock.h"
 #include "os/fault.h"
 
 #define LOG_COPIES 3u
-#define NAME_TRIES 65536u /* one in `targets` names is this target's */
+#define NAME_TRIES 64u /* times the number of names among which one is this target's */
 #define SLOW_NS (500 * NS_PER_MS) /* shorter than the time from a new replication rule to its comparison */
 #define WARN_EVERY_NS (10 * NS_PER_SEC)
 
@@ -78,7 +79,10 @@ static struct err *choose_key(const struct snapshot *s, struct str queue, const 
         if (change_kind_deletes(c->kind) && s->feature_level >= FEATURE_LEVEL_7 && str_starts(queue, STR(REPLICATION_QUEUE)))
                 snprintf(suffix, sizeof(suffix), ".%x", flow_change_delete_hash(c->name, c->version));
         ASSERT(queue.n <= CHANGE_QUEUE_MAX);
-        for (unsigned i = 0; i < MIN(NAME_TRIES, 64 * s->placement.n); i++) {
+        bool owns_any = false;
+        for (unsigned i = 0; s->target != NULL && i < s->placement.n; i++)
+                owns_any |= strcmp(s->placement.ids[i], s->target->id) == 0;
+        for (unsigned i = 0; owns_any && i < NAME_TRIES * s->placement.n * (s->placement.weights != NULL ? WEIGHTS_RATIO_MAX : 1); i++) {
                 snprintf(key, sizeof(key), STR_FMT "/%016lx-%x-%x%s", STR_ARG(queue), (unsigned long)made.hlc, made.node, i, suffix);
                 if (!snapshot_owns(s, snapshot_digest(log_of(s), str_of(key))))
                         continue;

@@ -130,9 +130,6 @@ MUST_CHECK struct err *flow__coded_commit(struct node *n, const struct bucket *b
 /* A delete; cond may be null. Bare errors. */
 MUST_CHECK struct err *flow__coded_delete(struct node *n, const struct bucket *b, struct str name,
                                           const struct obj_cond *cond);
-/* The same for who has claimed the key. */
-MUST_CHECK struct err *flow__coded_delete_claimed(struct node *n, const struct bucket *b, struct str name,
-                                                  const struct obj_cond *cond);
 /* Other custom pairs: the object is written anew, with its number. only: the stamp that its record must have, else
  * PRECONDITION; null: any. */
 MUST_CHECK struct err *flow__coded_set_custom(struct node *n, const struct bucket *b, struct str name,

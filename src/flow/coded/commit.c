@@ -329,20 +329,14 @@ static struct err *delete_claimed(struct change *c, const struct obj_cond *cond)
         return not_known(flow__coded_trim_now(c->node, at, n, &mark));
 }
 
-struct err *flow__coded_delete_claimed(struct node *n, const struct bucket *b, struct str name, const struct obj_cond *cond)
-{
-        struct change c;
-        begin(&c, n, b, name);
-        struct err *e = delete_claimed(&c, cond);
-        end(&c);
-        return e;
-}
-
 struct err *flow__coded_delete(struct node *n, const struct bucket *b, struct str name, const struct obj_cond *cond)
 {
         struct flow_claim claim;
         TRY(flow__claim(n, b->bid, name, clock_mono_ns() + FLOW_WAIT_NS, &claim));
-        struct err *e = flow__coded_delete_claimed(n, b, name, cond);
+        struct change c;
+        begin(&c, n, b, name);
+        struct err *e = delete_claimed(&c, cond);
+        end(&c);
         flow__unclaim(n, &claim);
         return e;
 }

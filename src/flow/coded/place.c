@@ -12,7 +12,7 @@ _Static_assert(CODED_MAX + 1 <= PLACEMENT_SPREAD_MAX, "all slices of an object, 
 /* Indexes of targets, the owner first; returns how many. */
 static unsigned by_weight(const struct placement *p, uint64_t digest, unsigned want, unsigned ret[static CODED_MAX + 1])
 {
-        return placement_spread(p->digests, p->domains, p->n, digest, want, ret);
+        return placement_spread(p->digests, p->weights, p->domains, p->n, digest, want, ret);
 }
 
 void flow__coded_place_some(const struct snapshot *s, const struct bucket *b, uint64_t digest, uint64_t size,

@@ -92,7 +92,6 @@ static bool cover_targets(const struct snapshot *s, const struct bucket *b)
 
 static const struct flow_spares slices = {
         .create = create_slices,
-        .remove_locked = flow__coded_delete_claimed,
         .cover_targets = cover_targets,
         .check_disks = flow__coded_check_lost,
         .list_open = flow__list_slices_open,

@@ -7,6 +7,7 @@
  *   POST /data/hub/document?bid&name=REPO&kind&what&age&brief&offline&pinned, with the seed → a document as it is stored */
 #include "flow/hub/priv.h"
 
+#include "flow/object/cloud_copy.h"
 #include "flow/own/claim.h"
 #include "os/backoff.h"
 
@@ -246,7 +247,7 @@ static struct err *get_owned(struct node *n, const struct bucket *b, struct str 
         int64_t since = clock_wall_ns() - ask->max_age_ns;
         struct flow_claim claim;
         TRY(flow__check_owner(n, b, name));
-        TRY(flow__claim(n, b->bid, name, clock_mono_ns() + CLAIM_WAIT_NS, &claim));
+        TRY(flow__claim(n, b->bid | BID_CLOUD, name, clock_mono_ns() + CLAIM_WAIT_NS, &claim));
         struct err *e = get_claimed(n, b, name, ask, since, ret);
         flow__unclaim(n, &claim);
         return e;

@@ -3,15 +3,20 @@
  * The owner of a file's stored name fetches it like any cloud's object. With hub.copies above 1, further holders are
  * chosen by rendezvous hashing. Such a holder copies the file from the owner when it is first chosen for a reader, and
  * stores it under the same name with a suffix ".N" for which it is the owner. Copies are therefore ordinary cached
- * objects, too. They cannot become stale, because their name is the hash of their data.
+ * objects, too. They cannot become stale, because their name is the hash of their data. For the same reason, the
+ * replicas of a bucket with redundancy can serve as the first of these copies.
  *
  *   POST /data/hub/file?bid&name&op&at&size → for FIND and COPY the stored name that the target has, or nothing */
 #include "flow/hub/priv.h"
 
 #include <stdio.h>
 
+#include "flow/object/heat.h"
+#include "flow/object/nearby.h"
+#include "flow/object/cloud_copy.h"
 #include "flow/object/peer_reader.h"
 #include "flow/own/claim.h"
+#include "flow/replica/holders.h"
 #include "os/random.h"
 
 #define HOLDERS_MAX 64u
@@ -143,7 +148,7 @@ static void start_copy(struct node *n, const struct bucket *b, struct str name)
         c->node = n;
         c->snap = cluster_pin(n->cluster);
         c->bucket = snapshot_bucket_by_id(c->snap, b->bid);
-        if (c->bucket != NULL && name_copy(c, name) && flow__try_claim(n, b->bid, str_of(c->name), &c->claim)) {
+        if (c->bucket != NULL && name_copy(c, name) && flow__try_claim(n, b->bid | BID_CLOUD, str_of(c->name), &c->claim)) {
                 if (pool_submit(n->pool, POOL_CLOUD, &c->task))
                         return;
                 flow__unclaim(n, &c->claim);
@@ -152,6 +157,33 @@ static void start_copy(struct node *n, const struct bucket *b, struct str name)
 }
 
 /* ---- at a holder ---- */
+
+static bool has_whole_replicas(const struct snapshot *s, const struct bucket *b)
+{
+        return flow__is_replicated(s, b) && b->props.data_slices == 0;
+}
+
+/* Whether this target is to hold a replica of the file for another owner. */
+static bool holds_replica(struct node *n, const struct bucket *b, struct str name)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        uint64_t digest = snapshot_digest(b, name);
+        return s->target != NULL && has_whole_replicas(s, b) && !snapshot_owns(s, digest) && flow__holds(&s->placement, b, digest, s->target->id);
+}
+
+static bool open_replica(struct node *n, const struct bucket *b, struct str name, struct flow_object *ret)
+{
+        struct content *c;
+        if (!holds_replica(n, b, name))
+                return false;
+        AUTO_ERR struct err *e = store_open_object(n->store, &(struct obj_key){ b->bid, name }, &c);
+        if (e != NULL)
+                return false;
+        *ret = (struct flow_object){ .content = c, .meta = *content_meta(c) };
+        if (ret->meta.layout != 0) /* it is not converted yet */
+                flow_object_close(ret);
+        return ret->content != NULL;
+}
 
 /* Appends the name under which this target has the file, if it does. */
 static struct err *find_here(struct node *n, const struct bucket *b, struct str name, struct buf *ret)
@@ -162,7 +194,9 @@ static struct err *find_here(struct node *n, const struct bucket *b, struct str 
         struct scan *scan;
         struct str stored;
         arena_init(&a, 1024, 0);
-        struct err *e = flow_head_present(n, b, name, &a, &meta);
+        struct flow_object replica = { .content = NULL };
+        struct err *e = open_replica(n, b, name, &replica) ? NULL : flow_head_present(n, b, name, &a, &meta);
+        flow_object_close(&replica);
         if (e == NULL) {
                 buf_adds(ret, name);
                 return buf_err(ret);
@@ -217,7 +251,7 @@ static struct err *perform(struct node *n, const struct bucket *b, enum op op, s
         if (op == OP_FETCH)
                 return without_name(flow_fetch(n, b, name, &how), b, name);
         TRY(find_here(n, b, name, ret));
-        if (op == OP_COPY && ret->n == 0)
+        if (op == OP_COPY && ret->n == 0 && !holds_replica(n, b, name))
                 start_copy(n, b, name);
         return NULL;
 }
@@ -248,6 +282,8 @@ struct err *flow_hub_open_place(struct node *n, const struct bucket *b, struct s
         bool suspect = backend_hub_is_suspect(n->backends, b, name);
         if (ret_suspect != NULL)
                 *ret_suspect = suspect;
+        if (open_replica(n, b, name, ret))
+                return NULL;
         struct err *e = NULL;
         if (how == NULL || suspect) /* nothing is sent before it is verified */
                 e = flow_fetch(n, b, name, &stream);
@@ -288,18 +324,29 @@ static struct err *ask(const struct file *f, unsigned holder, enum op op, const 
         return ret->name.p != NULL ? NULL : err_static(ERR_NO_MEMORY);
 }
 
+static bool is_chosen(const struct file *f, const struct cluster_member *m)
+{
+        for (unsigned i = 0; i < f->n; i++)
+                if (f->holders[i] == m)
+                        return true;
+        return false;
+}
+
 static struct err *choose_holders(struct file *f, unsigned wanted)
 {
         const struct placement *p = &f->snap->placement;
         uint64_t digest = snapshot_digest(f->bucket, f->name), below = UINT64_MAX;
         TRY(flow__owner_of(f->snap, f->bucket, f->name, &f->holders[0]));
-        for (f->n = 1; f->n < MIN(wanted, HOLDERS_MAX); f->n++) {
+        struct holders replicas = flow__holders(p, f->bucket, digest);
+        for (f->n = 1; has_whole_replicas(f->snap, f->bucket) && f->n < MIN(wanted, replicas.n); f->n++)
+                f->holders[f->n] = snapshot_member(f->snap, str_of(p->ids[replicas.at[f->n]]));
+        for (; f->n < MIN(wanted, HOLDERS_MAX); f->n++) {
                 const struct cluster_member *best = NULL;
                 uint64_t most = 0;
                 for (unsigned i = 0; i < p->n; i++) {
                         uint64_t weight = hash_mix(digest ^ p->digests[i]);
                         const struct cluster_member *m = weight < below && weight >= most ? snapshot_member(f->snap, str_of(p->ids[i])) : NULL;
-                        if (m != NULL && m->up && m != f->holders[0]) {
+                        if (m != NULL && m->up && !is_chosen(f, m)) {
                                 best = m;
                                 most = weight;
                         }
@@ -390,7 +437,28 @@ static struct err *open_once(const struct hub_repo *r, const struct hub_entry *f
                 return flow_hub_open_place(r->node, r->bucket, place.name, how, a, ret, ret_suspect);
         if (!place.cached)
                 TRY(ask(&f, 0, OP_FETCH, NULL, &place));
-        return flow__open_at(r->node, place.member, r->bucket, place.name, a, ret);
+        if (flow_can_spread(s)) {
+                struct heat_read read = { .digest = snapshot_digest(r->bucket, place.name),
+                                          .length = how != NULL && how->partial ? MIN(file->size, HUB_LARGE) : file->size };
+                flow_heat_count(r->node, &read, clock_mono_ns());
+                if (flow_heat_of(r->node, read.digest, clock_mono_ns()).warm && flow_open_hot_unaliased(r->node, r->bucket, place.name, a, ret))
+                        return NULL;
+        }
+        struct err *e = flow__open_at(r->node, place.member, r->bucket, place.name, a, ret);
+        if (e == NULL || !flow__is_replicated(s, r->bucket))
+                return e;
+        /* A new owner does not copy large data for a read, so the file may be only on another target. */
+        for (unsigned i = 0; i < s->member_count && e != NULL; i++) {
+                const struct cluster_member *m = &s->members[i];
+                if (!m->up || m->target[0] == '\0' || m == place.member)
+                        continue;
+                AUTO_ERR struct err *absent = flow__open_at(r->node, m, r->bucket, place.name, a, ret);
+                if (absent == NULL) {
+                        err_free(e);
+                        e = NULL;
+                }
+        }
+        return e;
 }
 
 struct err *flow_hub_open_file(const struct hub_repo *r, const struct hub_entry *file, const struct flow_fetch_options *how, struct arena *a,

@@ -5,7 +5,7 @@
 
 _Static_assert(BUCKET_DATA_SLICES_MAX <= 16 && BUCKET_COPIES_MAX <= 8, "a shape has seven bits");
 
-static bool is_sliced(const struct bucket *b, uint64_t size, size_t small_max)
+bool flow__is_sliced(const struct bucket *b, uint64_t size, size_t small_max)
 {
         uint64_t limit = b->props.ec.enabled ? (uint64_t)b->props.ec.objsize_limit : 8 * (uint64_t)small_max;
         return b->props.data_slices > 0 && size > MAX(limit, (uint64_t)small_max);
@@ -14,7 +14,7 @@ static bool is_sliced(const struct bucket *b, uint64_t size, size_t small_max)
 uint64_t flow__shape_for_write(const struct snapshot *s, const struct bucket *b, uint64_t size, size_t small_max)
 {
         unsigned parity = bucket_copies(&b->props) - 1;
-        if (!is_sliced(b, size, small_max) || s->placement.n < parity + 2)
+        if (!flow__is_sliced(b, size, small_max) || s->placement.n < parity + 2)
                 return 0;
         return layout_shape(MIN(b->props.data_slices, s->placement.n - parity), parity);
 }
@@ -22,7 +22,7 @@ uint64_t flow__shape_for_write(const struct snapshot *s, const struct bucket *b,
 uint64_t flow__shape_for_version(const struct snapshot *s, const struct bucket *b, const struct obj_meta *m,
                                  size_t small_max)
 {
-        if (m->tombstone || m->moved || (is_sliced(b, m->size, small_max) && s->placement.n < bucket_width(&b->props)))
+        if (m->tombstone || m->moved || (flow__is_sliced(b, m->size, small_max) && s->placement.n < bucket_width(&b->props)))
                 return m->layout & LAYOUT_SHAPE_MASK;
         return flow__shape_for_write(s, b, m->size, small_max);
 }
@@ -38,7 +38,7 @@ struct slice_targets flow__slice_targets(const struct snapshot *s, const struct 
 {
         struct slice_targets t = { .n = 0 };
         unsigned at[LAYOUT_SLICES_MAX];
-        unsigned count = placement_spread(p->digests, p->domains, p->n, digest, layout_width(layout), at);
+        unsigned count = placement_spread(p->digests, p->weights, p->domains, p->n, digest, layout_width(layout), at);
         for (unsigned i = 0; i < count; i++)
                 if ((t.at[t.n] = snapshot_member(s, str_of(p->ids[at[i]]))) != NULL)
                         t.n++;

@@ -30,6 +30,8 @@ static inline unsigned layout_width(uint64_t layout)
         return layout_data(layout) + (unsigned)(layout & 7);
 }
 
+/* Whether an object of this size gets slices, given enough targets. */
+bool flow__is_sliced(const struct bucket *b, uint64_t size, size_t small_max);
 /* The shape for a new version of this size. With fewer than D + P targets it has fewer data slices,
  * so that it still survives P losses. Objects up to eight times `small_max` are stored as copies; with
  * ec.enabled, those up to ec.objsize_limit or `small_max`. */

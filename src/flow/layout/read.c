@@ -45,19 +45,13 @@ struct slice_reader {
         struct input in[];
 };
 
-/* How many bytes of a data slice come before this byte of the object. */
-static uint64_t slice_offset(const struct position *p, unsigned slice)
-{
-        return p->stripe + (slice < p->slice ? p->piece : slice == p->slice ? p->within : 0);
-}
-
 /* How far a slice will be read. Decoding needs whole pieces. */
 static uint64_t slice_end(const struct slice_reader *r, unsigned slice)
 {
         if (r->segments.runs == NULL)
                 return flow__table_size(r->ref.layout);
-        struct position last = flow__position_of(&r->segments, r->until - 1);
-        return r->pieces != NULL ? last.stripe + last.piece : slice_offset(&last, slice) + (slice == last.slice);
+        struct position last = ec_position_of(&r->segments, r->until - 1);
+        return r->pieces != NULL ? last.stripe + last.piece : ec_slice_offset(&last, slice) + (slice == last.slice);
 }
 
 /* ---- finding slices ---- */
@@ -237,7 +231,7 @@ static struct err *load_stripe(struct slice_reader *r, const struct position *at
 static struct err *read_piece(struct slice_reader *r, const struct position *at, char *p, size_t length)
 {
         while (r->pieces == NULL) {
-                if (read_slice(r, at->slice, slice_offset(at, at->slice), p, length))
+                if (read_slice(r, at->slice, ec_slice_offset(at, at->slice), p, length))
                         return NULL;
                 TRY(r->surveys == 0 ? survey(r) : start_decoding(r));
         }
@@ -272,13 +266,13 @@ static struct err *select_range(struct slice_reader *r, uint64_t offset, uint64_
         r->run = r->next = offset;
         r->until = offset + length;
         for (unsigned i = 0; i < r->data && offset < r->until && (i == 0 || r->pieces == NULL); i++) {
-                struct position at = flow__position_of(&r->segments, offset);
+                struct position at = ec_position_of(&r->segments, offset);
                 TRY(read_piece(r, &at, NULL, 1));
                 offset += at.left;
         }
         if (r->pieces == NULL || length == 0)
                 return NULL;
-        struct position first = flow__position_of(&r->segments, r->next);
+        struct position first = ec_position_of(&r->segments, r->next);
         return load_stripe(r, &first);
 }
 
@@ -296,7 +290,7 @@ static struct err *read_slices(void *reader, uint64_t offset, void *p, size_t le
                 r->until = MIN(r->size, offset + length + ahead);
         r->next = offset + length;
         for (size_t done = 0, step; done < length; done += step) {
-                struct position at = flow__position_of(&r->segments, offset + done);
+                struct position at = ec_position_of(&r->segments, offset + done);
                 step = MIN(length - done, (size_t)at.left);
                 TRY(read_piece(r, &at, (char *)p + done, step));
         }
@@ -332,6 +326,7 @@ struct err *flow__slices_open(struct node *n, uint64_t bid, const struct layout_
         const struct bucket *b = snapshot_bucket_by_id(s, bid);
         unsigned width = layout_width(ref->layout);
         TRY(flow__layout_ref_check(ref));
+        stat_activity(&n->stats, bid, ACTIVITY_EC_GET, 1, size);
         if (b == NULL)
                 return err_new(ERR_BUCKET_NOT_FOUND, "the bucket was removed");
         struct slice_reader *r = calloc(1, sizeof(*r) + width * sizeof(struct input) + ref->name.n);

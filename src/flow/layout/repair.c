@@ -154,7 +154,7 @@ struct err *flow__layout_repair(struct node *n, const struct snapshot *s, const 
 {
         struct flow_claim claim;
         *ret_complete = false;
-        if (flow__layout_is_open(n, ref->layout)) /* its writer puts the slices in place under its last epoch */
+        if (flow__layout_leave_to_write(n, ref->layout)) /* its writer puts the slices in place under its last epoch */
                 return NULL;
         TRY(flow__claim(n, b->bid | BID_MENDS | BID_LAYOUTS, ref->name, clock_mono_ns() + REPAIR_WAIT_NS, &claim));
         struct err *e = repair_locked(n, s, b, ref, damaged, ret_complete);

@@ -7,8 +7,8 @@
 #include "flow/layout/later.h"
 #include "flow/layout/repair.h"
 #include "flow/own/damage.h"
+#include "flow/replica/receive.h"
 #include "flow/replica/routes.h"
-#include "flow/replica/stage.h"
 #include "flow/replica/sync.h"
 
 #define SEND_STEP ((uint64_t)256 * 1024)
@@ -55,28 +55,48 @@ static struct err *read_list(struct rpc_req *rq, uint64_t *ret_bid, struct layou
 
 /* ---- one slice ---- */
 
-static struct err *do_store(struct rpc_req *rq)
-{
-        struct node *n = rq->ctx;
-        struct layout_ref ref;
+struct storing {
+        struct data_receiver in;
         struct put *put;
-        uint64_t bid, size, epoch;
+        uint64_t bid, epoch;
         unsigned index;
-        TRY(read_ref(rq, &bid, &ref));
-        TRY(read_index(rq, ref.layout, &index));
-        TRY(rpc_query_u64(rq, "size", 0, &size));
-        TRY(rpc_query_u64(rq, "epoch", 0, &epoch));
-        if (size > INT64_MAX)
-                return err_new(ERR_MALFORMED, "a slice is too large");
-        TRY(flow__slice_begin(n, bid, &ref, size, &put));
-        struct err *e = flow__receive_data(rq->http, put, size);
+};
+
+static struct err *write_slice(struct data_receiver *r, const void *p, size_t n)
+{
+        return store_put_write(CONTAINER_OF(r, struct storing, in)->put, p, n);
+}
+
+static struct err *end_slice(struct data_receiver *r, struct err *e)
+{
+        const struct storing *x = CONTAINER_OF(r, struct storing, in);
+        struct node *n = r->rq->ctx;
         if (e != NULL) {
-                store_put_abort(put);
+                store_put_abort(x->put);
                 return e;
         }
-        TRY(flow__slice_commit(n, put, index, epoch));
-        stat_came(&n->stats, size);
-        return rpc_reply_bytes(rq, STR(""));
+        TRY(flow__slice_commit(n, x->put, x->index, x->epoch));
+        stat_came(&n->stats, r->size);
+        stat_activity(&n->stats, x->bid, ACTIVITY_EC_RESP, 1, r->size);
+        return rpc_reply_bytes(r->rq, STR(""));
+}
+
+static struct err *do_store(struct rpc_req *rq)
+{
+        struct storing *x = arena_new(rq->http->arena, struct storing);
+        struct layout_ref ref;
+        if (x == NULL)
+                return err_static(ERR_NO_MEMORY);
+        x->in = (struct data_receiver){ .rq = rq, .write = write_slice, .end = end_slice };
+        TRY(read_ref(rq, &x->bid, &ref));
+        TRY(read_index(rq, ref.layout, &x->index));
+        TRY(rpc_query_u64(rq, "size", 0, &x->in.size));
+        TRY(rpc_query_u64(rq, "epoch", 0, &x->epoch));
+        if (x->in.size > INT64_MAX)
+                return err_new(ERR_MALFORMED, "a slice is too large");
+        TRY(flow__slice_begin(rq->ctx, x->bid, &ref, x->in.size, &x->put));
+        flow__receive_data(&x->in);
+        return NULL;
 }
 
 struct sending {
@@ -132,6 +152,7 @@ static struct err *do_send(struct rpc_req *rq)
         }
         x->end = x->at + length;
         stat_sent(&x->node->stats, length);
+        stat_activity(&x->node->stats, x->bid, ACTIVITY_EC_RESP, 1, length);
         http_resp_gen(rq->resp, send_next, (int64_t)length, send_end, x);
         return NULL;
 }

@@ -9,6 +9,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "ec/position.h"
 
 /* Four bits of a layout id give the size of its table; 0 means that it has none. */
 #define LAYOUT_TABLE_MASK (UINT64_C(15) << 7)
@@ -19,32 +20,10 @@ uint64_t flow__table_bits(size_t length);
 /* Appends `count` segments of one size to a table. */
 void flow__table_add(struct buf *table, uint64_t count, uint64_t size);
 
-/* Consecutive segments of one size. */
-struct segment_run {
-        uint64_t count, size;
-        uint64_t offset, slice_offset; /* where the first one begins in the object, and in each slice */
-};
-struct segments {
-        unsigned data; /* D */
-        uint64_t slice_size;
-        size_t n;
-        struct segment_run *runs;
-};
 /* Makes the segments of an object of `size` bytes. `table` is ignored if the layout has none.
  * CORRUPT: it is malformed, or describes another size. */
 MUST_CHECK struct err *flow__segments_init(uint64_t layout, uint64_t size, struct str table, struct segments *ret);
 /* Frees them. All zero is fine. */
 void flow__segments_fini(struct segments *s);
-
-/* Where one byte of the object is. */
-struct position {
-        uint64_t stripe; /* the offset of its stripe's pieces in the slices */
-        uint32_t piece;  /* their size */
-        unsigned slice;
-        uint32_t within; /* the piece */
-        uint32_t left;   /* bytes of the object from here to the end of the piece */
-};
-/* Finds a byte, which must be inside the object. */
-struct position flow__position_of(const struct segments *s, uint64_t offset);
 
 #endif

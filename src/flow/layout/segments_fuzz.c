@@ -15,7 +15,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         if (e != NULL)
                 return 0;
         offset %= object_size;
-        struct position at = flow__position_of(&s, offset);
+        struct position at = ec_position_of(&s, offset);
         ASSERT(at.slice < s.data && at.stripe >= flow__table_size(layout) && at.stripe + at.piece <= s.slice_size);
         ASSERT(at.left > 0 && at.within + at.left <= at.piece && at.left <= object_size - offset);
         flow__segments_fini(&s);

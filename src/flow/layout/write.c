@@ -9,13 +9,12 @@
 #include "flow/layout/segments.h"
 #include "flow/own/parts.h"
 #include "flow/replica/failing.h"
+#include "flow/replica/receive.h"
 #include "flow/work.h"
 #include "os/clock.h"
 #include "os/random.h"
 
 #define OPEN_WAIT_NS (10 * NS_PER_SEC)
-/* A target that refuses a longer body would close the connection without saying why. */
-#define ASK_FIRST_ABOVE ((uint64_t)1 << 20)
 
 struct output {
         unsigned index;
@@ -32,7 +31,8 @@ struct filling {
         struct segments segments;
         uint64_t epoch; /* of a plan that replaces slices, or 0 */
         const struct layout_ref *ref;
-        unsigned n;
+        bool streamed;
+        unsigned n, failed;
         struct output out[LAYOUT_SLICES_MAX];
 };
 
@@ -61,18 +61,48 @@ static struct err *begin(struct filling *f, const struct snapshot *s, struct out
                 return flow__slice_begin(f->node, f->bid, f->ref, f->segments.slice_size, &o->put);
         flow__layout_target(&target, "/data/layout/slice", f->bid, f->ref);
         buf_printf(&target, "&index=%u&size=%lu&epoch=%lu", o->index, (unsigned long)f->segments.slice_size, (unsigned long)f->epoch);
+        if (f->streamed)
+                buf_adds(&target, STR("&streamed=1"));
         TRY(buf_err(&target));
         struct rpc_request rq = { .method = "POST", .target = buf_str(&target), .expect_continue = f->segments.slice_size > ASK_FIRST_ABOVE };
         o->peer = cluster_peer_of(o->to);
         return flow__write_step(f->node, rpc_begin(cluster_rpc(f->node->cluster), &o->peer, &rq, &o->call), o->to->target);
 }
 
+static void drop(struct output *o)
+{
+        store_put_abort(o->put);
+        http_reply_close(o->call);
+        o->put = NULL;
+        o->call = NULL;
+}
+
+/* Takes the result of a step of one output. A stream continues while D outputs are left. */
+static struct err *tolerate(struct filling *f, struct output *o, struct err *e)
+{
+        if (e == NULL)
+                return NULL;
+        drop(o);
+        f->failed++;
+        if (!f->streamed || f->n - f->failed < f->segments.data)
+                return e;
+        err_free(e);
+        return NULL;
+}
+
 static struct err *push(struct filling *f, struct output *o, const void *p, size_t n)
 {
-        if (o->put != NULL)
-                return store_put_write(o->put, p, n);
+        if (o->call == NULL)
+                return o->put != NULL ? store_put_write(o->put, p, n) : NULL;
         o->crc = hash_crc32c(o->crc, p, n);
         return flow__write_step(f->node, http_client_push(o->call, p, n), o->to->target);
+}
+
+static struct err *push_stripe(struct filling *f, unsigned char *const *pieces, size_t piece)
+{
+        for (struct output *o = f->out; o < f->out + f->n; o++)
+                TRY(tolerate(f, o, push(f, o, pieces[o->index], piece)));
+        return NULL;
 }
 
 /* The table as a segment: its first piece is the table, and all else is zero. */
@@ -103,8 +133,7 @@ static struct err *encode(struct filling *f, const struct flow_source *source, u
                 (void)ec_cutter_add(cutter, stripe, n, &pieces);
                 if (pieces == NULL)
                         piece = ec_cutter_end(cutter, &pieces);
-                for (unsigned i = 0; i < f->n; i++)
-                        TRY(push(f, &f->out[i], pieces[f->out[i].index], piece));
+                TRY(push_stripe(f, pieces, piece));
         }
         return NULL;
 }
@@ -131,28 +160,54 @@ static struct err *send_slices(struct filling *f, const struct flow_source *sour
         return e;
 }
 
-/* Each target syncs as soon as it has its checksum, so all of them do that at the same time. */
+/* A target that has closed the connection may have sent a refusal, which commit_one() reads. */
+static struct err *end_body(struct filling *f, struct output *o)
+{
+        struct err *e = http_client_push(o->call, &o->crc, sizeof(o->crc));
+        if (e == NULL)
+                e = http_client_end(o->call);
+        if (err_code(e) != ERR_CLOSED)
+                return flow__write_step(f->node, e, o->to->target);
+        err_free(e);
+        return NULL;
+}
+
+static struct err *commit_one(struct filling *f, struct output *o)
+{
+        AUTO_BUF struct buf response = BUF_INIT;
+        struct put *put = o->put;
+        struct http_reply *call = o->call;
+        o->put = NULL;
+        o->call = NULL;
+        if (put != NULL)
+                return flow__slice_commit(f->node, put, o->index, f->epoch);
+        TRY(flow__write_result(f->node, rpc_finish(&o->peer, call, 64, &response), o->to->target));
+        stat_sent(&f->node->stats, f->segments.slice_size);
+        return NULL;
+}
+
+/* Each target syncs when its body ends, so all of them do that at the same time. Every response is awaited even after
+ * an error, or a slice could replace that of a later attempt. */
 static struct err *commit(struct filling *f)
 {
+        struct err *e = NULL;
         for (struct output *o = f->out; o < f->out + f->n; o++)
                 if (o->call != NULL)
-                        TRY(flow__write_step(f->node, http_client_push(o->call, &o->crc, sizeof(o->crc)), o->to->target));
-        for (struct output *o = f->out; o < f->out + f->n; o++) {
-                struct put *put = o->put;
-                o->put = NULL;
-                if (put != NULL)
-                        TRY(flow__slice_commit(f->node, put, o->index, f->epoch));
-        }
-        for (struct output *o = f->out; o < f->out + f->n; o++) {
-                AUTO_BUF struct buf response = BUF_INIT;
-                struct http_reply *call = o->call;
-                o->call = NULL;
-                if (call == NULL)
-                        continue;
-                TRY(flow__write_result(f->node, rpc_finish(&o->peer, call, 64, &response), o->to->target));
-                stat_sent(&f->node->stats, f->segments.slice_size);
-        }
-        return NULL;
+                        e = err_first(e, tolerate(f, o, end_body(f, o)));
+        for (struct output *o = f->out; o < f->out + f->n; o++)
+                if (o->put != NULL)
+                        e = err_first(e, tolerate(f, o, commit_one(f, o)));
+        for (struct output *o = f->out; o < f->out + f->n; o++)
+                if (o->call != NULL)
+                        e = err_first(e, tolerate(f, o, commit_one(f, o)));
+        return e;
+}
+
+static void filling_fini(struct filling *f)
+{
+        for (unsigned i = 0; i < f->n; i++)
+                drop(&f->out[i]);
+        flow__segments_fini(&f->segments);
 }
 
 static struct err *fill(struct filling *f, const struct snapshot *s, const struct flow_source *source)
@@ -173,28 +228,106 @@ struct err *flow__slices_fill(struct node *n, const struct snapshot *s, const st
         TRY(flow__segments_init(ref->layout, source->size, table, &f.segments));
         plan(&f, s, &t, found);
         struct err *e = f.n > 0 ? fill(&f, s, source) : NULL;
-        for (unsigned i = 0; i < f.n; i++) {
-                store_put_abort(f.out[i].put);
-                http_reply_close(f.out[i].call);
-        }
-        flow__segments_fini(&f.segments);
+        filling_fini(&f);
         return e;
+}
+
+/* ---- bytes that are still arriving ---- */
+
+struct slice_stream {
+        struct filling filling;
+        struct ec_cutter *cutter;
+        uint64_t size;
+};
+
+static struct err *begin_stream(struct slice_stream *x, const struct snapshot *s, const struct bucket *b, uint64_t size)
+{
+        struct filling *f = &x->filling;
+        TRY(flow__layout_ref_check(f->ref));
+        struct slice_targets t = flow__slice_targets(s, &s->placement, snapshot_digest(b, f->ref->name), f->ref->layout);
+        if (t.n < layout_width(f->ref->layout))
+                return err_new(ERR_UNAVAILABLE, "a target has left the cluster");
+        TRY(flow__segments_init(f->ref->layout, size, STR_NONE, &f->segments));
+        plan(f, s, &t, NULL);
+        for (unsigned i = 0; i < f->n; i++)
+                TRY(begin(f, s, &f->out[i]));
+        return ec_cutter_new(f->segments.data, f->n, &x->cutter);
+}
+
+struct err *flow__slice_stream_begin(struct node *n, const struct snapshot *s, const struct bucket *b,
+                                     const struct layout_ref *ref, uint64_t size, struct slice_stream **ret)
+{
+        struct slice_stream *x = calloc(1, sizeof(*x));
+        if (x == NULL)
+                return err_static(ERR_NO_MEMORY);
+        x->filling = (struct filling){ .node = n, .bid = b->bid, .ref = ref, .streamed = true };
+        x->size = size;
+        struct err *e = begin_stream(x, s, b, size);
+        if (e != NULL)
+                flow__slice_stream_free(x);
+        else
+                *ret = x;
+        return e;
+}
+
+struct err *flow__slice_stream_write(struct slice_stream *x, const void *p, size_t n)
+{
+        for (size_t at = 0; at < n;) {
+                unsigned char *const *pieces;
+                at += ec_cutter_add(x->cutter, (const char *)p + at, n - at, &pieces);
+                if (pieces != NULL)
+                        TRY(push_stripe(&x->filling, pieces, EC_UNIT));
+        }
+        return NULL;
+}
+
+struct err *flow__slice_stream_end(struct slice_stream *x, unsigned *ret_stored)
+{
+        unsigned char *const *pieces;
+        size_t piece = ec_cutter_end(x->cutter, &pieces);
+        if (piece > 0)
+                TRY(push_stripe(&x->filling, pieces, piece));
+        TRY(commit(&x->filling));
+        stat_activity(&x->filling.node->stats, x->filling.bid, ACTIVITY_EC_PUT, 1, x->size);
+        *ret_stored = x->filling.n - x->filling.failed;
+        return NULL;
+}
+
+void flow__slice_stream_free(struct slice_stream *x)
+{
+        if (x == NULL)
+                return;
+        filling_fini(&x->filling);
+        ec_cutter_free(x->cutter);
+        free(x);
 }
 
 /* ---- writes in progress ---- */
 
-bool flow__layout_is_open(struct node *n, uint64_t layout)
+static struct layout_write *find_locked(struct node *n, uint64_t layout)
 {
-        struct flow_stripe *stripe = flow__stripe(n->work, layout);
-        LOCK_SCOPE(&stripe->lock);
-        LIST_FOREACH(at, &stripe->layout_writes)
+        LIST_FOREACH(at, &flow__stripe(n->work, layout)->layout_writes)
                 if (LIST_ENTRY(at, struct layout_write, link)->ref.layout == layout)
-                        return true;
-        return false;
+                        return LIST_ENTRY(at, struct layout_write, link);
+        return NULL;
 }
 
-/* `bits` are the shape and the size of the table. */
-static void open_write(struct node *n, uint64_t bid, struct str name, uint64_t bits, struct layout_write *w)
+bool flow__layout_is_open(struct node *n, uint64_t layout)
+{
+        LOCK_SCOPE(&flow__stripe(n->work, layout)->lock);
+        return find_locked(n, layout) != NULL;
+}
+
+bool flow__layout_leave_to_write(struct node *n, uint64_t layout)
+{
+        LOCK_SCOPE(&flow__stripe(n->work, layout)->lock);
+        struct layout_write *w = find_locked(n, layout);
+        if (w != NULL)
+                atomic_store(&w->lacking, true);
+        return w != NULL;
+}
+
+void flow__layout_open(struct node *n, uint64_t bid, struct str name, uint64_t bits, struct layout_write *w)
 {
         uint64_t layout = (random_u64() & ~(LAYOUT_SHAPE_MASK | LAYOUT_TABLE_MASK)) | bits;
         *w = (struct layout_write){ .bid = bid, .ref = { name, layout } };
@@ -248,7 +381,7 @@ static struct err *slice_extra(struct node *n, const struct snapshot *s, const s
                 return NULL;
         if (uploads == NULL)
                 return err_new(ERR_UPLOAD_NOT_FOUND, "the bucket that stores uploads was removed");
-        open_write(n, uploads->bid, flow__part_name(parts->prefix, row->number, ret->name), shape, &ret->write);
+        flow__layout_open(n, uploads->bid, flow__part_name(parts->prefix, row->number, ret->name), shape, &ret->write);
         row->layout = ret->write.ref.layout;
         return flow__slices_fill(n, s, uploads, &ret->write.ref, data, STR_NONE, NULL);
 }
@@ -318,11 +451,12 @@ struct err *flow__layout_write(struct node *n, const struct snapshot *s, const s
         bool fresh = w->ref.layout == 0, joins = flow__slices_can_join(source, shape, &table);
         TRY(buf_err(&table));
         if (fresh)
-                open_write(n, b->bid, name, shape | (table.n > 0 ? flow__table_bits(table.n) : 0), w);
+                flow__layout_open(n, b->bid, name, shape | (table.n > 0 ? flow__table_bits(table.n) : 0), w);
         w->epoch = 0;
         TRY(!fresh  ? renew(n, s, b, source, buf_str(&table), w)
             : joins ? join_and_fill(n, s, b, &w->ref, source, buf_str(&table))
                     : flow__slices_fill(n, s, b, &w->ref, source, STR_NONE, NULL));
         w->epoch = s->placement.epoch;
+        stat_activity(&n->stats, b->bid, ACTIVITY_EC_PUT, fresh, source->size);
         return NULL;
 }

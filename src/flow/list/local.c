@@ -20,6 +20,7 @@ struct local {
         const struct snapshot *snap; /* of the scan's moment, a reference; only with part.owned */
         const struct bucket *bucket; /* in it */
         struct list_row row;
+        uint64_t listed; /* rows so far */
         size_t dir;           /* > 0: the row is a directory of this length, and the scan stands inside it */
         char name[OBJECT_KEY_MAX]; /* of a directory */
         char target[NODE_ID_MAX + 1];
@@ -150,6 +151,7 @@ static struct err *next(struct list_source *s)
         else if (l->part.full)
                 l->row.place = place_at(l, m->mountpath);
         s->row = &l->row;
+        l->listed++;
         return NULL;
 }
 
@@ -199,6 +201,7 @@ void flow__list_local_close(struct list_source *s)
         if (!s)
                 return;
         struct local *l = CONTAINER_OF(s, struct local, src);
+        stat_activity(&l->n->stats, l->part.bid, ACTIVITY_LIST, l->listed, 0);
         err_free(end_scan(l)); /* an error of the scan has come out of next() */
         cluster_unpin(l->snap);
         free(l);

@@ -14,6 +14,8 @@
 #include "backend/hub.h"
 #include "flow/object/blob.h"
 #include "flow/object/cloud_cache.h"
+#include "flow/object/cloud_copy.h"
+#include "flow/object/cloud_fallback.h"
 #include "flow/object/cloud_read.h"
 #include "flow/object/cold_range.h"
 #include "flow/object/pieces.h"
@@ -64,6 +66,8 @@ struct flow_arrival {
         int source, file; /* the put's file, or -1, and our own descriptor of it for who follows; -1: nobody has asked */
         uint64_t arrived, in_file;
         struct content *content; /* for who was following when it ended */
+        struct flow_object pinned; /* keeps the slices of `content` */
+        bool uncached;             /* all data has arrived intact, but the copy was not stored */
         enum err_code code;
         char text[256];
 
@@ -71,11 +75,19 @@ struct flow_arrival {
         char name_bytes[];
 };
 
+/* One reader of an arrival. */
+struct follower {
+        struct flow_arrival *arrival;
+        uint64_t until;          /* the end of the selected range */
+        struct flow_object rest; /* read after the end, unless this target has a whole copy */
+};
+
 /* ---- who takes part ---- */
 
 static void free_arrival(struct flow_arrival *v)
 {
         cleanup_fd(&v->file);
+        flow_object_close(&v->pinned);
         if (v->content != NULL)
                 content_unref(v->content);
         cluster_unpin(v->snap);
@@ -85,9 +97,8 @@ static void free_arrival(struct flow_arrival *v)
         free(v);
 }
 
-static void close_arrival(void *arrival)
+static void close_arrival(struct flow_arrival *v)
 {
-        struct flow_arrival *v = arrival;
         if (v == NULL)
                 return;
         struct flow_work *w = v->node->work;
@@ -96,6 +107,14 @@ static void close_arrival(void *arrival)
         mutex_unlock(&w->lock);
         if (last)
                 free_arrival(v);
+}
+
+static void close_follower(void *follower)
+{
+        struct follower *f = follower;
+        flow_object_close(&f->rest);
+        close_arrival(f->arrival);
+        free(f);
 }
 
 static struct err *new_arrival(struct node *n, const struct bucket *b, struct str name, struct flow_arrival **ret)
@@ -164,9 +183,8 @@ static bool is_alone(struct flow_arrival *v)
 
 static struct err *is_here(struct flow_arrival *v, bool *ret)
 {
-        struct obj_key key = { v->bucket->bid, v->name };
         struct obj_meta m;
-        struct err *e = store_head(v->node->store, &key, &v->arena, &m);
+        struct err *e = flow_head_present(v->node, v->bucket, v->name, &v->arena, &m);
         *ret = e == NULL;
         if (err_code(e) != ERR_NOT_FOUND)
                 return e;
@@ -200,7 +218,7 @@ static struct err *reserve(struct flow_arrival *v, uint64_t size)
 {
         if (!v->optional || !flow_is_cache(v->bucket) || size <= v->reserved)
                 return NULL;
-        TRY(flow__cache_reserve(v->node, v->bucket, size - v->reserved));
+        TRY(flow__cache_reserve(v->node, v->bucket, v->name, size - v->reserved));
         v->reserved = size;
         return NULL;
 }
@@ -224,6 +242,7 @@ static struct err *begin(struct flow_arrival *v)
         const struct backend_object *o = cloud_read_object(v->in);
         TRY(reserve(v, o->size));
         TRY(begin_put(v, o, &put));
+        flow__put_seen_in(put, snapshot_owners_epoch(v->snap));
         LOCK_SCOPE(&v->lock);
         v->put = put;
         TRY(describe(v, o));
@@ -280,6 +299,12 @@ static struct err *copy(struct flow_arrival *v)
         return e;
 }
 
+static struct err *open_slices(const struct flow_arrival *v, struct flow_object *ret)
+{
+        ret->meta = *content_meta(v->content);
+        return flow__sliced_version_open(v->node, v->bucket, v->name, ret);
+}
+
 /* For who follows: what was stored, if it is still what he was told. */
 static void open_copy(struct flow_arrival *v)
 {
@@ -296,6 +321,8 @@ static void open_copy(struct flow_arrival *v)
                 v->content = c;
         else
                 content_unref(c);
+        if (v->content != NULL && content_meta(v->content)->layout != 0)
+                err_free(open_slices(v, &v->pinned));
 }
 
 static struct err *finish(struct flow_arrival *v)
@@ -311,6 +338,7 @@ static struct err *finish(struct flow_arrival *v)
         stat_remote(&v->node->stats, v->bucket->bid, STAT_REMOTE_GET_N, v->meta.size, clock_mono_ns() - v->begun_ns);
         arena_init(&a, 1024, 0);
         struct err *e = flow_put_commit(put, &a, &stored, &noop);
+        v->uncached = flow__cache_is_bypassed(v->bucket, e);
         if (e != NULL && e->code != ERR_PRECONDITION)
                 return e;
         err_free(e); /* another owner's copy has arrived here meanwhile */
@@ -344,7 +372,7 @@ static struct err *bring(struct flow_arrival *v)
                 if (e == NULL)
                         e = finish(v);
                 bool passes = err_code(e) == ERR_UNAVAILABLE || err_code(e) == ERR_PRECONDITION;
-                if (!undo(v) || !passes || i == TRIES)
+                if (!undo(v) || !passes || v->uncached || i == TRIES)
                         return err_code(e) == ERR_PRECONDITION ? err_recode(e, ERR_UNAVAILABLE, "the object changed in the cloud while it was being read") : e;
                 err_free(e);
                 TRY(begin(v));
@@ -354,7 +382,7 @@ static struct err *bring(struct flow_arrival *v)
 /* Who had the claim before may have brought it. */
 static struct err *claim_and_begin(struct flow_arrival *v, bool *ret_here)
 {
-        TRY(flow__claim(v->node, v->bucket->bid, v->name, clock_mono_ns() + CLAIM_WAIT_NS, &v->claim));
+        TRY(flow__claim(v->node, v->bucket->bid | BID_CLOUD, v->name, clock_mono_ns() + CLAIM_WAIT_NS, &v->claim));
         TRY(is_here(v, ret_here));
         return *ret_here ? NULL : begin(v);
 }
@@ -427,7 +455,8 @@ struct err *flow__arrival_wait(struct node *n, const struct bucket *b, struct st
 
 struct flow_arrival *flow_blob_take(const struct flow_object *o)
 {
-        struct flow_arrival *v = o->reader.ops != NULL && o->reader.ops->close == close_arrival ? o->reader.arg : NULL;
+        const struct follower *f = o->reader.ops != NULL && o->reader.ops->close == close_follower ? o->reader.arg : NULL;
+        struct flow_arrival *v = f != NULL ? f->arrival : NULL;
         if (v == NULL || v->how.above == 0 || v->meta.size < v->how.above)
                 return NULL;
         mutex_lock(&v->lock);
@@ -544,9 +573,11 @@ static struct err *follow(struct node *n, const struct bucket *b, struct str nam
 /* A range cannot be compared with the cloud's checksum, and a rate limit is not spent on bytes that will arrive anyway. */
 static struct err *select_arriving(struct flow_object *o, uint64_t offset, uint64_t length)
 {
-        struct flow_arrival *v = o->reader.arg;
+        struct follower *f = o->reader.arg;
+        struct flow_arrival *v = f->arrival;
         struct flow_object range;
         const struct bucket_props *props = &v->bucket->props;
+        f->until = offset + length;
         mutex_lock(&v->lock);
         bool far = v->state == COMING && offset > v->arrived + AHEAD;
         mutex_unlock(&v->lock);
@@ -577,9 +608,9 @@ static bool is_near(uint64_t bytes)
         return bytes <= NEAR || bytes <= sysinfo_memory_limit() / NEAR_PART;
 }
 
-static int arriving_file(void *arrival, uint64_t offset, uint64_t *ret_n)
+static int arriving_file(void *follower, uint64_t offset, uint64_t *ret_n)
 {
-        struct flow_arrival *v = arrival;
+        struct flow_arrival *v = ((struct follower *)follower)->arrival;
         LOCK_SCOPE(&v->lock);
         wait_for(v, offset);
         uint64_t there = MIN(v->in_file, readable(v));
@@ -591,9 +622,24 @@ static int arriving_file(void *arrival, uint64_t offset, uint64_t *ret_n)
         return v->file;
 }
 
-static struct err *read_arriving(void *arrival, uint64_t offset, void *p, size_t n, size_t *ret_n)
+/* After the end, the rest comes from the copy or, if there is none, from the cloud. */
+static struct err *read_rest(struct follower *f, uint64_t offset, void *p, size_t n, size_t *ret_n)
 {
-        struct flow_arrival *v = arrival;
+        const struct flow_arrival *v = f->arrival;
+        if (!v->uncached)
+                TRY(outcome(v));
+        if (v->content != NULL && content_meta(v->content)->layout == 0)
+                return content_read(v->content, offset, p, n);
+        if (f->rest.reader.ops == NULL) {
+                TRY(v->content != NULL ? open_slices(v, &f->rest) : flow__cold_range_open(v->node, v->bucket, v->name, &v->meta, &f->rest));
+                TRY(flow_object_select(&f->rest, offset, f->until > offset ? f->until - offset : 0));
+        }
+        return flow_object_next(&f->rest, offset, p, n, ret_n);
+}
+
+static struct err *read_arriving(void *follower, uint64_t offset, void *p, size_t n, size_t *ret_n)
+{
+        struct flow_arrival *v = ((struct follower *)follower)->arrival;
         *ret_n = n;
         mutex_lock(&v->lock);
         wait_for(v, offset);
@@ -610,17 +656,20 @@ static struct err *read_arriving(void *arrival, uint64_t offset, void *p, size_t
                 return e;
         }
         mutex_unlock(&v->lock);
-        TRY(outcome(v));
-        return v->content != NULL ? content_read(v->content, offset, p, n) : err_new(ERR_CONFLICT, "the object was replaced while it was read");
+        return read_rest(follower, offset, p, n, ret_n);
 }
 
 struct err *flow__arrival_open(struct node *n, const struct bucket *b, struct str name, const struct flow_fetch_options *o, struct flow_object *ret)
 {
         static const struct flow_reader_ops ops = { .next = read_arriving, .select = select_arriving, .file = arriving_file,
-                                                    .close = close_arrival };
-        struct flow_arrival *v = NULL;
-        TRY(follow(n, b, name, o, &v));
-        if (v != NULL)
-                *ret = (struct flow_object){ .reader = { &ops, v }, .meta = v->meta };
-        return NULL;
+                                                    .close = close_follower };
+        struct follower *f = calloc(1, sizeof(*f));
+        if (f == NULL)
+                return err_static(ERR_NO_MEMORY);
+        struct err *e = follow(n, b, name, o, &f->arrival);
+        if (f->arrival != NULL)
+                *ret = (struct flow_object){ .reader = { &ops, f }, .meta = f->arrival->meta };
+        else
+                free(f);
+        return e;
 }

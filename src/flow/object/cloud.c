@@ -3,7 +3,7 @@
  * The cloud has the truth, what lies here is a copy. Whoever asks the cloud about a key and changes what lies here for it does so at the key's owner and under its
  * claim: so nobody brings an old content while a new one is on its way.
  *
- * A write goes to the cloud first. Before the step that makes it visible there, the copy here is removed; if the outcome is not known then, or this node dies, nothing
+ * A write goes to the cloud first. Before the step that makes it visible there, every copy is removed; if the outcome is not known then, or this node dies, nothing
  * old is left to be served, and the next reader asks the cloud. The step is made inside the gate of the epoch, so that the next owner does not ask too early. */
 #include "flow/object/cloud.h"
 
@@ -12,7 +12,6 @@
 #include "flow/object/cloud_repeat.h"
 #include "flow/object/condition.h"
 #include "flow/object/kept_index.h"
-#include "flow/object/pieces.h"
 #include "flow/object/tags.h"
 #include "flow/object/write.h"
 #include "flow/own/alias.h"
@@ -20,10 +19,8 @@
 #include "flow/own/claim.h"
 #include "flow/own/damage.h"
 #include "flow/protocol/table.h"
-#include "flow/replica/txn.h"
-#include "flow/own/install.h"
+#include "meta/features.h"
 #include "meta/validation.h"
-#include "net/http_client.h"
 #include "os/clock.h"
 #include "s3/read.h"
 #include "s3/when.h"
@@ -94,35 +91,26 @@ static struct err *read_put(void *put, uint64_t offset, void *p, size_t n)
         return store_put_read(put, offset, p, n);
 }
 
-/* A target that is down may have a copy although this node has none. A tombstone keeps that copy from being served when it returns. */
-static struct err *drop_copy(struct node *n, const struct flow_ownership *own, const struct bucket *b, struct str name)
+/* Invalidates the copy and enters the gate under one epoch, so that no other owner can cache the object in between. */
+static struct err *enter_uncached(struct node *n, const struct bucket *b, struct str name, struct gate_pass *ret, uint64_t *ret_owners_epoch)
 {
-        struct obj_key key = { b->bid, name };
-        flow__pieces_forget(n, b, name);
-        struct err *e = store_delete(n->store, &key, NULL, b->props.fast);
-        if (err_code(e) != ERR_NOT_FOUND)
-                return e;
-        err_free(e);
-        return own->partial ? store_put_tombstone(n->store, &key, store_clock_next(n->store), own->snap->placement.epoch) : NULL;
-}
-
-/* Copies with spares go through a gate of their own, since others must hear of it; then nothing is left for drop_copy(). */
-static struct err *drop_spares(struct node *n, const struct bucket *b, struct str name)
-{
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        b = flow__bucket_now(s, b);
-        const struct flow_spares *spares = flow__protocol(s, b)->spares;
-        struct err *e = spares != NULL ? spares->remove_locked(n, b, name, NULL) : NULL;
-        if (err_code(e) != ERR_NOT_FOUND)
-                return e;
-        err_free(e);
-        return NULL;
+        for (int64_t deadline = clock_mono_ns() + 2 * FLOW_WAIT_NS;;) {
+                AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+                TRY(flow__cache_invalidate(n, b, name));
+                if (ret_owners_epoch != NULL)
+                        *ret_owners_epoch = snapshot_owners_epoch(s);
+                struct err *e = flow__enter_epoch(n, s->placement.epoch, ret);
+                if (err_code(e) != ERR_CONFLICT)
+                        return e;
+                if (clock_mono_ns() >= deadline)
+                        return err_recode(e, ERR_UNAVAILABLE, "the cluster's targets are changing");
+                err_free(e);
+        }
 }
 
 /* Whether the condition of a write holds, while nobody else writes. */
 static struct err *judge(struct node *n, const struct bucket *b, struct str name, const struct obj_cond *cond, struct arena *a)
 {
-        struct obj_key key = { b->bid, name };
         struct backend_object there;
         struct obj_meta here;
         struct err *e = NULL;
@@ -136,7 +124,7 @@ static struct err *judge(struct node *n, const struct bucket *b, struct str name
                 holds = (e == NULL) == (cond->kind == COND_PRESENT);
                 break;
         case COND_STAMP:
-                e = store_head(n->store, &key, a, &here);
+                e = flow__cache_head(n, b, name, a, &here);
                 holds = e == NULL && stamp_cmp(here.stamp, cond->stamp) == 0;
                 break;
         case COND_CKSUM:
@@ -154,65 +142,33 @@ static struct err *judge(struct node *n, const struct bucket *b, struct str name
         return holds ? NULL : err_static(ERR_PRECONDITION);
 }
 
-/* Takes put. */
-static struct err *commit_both(struct node *n, const struct bucket *b, struct str name, struct put *put, struct backend_put *there, struct put_attrs *attrs,
-                               struct arena *a, struct put_result *ret)
+/* Ends w->put. Once the cloud has the object, the write has succeeded even if it cannot be cached. */
+static struct err *commit_both(struct node *n, const struct bucket *b, struct str name, struct backend_put *there, struct flow_write *w,
+                               struct arena *a)
 {
-        struct put_attrs here = *attrs;
         struct backend_object o;
-        struct flow_txn txn;
-        struct err *e = drop_spares(n, b, name);
+        struct gate_pass pass;
+        uint64_t seen_in = 0;
+        struct err *e = enter_uncached(n, b, name, &pass, &seen_in);
         if (e == NULL)
-                e = flow__txn_begin(n, b, name, FLOW_REPLACES, NULL, &txn);
+                e = flow__end(n, pass, backend_put_commit(there, a, &o));
         if (e != NULL) {
-                store_put_abort(put);
+                store_put_abort(w->put);
                 return e;
         }
-        e = drop_copy(n, &txn.own, b, name);
+        w->attrs.custom = o.custom;
+        w->attrs.mtime_ns = o.mtime_ns;
+        w->attrs.custom_mode = CUSTOM_REPLACE;
+        w->attrs.cond = (struct obj_cond){ .kind = COND_NONE };
+        e = flow__cache_commit(n, b, name, seen_in, w);
         if (e == NULL)
-                e = backend_put_commit(there, a, &o);
-        if (e != NULL) {
-                store_put_abort(put);
-                return flow__txn_end(&txn, e);
-        }
-        here.custom = o.custom;
-        here.mtime_ns = o.mtime_ns;
-        here.custom_mode = CUSTOM_REPLACE;
-        here.cond = (struct obj_cond){ .kind = COND_NONE };
-        here.same_keeps_version = false;
-        here.fast = true; /* the cloud has it */
-        attrs->custom = o.custom;
-        return flow__txn_end(&txn, store_put_commit(put, &here, ret));
-}
-
-/* Until a cached copy has its spares, and if that fails, the cloud stands in for this node. */
-static void add_spares(struct node *n, const struct bucket *b, struct str name)
-{
-        log_err(LOG_INFO, "flow", flow__create_spares(n, b, name), "the slices of a copy were not written; the next repair writes them");
-}
-
-struct err *flow__cache_commit(struct node *n, const struct bucket *b, struct str name, struct flow_write *w)
-{
-        w->refresh = NULL;
-        w->attrs.mtime_ns = flow__cloud_mtime(w->attrs.custom);
-        TRY(flow__txn_commit(n, b, name, w));
-        add_spares(n, b, name);
+                return NULL;
+        if (b->props.features & FEATURE_DISABLE_COLD_GET) /* nobody could read it */
+                return err_recode(e, ERR_UNAVAILABLE, "the object was written to the cloud, but could not be cached");
+        log_err(LOG_INFO, "flow", e, "%s/" STR_FMT " was written to the cloud, but is not cached", b->bck.name, STR_ARG(name));
+        int64_t now = clock_wall_ns();
+        w->result = (struct put_result){ .stamp = store_clock_next(n->store), .mtime_ns = o.mtime_ns != 0 ? o.mtime_ns : now, .atime_ns = now };
         return NULL;
-}
-
-struct err *flow__cache_remove(struct node *n, const struct bucket *b, struct str name, const struct obj_cond *cond)
-{
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        b = flow__bucket_now(s, b);
-        return flow__protocol(s, b)->remove(n, b, name, cond);
-}
-
-static struct err *set_cached_custom(struct node *n, const struct bucket *b, struct str name, const struct stamp *only,
-                                     struct str custom, bool replace)
-{
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        b = flow__bucket_now(s, b);
-        return flow__protocol(s, b)->set_custom(n, b, name, only, custom, replace);
 }
 
 struct err *flow__cloud_commit(struct node *n, const struct bucket *b, struct str name, struct flow_write *w, struct arena *a)
@@ -224,7 +180,7 @@ struct err *flow__cloud_commit(struct node *n, const struct bucket *b, struct st
         struct backend_put *there = NULL;
         int64_t begun = clock_mono_ns();
         struct flow_claim claim;
-        struct err *e = flow__claim(n, b->bid, name, clock_mono_ns() + CLAIM_WAIT_NS, &claim);
+        struct err *e = flow__claim(n, b->bid | BID_CLOUD, name, clock_mono_ns() + CLAIM_WAIT_NS, &claim);
         if (e != NULL) {
                 store_put_abort(put);
                 return e;
@@ -239,11 +195,9 @@ struct err *flow__cloud_commit(struct node *n, const struct bucket *b, struct st
         if (e == NULL)
                 e = backend_put_begin(n->backends, b, name, &source, &about, &there);
         if (e == NULL)
-                e = commit_both(n, b, name, put, there, attrs, a, &w->result);
+                e = commit_both(n, b, name, there, w, a);
         else
                 store_put_abort(put);
-        if (e == NULL)
-                add_spares(n, b, name);
         backend_put_end(there);
         flow__unclaim(n, &claim);
         if (e == NULL)
@@ -256,7 +210,6 @@ struct err *flow__cloud_commit(struct node *n, const struct bucket *b, struct st
 struct flow_cloud_change {
         struct node *node;
         struct flow_claim claim;
-        struct flow_ownership own;
         struct gate_pass pass;
 };
 
@@ -270,17 +223,13 @@ static struct err *open_gate(struct flow_cloud_change *c, const struct bucket *b
                 TRY(judge(n, b, name, cond, &a));
                 TRY(flow__check_cloud_since(n, b, name, cond, NULL, &a));
         }
-        TRY(drop_spares(n, b, name));
-        TRY(flow__begin(n, b, name, &c->own, &c->pass));
-        struct err *e = drop_copy(n, &c->own, b, name);
-        return e != NULL ? flow__end(n, c->pass, e) : NULL;
+        return enter_uncached(n, b, name, &c->pass, NULL);
 }
 
 /* Takes c, whose gate is left. */
 static struct err *end_change(struct flow_cloud_change *c, struct err *e)
 {
         flow__unclaim(c->node, &c->claim);
-        flow_own_end(&c->own);
         free(c);
         return e;
 }
@@ -293,7 +242,7 @@ static struct err *begin_change(struct node *n, const struct bucket *b, struct s
         if (c == NULL)
                 return err_static(ERR_NO_MEMORY);
         c->node = n;
-        struct err *e = flow__claim(n, b->bid, name, clock_mono_ns() + CLAIM_WAIT_NS, &c->claim);
+        struct err *e = flow__claim(n, b->bid | BID_CLOUD, name, clock_mono_ns() + CLAIM_WAIT_NS, &c->claim);
         if (e != NULL) {
                 free(c);
                 return e;
@@ -326,30 +275,21 @@ struct err *flow__cloud_delete(struct node *n, const struct bucket *b, struct st
 
 /* ---- metadata alone ---- */
 
-static bool is_copy_of(const struct obj_meta *here, const struct backend_object *there)
+/* Opens the cached copy, if it is one of what the cloud has, and not too long to be written again. */
+static bool open_copy(struct node *n, const struct bucket *b, struct str name, const struct backend_object *there, struct arena *a,
+                      struct flow_object *ret)
 {
-        return here->size == there->size && str_eq(store_custom_get(here->custom, STR("ETag")), there->etag);
-}
-
-/* The copy here, if it is one of what the cloud has, and not too long to be written again. */
-static struct content *open_copy(struct node *n, const struct bucket *b, struct str name, const struct backend_object *there)
-{
-        struct obj_key key = { b->bid, name };
-        struct content *c;
-        struct err *e = store_open_object(n->store, &key, &c);
-        if (e == NULL && is_copy_of(content_meta(c), there) && there->size <= WRITTEN_AGAIN_MAX)
-                return c;
-        if (e == NULL)
-                content_unref(c);
-        err_free(e);
-        return NULL;
+        if (there->size > WRITTEN_AGAIN_MAX)
+                return false;
+        AUTO_ERR struct err *e = flow_open(n, b, name, FLOW_OPEN(.stored = true, .cached = true), a, ret);
+        return e == NULL && flow__is_copy_of(&ret->meta, there);
 }
 
 /* As if it had just come from there, and compared with the cloud's checksum: somebody else may have written meanwhile.
  * If that can not be done the next reader brings it. */
-static void write_again(struct node *n, const struct bucket *b, struct str name, struct content *c, struct arena *a)
+static void write_again(struct node *n, const struct bucket *b, struct str name, struct flow_object *copy, struct arena *a)
 {
-        struct flow_source source = flow__content_source(c);
+        struct flow_source source = flow__source_of(copy);
         struct flow_put_options o = { .size = (int64_t)source.size, .has_custom = true, .custom_replace = true, .fetched = true, .cond = { .kind = COND_ABSENT } };
         struct backend_object there;
         struct err *e = backend_head(n->backends, b, name, a, &there);
@@ -366,24 +306,17 @@ static void write_again(struct node *n, const struct bucket *b, struct str name,
 /* The copy here goes before, as with all changes. */
 static struct err *set_both(struct node *n, const struct bucket *b, struct str name, struct str custom, bool replace, struct arena *a)
 {
-        AUTO_OWN struct flow_ownership own = { NULL, 0, false };
+        struct flow_object copy = { .content = NULL };
         struct backend_object now;
         struct gate_pass pass;
         TRY(backend_head(n->backends, b, name, a, &now));
-        struct content *c = open_copy(n, b, name, &now);
-        struct err *e = drop_spares(n, b, name);
+        bool cached = open_copy(n, b, name, &now, a, &copy);
+        struct err *e = enter_uncached(n, b, name, &pass, NULL);
         if (e == NULL)
-                e = flow__begin(n, b, name, &own, &pass);
-        if (e == NULL) {
-                e = drop_copy(n, &own, b, name);
-                if (e == NULL)
-                        e = backend_set_custom(n->backends, b, name, &now, custom, !replace);
-                e = flow__end(n, pass, e);
-        }
-        if (e == NULL && c != NULL)
-                write_again(n, b, name, c, a);
-        if (c != NULL)
-                content_unref(c);
+                e = flow__end(n, pass, backend_set_custom(n->backends, b, name, &now, custom, !replace));
+        if (e == NULL && cached)
+                write_again(n, b, name, &copy, a);
+        flow_object_close(&copy);
         return e;
 }
 
@@ -393,7 +326,7 @@ static struct err *set_cloud_custom(struct node *n, const struct bucket *b, stru
         struct flow_claim claim;
         TRY(backend_check_writable(&b->bck));
         TRY(flow__check_owner(n, b, name));
-        TRY(flow__claim(n, b->bid, name, clock_mono_ns() + CLAIM_WAIT_NS, &claim));
+        TRY(flow__claim(n, b->bid | BID_CLOUD, name, clock_mono_ns() + CLAIM_WAIT_NS, &claim));
         arena_init(&a, 4096, 0);
         struct err *e = set_both(n, b, name, custom, replace, &a);
         for (unsigned i = 1; err_code(e) == ERR_PRECONDITION && i < TRIES; i++) { /* somebody else writes there */
@@ -402,6 +335,19 @@ static struct err *set_cloud_custom(struct node *n, const struct bucket *b, stru
         }
         flow__unclaim(n, &claim);
         return e;
+}
+
+static struct err *set_cached_custom(struct node *n, const struct bucket *b, struct str name,
+                                     const struct stamp *only, struct str custom, bool replace)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        AUTO_ARENA struct arena a;
+        struct obj_meta unused;
+        arena_init(&a, 1024, 0);
+        b = flow__bucket_now(s, b);
+        /* This drops a copy that has missed a change, which must not become the latest revision. */
+        TRY(flow_head_present(n, b, name, &a, &unused));
+        return flow__protocol(s, b)->set_custom(n, b, name, only, custom, replace);
 }
 
 /* Replaces the tags in the cloud, and their number in the cached copy. */
@@ -436,34 +382,6 @@ struct err *flow__cloud_set_custom(struct node *n, const struct bucket *b, struc
 
 /* ---- copies that are bad ---- */
 
-static struct err *read_reply(void *reply, void *p, size_t n, size_t *ret_n)
-{
-        return http_reply_read(reply, p, n, ret_n);
-}
-
-/* Its bytes come again, and nothing else changes. If the cloud has another object by now, the next reader brings that. */
-static struct err *bring_again(struct node *n, const struct bucket *b, const struct obj_key *key, uint64_t epoch)
-{
-        AUTO_ARENA struct arena a;
-        AUTO_REPLY struct http_reply *r = NULL;
-        struct parcel p = { .bid = key->bid, .name = key->name, .again = true };
-        struct parcel_result result;
-        struct backend_object there;
-        arena_init(&a, 4096, 0);
-        TRY(store_record_head(n->store, key, &a, &p.meta));
-        if (p.meta.tombstone || p.meta.moved)
-                return err_static(ERR_NOT_FOUND);
-        struct err *e = backend_get(n->backends, b, key->name, &a, &there, &r);
-        if (e != NULL && (e->code != ERR_NOT_FOUND || !bck_is_hub(&b->bck))) /* only a reader knows where a hub has it */
-                return e;
-        err_free(e);
-        if (r != NULL && is_copy_of(&p.meta, &there))
-                return flow__install(n, &p, epoch, 0, read_reply, r, &result);
-        struct obj_cond same = { .kind = COND_STAMP, .stamp = p.meta.stamp };
-        err_free(store_delete(n->store, key, &same, b->props.fast));
-        return err_new(ERR_CORRUPT, "the cached copy is damaged, and the object has since changed in the cloud");
-}
-
 struct err *flow__mend(void *node, const struct obj_key *key)
 {
         struct node *n = node;
@@ -478,7 +396,7 @@ struct err *flow__mend(void *node, const struct obj_key *key)
         e = store_check(n->store, key);
         if (flow__is_damage(e)) {
                 err_free(e);
-                e = bring_again(n, b, key, s->placement.epoch);
+                e = flow__cache_refetch(n, s, b, key->name);
         }
         flow__unclaim(n, &claim);
         return e;
@@ -493,19 +411,14 @@ struct err *flow_drop_copy(struct node *n, const struct bucket *b, struct str na
 
 struct err *flow__drop_unaliased(struct node *n, const struct bucket *b, struct str name)
 {
-        struct err *e = flow__cache_remove(n, b, name, NULL);
+        struct err *e = flow__cache_invalidate(n, b, name);
         flow__index_forget(n, b, name);
-        flow__pieces_forget(n, b, name);
-        if (err_code(e) != ERR_NOT_FOUND)
-                return flow__object_err(e, b, name);
-        err_free(e);
-        return NULL;
+        return flow__object_err(e, b, name);
 }
 
 struct err *flow_compare(struct node *n, const struct bucket *b, struct str name, enum flow_there *ret)
 {
         AUTO_ARENA struct arena a = { .chunks = NULL };
-        struct obj_key key = { b->bid, name };
         struct backend_object there;
         struct obj_meta here;
         arena_init(&a, 4096, 0);
@@ -515,10 +428,9 @@ struct err *flow_compare(struct node *n, const struct bucket *b, struct str name
                 *ret = FLOW_THERE_SAME;
                 return NULL;
         }
-        TRY(flow__check_owner(n, b, name));
-        TRY(store_head(n->store, &key, &a, &here));
+        TRY(flow__cache_head(n, b, name, &a, &here));
         struct err *e = backend_head(n->backends, b, name, &a, &there);
-        *ret = e != NULL ? FLOW_THERE_GONE : is_copy_of(&here, &there) ? FLOW_THERE_SAME : FLOW_THERE_CHANGED;
+        *ret = e != NULL ? FLOW_THERE_GONE : flow__is_copy_of(&here, &there) ? FLOW_THERE_SAME : FLOW_THERE_CHANGED;
         if (err_code(e) != ERR_NOT_FOUND)
                 return e;
         err_free(e);

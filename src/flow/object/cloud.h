@@ -2,22 +2,18 @@
 #ifndef ORLOP_FLOW_OBJECT_CLOUD_H
 #define ORLOP_FLOW_OBJECT_CLOUD_H
 
-#include "flow/own/protocol.h"
+#include "flow/object/cloud_copy.h"
 
 /* Returns the cloud's modification time from an object's metadata, or 0 if the metadata has none. */
 int64_t flow__cloud_mtime(struct str custom);
 /* flow_protocol.commit in the cloud and here. Afterwards w->attrs.custom is the cloud's metadata, in the arena. */
 MUST_CHECK struct err *flow__cloud_commit(struct node *n, const struct bucket *b, struct str name, struct flow_write *w, struct arena *a);
-/* The same only here, for an object that was fetched from the cloud. */
-MUST_CHECK struct err *flow__cache_commit(struct node *n, const struct bucket *b, struct str name, struct flow_write *w);
-/* Removes only the cached copy. Bare errors. */
-MUST_CHECK struct err *flow__cache_remove(struct node *n, const struct bucket *b, struct str name, const struct obj_cond *cond);
 /* A delete in the cloud and here; cond may be null. Absent already is fine. Bare errors. */
 MUST_CHECK struct err *flow__cloud_delete(struct node *n, const struct bucket *b, struct str name,
                                           const struct obj_cond *cond);
 /* flow_protocol.set_custom in the cloud and here. Bare errors. */
 MUST_CHECK struct err *flow__cloud_set_custom(struct node *n, const struct bucket *b,
                                               struct str name, const struct stamp *only, struct str custom, bool replace);
-/* For store_set_mend(): what proves bad here is made anew, in an erasure-coded bucket from its slices, else from the cloud. */
+/* For store_set_mend(): what proves bad here is made anew, from other targets if the bucket has redundancy, else from the cloud. */
 MUST_CHECK struct err *flow__mend(void *node, const struct obj_key *key);
 #endif

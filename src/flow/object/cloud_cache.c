@@ -1,8 +1,11 @@
 /* flow/object/cloud_cache.c: see cloud_cache.h. */
 #include "flow/object/cloud_cache.h"
 
+#include "flow/layout/layout.h"
+#include "flow/object/cloud_holders.h"
 #include "flow/own/limits.h"
 #include "flow/own/limits_priv.h"
+#include "flow/replica/holders.h"
 #include "flow/work.h"
 #include "meta/hub.h"
 #include "os/clock.h"
@@ -42,7 +45,9 @@ static int64_t quota_room(struct node *n, const struct bucket *b)
         err_free(flow__limits_follow(n)); /* the last known quota applies */
         if (!flow_quota_of(n, b->bid, &most, &held) || most.bytes == 0)
                 return INT64_MAX;
-        return (int64_t)(most.bytes / MAX(s->placement.n, 1u)) - (int64_t)held.bytes;
+        /* With redundancy, the share of a target that is down stays cached. */
+        unsigned shares = flow__is_replicated(s, b) ? flow__expected_targets(s) : s->placement.n;
+        return (int64_t)(most.bytes / MAX(shares, 1u)) - (int64_t)held.bytes;
 }
 
 static uint64_t on_disks(const struct bucket *b, uint64_t size)
@@ -50,29 +55,55 @@ static uint64_t on_disks(const struct bucket *b, uint64_t size)
         return size * (b->props.mirror.enabled ? (uint64_t)b->props.mirror.copies : 1);
 }
 
+/* The job lru counts an object with the space that it takes in the whole cluster. */
+static uint64_t on_all_targets(struct node *n, const struct bucket *b, uint64_t size)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        uint64_t shape = flow__shape_for_write(s, b, size, store_small_max(n->store));
+        if (shape != 0)
+                return size / MAX(layout_data(shape), 1u) * layout_width(shape);
+        return on_disks(b, size) * MIN(bucket_copies(&b->props), flow__expected_targets(s));
+}
+
 bool flow__cache_is_tight(struct node *n, const struct bucket *b)
 {
         if (!flow_is_cache(b))
                 return false;
+        if (b->props.redundancy > 1 && atomic_load(&use_of(n, b)->refusals) > 0)
+                return true; /* another holder may be full */
         uint64_t size = MAX(atomic_load(&use_of(n, b)->refused_size), TIGHT);
         return quota_room(n, b) < (int64_t)size || disk_room(n, size) < (int64_t)size;
 }
 
-struct err *flow__cache_reserve(struct node *n, const struct bucket *b, uint64_t size)
+bool flow__cache_is_bypassed(const struct bucket *b, const struct err *e)
+{
+        bool lacks_holders = err_code(e) == ERR_UNAVAILABLE && b->props.redundancy > 1;
+        return flow_is_cache(b) && (err_code(e) == ERR_NO_SPACE || lacks_holders);
+}
+
+bool flow__cache_fits(struct node *n, const struct bucket *b, uint64_t size)
+{
+        uint64_t wanted = atomic_load(&n->work->cache_reserved) + on_disks(b, size);
+        return disk_room(n, wanted) >= (int64_t)wanted;
+}
+
+struct err *flow__cache_reserve(struct node *n, const struct bucket *b, struct str name,
+                                uint64_t size)
 {
         struct flow_cache_use *use = use_of(n, b);
         uint64_t of_all =
                 atomic_fetch_add(&n->work->cache_reserved, on_disks(b, size)) + on_disks(b, size);
         uint64_t of_bucket = atomic_fetch_add(&use->reserved, size) + size;
         bool by_quota = quota_room(n, b) < (int64_t)of_bucket;
-        if (!by_quota && disk_room(n, of_all) >= (int64_t)of_all)
+        if (!by_quota && disk_room(n, of_all) >= (int64_t)of_all &&
+            (name.n == 0 || flow__holders_have_room(n, b, name, size)))
                 return NULL;
         flow__cache_release(n, b, size);
         atomic_store(&use->refused_size, size);
         atomic_store(&use->refused_bid, b->bid);
         atomic_fetch_add(&use->refusals, 1);
         atomic_fetch_add(by_quota ? &use->for_quota : &use->for_disks,
-                         by_quota ? size : on_disks(b, size));
+                         by_quota ? size : on_all_targets(n, b, size));
         atomic_store(&n->work->cache_refused, true);
         return err_new(ERR_NO_SPACE, "the cache has no room for %llu bytes: %s",
                        (unsigned long long)size,

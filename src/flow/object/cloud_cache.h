@@ -12,8 +12,14 @@
 bool flow_is_cache(const struct bucket *b);
 /* Whether a refusal is so likely that the object's size should be requested before its data. */
 bool flow__cache_is_tight(struct node *n, const struct bucket *b);
-/* Reserves room for a copy until flow__cache_release(). NO_SPACE. */
-MUST_CHECK struct err *flow__cache_reserve(struct node *n, const struct bucket *b, uint64_t size);
+/* Whether a read goes straight to the cloud after an attempt to cache the object has ended with `e`. */
+bool flow__cache_is_bypassed(const struct bucket *b, const struct err *e);
+/* Whether this target's disks have room for another owner's copy or slice. */
+bool flow__cache_fits(struct node *n, const struct bucket *b, uint64_t size);
+/* Reserves room for a copy until flow__cache_release(). The name's other holders must have room too.
+ * It is empty for data that stays on this target. NO_SPACE. */
+MUST_CHECK struct err *flow__cache_reserve(struct node *n, const struct bucket *b, struct str name,
+                                           uint64_t size);
 /* Ends a reservation, when the copy is stored or has failed. */
 void flow__cache_release(struct node *n, const struct bucket *b, uint64_t size);
 /* Counts a read of a cached copy, before its access time is updated. */

@@ -164,7 +164,7 @@ static struct err *select_range(struct flow_object *o, uint64_t offset, uint64_t
                 return request(r, offset, r->wanted_end);
         if (r->piece != NULL)
                 return NULL;
-        AUTO_ERR struct err *full = flow__cache_reserve(r->node, r->bucket, length);
+        AUTO_ERR struct err *full = flow__cache_reserve(r->node, r->bucket, STR_NONE, length);
         r->keeps = full == NULL;
         if (r->keeps)
                 flow__cache_release(r->node, r->bucket, length);

@@ -3,6 +3,7 @@
 
 #include "flow/changes/record.h"
 #include "flow/layout/layout.h"
+#include "flow/object/chunks.h"
 #include "flow/object/cloud.h"
 #include "flow/object/retention.h"
 #include "flow/object/versions.h"
@@ -13,8 +14,6 @@
 #include "meta/features.h"
 #include "meta/hub.h"
 #include "os/clock.h"
-
-#define IN_PLACE_TRIES 3u
 
 /* ---- the attributes ---- */
 
@@ -57,8 +56,10 @@ static struct err *apply_settings(struct flow_write *w, const struct bucket *b)
         struct put_attrs attrs;
         buf_clear(&c->locked);
         flow_put_attrs(b, &attrs);
-        /* A cached copy can be fetched again. An upload cannot, and is removed after the commit. */
-        attrs.fast = o->fetched || (attrs.fast && v->put != NULL);
+        /* An upload is removed after the commit. */
+        attrs.fast = attrs.fast && (v->put != NULL || v->data.slices != NULL);
+        if (o->fetched)
+                attrs.mtime_ns = flow__cloud_mtime(o->custom);
         attrs.cksum_type = v->cksum_type;
         attrs.cksum = str_of(v->cksum);
         attrs.rewrites = o->rewrites;
@@ -100,8 +101,8 @@ static bool can_copy_instead(const struct err *e)
 
 /* This target's share of an upload or append. It is empty if the object gets slices. Otherwise the files are adopted
  * or linked, and copied only if they are small, on another disk, or missing here after a failover. */
-static struct err *put_in_place(struct node *n, const struct bucket *b, struct str name,
-                                const struct flow_source *data, struct put **ret)
+struct err *flow__put_in_place(struct node *n, const struct bucket *b, struct str name,
+                               const struct flow_source *data, struct put **ret)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         const struct obj_key key = { b->bid, name };
@@ -177,7 +178,7 @@ static struct err *commit(struct node *n, const struct bucket *before, struct st
         if (e != NULL)
                 store_put_abort(put);
         else if (v->options->fetched)
-                e = flow__cache_commit(n, b, key, &c.write);
+                e = flow__cache_commit(n, b, key, v->seen_in, &c.write);
         else if (bck_is_remote(&b->bck))
                 e = flow__cloud_commit(n, b, key, &c.write, a);
         else
@@ -188,7 +189,12 @@ static struct err *commit(struct node *n, const struct bucket *before, struct st
                 v->same = c.write.result.same;
         }
         buf_fini(&c.locked);
-        return flow__change_end(&change, e, &v->meta);
+        TRY(flow__change_end(&change, e, &v->meta));
+        if (b->props.mirror.enabled)
+                stat_activity(&n->stats, b->bid, ACTIVITY_PUT_COPIES, 1, v->data.size);
+        if (v->data.parts == NULL) /* the parts of an upload are its chunks */
+                flow__chunk_written(n, b, key, v->data.size);
+        return NULL;
 }
 
 struct err *flow__commit(struct node *n, const struct bucket *b, struct str key,
@@ -198,7 +204,7 @@ struct err *flow__commit(struct node *n, const struct bucket *b, struct str key,
                 return commit(n, b, key, v, v->put, a);
         for (unsigned i = 1;; i++) {
                 struct put *put = NULL;
-                TRY(put_in_place(n, b, key, &v->data, &put));
+                TRY(flow__put_in_place(n, b, key, &v->data, &put));
                 struct err *e = commit(n, b, key, v, put, a);
                 if (err_code(e) != ERR_CONFLICT || i == IN_PLACE_TRIES)
                         return e;

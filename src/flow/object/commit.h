@@ -11,11 +11,12 @@
 struct flow_version {
         struct flow_source data; /* the stored bytes */
         struct put *
-                put; /* has those bytes, and is ended in any case; null: `data` is an upload or an append */
+                put; /* has those bytes, and is ended in any case; null: `data` is stored already */
         const struct flow_put_options *options;
         enum cksum_type cksum_type;
         const char *cksum;
         const struct obj_meta *dated; /* see flow__put_date(); null: a new version */
+        uint64_t seen_in;             /* see flow__cache_commit() */
         /* The result: */
         struct obj_meta meta; /* its strings are in the arena */
         bool same;            /* the data was unchanged, so the version number stayed */
@@ -23,6 +24,11 @@ struct flow_version {
 /* Commits it at the owner. Errors are bare. NOT_OWNER: nothing was done. */
 MUST_CHECK struct err *flow__commit(struct node *n, const struct bucket *b, struct str key,
                                     struct flow_version *v, struct arena *a);
+#define IN_PLACE_TRIES                                                                             \
+        3u /* a commit of the following put is CONFLICT if the targets or the disks have changed */
+/* Begins the put for this target's share of data that is stored already. */
+MUST_CHECK struct err *flow__put_in_place(struct node *n, const struct bucket *b, struct str name,
+                                          const struct flow_source *data, struct put **ret);
 /* Whether quotas apply to a write. */
 bool flow__is_counted(const struct bucket *b, struct str key, const struct flow_put_options *o);
 /* Whether an upload or append can be committed without a put. Otherwise it is written like the body of a PUT. */

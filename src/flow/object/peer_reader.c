@@ -4,7 +4,7 @@
  * continues from this node's disk or from any other target that has the same data. */
 #include "flow/object/peer_reader.h"
 
-#include "flow/layout/read.h"
+#include "flow/object/cloud_fallback.h"
 #include "flow/own/ask.h"
 #include "flow/own/pins.h"
 #include "flow/replica/sources.h"
@@ -114,9 +114,7 @@ struct err *flow__read_from(struct node *n, const struct cluster_member *from,
         static const struct flow_reader_ops ops = { .read = read_peer, .close = close_peer };
         const struct parcel row = { .bid = b->bid, .name = key, .meta = o->meta };
         if (o->meta.layout != 0)
-                return flow__slices_open(
-                        n, b->bid, &(struct layout_ref){ object_name_of(key), o->meta.layout },
-                        o->meta.size, &o->reader);
+                return flow__sliced_version_open(n, b, object_name_of(key), o);
         struct peer_reader *r = calloc(1, sizeof(*r));
         if (r == NULL)
                 return err_static(ERR_NO_MEMORY);
@@ -128,6 +126,19 @@ struct err *flow__read_from(struct node *n, const struct cluster_member *from,
         else
                 o->reader = (struct flow_reader){ &ops, r };
         return e;
+}
+
+struct err *flow__read_anywhere(struct node *n, const struct bucket *b, struct str key,
+                                struct flow_object *o)
+{
+        struct peer_reader r = { .node = n,
+                                 .row = { .bid = b->bid, .name = key, .meta = o->meta } };
+        struct err *e = flow__read_from(n, NULL, b, key, o);
+        if (e == NULL || !use_local(&r))
+                return e;
+        err_free(e);
+        o->reader = flow_content_reader(r.local);
+        return NULL;
 }
 
 struct err *flow__open_at(struct node *n, const struct cluster_member *from, const struct bucket *b,

@@ -10,6 +10,9 @@
 MUST_CHECK struct err *flow__read_from(struct node *n, const struct cluster_member *from,
                                        const struct bucket *b, struct str key,
                                        struct flow_object *o);
+/* The same from any target, which may also be this one by now. */
+MUST_CHECK struct err *flow__read_anywhere(struct node *n, const struct bucket *b, struct str key,
+                                           struct flow_object *o);
 /* Opens whichever version that target has. */
 MUST_CHECK struct err *flow__open_at(struct node *n, const struct cluster_member *from,
                                      const struct bucket *b, struct str key, struct arena *a,

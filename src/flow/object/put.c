@@ -11,8 +11,10 @@
 #include "flow/crypt/data_key.h"
 #include "flow/crypt/master_keys.h"
 #include "flow/crypt/plaintext.h"
+#include "flow/object/chunks.h"
 #include "flow/object/commit.h"
 #include "flow/object/direct.h"
+#include "flow/object/writer.h"
 #include "flow/object/write.h"
 #include "flow/own/begin.h"
 #include "flow/own/cause.h"
@@ -26,14 +28,16 @@ struct flow_put {
         struct flow_put_options o;
         char verify_value[CKSUM_HEX_MAX];
         char *custom;
+        uint64_t seen_in;
         const struct obj_meta *dated; /* null: the write is a new version */
         struct put *put;
+        struct flow_stream *stream; /* takes the place of `put` */
         struct cksum_ctx *stored, *verify; /* verify null: not asked for, or the same as stored */
         /* If this write encrypts: */
         struct s3_sealer *sealer;
         struct cksum_ctx *plain; /* takes the place of `stored` for the client */
         char key_pair[DATA_KEY_PAIR_MAX];
-        bool customer_key;
+        bool encrypts, customer_key;
 };
 
 static enum cksum_type same_algorithm(enum cksum_type t)
@@ -47,6 +51,7 @@ static void put_free(struct flow_put *p)
         cksum_free(p->verify);
         cksum_free(p->plain);
         s3_sealer_free(p->sealer);
+        flow__writer_free(p->stream);
         free(p->custom);
         free(p);
 }
@@ -60,6 +65,11 @@ struct err *flow_put_set_custom(struct flow_put *p, struct str custom)
         p->custom = copy;
         p->o.custom = (struct str){ copy, custom.n };
         return NULL;
+}
+
+void flow__put_seen_in(struct flow_put *p, uint64_t owners_epoch)
+{
+        p->seen_in = owners_epoch;
 }
 
 void flow__put_date(struct flow_put *p, const struct obj_meta *as)
@@ -89,7 +99,8 @@ static struct err *write_stored(void *put, const void *data, size_t len)
 {
         struct flow_put *p = put;
         cksum_update(p->stored, data, len);
-        return flow__object_err(store_put_write(p->put, data, len), p->bucket, (struct str){ p->name, p->name_len });
+        struct err *e = p->stream != NULL ? flow__writer_write(p->stream, data, len) : store_put_write(p->put, data, len);
+        return flow__object_err(e, p->bucket, (struct str){ p->name, p->name_len });
 }
 
 /* The key for this write: the caller's, a new one by the bucket's default, or none. */
@@ -99,7 +110,7 @@ static struct err *choose_key(struct node *n, const struct bucket *b, const stru
         char text[192];
         if (!flow_can_encrypt(b) && (ciphertext || flow_key_exists(o->key)))
                 return err_new(ERR_UNSUPPORTED, "%s is a cloud's bucket, whose objects Orlop cannot encrypt", bck_text(&b->bck, text));
-        if (flow_key_exists(o->key)) {
+        if (o->key != NULL && flow_key_exists(o->key)) {
                 *ret = *o->key;
                 return NULL;
         }
@@ -113,8 +124,31 @@ static struct err *begin_encryption(struct flow_put *p, const struct data_key *k
         if (p->plain == NULL)
                 return err_static(ERR_NO_MEMORY);
         memcpy(p->key_pair, key->pair, sizeof(p->key_pair));
+        p->encrypts = true;
         p->customer_key = key->by.kind == ENCRYPTION_CUSTOMER;
         return s3_sealer_new(key->bytes, write_stored, p, &p->sealer);
+}
+
+/* The commit of a stream cannot carry other conditions. */
+static bool may_stream(struct node *n, const struct bucket *b, const struct flow_put_options *o)
+{
+        return o->streams && flow_can_stream(n, b, o->size) && flow_cause().since == 0 &&
+               (o->cond.kind == COND_NONE || o->cond.kind == COND_ABSENT || o->cond.kind == COND_STAMP);
+}
+
+static struct err *begin_data(struct flow_put *p, bool streams)
+{
+        const struct bucket *b = p->bucket;
+        const struct obj_key key = { b->bid, { p->name, p->name_len } };
+        if (streams) {
+                p->stream = flow__writer_begin(p->node, &(struct write_plan){ b, key.name, key, (uint64_t)p->o.size });
+                if (p->stream != NULL)
+                        return NULL;
+                TRY(flow__check_owner(p->node, b, key.name));
+        }
+        if (p->o.size > 0 && flow__is_counted(b, key.name, &p->o)) /* else a client sends much for nothing */
+                TRY(flow__room_check(p->node, b, key.name, (uint64_t)p->o.size));
+        return flow__object_err(store_put_begin(p->node->store, &key, p->o.size, &p->put), b, key.name);
 }
 
 struct err *flow_put_begin(struct node *n, const struct bucket *b, struct str name, const struct flow_put_options *o,
@@ -123,7 +157,9 @@ struct err *flow_put_begin(struct node *n, const struct bucket *b, struct str na
         AUTO_KEY struct data_key data_key;
         if (!o->fetched)
                 TRY(backend_check_writable(&b->bck));
-        TRY(flow__check_owner(n, b, name));
+        bool streams = may_stream(n, b, o);
+        if (!streams || !o->anywhere)
+                TRY(flow__check_owner(n, b, name));
         TRY(choose_key(n, b, o, &data_key));
         struct flow_put *p = calloc(1, sizeof(*p));
         if (p == NULL)
@@ -137,12 +173,9 @@ struct err *flow_put_begin(struct node *n, const struct bucket *b, struct str na
                 p->o.size = (int64_t)s3_sealed_size((uint64_t)o->size);
         ASSERT(str_copy(p->name, sizeof(p->name), name));
         p->name_len = name.n;
-        struct obj_key key = { b->bid, { p->name, p->name_len } };
         struct err *e = put_prepare(p, o);
-        if (e == NULL && o->size > 0 && flow__is_counted(b, name, o)) /* else a client sends much for nothing */
-                e = flow__room_check(n, b, name, (uint64_t)p->o.size);
         if (e == NULL)
-                e = flow__object_err(store_put_begin(n->store, &key, p->o.size, &p->put), b, name);
+                e = begin_data(p, streams);
         if (e == NULL && flow_key_exists(&data_key))
                 e = begin_encryption(p, &data_key);
         if (e != NULL) {
@@ -166,7 +199,9 @@ struct err *flow_put_write(struct flow_put *p, const void *data, size_t len)
 
 struct put *flow_put_content(const struct flow_put *p)
 {
-        return p->sealer == NULL ? p->put : NULL;
+        if (p->sealer != NULL)
+                return NULL;
+        return p->stream != NULL ? flow__writer_copy(p->stream) : p->put;
 }
 
 /* Compares what the client announced with what arrived. */
@@ -215,12 +250,14 @@ static struct err *end_encryption(struct flow_put *p)
 static struct err *refresh_key(struct flow_put *p)
 {
         const struct encryption by = flow_object_encryption(p->o.custom);
+        if (p->encrypts && by.kind != ENCRYPTION_CUSTOMER && !flow_master_keys_exist(p->node->master_keys))
+                return err_new(ERR_UNSUPPORTED, "the object's owner has no master keys: start it with --s3-seal-keys");
         if (by.kind == ENCRYPTION_NONE || !flow_master_keys_exist(p->node->master_keys) ||
             flow_key_is_current(p->node, p->o.custom, &by))
                 return NULL;
         AUTO_KEY struct data_key key;
         struct err *e = flow_key_open(p->node, p->o.custom, NULL, &key);
-        if (e != NULL && p->sealer != NULL)
+        if (e != NULL && p->encrypts)
                 return err_recode(e, ERR_UNAVAILABLE,
                                   "the master key was removed during this write: repeat it");
         if (e != NULL) { /* ciphertext can be copied and restored without its key */
@@ -237,32 +274,35 @@ static struct err *refresh_key(struct flow_put *p)
         return flow_put_set_custom(p, buf_str(&all));
 }
 
-static struct err *commit_put(struct flow_put *p, struct arena *a, struct obj_meta *ret_meta,
-                              bool *ret_noop)
+/* Verifies the data, and gives the checksum of the stored bytes. */
+static struct err *end_data(struct flow_put *p, char ret_hex[static CKSUM_HEX_MAX])
+{
+        if (p->sealer != NULL)
+                TRY(end_encryption(p));
+        cksum_final(p->stored, ret_hex);
+        return p->sealer == NULL ? put_verify(p, ret_hex) : NULL;
+}
+
+static struct flow_version version_of(const struct flow_put *p, const char *hex)
+{
+        return (struct flow_version){ .data = flow__put_source(p->put), .cksum_type = p->bucket->props.checksum.type, .cksum = hex };
+}
+
+/* `v` has the data and its checksum, and gets the result. */
+static struct err *commit_version(struct flow_put *p, struct flow_version *v, struct arena *a)
 {
         struct str name = { p->name, p->name_len };
-        char hex[CKSUM_HEX_MAX];
-        struct err *e = p->sealer != NULL ? end_encryption(p) : NULL;
-        cksum_final(p->stored, hex);
-        if (e == NULL && p->sealer == NULL)
-                e = put_verify(p, hex);
-        if (e == NULL && (p->sealer != NULL || p->dated == NULL)) /* a restored record stays as it was */
-                e = refresh_key(p);
-        if (e != NULL) {
-                flow_put_abort(p);
-                return e;
-        }
-        struct flow_version v = { .data = flow__put_source(p->put), .put = p->put, .options = &p->o, .dated = p->dated,
-                                  .cksum_type = p->bucket->props.checksum.type, .cksum = hex };
-        e = flow__commit(p->node, p->bucket, name, &v, a);
-        if (e == NULL) {
-                *ret_meta = p->sealer != NULL ? flow_plain_meta(&v.meta) : v.meta;
-                *ret_noop = v.same;
-        } else if (e->code != ERR_BUCKET_NOT_FOUND) { /* clients parse that text */
-                e = flow__object_err(e, p->bucket, name);
-        }
-        put_free(p);
-        return e;
+        if (p->encrypts || p->dated == NULL) /* a restored record stays as it was */
+                TRY(refresh_key(p));
+        v->put = p->put;
+        v->options = &p->o;
+        v->dated = p->dated;
+        v->seen_in = p->seen_in;
+        p->put = NULL;
+        struct err *e = flow__commit(p->node, p->bucket, name, v, a);
+        if (e == NULL && p->encrypts)
+                v->meta = flow_plain_meta(&v->meta);
+        return err_code(e) == ERR_BUCKET_NOT_FOUND ? e : flow__object_err(e, p->bucket, name); /* clients parse that text */
 }
 
 static struct err *write_again(void *put, const void *data, size_t len)
@@ -271,40 +311,91 @@ static struct err *write_again(void *put, const void *data, size_t len)
 }
 
 /* Repeats a plaintext write under the bucket's default key. The caller ends *ret, also after an error. */
-static struct err *encrypt_late(const struct flow_put *p, struct flow_put **ret)
+static struct err *encrypt_late(const struct flow_put *p, struct flow_version *v, struct arena *a, struct flow_put **ret)
 {
-        const struct flow_source data = flow__put_source(p->put);
         struct flow_put_options o = p->o;
-        o.size = (int64_t)data.size;
-        o.verify_value = str_of(p->verify_value);
+        char hex[CKSUM_HEX_MAX];
+        o.size = (int64_t)v->data.size;
+        o.verify = o.streams = false;
         o.has_custom = true;
         o.key = NULL;
         TRY(flow_put_begin(p->node, p->bucket, (struct str){ p->name, p->name_len }, &o, ret));
         (*ret)->o.cond = p->o.cond;
         (*ret)->dated = p->dated;
-        return flow__source_each(&data, write_again, *ret);
+        TRY(flow__source_each(&v->data, write_again, *ret));
+        TRY(end_data(*ret, hex));
+        struct flow_version encrypted = version_of(*ret, hex);
+        TRY(commit_version(*ret, &encrypted, a));
+        v->meta = encrypted.meta;
+        return NULL;
+}
+
+static struct err *commit_at_owner(struct flow_put *p, struct flow_version *v, struct arena *a)
+{
+        if (p->encrypts || flow_object_encryption(p->o.custom).kind != ENCRYPTION_NONE ||
+            flow_bucket_encryption(p->node, p->bucket).kind == ENCRYPTION_NONE)
+                return commit_version(p, v, a);
+        /* Encryption was enabled while the data arrived, and the job `encrypt` may have finished. */
+        struct flow_put *encrypted = NULL;
+        struct err *e = encrypt_late(p, v, a, &encrypted);
+        flow_put_abort(encrypted);
+        return e;
+}
+
+struct err *flow__put_commit_streamed(struct node *n, const struct bucket *b, struct str name, bool encrypted,
+                                      struct flow_version *v, struct arena *a)
+{
+        struct flow_put *p = malloc(sizeof(*p));
+        if (p == NULL) {
+                store_put_abort(v->put);
+                return err_static(ERR_NO_MEMORY);
+        }
+        *p = (struct flow_put){ .node = n, .bucket = b, .name_len = name.n, .o = *v->options, .put = v->put, .encrypts = encrypted };
+        ASSERT(str_copy(p->name, sizeof(p->name), name));
+        struct err *e = commit_at_owner(p, v, a);
+        flow_put_abort(p);
+        return e;
+}
+
+static struct err *commit_stream(struct flow_put *p, const char *hex, struct arena *a, struct obj_meta *ret_meta, bool *ret_noop)
+{
+        struct write_report r = { .cksum_type = p->bucket->props.checksum.type, .cksum = str_of(hex), .options = p->o,
+                                  .encrypted = p->encrypts };
+        char text[192];
+        struct err *e = flow__writer_commit(p->stream, &r, a);
+        if (err_code(e) == ERR_BUCKET_NOT_FOUND) /* the owner may no longer know its name */
+                return err_first(err_new(ERR_BUCKET_NOT_FOUND, "bucket \"%s\" does not exist", bck_text(&p->bucket->bck, text)), e);
+        TRY(e);
+        *ret_meta = r.meta;
+        *ret_noop = r.same;
+        return NULL;
+}
+
+static struct err *commit_put(struct flow_put *p, struct arena *a, struct obj_meta *ret_meta, bool *ret_noop)
+{
+        char hex[CKSUM_HEX_MAX];
+        TRY(end_data(p, hex));
+        if (p->stream != NULL)
+                return commit_stream(p, hex, a, ret_meta, ret_noop);
+        struct flow_version v = version_of(p, hex);
+        TRY(commit_at_owner(p, &v, a));
+        *ret_meta = v.meta;
+        *ret_noop = v.same;
+        return NULL;
 }
 
 struct err *flow_put_commit(struct flow_put *p, struct arena *a, struct obj_meta *ret_meta,
                             bool *ret_noop)
 {
-        if (p->sealer != NULL || flow_object_encryption(p->o.custom).kind != ENCRYPTION_NONE ||
-            flow_bucket_encryption(p->node, p->bucket).kind == ENCRYPTION_NONE)
-                return commit_put(p, a, ret_meta, ret_noop);
-        /* Encryption was enabled while the data arrived, and the job `encrypt` may have finished. */
-        struct flow_put *encrypted = NULL;
-        struct err *e = encrypt_late(p, &encrypted);
+        struct err *e = commit_put(p, a, ret_meta, ret_noop);
         flow_put_abort(p);
-        if (e == NULL)
-                return commit_put(encrypted, a, ret_meta, ret_noop);
-        flow_put_abort(encrypted);
         return e;
 }
 
 bool flow_put_small_now(struct node *n, const struct snapshot *s, const struct bucket *b, struct str name, struct str data,
                         const struct put_attrs *attrs, store_put_done_fn *done, void *arg)
 {
-        return !flow__is_watched(n, s, b) &&
+        return !flow__is_watched(n, s, b) && flow_chunk_size(&b->props, data.n) == 0 &&
                store_put_small_async(n->store, &(struct obj_key){ b->bid, name }, data.p, data.n, attrs, done, arg);
 }
 

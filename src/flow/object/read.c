@@ -145,7 +145,7 @@ static struct err *open_uncached(struct node *n, const struct bucket *b, struct 
 static struct err *unless_full(struct node *n, const struct bucket *b, struct str name, struct err *e, struct arena *a,
                                struct flow_object *ret)
 {
-        if (err_code(e) != ERR_NO_SPACE || !flow_is_cache(b))
+        if (!flow__cache_is_bypassed(b, e))
                 return e;
         err_free(e);
         return open_uncached(n, b, name, a, ret);
@@ -161,7 +161,7 @@ static struct err *open_cold(struct node *n, const struct bucket *b, struct str 
         if (flow__cache_is_tight(n, b)) { /* one HEAD request then serves both the decision and the reader */
                 struct obj_meta m;
                 TRY(flow_cloud_head(n, b, name, a, &m));
-                AUTO_ERR struct err *full = flow__cache_reserve(n, b, m.size);
+                AUTO_ERR struct err *full = flow__cache_reserve(n, b, name, m.size);
                 if (full != NULL)
                         return flow__cold_range_open(n, b, name, &m, ret);
                 flow__cache_release(n, b, m.size);

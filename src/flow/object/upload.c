@@ -8,6 +8,7 @@
 
 #include "flow/crypt/plaintext.h"
 #include "flow/object/parts_crypt.h"
+#include "flow/object/writer.h"
 #include "flow/object/upload_quota.h"
 #include "flow/own/begin.h"
 #include "flow/own/limits.h"
@@ -109,8 +110,13 @@ struct err *flow__upload_drop(const struct upload *u)
 struct err *flow_upload_custom(struct node *n, const struct bucket *b, struct str name, struct str id, struct arena *a,
                                struct str *ret)
 {
-        AUTO_FOUND struct upload u;
-        TRY(flow__upload_find(n, b, name, id, false, a, &u));
+        AUTO_UPLOAD struct upload_record u = { .node = NULL };
+        if (!flow__upload_is_replicated(id)) {
+                TRY(own_upload(n, id, &id));
+                return store_upload_custom(n->store, &(struct obj_key){ b->bid, name }, id, a, ret);
+        }
+        TRY(flow__upload_locate(n, b, name, id, &u));
+        TRY(flow__upload_read_anywhere(&u, id, a));
         *ret = u.custom;
         return NULL;
 }
@@ -125,6 +131,27 @@ struct err *flow_upload_abort(struct node *n, const struct bucket *b, struct str
 }
 
 /* ---- parts ---- */
+
+/* Returns whether the part has begun as a stream. */
+static bool stream_part(const struct upload_record *u, const struct bucket *b, struct str name, unsigned part, int64_t size,
+                        const struct data_key *key, struct flow_part *ret)
+{
+        if (!flow_can_stream(u->node, b, size) || part < 1 || part > JOINED_PARTS_MAX)
+                return false;
+        struct flow_part p = { .put = NULL };
+        const struct write_plan plan = { b, name, { u->uploads->bid, flow__part_name(str_of(u->parts), part, p.name) },
+                                         flow_key_exists(key) ? s3_sealed_size((uint64_t)size) : (uint64_t)size };
+        p.stream = flow__writer_begin(u->node, &plan);
+        if (p.stream == NULL)
+                return false;
+        p.put = flow__writer_copy(p.stream);
+        AUTO_ERR struct err *e = flow_key_exists(key) ? s3_sealer_new(key->bytes, flow__writer_write, p.stream, &p.sealer) : NULL;
+        if (e != NULL)
+                flow_part_abort(&p);
+        else
+                *ret = p;
+        return e == NULL;
+}
 
 struct err *flow_upload_part_begin(struct node *n, const struct bucket *b, struct str name, struct str id,
                                    unsigned part, int64_t size_hint, const struct data_key *data_key, struct flow_part *ret)
@@ -141,6 +168,8 @@ struct err *flow_upload_part_begin(struct node *n, const struct bucket *b, struc
                 TRY(flow_key_open(n, u.custom, NULL, &opened));
                 data_key = &opened;
         }
+        if (u.replicated && stream_part(&u.record, b, name, part, size_hint, data_key, ret))
+                return NULL;
         if (flow_key_exists(data_key) && size_hint >= 0)
                 size_hint = (int64_t)s3_sealed_size((uint64_t)size_hint);
         if (size_hint > 0)
@@ -157,15 +186,39 @@ struct err *flow_upload_part_begin(struct node *n, const struct bucket *b, struc
         return e;
 }
 
+struct err *flow_upload_part_begin_anywhere(struct node *n, const struct bucket *b, struct str name, struct str id, unsigned part,
+                                            int64_t size, const struct data_key *key, struct flow_part *ret)
+{
+        AUTO_UPLOAD struct upload_record u = { .node = NULL };
+        AUTO_ERR struct err *foreign = flow__upload_is_replicated(id) ? flow__check_owner(n, b, name) : NULL;
+        if (foreign == NULL)
+                return flow_upload_part_begin(n, b, name, id, part, size, key, ret);
+        TRY(flow__upload_locate(n, b, name, id, &u));
+        return stream_part(&u, b, name, part, size, key, ret) ? NULL : err_static(ERR_NOT_OWNER);
+}
+
 struct err *flow_part_write(void *part, const void *data, size_t len)
 {
         struct flow_part *p = part;
-        return p->sealer != NULL ? s3_sealer_write(p->sealer, data, len) : store_put_write(p->put, data, len);
+        if (p->sealer != NULL)
+                return s3_sealer_write(p->sealer, data, len);
+        return p->stream != NULL ? flow__writer_write(p->stream, data, len) : store_put_write(p->put, data, len);
+}
+
+static struct err *commit_stream(struct flow_part *p, enum cksum_type type, struct str cksum)
+{
+        AUTO_ARENA struct arena a;
+        arena_init(&a, 512, 0);
+        struct err *e = flow__writer_commit(p->stream, &(struct write_report){ .cksum_type = type, .cksum = cksum }, &a);
+        flow_part_abort(p);
+        return e;
 }
 
 struct err *flow_part_commit(struct flow_part *p, enum cksum_type type, struct str cksum)
 {
         struct err *e = p->sealer != NULL ? s3_sealer_end(p->sealer) : NULL;
+        if (e == NULL && p->stream != NULL)
+                return commit_stream(p, type, cksum);
         if (e == NULL)
                 e = flow__upload_count(p, store_put_size(p->put));
         if (e != NULL) {
@@ -173,13 +226,17 @@ struct err *flow_part_commit(struct flow_part *p, enum cksum_type type, struct s
                 return e;
         }
         s3_sealer_free(p->sealer);
-        return p->node != NULL ? flow__upload_part_commit(p, type, cksum) : store_upload_part_commit(p->put, type, cksum);
+        const struct flow_source data = flow__put_source(p->put);
+        return p->node != NULL ? flow__upload_part_commit(p, &data, type, cksum) : store_upload_part_commit(p->put, type, cksum);
 }
 
 void flow_part_abort(struct flow_part *p)
 {
         s3_sealer_free(p->sealer);
-        store_put_abort(p->put);
+        if (p->stream != NULL)
+                flow__writer_free(p->stream);
+        else
+                store_put_abort(p->put);
 }
 
 struct err *flow_upload_parts(struct node *n, const struct bucket *b, struct str name, struct str id, struct arena *a,

@@ -4,6 +4,7 @@
 #include <ctype.h>
 #include <stdio.h>
 
+#include "flow/object/commit.h"
 #include "flow/object/upload_sweep.h"
 #include "flow/replica/txn.h"
 #include "flow/replica/holders.h"
@@ -145,10 +146,18 @@ static struct err *locate(struct node *n, const struct bucket *b, struct str nam
         return NULL;
 }
 
-/* Ends the put whatever the outcome. */
-static struct err *commit(struct node *n, const struct bucket *uploads, struct str name, struct put *put, struct put_attrs attrs)
+/* Ends the put whatever the outcome. Without one, the data is stored already. */
+static struct err *commit(struct node *n, const struct bucket *uploads, struct str name, struct flow_write w)
 {
-        return flow__txn_commit(n, uploads, name, &(struct flow_write){ .put = put, .data = flow__put_source(put), .attrs = attrs });
+        if (w.put != NULL)
+                return flow__txn_commit(n, uploads, name, &w);
+        for (unsigned i = 1;; i++) {
+                TRY(flow__put_in_place(n, uploads, name, &w.data, &w.put));
+                struct err *e = flow__txn_commit(n, uploads, name, &w);
+                if (err_code(e) != ERR_CONFLICT || i == IN_PLACE_TRIES)
+                        return e;
+                err_free(e);
+        }
 }
 
 static void add_pair(struct buf *b, const char *name, struct str value)
@@ -177,7 +186,20 @@ struct err *flow__upload_new(struct node *n, const struct bucket *b, struct str 
         add_pair(&pairs, PAIR_NAME, name);
         TRY(buf_err(&pairs));
         TRY(store_put_begin(n->store, &(struct obj_key){ u.uploads->bid, str_of(u.name) }, 0, &put));
-        return commit(n, u.uploads, str_of(u.name), put, (struct put_attrs){ .custom = buf_str(&pairs) });
+        return commit(n, u.uploads, str_of(u.name),
+                      (struct flow_write){ .put = put, .data = flow__put_source(put), .attrs.custom = buf_str(&pairs) });
+}
+
+/* Takes e, the result of reading m. */
+static struct err *take_record(struct upload_record *u, struct str id, const struct obj_meta *m, struct err *e)
+{
+        if (err_code(e) == ERR_NOT_FOUND) {
+                err_free(e);
+                return flow__no_upload(id);
+        }
+        TRY(e);
+        u->custom = store_custom_get(m->custom, STR(PAIR_CUSTOM));
+        return NULL;
 }
 
 static struct err *read_record(struct upload_record *u, struct str id, bool exclusive, struct arena *a)
@@ -186,14 +208,18 @@ static struct err *read_record(struct upload_record *u, struct str id, bool excl
         if (exclusive) /* no object has this name, so the claim holds up no write */
                 TRY(flow__claim(u->node, u->uploads->bid, str_of(u->parts), clock_mono_ns() + FINISH_WAIT_NS, &u->claim));
         u->claimed = exclusive;
-        struct err *e = flow_head_present(u->node, u->uploads, str_of(u->name), a, &m);
-        if (err_code(e) == ERR_NOT_FOUND) {
-                err_free(e);
-                return flow__no_upload(id);
-        }
-        TRY(e);
-        u->custom = store_custom_get(m.custom, STR(PAIR_CUSTOM));
-        return NULL;
+        return take_record(u, id, &m, flow_head_present(u->node, u->uploads, str_of(u->name), a, &m));
+}
+
+struct err *flow__upload_locate(struct node *n, const struct bucket *b, struct str name, struct str id, struct upload_record *ret)
+{
+        return locate(n, b, name, UPLOAD_MULTIPART, id, ret);
+}
+
+struct err *flow__upload_read_anywhere(struct upload_record *u, struct str id, struct arena *a)
+{
+        struct obj_meta m;
+        return take_record(u, id, &m, flow_head_anywhere(u->node, u->uploads, str_of(u->name), a, &m));
 }
 
 struct err *flow__upload_open(struct node *n, const struct bucket *b, struct str name, enum upload_kind kind, struct str id,
@@ -244,7 +270,7 @@ static struct err *reopen(const struct flow_part *p, bool exclusive, struct aren
         return read_record(ret, id, exclusive, a);
 }
 
-struct err *flow__upload_part_commit(struct flow_part *p, enum cksum_type type, struct str cksum)
+struct err *flow__upload_part_commit(struct flow_part *p, const struct flow_source *data, enum cksum_type type, struct str cksum)
 {
         AUTO_ARENA struct arena a;
         AUTO_UPLOAD struct upload_record u = { .node = NULL };
@@ -258,8 +284,8 @@ struct err *flow__upload_part_commit(struct flow_part *p, enum cksum_type type, 
                 store_put_abort(p->put);
                 return e;
         }
-        e = commit(p->node, u.uploads, str_of(p->name), p->put,
-                   (struct put_attrs){ .custom = buf_str(&pairs), .cond.kind = piece ? COND_ABSENT : COND_NONE });
+        const struct put_attrs attrs = { .custom = buf_str(&pairs), .cond.kind = piece ? COND_ABSENT : COND_NONE };
+        e = commit(p->node, u.uploads, str_of(p->name), (struct flow_write){ .put = p->put, .data = *data, .attrs = attrs });
         return err_code(e) == ERR_PRECONDITION ? err_recode(e, ERR_BUSY, "another request is adding to this append") : e;
 }
 

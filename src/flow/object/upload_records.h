@@ -8,6 +8,7 @@
 
 #include "flow/own/claim.h"
 #include "flow/own/parts.h"
+#include "flow/own/source.h"
 
 #define UPLOAD_RANDOM_ID 16u /* characters at the start of every id */
 
@@ -42,14 +43,20 @@ MUST_CHECK struct err *flow__upload_new(struct node *n, const struct bucket *b, 
 /* Opens one. With `exclusive` it waits until no other request is finishing it. *ret is closed in any case. */
 MUST_CHECK struct err *flow__upload_open(struct node *n, const struct bucket *b, struct str name, enum upload_kind kind,
                                          struct str id, bool exclusive, struct arena *a, struct upload_record *ret);
+/* At any target: finds where a multipart upload would be stored. *ret is closed in any case. */
+MUST_CHECK struct err *flow__upload_locate(struct node *n, const struct bucket *b, struct str name, struct str id,
+                                           struct upload_record *ret);
+/* Then sets `custom`, which it reads at the owner. */
+MUST_CHECK struct err *flow__upload_read_anywhere(struct upload_record *u, struct str id, struct arena *a);
 /* Removes the record. Its parts are removed in the background. */
 MUST_CHECK struct err *flow__upload_remove(const struct upload_record *u);
 
 /* Begins to write a part: sets all of *ret but its sealer. */
 MUST_CHECK struct err *flow__upload_part_new(const struct upload_record *u, unsigned number, int64_t size_hint,
                                              struct flow_part *ret);
-/* Commits it, and ends its put whatever the outcome. A piece of an append replaces no other: BUSY. */
-MUST_CHECK struct err *flow__upload_part_commit(struct flow_part *p, enum cksum_type type, struct str cksum);
+/* Commits it, and ends its put whatever the outcome. A piece of an append replaces no other: BUSY.
+ * It has no put if `data` is stored as slices. */
+MUST_CHECK struct err *flow__upload_part_commit(struct flow_part *p, const struct flow_source *data, enum cksum_type type, struct str cksum);
 /* The parts after a number, ascending, with their stored sizes. Both arrays are in the arena. */
 struct upload_parts {
         struct upload_part *about;

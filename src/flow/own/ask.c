@@ -2,7 +2,7 @@
  *
  *   GET /data/record?bid&name&epoch              the record, as it is                        → one parcel record
  *   GET /data/head?bid&name                      the object, as its owner sees it            → one parcel record
- *   GET /data/object?bid&name&hlc&node&offset    the content with that stamp, to its end     → bytes
+ *   GET /data/object?bid&name&hlc&node&offset    that stamp's content, to its end or &length → bytes
  *   GET /data/shard-index?bid&name               an archive's index, by its owner                → bytes (shard/kept.c)
  *   PUT /data/objects?epoch&from                 a stream of parcels                         → a result for each
  *   POST /data/write?bid&name&merge&absent&moves one parcel: an ordinary write by the owner  → one parcel record
@@ -67,7 +67,7 @@ void flow__peer_target(struct buf *b, const char *path, uint64_t bid, struct str
         buf_printf(b, "%s?bid=%lu&name=" STR_FMT, path, (unsigned long)bid, STR_ARG(coded));
 }
 
-static struct err *decode_copy(struct str body, struct arena *a, struct parcel *ret)
+struct err *flow__peer_decode(struct str body, struct arena *a, struct parcel *ret)
 {
         if (body.n < 4)
                 return err_new(ERR_MALFORMED, "response of %zu bytes", body.n);
@@ -85,7 +85,7 @@ static struct err *ask_parcel(struct node *n, const struct cluster_member *m, st
         TRY(buf_err(target));
         struct err *e = rpc_call(c, &peer, "GET", buf_cstr(target), STR_NONE, deadline, PARCEL_RECORD_MAX + 4, &body);
         if (e == NULL)
-                e = decode_copy(buf_str(&body), a, ret);
+                e = flow__peer_decode(buf_str(&body), a, ret);
         return flow__peer_err(e, m->id);
 }
 
@@ -153,16 +153,28 @@ static struct err *ask_about(struct node *n, const struct cluster_member *m, con
         return answered ? e : expect_failover(n, b, e);
 }
 
-struct err *flow__peer_stat(struct node *n, const struct cluster_member *m, const struct bucket *b, struct str name,
+static struct err *ask_meta(struct node *n, const struct cluster_member *m, const char *path, const struct bucket *b, struct str name,
                             struct arena *a, struct obj_meta *ret)
 {
         AUTO_BUF struct buf body = BUF_INIT;
         struct parcel p = { .bid = 0 };
-        TRY(ask_about(n, m, "GET", "/data/head", b, name, clock_mono_ns() + STAT_WAIT_NS, PARCEL_RECORD_MAX + 4, &body));
-        TRY(flow__peer_err(decode_copy(buf_str(&body), a, &p), m->id));
+        TRY(ask_about(n, m, "GET", path, b, name, clock_mono_ns() + STAT_WAIT_NS, PARCEL_RECORD_MAX + 4, &body));
+        TRY(flow__peer_err(flow__peer_decode(buf_str(&body), a, &p), m->id));
         *ret = p.meta;
         ret->copies = 1;
         return NULL;
+}
+
+struct err *flow__peer_stat(struct node *n, const struct cluster_member *m, const struct bucket *b, struct str name,
+                            struct arena *a, struct obj_meta *ret)
+{
+        return ask_meta(n, m, "/data/head", b, name, a, ret);
+}
+
+struct err *flow__peer_current(struct node *n, const struct cluster_member *m, const struct bucket *b, struct str name,
+                               struct arena *a, struct obj_meta *ret)
+{
+        return ask_meta(n, m, "/data/current", b, name, a, ret);
 }
 
 struct err *flow__peer_fetch(struct node *n, const struct cluster_member *m, const struct bucket *b, struct str name)
@@ -171,8 +183,8 @@ struct err *flow__peer_fetch(struct node *n, const struct cluster_member *m, con
         return ask_about(n, m, "POST", "/data/fetch", b, name, clock_mono_ns() + FETCH_WAIT_NS, 64, &answer);
 }
 
-struct err *flow__peer_open(struct node *n, const struct rpc_peer *peer, uint64_t bid, struct str name,
-                            struct stamp stamp, uint64_t offset, bool retain, struct http_reply **ret)
+static struct err *open_data(struct node *n, const struct rpc_peer *peer, uint64_t bid, struct str name,
+                             struct stamp stamp, uint64_t offset, const char *parameters, struct http_reply **ret)
 {
         AUTO_BUF struct buf target = BUF_INIT;
         AUTO_ARENA struct arena a;
@@ -181,13 +193,26 @@ struct err *flow__peer_open(struct node *n, const struct rpc_peer *peer, uint64_
         TRY(rpc_of(n, &c));
         flow__peer_target(&target, "/data/object", bid, name, &a);
         buf_printf(&target, "&hlc=%lu&node=%u&offset=%lu", (unsigned long)stamp.hlc, stamp.node, (unsigned long)offset);
-        if (retain)
-                buf_adds(&target, STR("&retain=1"));
+        buf_adds(&target, str_of(parameters));
         TRY(buf_err(&target));
         struct rpc_request rq = { .method = "GET", .target = buf_str(&target), .contents = true, .idle_timeout_ns = SILENCE_NS };
         TRY(flow__peer_err(rpc_send(c, peer, &rq, ret), peer->id));
         stat_came(&n->stats, (uint64_t)MAX(http_reply_length(*ret), (int64_t)0));
         return NULL;
+}
+
+struct err *flow__peer_open(struct node *n, const struct rpc_peer *peer, uint64_t bid, struct str name,
+                            struct stamp stamp, uint64_t offset, bool retain, struct http_reply **ret)
+{
+        return open_data(n, peer, bid, name, stamp, offset, retain ? "&retain=1" : "", ret);
+}
+
+struct err *flow__peer_open_range(struct node *n, const struct rpc_peer *peer, const struct obj_key *key,
+                                  struct stamp stamp, uint64_t offset, uint64_t length, struct http_reply **ret)
+{
+        char parameter[32];
+        snprintf(parameter, sizeof(parameter), "&length=%lu", (unsigned long)length);
+        return open_data(n, peer, key->bid, key->name, stamp, offset, parameter, ret);
 }
 
 struct err *flow__peer_bucket(struct node *n, uint64_t bid, const struct snapshot **ret_snapshot,
@@ -329,7 +354,7 @@ struct err *flow__peer_send(struct node *n, const struct cluster_member *m, uint
 }
 
 /* For the owner's change log. The fence also stops a write that waits in the socket of a paused owner. */
-static void add_cause(struct buf *target)
+void flow__peer_add_cause(struct buf *target)
 {
         const struct change_cause cause = flow_cause();
         if (cause.since != 0)
@@ -339,6 +364,17 @@ static void add_cause(struct buf *target)
         buf_add_percent(target, cause.user, false);
         buf_adds(target, STR("&from="));
         buf_add_percent(target, cause.address, false);
+}
+
+struct err *flow__peer_read_cause(struct rpc_req *rq, struct change_cause *ret)
+{
+        uint64_t via;
+        TRY(rpc_query_u64(rq, "via", VIA_PLAIN, &via));
+        *ret = (struct change_cause){ .via = via <= VIA_MAINTENANCE ? (enum change_via)via : VIA_PLAIN,
+                                      .user = rpc_query(rq, "user"), .address = rpc_query(rq, "from") };
+        TRY(rpc_query_u64(rq, "fence", 0, &ret->fence));
+        TRY(rpc_query_u64(rq, "since", 0, &ret->since));
+        return rpc_query_u64(rq, "request", 0, &ret->request);
 }
 
 struct err *flow__peer_write(struct node *n, const struct cluster_member *m, const struct bucket *b, struct str name,
@@ -357,7 +393,7 @@ struct err *flow__peer_write(struct node *n, const struct cluster_member *m, con
         buf_printf(&target, "&merge=%d&absent=%d&moves=%d", !o->custom_replace, o->cond.kind == COND_ABSENT, o->moves);
         if (o->cond.kind == COND_STAMP) /* older nodes ignore it */
                 buf_printf(&target, "&if_hlc=%lu&if_node=%u", (unsigned long)o->cond.stamp.hlc, o->cond.stamp.node);
-        add_cause(&target);
+        flow__peer_add_cause(&target);
         if (flow_key_exists(o->key)) { /* the owner creates a key of the same kind */
                 ASSERT(o->key->by.kind != ENCRYPTION_CUSTOMER);
                 buf_adds(&target, STR("&encrypt=1&key="));
@@ -373,7 +409,7 @@ struct err *flow__peer_write(struct node *n, const struct cluster_member *m, con
                 return e;
         e = flow__peer_err(e, m->id);
         TRY(begun ? e : expect_failover(n, b, e));
-        TRY(flow__peer_err(decode_copy(buf_str(&answer), &a, &done), m->id));
+        TRY(flow__peer_err(flow__peer_decode(buf_str(&answer), &a, &done), m->id));
         if (ret != NULL)
                 *ret = (struct flow_written){ s->size, done.meta.stamp };
         return NULL;

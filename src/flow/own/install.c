@@ -85,15 +85,10 @@ static struct err *take_content(struct node *n, const struct parcel *p, uint64_t
         return NULL;
 }
 
-struct err *flow__install(struct node *n, const struct parcel *p, uint64_t epoch,
-                          uint64_t confirmed, source_fn *read, void *arg, struct parcel_result *ret)
+struct err *flow__receive_copy(struct node *n, const struct parcel *p, source_fn *read, void *arg, struct put **ret)
 {
         struct obj_key key = { p->bid, p->name };
         struct put *put;
-        ASSERT(!p->absent && !p->meta.moved);
-        store_clock_observe(n->store, p->meta.stamp.hlc);
-        if (p->meta.tombstone)
-                return take_tombstone(n, p, epoch, confirmed, ret);
         TRY(store_put_begin(n->store, &key, (int64_t)p->meta.size, &put));
         struct cksum_ctx *sum = cksum_new(p->meta.cksum_type);
         struct err *e = copy_bytes(n, p, put, sum, read, arg);
@@ -104,5 +99,18 @@ struct err *flow__install(struct node *n, const struct parcel *p, uint64_t epoch
                 store_put_abort(put);
                 return e;
         }
+        *ret = put;
+        return NULL;
+}
+
+struct err *flow__install(struct node *n, const struct parcel *p, uint64_t epoch,
+                          uint64_t confirmed, source_fn *read, void *arg, struct parcel_result *ret)
+{
+        struct put *put = NULL;
+        ASSERT(!p->absent && !p->meta.moved);
+        store_clock_observe(n->store, p->meta.stamp.hlc);
+        if (p->meta.tombstone)
+                return take_tombstone(n, p, epoch, confirmed, ret);
+        TRY(flow__receive_copy(n, p, read, arg, &put));
         return take_content(n, p, epoch, confirmed, put, ret);
 }

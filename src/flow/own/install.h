@@ -16,5 +16,7 @@ MUST_CHECK struct err *flow__install(struct node *n, const struct parcel *p, uin
                                      struct parcel_result *ret);
 /* What is recorded of a copy; strings are the parcel's. */
 void flow__given_attrs(const struct parcel *p, uint64_t confirmed, struct put_attrs *ret);
+/* Only writes and verifies the data. The caller ends *ret. */
+MUST_CHECK struct err *flow__receive_copy(struct node *n, const struct parcel *p, source_fn *read, void *arg, struct put **ret);
 
 #endif

@@ -132,6 +132,13 @@ void flow__pins_retain(struct node *n, struct content *c)
                                       .arg = c };
         unsigned files = MAX(content_meta(c)->chunks, 1u);
         LOCK_SCOPE(&p->lock);
+        LIST_FOREACH (at, &p->waiting) {
+                struct waiting *w = LIST_ENTRY(at, struct waiting, link);
+                if (w->arg == c) { /* the readers of a hot object must not use up the budget */
+                        w->until_ns = item.until_ns;
+                        return;
+                }
+        }
         if (p->room >= files && add_locked(p, item)) {
                 p->room -= files;
                 (void)content_ref(c);

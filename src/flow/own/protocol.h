@@ -59,9 +59,6 @@ struct flow_spares {
         /* Creates them for a record that `commit` has not written. *ret_complete: there were enough targets. */
         struct err *(*create)(struct node *n, const struct snapshot *s, const struct bucket *b,
                               struct str key, bool *ret_complete);
-        /* As `remove`, for a caller that holds the key's write lock. */
-        struct err *(*remove_locked)(struct node *n, const struct bucket *b, struct str key,
-                                     const struct obj_cond *cond);
         /* Whether they can stand in for all targets that are down. */
         bool (*cover_targets)(const struct snapshot *s, const struct bucket *b);
         /* UNAVAILABLE: they cannot stand in for all disks that are missing. */

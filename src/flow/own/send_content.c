@@ -30,21 +30,23 @@ static void read_release(void *arg)
 
 struct err *flow__send_content(struct rpc_req *rq, struct content *c, uint64_t offset)
 {
-        uint64_t size = content_meta(c)->size;
+        uint64_t size = content_meta(c)->size, length;
         struct str mem = content_mem(c);
         if (offset > size)
                 return err_new(ERR_RANGE, "offset %lu of %lu", (unsigned long)offset,
                                (unsigned long)size);
-        stat_sent(&((struct node *)rq->ctx)->stats, size - offset);
-        if (mem.p != NULL || offset == size) {
-                struct str rest = mem.p != NULL ? str_skip(mem, offset) : STR_NONE;
+        TRY(rpc_query_u64(rq, "length", UINT64_MAX, &length));
+        length = MIN(length, size - offset);
+        stat_sent(&((struct node *)rq->ctx)->stats, length);
+        if (mem.p != NULL || length == 0) {
+                struct str rest = mem.p != NULL ? (struct str){ mem.p + offset, length } : STR_NONE;
                 http_resp_mem(rq->resp, rest, content_release, c);
                 return NULL;
         }
         struct reading *r = arena_new(rq->http->arena, struct reading);
         if (r == NULL)
                 return err_static(ERR_NO_MEMORY);
-        *r = (struct reading){ c, offset, size };
-        http_resp_gen(rq->resp, read_next, (int64_t)(size - offset), read_release, r);
+        *r = (struct reading){ c, offset, offset + length };
+        http_resp_gen(rq->resp, read_next, (int64_t)length, read_release, r);
         return NULL;
 }

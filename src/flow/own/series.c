@@ -162,6 +162,31 @@ void stat_series_each(struct flow_stats *s, bool (*fn)(void *arg, const struct s
                 }
 }
 
+void stat_activity(struct flow_stats *s, uint64_t bid, enum flow_activity kind, uint64_t objects, uint64_t bytes)
+{
+        if (objects == 0 || !atomic_load(&s->watched))
+                return;
+        struct stat_series *of = stat_series(s, bid, NULL);
+        atomic_fetch_add(&of->activity[kind].bytes, bytes);
+        atomic_fetch_add(&of->activity[kind].objects, objects);
+        if (!atomic_load(&s->active))
+                atomic_store(&s->active, true);
+}
+
+struct err *stat_activity_take(struct flow_stats *s, stat_activity_fn *fn, void *arg)
+{
+        atomic_store(&s->watched, true);
+        if (!atomic_exchange(&s->active, false))
+                return NULL;
+        for (unsigned i = 0; i < STAT_CHAINS; i++)
+                for (struct stat_series *of = atomic_load(&s->chains[i]); of != NULL; of = atomic_load(&of->next))
+                        for (enum flow_activity k = 0; k < ACTIVITY_COUNT; k++)
+                                if (atomic_load(&of->activity[k].objects) > 0)
+                                        TRY(fn(arg, atomic_load(&of->bid), k, atomic_exchange(&of->activity[k].objects, 0),
+                                               atomic_exchange(&of->activity[k].bytes, 0)));
+        return NULL;
+}
+
 void stat_reset(struct flow_stats *s, bool errors_only)
 {
         for (unsigned i = 0; i < LANES; i++)

@@ -5,13 +5,17 @@
 #include "base/stream.h"
 #include "flow/flow.h"
 
+struct layout_write;
 struct part_list;
+struct staging;
 struct flow_source {
         uint64_t size;
         struct flow_reader reader;
         /* If one of these is set, the same bytes are stored already and need not be copied: */
         const struct part_list *parts; /* of a replicated upload (parts.h) */
         struct unfinished *unfinished; /* an upload or append on this target */
+        struct layout_write *slices;   /* of a streamed write; a commit that lists them closes it */
+        struct staging *staged;        /* the copies of a streamed write; a transaction takes them */
 };
 /* Reads exactly len bytes. */
 MUST_CHECK static inline struct err *flow__source_read(const struct flow_source *s, uint64_t offset, void *p, size_t len)

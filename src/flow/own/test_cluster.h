@@ -194,6 +194,7 @@ static void fill_placement(struct fake_placement *f, const struct world_placemen
                                    f->pending,
                                    p->labels ? f->domains : NULL,
                                    NULL,
+                                   NULL,
                                    NULL };
 }
 

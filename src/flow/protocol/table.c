@@ -6,6 +6,7 @@
 #include "flow/layout/later.h"
 #include "flow/layout/routes.h"
 #include "flow/own/pins.h"
+#include "flow/replica/chain.h"
 #include "flow/replica/health.h"
 #include "flow/replica/mend.h"
 #include "flow/replica/name_limit.h"
@@ -86,6 +87,7 @@ const struct flow_protocol *flow__counting_protocol(const struct snapshot *s,
 struct err *flow__protocols_start(struct node *n)
 {
         n->work->protocol_of = flow__protocol;
+        flow__stream_slots_init(n);
         TRY(flow__pins_start(n));
         n->work->name_bytes_max = NAME_BYTES_MAX;
         n->work->predecessor = &flow__coded_predecessor;
@@ -105,7 +107,7 @@ struct err *flow__protocols_routes(struct node *n, struct rpc_server *s)
         const struct rpc_route *const tables[] = { flow__release_routes, flow__replica_routes,
                                                    flow__stage_routes,   flow__layout_routes,
                                                    flow__join_routes,    flow__coded_routes,
-                                                   flow__pin_routes };
+                                                   flow__pin_routes,     flow__chain_routes };
         for (size_t i = 0; i < ARRAY_LEN(tables); i++)
                 TRY(rpc_server_add(s, tables[i], n));
         return NULL;

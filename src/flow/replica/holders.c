@@ -20,7 +20,7 @@ static const struct placement *placement_at(const struct snapshot *s, const stru
 struct holders flow__holders(const struct placement *p, const struct bucket *b, uint64_t digest)
 {
         struct holders h;
-        h.n = placement_spread(p->digests, p->domains, p->n, digest, bucket_copies_at(b, p->epoch), h.at);
+        h.n = placement_spread(p->digests, p->weights, p->domains, p->n, digest, bucket_copies_at(b, p->epoch), h.at);
         return h;
 }
 

@@ -4,6 +4,11 @@
 #include "flow/replica/holders.h"
 #include "flow/replica/roll_call.h"
 
+bool flow__has_cloud(const struct bucket *b)
+{
+        return bck_is_remote(&b->bck) || b->props.backend_bck.name[0] != '\0';
+}
+
 const struct bucket *flow_any_replicated(const struct snapshot *s)
 {
         for (size_t i = 0; i < s->bucket_count; i++)
@@ -16,8 +21,8 @@ const struct bucket *flow_any_unreplicated(const struct snapshot *s)
 {
         for (size_t i = 0; i < s->bucket_count; i++) {
                 const struct bucket *b = snapshot_bucket_at(s, i);
-                bool cache = bck_is_remote(&b->bck) || b->props.backend_bck.name[0] != '\0';
-                if (!cache && (!flow__is_replicated(s, b) || snapshot_bucket_is_converting(s, b)))
+                if (!flow__has_cloud(b) &&
+                    (!flow__is_replicated(s, b) || snapshot_bucket_is_converting(s, b)))
                         return b;
         }
         return NULL;

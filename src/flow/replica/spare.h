@@ -13,5 +13,7 @@ const struct bucket *flow_any_unreplicated(const struct snapshot *s);
 bool flow_is_dispensable(struct node *n, const struct snapshot *s);
 /* Whether a target waits for the end of a rebalance to have the loss of a disk count as repaired. Asks them. */
 bool flow_repairs_a_disk(struct node *n, const struct snapshot *s);
+/* Whether the objects that clients see in the bucket are stored in a cloud. */
+bool flow__has_cloud(const struct bucket *b);
 
 #endif

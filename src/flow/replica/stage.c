@@ -1,4 +1,4 @@
-/* flow/replica/stage.c: see stage.h. The body of a call is the data followed by its CRC32C. */
+/* flow/replica/stage.c: see stage.h. chain.c receives the data. */
 #include "flow/replica/stage.h"
 
 #include <stdio.h>
@@ -196,6 +196,11 @@ static struct err *keep(struct node *n, uint64_t ticket, struct kept kept)
         return NULL;
 }
 
+struct err *flow__staged_keep(struct node *n, uint64_t ticket, struct put *put)
+{
+        return keep(n, ticket, (struct kept){ .put = put });
+}
+
 struct put *flow__staged_take(struct node *n, uint64_t ticket)
 {
         return take_ticket(n, PUTS, ticket).put;
@@ -216,65 +221,6 @@ void flow__staged_expire(struct node *n, int64_t now)
         for (unsigned i = 0; i < FLOW_KEY_LISTS;)
                 if (!drop(take(&n->work->stripes[i], PUTS | PREFETCHES, 0, now)))
                         i++;
-}
-
-static struct err *read_exactly(struct http_req *rq, void *p, size_t len)
-{
-        for (size_t at = 0, got; at < len; at += got) {
-                TRY(http_req_read(rq, (char *)p + at, len - at, &got));
-                if (got == 0)
-                        return err_new(ERR_MALFORMED, "the data of a replica is cut off");
-        }
-        return NULL;
-}
-
-static struct err *receive(struct http_req *rq, struct put *put, uint64_t size, char *step)
-{
-        uint32_t crc = 0, sent;
-        for (uint64_t at = 0; at < size;) {
-                size_t len = (size_t)MIN(size - at, (uint64_t)STEP);
-                TRY(read_exactly(rq, step, len));
-                crc = hash_crc32c(crc, step, len);
-                TRY(store_put_write(put, step, len));
-                at += len;
-        }
-        TRY(read_exactly(rq, &sent, sizeof(sent)));
-        if (sent != crc)
-                return err_new(ERR_BAD_CHECKSUM, "the data of a replica was damaged in transit");
-        return NULL;
-}
-
-struct err *flow__receive_data(struct http_req *rq, struct put *put, uint64_t size)
-{
-        char *step = bulk_take();
-        struct err *e = step != NULL ? receive(rq, put, size, step) : err_static(ERR_NO_MEMORY);
-        bulk_give(step);
-        return e;
-}
-
-static struct err *do_stage(struct rpc_req *rq)
-{
-        struct node *n = rq->ctx;
-        struct obj_key key = { .name = rpc_query(rq, "name") };
-        uint64_t ticket, size;
-        struct put *put;
-        if (n->store == NULL)
-                return err_static(ERR_NOT_OWNER);
-        TRY(rpc_query_u64(rq, "bid", 0, &key.bid));
-        TRY(rpc_query_u64(rq, "ticket", 0, &ticket));
-        TRY(rpc_query_u64(rq, "size", 0, &size));
-        if (ticket == 0 || size > INT64_MAX)
-                return err_new(ERR_MALFORMED, "staged data needs a ticket and a size");
-        TRY(store_put_begin(n->store, &key, (int64_t)size, &put));
-        struct err *e = flow__receive_data(rq->http, put, size);
-        if (e != NULL) {
-                store_put_abort(put);
-                return e;
-        }
-        store_put_write_back(put);
-        TRY(keep(n, ticket, (struct kept){ .put = put }));
-        stat_came(&n->stats, size);
-        return rpc_reply_bytes(rq, STR(""));
 }
 
 static struct err *do_join(struct rpc_req *rq)
@@ -307,7 +253,6 @@ static struct err *do_unstage(struct rpc_req *rq)
 }
 
 const struct rpc_route flow__stage_routes[] = {
-        { .method = "POST", .path = "/data/replica/stage", .cls = POOL_PEER, .handle = do_stage },
         { .method = "POST", .path = "/data/replica/join", .cls = POOL_PEER, .handle = do_join },
         { .method = "DELETE", .path = "/data/replica/stage", .cls = POOL_PEER, .handle = do_unstage },
         { .method = "GET", .path = "/data/replica/admit", .cls = POOL_PEER, .handle = flow__admit_serve },

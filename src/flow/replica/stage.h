@@ -21,8 +21,8 @@ MUST_CHECK struct err *flow__stage(struct node *n, const struct snapshot *s, con
 /* Tells the targets that the write was refused, so that they free the space now. */
 void flow__unstage(struct node *n, const struct staging *staging);
 
-/* Writes a request's body, `size` bytes and their CRC32C, to a put. BAD_CHECKSUM, MALFORMED. */
-MUST_CHECK struct err *flow__receive_data(struct http_req *rq, struct put *put, uint64_t size);
+/* At a holder: keeps a put under a ticket until it is taken, unstaged or expired. It is aborted on an error. */
+MUST_CHECK struct err *flow__staged_keep(struct node *n, uint64_t ticket, struct put *put);
 /* At a holder: takes the data with this ticket, or returns null. The caller ends the put. */
 struct put *flow__staged_take(struct node *n, uint64_t ticket);
 /* At a holder: keeps a prefetch under a ticket until it is taken, unstaged or expired. It is freed on an error. */

@@ -427,7 +427,12 @@ struct err *flow__replica_take_over(struct node *n, const struct snapshot *s, co
 
 struct err *flow__replica_own(struct node *n, struct flow_ownership *o, const struct bucket *b, struct flow_takeover *t)
 {
-        return flow__await_disk(n, flow__replica_take_over(n, o->snap, b, t->key, t->deadline, t->use == FLOW_READS ? &t->source : NULL));
+        struct err *e = flow__await_disk(n, flow__replica_take_over(n, o->snap, b, t->key, t->deadline, t->use == FLOW_READS ? &t->source : NULL));
+        if (err_code(e) != ERR_UNAVAILABLE || !bck_is_remote(&b->bck))
+                return e;
+        err_free(e);
+        o->partial = true; /* the cloud is the witness: readers compare the copy with it */
+        return NULL;
 }
 
 /* A writer confirms the revision that it finds before it makes the next one. So any later stamp says

@@ -34,12 +34,20 @@ static uint64_t shape_of(const struct flow_txn *t, const struct snapshot *s, con
         return data != NULL ? flow__shape_for_write(s, b, data->size, store_small_max(t->node->store)) : 0;
 }
 
+/* Whether the record can list the slices of a streamed write. Otherwise they are only the source of new ones. */
+static bool are_in_place(const struct layout_write *w, const struct snapshot *s, uint64_t shape)
+{
+        return w != NULL && w->epoch == s->placement.epoch && (w->ref.layout & LAYOUT_SHAPE_MASK) == shape &&
+               !atomic_load(&w->lacking);
+}
+
 static struct err *stage(struct flow_txn *t, const struct bucket *b, struct str name, const struct flow_source *data)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(t->node->cluster);
         b = flow__bucket_now(s, b);
         uint64_t shape = shape_of(t, s, b, data);
-        if (shape == 0)
+        t->listed = data != NULL && are_in_place(data->slices, s, shape) ? data->slices : &t->slices;
+        if (shape == 0 || t->listed != &t->slices)
                 flow__layout_abandon(t->node, &t->slices);
         if (data == NULL || !flow__is_replicated(s, b))
                 return NULL;
@@ -48,6 +56,8 @@ static struct err *stage(struct flow_txn *t, const struct bucket *b, struct str 
         if (!snapshot_owns(s, snapshot_digest(b, name)))
                 return err_static(ERR_NOT_OWNER);
         TRY(check_minimum(s));
+        if (t->listed != &t->slices)
+                return NULL;
         if (shape == 0 && !t->writes_head) /* holders take staged data only for the head, and fetch the rest */
                 return flow__admit(t->node, s, b, name, data->size);
         return flow__await_failover(shape != 0 ? flow__layout_write(t->node, s, b, name, shape, data, &t->slices)
@@ -59,7 +69,7 @@ static struct err *check_staged(const struct flow_txn *t, const struct bucket *b
 {
         uint64_t layout = flow__txn_layout(t);
         if (shape_of(t, t->own.snap, b, data) == (layout & LAYOUT_SHAPE_MASK) &&
-            (layout == 0 || t->slices.epoch == t->own.snap->placement.epoch))
+            (layout == 0 || t->listed->epoch == t->own.snap->placement.epoch))
                 return NULL;
         return err_new(ERR_CONFLICT, "the set of targets has changed");
 }
@@ -140,6 +150,10 @@ struct err *flow__txn_begin(struct node *n, const struct bucket *b, struct str k
                 return err_static(ERR_NOT_OWNER);
         *ret = (struct flow_txn){ .node = n, .change.key = { b->bid, object_name_of(key) },
                                   .adds_data = data != NULL, .writes_head = data != NULL && !object_is_older(key) };
+        if (data != NULL && data->staged != NULL) {
+                ret->staging = *data->staged;
+                data->staged->n = 0;
+        }
         for (;;) {
                 struct err *e = try_begin(ret, b, key, use, data);
                 if (e == NULL)
@@ -250,7 +264,9 @@ struct err *flow__txn_end(struct flow_txn *t, struct err *e)
         }
         if (e != NULL || !t->change.revised || flow__txn_layout(t) != 0 || t->left_out != 0)
                 flow__unstage(t->node, &t->staging);
-        (t->change.revised ? flow__layout_keep : flow__layout_abandon)(t->node, &t->slices);
+        if (t->change.revised)
+                flow__layout_keep(t->node, t->listed);
+        flow__layout_abandon(t->node, &t->slices);
         flow_own_end(&t->own);
         return e;
 }

@@ -23,6 +23,7 @@ struct flow_txn {
         struct name_change change;
         struct staging staging;
         struct layout_write slices;
+        struct layout_write *listed; /* by the record: `slices`, or those that came with the data */
         unsigned left_out; /* holders that have only a placeholder (struct sync_request) */
         bool had_versions;
         bool adds_data;
@@ -36,7 +37,7 @@ MUST_CHECK struct err *flow__txn_begin(struct node *n, const struct bucket *b, s
 /* What the change must pass as put_attrs.layout. */
 static inline uint64_t flow__txn_layout(const struct flow_txn *t)
 {
-        return t->slices.ref.layout;
+        return t->listed->ref.layout;
 }
 /* Ends it after the store returned e (taken). UNAVAILABLE: whether the change counts is not known. */
 MUST_CHECK struct err *flow__txn_end(struct flow_txn *t, struct err *e);

@@ -19,6 +19,7 @@
 
 #include "base/log.h"
 #include "base/test_assert.h"
+#include "flow/crypt/data_key.h"
 #include "flow/layout/calls.h"
 #include "flow/layout/convert.h"
 #include "flow/layout/later.h"
@@ -72,12 +73,13 @@ static struct {
         enum write_kind write_kind;
         bool all_large;
         void (*before_lock)(void); /* runs once */
+        void (*before_open_check)(void); /* runs once, when a sweep asks whether a write is open */
         unsigned depth, interleave_pct, nested;
         unsigned calls;    /* since the last request began */
         unsigned calm_pct; /* of failures are recoveries instead */
         struct history *subject; /* of the innermost request */
         int copied;              /* the state that it made of another name, or 0 */
-        unsigned uploads, appends, renames, scans;
+        unsigned uploads, appends, renames, scans, streams;
         int committed; /* the state that the innermost request made, or 0 */
         unsigned acknowledged, refused, reads, lists, losses, purges, conversions, swept, drains, restored, large, returns;
         bool faults; /* of storage, in this seed */
@@ -306,6 +308,15 @@ WRAPPED(struct err *, flow__slice_remove, (struct node *n, uint64_t bid, const s
         return NULL;
 }
 
+WRAPPED(bool, flow__layout_is_open, (struct node *n, uint64_t layout))
+{
+        void (*once)(void) = sim.before_open_check;
+        sim.before_open_check = NULL;
+        if (once != NULL)
+                once();
+        return __real_flow__layout_is_open(n, layout);
+}
+
 /* The schedule decides when a release is sent, and forgets some as a restart would. */
 WRAPPED(void, flow__release_later, (struct node *n, uint64_t bid, const struct layout_ref *ref))
 {
@@ -407,15 +418,21 @@ static struct err *write_name(struct node *n, const struct bucket *b, struct his
 }
 
 /* Only slices may be unavailable. */
+static void check_bytes(const struct obj_meta *m, const char *data)
+{
+        char sum[CKSUM_HEX_MAX];
+        cksum_of(m->cksum_type, data, (size_t)m->size, sum);
+        require(str_eq(str_of(sum), m->cksum), "an object has wrong bytes");
+}
+
 static struct err *check_data(const struct flow_object *o)
 {
-        char data[OBJECT_MAX], sum[CKSUM_HEX_MAX];
+        char data[OBJECT_MAX];
         require(o->meta.size <= sizeof(data), "an object has the wrong size");
         struct err *e = flow_object_read(o, 0, data, (size_t)o->meta.size);
         require(e == NULL || (o->meta.layout != 0 && e->code == ERR_UNAVAILABLE), "an object cannot be read");
         TRY(e);
-        cksum_of(o->meta.cksum_type, data, (size_t)o->meta.size, sum);
-        require(str_eq(str_of(sum), o->meta.cksum), "an object has wrong bytes");
+        check_bytes(&o->meta, data);
         return NULL;
 }
 
@@ -466,6 +483,32 @@ static struct err *read_nearby(struct cluster *c, const struct bucket *b, struct
         flow_object_close(&o);
         sim.reads += e == NULL;
         return e;
+}
+
+/* Any target reads through its cache. Such reads do not nest, because a question waits for the previous one in real time. */
+static struct err *read_hot(struct cluster *c, const struct bucket *b, struct history *h)
+{
+        static bool asking;
+        AUTO_ARENA struct arena a;
+        struct flow_object o;
+        char data[OBJECT_MAX];
+        int told_before = h->told;
+        arena_init(&a, 4096, 0);
+        if (asking)
+                return err_static(ERR_NOT_OWNER);
+        asking = true;
+        bool opened = flow_open_hot(&c->node, b, h->name, &a, &o);
+        asking = false;
+        if (!opened)
+                return err_static(ERR_NOT_OWNER);
+        tell(h, state_with(h, o.meta.stamp), told_before);
+        require(o.meta.size <= sizeof(data), "an object has the wrong size");
+        AUTO_ERR struct err *e = flow_object_read(&o, 0, data, (size_t)o.meta.size);
+        if (e == NULL)
+                check_bytes(&o.meta, data);
+        flow_object_close(&o);
+        sim.reads += e == NULL;
+        return e != NULL ? err_static(ERR_NOT_OWNER) : NULL;
 }
 
 static void add_listed(void *arg, const struct flow_list_entry *entry)
@@ -532,12 +575,12 @@ static void send_releases(struct cluster *c, const struct snapshot *s)
 
 #include "flow/sim/test_faults.h"
 
-enum request { WRITE, READ, LIST, REBALANCE, SWEEP, RELEASE, NEARBY, ANYWHERE, SCRUB };
+enum request { WRITE, READ, LIST, REBALANCE, SWEEP, RELEASE, NEARBY, ANYWHERE, SCRUB, STREAM };
 
 /* Returns whether it had a definite result. */
 static bool request(enum request kind, struct cluster *c, struct history *h)
 {
-        static const char *const names[] = { "write", "read", "list", "rebalance", "sweep", "release", "read at a holder", "read anywhere", "scrub" };
+        static const char *const names[] = { "write", "read", "list", "rebalance", "sweep", "release", "read at a holder", "read anywhere", "scrub", "streamed write" };
         if (c == NULL || !c->running)
                 return false;
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
@@ -564,7 +607,9 @@ static bool request(enum request kind, struct cluster *c, struct history *h)
         else if (kind == LIST)
                 e = list_bucket(c, snapshot_bucket_at(s, 0));
         else if (kind == NEARBY)
-                e = read_nearby(c, snapshot_bucket_at(s, 0), h);
+                e = (sim.seed % 2 == 1 && w.level >= FEATURE_LEVEL_7 ? read_hot : read_nearby)(c, snapshot_bucket_at(s, 0), h);
+        else if (kind == STREAM)
+                e = stream_name(&c->node, snapshot_bucket_at(s, 0), h);
         else if (kind == WRITE)
                 e = write_name(&c->node, snapshot_bucket_at(s, 0), h);
         else
@@ -731,6 +776,7 @@ static void finish(void)
                 if (c->member)
                         bring_up(c);
                 return_to_service(c);
+                flow__write_ids_expire(&c->node, INT64_MAX);
         }
         for (unsigned round = 0; !rebalance_all(); round++)
                 require(round < 4, "the rebalance does not end");
@@ -775,7 +821,7 @@ static void test_schedules(void **state)
         (void)state;
         sim.acknowledged = sim.refused = sim.reads = sim.lists = sim.losses = sim.purges = 0;
         sim.conversions = sim.swept = sim.drains = sim.restored = sim.large = sim.returns = 0;
-        sim.uploads = sim.appends = sim.renames = 0;
+        sim.uploads = sim.appends = sim.renames = sim.streams = 0;
         for (sim.seed = first; sim.seed < first + seeds; sim.seed++) {
                 w.random = hash_mix(sim.seed);
                 begin();
@@ -783,21 +829,25 @@ static void test_schedules(void **state)
                         step();
                 finish();
         }
-        printf("%llu seeds: %u writes, %u uploads, %u appends, %u renames, %u reads, %u lists, %u unavailable, %u losses, %u purges, %u conversions, %u slices swept, "
+        printf("%llu seeds: %u writes, %u streamed, %u uploads, %u appends, %u renames, %u reads, %u lists, %u unavailable, %u losses, %u purges, %u conversions, %u slices swept, "
                "%u drains, %u rebuilt from old slices, %u large names, %u disks returned, %u storage faults, %u checks of progress\n",
-               (unsigned long long)seeds, sim.acknowledged, sim.uploads, sim.appends, sim.renames, sim.reads, sim.lists, sim.refused, sim.losses, sim.purges,
+               (unsigned long long)seeds, sim.acknowledged, sim.streams, sim.uploads, sim.appends, sim.renames, sim.reads, sim.lists, sim.refused, sim.losses, sim.purges,
                sim.conversions, sim.swept, sim.drains, sim.restored, sim.large, sim.returns, sim.storage_faults, sim.progress);
         assert_true(seeds < 20 || (sim.acknowledged > seeds && sim.reads > seeds && sim.losses > 0 && sim.conversions > 0));
 }
 
 #include "flow/sim/test_schedules.h"
+#include "flow/sim/test_reads.h"
 #include "flow/sim/test_sick.h"
+#include "flow/sim/test_streams.h"
 #include "flow/sim/test_writes.h"
 
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_unconfirmed_change_is_not_read),
+                cmocka_unit_test(test_reader_arrives_while_an_answer_is_in_transit),
+                cmocka_unit_test(test_cached_object_is_overwritten),
                 cmocka_unit_test(test_two_owners_crash_in_turn),
                 cmocka_unit_test(test_all_holders_of_a_write_are_down),
                 cmocka_unit_test(test_last_holder_knows_every_write),
@@ -849,6 +899,13 @@ int main(void)
                 cmocka_unit_test(test_old_owner_is_lost_during_the_takeover),
                 cmocka_unit_test(test_name_reaches_its_limit),
                 cmocka_unit_test(test_repair_of_many_sliced_versions),
+                cmocka_unit_test(test_commit_of_a_forgotten_id),
+                cmocka_unit_test(test_commit_arrives_again_after_a_delete),
+                cmocka_unit_test(test_targets_change_before_the_commit),
+                cmocka_unit_test(test_slice_arrives_after_a_drain),
+                cmocka_unit_test(test_stream_loses_a_slice),
+                cmocka_unit_test(test_response_to_a_commit_is_lost),
+                cmocka_unit_test(test_commit_during_a_sweep),
                 cmocka_unit_test(test_schedules),
         };
         sim.verbose = getenv("ORLOP_TEST_VERBOSE") != NULL;

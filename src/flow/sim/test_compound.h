@@ -12,8 +12,8 @@ static struct err *upload_part(struct node *n, const struct bucket *b, struct st
         size_t size = fill(u->data + u->size, sim.write_kind);
         if (u->parts == 0)
                 TRY(flow_upload_create(n, b, name, STR_NONE, u->id));
-        TRY(flow_upload_part_begin(n, b, name, str_of(u->id), ++u->parts, (int64_t)size, NULL,
-                                   &part));
+        TRY(flow_upload_part_begin_anywhere(n, b, name, str_of(u->id), ++u->parts, (int64_t)size,
+                                            &(struct data_key){ .parts = false }, &part));
         require(flow_part_write(&part, u->data + u->size, size) == NULL,
                 "a part cannot be written");
         u->size += size;
@@ -72,6 +72,33 @@ static struct err *continue_upload(struct node *n, const struct bucket *b, struc
         if (e == NULL && !last)
                 h->pending = u;
         return e;
+}
+
+/* Any target receives a large body: the second part of an upload, or an object. */
+static struct err *stream_name(struct node *n, const struct bucket *b, struct history *h)
+{
+        char data[SLICED_SIZE];
+        int told_before = h->told;
+        if (h->pending.parts == 1 && !h->pending.append) {
+                struct pending u = h->pending;
+                h->pending = (struct pending){ .append = false };
+                TRY(upload_part(n, b, h->name, &u));
+                h->pending = u;
+                return NULL;
+        }
+        const struct flow_put_options o = { .size = SLICED_SIZE,
+                                            .streams = true,
+                                            .anywhere = true };
+        struct flow_source source =
+                flow__memory_source((struct str){ data, fill(data, PUT_SLICED) });
+        struct err *e = flow__write_here(n, b, h->name, &o, &source, NULL);
+        require(sim.committed == 0 || e == NULL || e->code == ERR_UNAVAILABLE,
+                "a refused write was committed");
+        TRY(e);
+        tell(h, sim.committed, told_before);
+        sim.acknowledged++;
+        sim.streams++;
+        return NULL;
 }
 
 /* The new name must get data that the old name had. The old name may stay only if a client has replaced that version. */

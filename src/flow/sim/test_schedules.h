@@ -25,7 +25,7 @@ static void start(unsigned members, unsigned copies, unsigned data_slices, bool 
         for (unsigned i = 0; i < NAMES; i++)
                 histories[i] = (struct history){ .name = { &"abc"[i], 1 }, .states[0].parent = NO_PARENT, .n = 1 };
         const struct placement *p = &w.t[0].view->pub.placement;
-        unsigned n = placement_spread(p->digests, p->domains, p->n, snapshot_digest(&w.bucket, histories->name), members, at);
+        unsigned n = placement_spread(p->digests, p->weights, p->domains, p->n, snapshot_digest(&w.bucket, histories->name), members, at);
         for (unsigned i = 0; i < n; i++)
                 *order[i] = &w.t[p->ids[at[i]][1] - '0'];
 }

@@ -75,8 +75,10 @@ static void bring_up(struct cluster *c)
         SAY("%s is up", c->id);
         if (c->crashed && w.level >= FEATURE_LEVEL_7)
                 record_crash(c);
-        if (!c->running)
+        if (!c->running) {
                 flow__staged_expire(&c->node, INT64_MAX);
+                flow__write_ids_expire(&c->node, INT64_MAX);
+        }
         c->running = true;
         if (c->up)
                 return;
@@ -295,6 +297,17 @@ static void check_progress(struct history *h)
         sim.stalls = stalls;
 }
 
+/* A late commit is a request of its own, whose client has gone. */
+static void deliver_any(void)
+{
+        int committed = sim.committed, copied = sim.copied;
+        sim.depth++;
+        deliver(&w.late[rnd(LATE_MAX)]);
+        sim.depth--;
+        sim.committed = committed;
+        sim.copied = copied;
+}
+
 static void step(void)
 {
         if (sim.faults && rnd(5) == 0)
@@ -312,7 +325,9 @@ static void step(void)
                 what = 45 + rnd(13);
         if (rnd(2) && what >= 70 && an_owner(h) != NULL) /* the worst target */
                 c = an_owner(h);
-        if (what < 31)
+        if (what < 6 && c->member && w.level >= FEATURE_LEVEL_7)
+                (void)request(STREAM, c, h);
+        else if (what < 31)
                 (void)request(what < 20 ? WRITE : READ, an_owner(h), h);
         else if (what < 38 && c->member)
                 (void)request(what < 35 ? ANYWHERE : NEARBY, c, h);
@@ -329,7 +344,9 @@ static void step(void)
         else if (what < 70)
                 (c->drained ? return_to_service : drain)(c);
         else if (what < 74)
-                deliver(&w.late[rnd(LATE_MAX)]);
+                deliver_any();
+        else if (what < 75 && c->running && rnd(2))
+                flow__write_ids_expire(&c->node, INT64_MAX);
         else if (what < 78 && c->member)
                 (void)request(what < 76 ? SWEEP : RELEASE, c, h);
         else if (what < 82)
@@ -369,6 +386,10 @@ static void world_stall(void)
 
 static void world_interleave(void)
 {
+        /* Each version adds calls, during which more versions are written. That must end. */
+        for (const struct history *h = histories; h < histories + NAMES; h++)
+                if (h->n > STATES_MAX / 4)
+                        sim.interleave_pct = 0;
         world_stall();
         if (++sim.calls >
             CALLS_MAX) { /* a request that retries without a pause must reach its deadline */

@@ -17,11 +17,13 @@
 #include "flow/layout/join.h"
 #include "flow/layout/routes.h"
 #include "flow/list/merge.h"
+#include "flow/object/write_ids.h"
 #include "flow/own/ask.h"
 #include "flow/own/claim.h"
 #include "flow/own/owner.h"
 #include "flow/own/pins.h"
 #include "flow/own/test_docs.h"
+#include "flow/replica/chain.h"
 #include "flow/replica/routes.h"
 #include "flow/replica/stage.h"
 #include "meta/placement.h"
@@ -90,6 +92,9 @@ static struct {
         enum { READS_FAIL, WRITES_FAIL, SLOW, HUNG, SICKNESSES } sickness;
         unsigned loss_pct; /* of calls */
         bool (*intercept)(const struct transit *t); /* if set, says which further calls are lost */
+        bool cut_next;                              /* it may also set this for a stream that begins, */
+        struct http_reply *cut;                     /* which then breaks before its end */
+        void (*during_response)(void);              /* if set, runs once while the next response is in transit */
         struct late_call late[LATE_MAX];
         struct pool *pool;
         struct rpc_client *client;
@@ -205,7 +210,7 @@ static void world_place(void)
                 if (c->member && c->up && !c->drained)
                         ids[n++] = c->id;
         ASSERT((w.epochs.current.epoch == 0 ? cluster__epochs_first(&w.epochs, ids, n)
-                                            : cluster__epochs_change(&w.epochs, ids, n, NULL, true, &changed)) == NULL);
+                                            : cluster__epochs_change(&w.epochs, ids, n, NULL, NULL, true, &changed)) == NULL);
         world_give_up_removed();
 }
 
@@ -449,6 +454,24 @@ WRAPPED(void, flow__pins_retain, (struct node *n, struct content *c))
         (void)n, (void)c;
 }
 
+/* The schedule decides what expires, and not the task that does so in real time. */
+WRAPPED(void, flow__write_ids_expire, (struct node *n, int64_t now))
+{
+        if (now == INT64_MAX)
+                __real_flow__write_ids_expire(n, now);
+}
+
+WRAPPED(void, flow__staged_expire, (struct node *n, int64_t now))
+{
+        if (now == INT64_MAX)
+                __real_flow__staged_expire(n, now);
+}
+
+static bool is_commit(const struct rpc_request *rq)
+{
+        return str_starts(rq->target, STR("/data/stream/commit"));
+}
+
 static struct err *unreachable(void)
 {
         return err_new(ERR_UNAVAILABLE, "the network lost a message");
@@ -472,11 +495,12 @@ static bool transit_begin(struct transit *t, struct cluster *from, const struct 
                 t->to++;
         t->rq.deadline_ns = 0; /* after a timeout, two threads would run at once */
         t->rq.idle_timeout_ns = 600 * NS_PER_SEC;
-        world_interleave();
+        if (!receiving) /* a holder in a chain has an open put */
+                world_interleave();
         w.caller = from;
         if (!from->running || (w.intercept != NULL && w.intercept(t)))
                 return false;
-        if (w.loss_pct > 0 && str_starts(rq->target, STR("/data/replica/update")) && rnd(3) == 0)
+        if (w.loss_pct > 0 && (is_commit(rq) || str_starts(rq->target, STR("/data/replica/update"))) && rnd(3) == 0)
                 keep_for_later(t->to, rq);
         if (is_sick(t->to, SLOW) || is_sick(t->to, HUNG))
                 atomic_fetch_add(&w.elapsed, 2 * NS_PER_SEC);
@@ -504,6 +528,10 @@ WRAPPED(struct err *, rpc_call_with, (struct rpc_client *c, const struct rpc_pee
         struct err *e = __real_rpc_call_with(c, peer, &t.rq, b);
         if (!transit_end(&t))
                 return err_first(unreachable(), e);
+        void (*once)(void) = w.during_response;
+        w.during_response = NULL;
+        if (once != NULL)
+                once();
         world_stall();
         w.caller = t.from;
         return e;
@@ -538,7 +566,7 @@ WRAPPED(void, rpc_fanout, (struct rpc_client *c, struct rpc_fan *calls, size_t n
 
 typedef struct err *stream_fn(struct rpc_client *, const struct rpc_peer *, const struct rpc_request *, struct http_reply **);
 
-/* A stream that has begun is not disturbed. Reading it takes real time only. */
+/* Nothing else happens while a stream is read, which takes real time only. */
 static struct err *open_stream(stream_fn *real, struct rpc_client *c, const struct rpc_peer *peer,
                                const struct rpc_request *rq, struct http_reply **ret)
 {
@@ -557,19 +585,43 @@ WRAPPED(struct err *, rpc_send, (struct rpc_client *c, const struct rpc_peer *pe
 
 WRAPPED(struct err *, rpc_begin, (struct rpc_client *c, const struct rpc_peer *peer, const struct rpc_request *rq, struct http_reply **ret))
 {
-        return open_stream(__real_rpc_begin, c, peer, rq, ret);
+        TRY(open_stream(__real_rpc_begin, c, peer, rq, ret));
+        if (w.cut_next)
+                w.cut = *ret;
+        w.cut_next = false;
+        return NULL;
 }
 
-/* An update that was sent earlier arrives, again or for the first time. */
+/* A short body then leaves only in rpc_finish(), so its receivers run one after the other. */
+WRAPPED(struct err *, http_client_end, (struct http_reply *r))
+{
+        (void)r;
+        return NULL;
+}
+
+WRAPPED(struct err *, rpc_finish, (const struct rpc_peer *peer, struct http_reply *r, size_t max, struct buf *b))
+{
+        if (r != w.cut && (w.loss_pct == 0 || rnd(200) >= w.loss_pct))
+                return __real_rpc_finish(peer, r, max, b);
+        w.cut = NULL;
+        http_reply_close(r);
+        return unreachable();
+}
+
+/* An update or a commit that was sent earlier arrives, again or for the first time. */
 static void deliver(const struct late_call *late)
 {
         if (late->to == NULL || !late->to->running)
                 return;
         struct rpc_peer peer = { .host = "127.0.0.1", .port = late->to->port };
-        struct rpc_request rq = { .method = "PUT", .target = buf_str(&late->target), .body = buf_str(&late->body) };
+        struct rpc_request rq = { .method = "PUT", .target = buf_str(&late->target), .body = buf_str(&late->body),
+                                  .idle_timeout_ns = 600 * NS_PER_SEC };
+        struct cluster *to = late->to;
         bool was_virtual = virtual_time;
         virtual_time = false;
+        to->busy++;
         err_free(__real_rpc_call_with(w.client, &peer, &rq, NULL));
+        to->busy--;
         virtual_time = was_virtual;
 }
 /* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
@@ -613,7 +665,8 @@ static struct err *handle(struct rpc_req *rq)
 static void open_target(struct cluster *c)
 {
         const struct rpc_route *const tables[] = { flow__peer_routes, flow__replica_routes, flow__stage_routes,
-                                                   flow__layout_routes, flow__list_routes, flow__coded_routes, flow__join_routes };
+                                                   flow__layout_routes, flow__list_routes, flow__coded_routes, flow__join_routes,
+                                                   flow__chain_routes, flow__write_id_routes };
         char address[64];
         struct str host;
         unsigned n = 0;

@@ -14,13 +14,19 @@ struct err *flow_note_missed_delete(struct node *n, const struct bucket *b)
         return has_one_copy(s, b) ? store_deletes_untracked(n->store) : NULL;
 }
 
+static uint32_t weight_of(const struct placement *p, unsigned i)
+{
+        return p->weights != NULL ? p->weights[i] : 0;
+}
+
 /* A target keeps all its names if only other targets have left. Both lists are sorted. */
 static bool keeps_its_names(const struct placement *before, const struct placement *now,
                             const char *target)
 {
         unsigned kept = 0;
         for (unsigned i = 0; i < before->n; i++) {
-                if (kept < now->n && before->digests[i] == now->digests[kept])
+                if (kept < now->n && before->digests[i] == now->digests[kept] &&
+                    weight_of(before, i) == weight_of(now, kept))
                         kept++;
                 else if (strcmp(before->ids[i], target) == 0)
                         return false;

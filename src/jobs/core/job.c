@@ -10,6 +10,7 @@
 #include "jobs/core/core.h"
 #include "jobs/core/launch.h"
 #include "os/clock.h"
+#include "os/load.h"
 #include "os/sysinfo.h"
 
 #define LOGGED_ERRORS_MAX 10000u /* of one job on one target */
@@ -89,8 +90,10 @@ static void rest(struct job *j)
                 return;
         busy = job__load(j);
         int64_t pause = worked * busy / 8;
-        if (job_node(j) != NULL && flow_clients_active(job_node(j)))
+        if (job_node(j) != NULL && flow_clients_active(job_node(j))) {
                 pause = MAX(pause, worked * pressure(j->js));
+                pause = MAX(pause, worked / 100 * load_disk_pause_pct());
+        }
         if (pause > 0)
                 clock_sleep_ns(MIN(pause, REST_MAX_NS));
         atomic_store_explicit(&j->step_ns, clock_mono_ns(), memory_order_relaxed);

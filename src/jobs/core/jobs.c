@@ -19,6 +19,7 @@
 
 #define HISTORY_KEEP 1024
 #define HISTORY_MAX 8192
+#define DEMAND_RECORDS_MAX 256 /* of one kind without parts */
 #define HISTORY_AGE_NS (3600 * NS_PER_SEC)
 #define HELD_MAX ((size_t)512 << 20) /* bytes of arguments (lists of names) that all jobs hold together */
 #define ID_LEN 10                   /* wire: 9 to 11 characters */
@@ -280,6 +281,22 @@ struct err *jobs_start(struct jobs *js, const struct job_spec *spec, char ret_id
         return NULL;
 }
 
+/* Requests to many buckets must not displace the history of other jobs. */
+static void limit_records_locked(struct jobs *js, const struct job_kind *kind)
+{
+        unsigned n = 0;
+
+        LIST_FOREACH_SAFE(pos, tmp, &js->all) {
+                struct job *j = LIST_ENTRY(pos, struct job, link);
+
+                if (j->snap.kind != kind || j->snap.end_ns == 0 || ++n <= DEMAND_RECORDS_MAX)
+                        continue;
+                list_remove(&j->link);
+                js->finished--;
+                job_free(j);
+        }
+}
+
 struct err *jobs__note_done(struct jobs *js, const struct job_spec *spec, char ret_id[static 40])
 {
         struct job *j;
@@ -295,6 +312,8 @@ struct err *jobs__note_done(struct jobs *js, const struct job_spec *spec, char r
         }
         list_prepend(&js->all, &j->link);
         js->finished++;
+        if (j->snap.kind->trait == JOB_DEMAND && !j->snap.kind->work->part)
+                limit_records_locked(js, j->snap.kind);
         prune_locked(js, clock_wall_ns());
         mutex_unlock(&js->lock);
         return NULL;

@@ -160,15 +160,24 @@ struct job_report {
 MUST_CHECK struct err *job_reports_join(const struct job_report *list, unsigned n,
                                         void (*add)(json_t *sum, json_t *one), json_t **ret);
 
+/* The flags of a start, with AIStore's values. */
+enum job_flag {
+        JOB_FLAG_ZERO_SIZE = 1,
+        JOB_FLAG_LATEST = 2,
+        JOB_FLAG_SYNC = 4,
+        JOB_FLAG_KEEP_MISPLACED = 8,
+        JOB_FLAG_REMOVE_MISPLACED = 16,
+};
 /* Arguments of a start by name. */
 struct job_start_args {
         const struct job_kind *kind;
         const struct bucket *bucket; /* null: none */
         const struct bucket *const
-                *buckets; /* all that were named, the one above too; lru takes several */
+                *buckets; /* all that were named, the one above too */
         unsigned nbuckets;
         struct str node; /* a target's id, or empty */
-        struct str name; /* the envelope's */
+        struct str name; /* a prefix, or empty */
+        uint64_t flags;  /* enum job_flag */
         bool force;
 };
 /* Starts a job of a kind that clients may start by its name alone. INVALID: it can not be, or a

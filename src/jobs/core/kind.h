@@ -18,6 +18,12 @@ struct job_route {
         size_t max; /* bytes of a message; 0: 1 MiB */
 };
 
+/* The arguments of a start by name that a kind honors. */
+struct job_takes {
+        bool prefix, node, buckets; /* buckets: more than one */
+        uint64_t flags;             /* enum job_flag */
+};
+
 struct job_work {
         /* A target's part: the argument is a struct job_plan. Null: the start has done all the
          * work. */
@@ -25,6 +31,8 @@ struct job_work {
         /* The start by name (wire: start); null: there is none. */
         struct err *(*start)(struct jobs *js, const struct job_start_args *a,
                              char ret_id[static 40]);
+        struct job_takes takes;
+        bool destroys; /* it deletes or replaces objects, so a limit that it lacks is refused */
         /* Whether a part can begin on this target. NOT_FOUND: it has nothing to do there. */
         struct err *(*check)(const struct job_plan *plan);
         const struct job_route *routes;
@@ -54,5 +62,7 @@ const struct job_kind *jobs__kind(const struct jobs *js, const char *name);
 /* A start by name of a kind that needs no more than its bucket, or none. */
 struct err *jobs__start_plain(struct jobs *js, const struct job_start_args *a,
                               char ret_id[static 40]);
+/* CONFLICT if a target may run an earlier release, which would ignore the flags of this start. */
+MUST_CHECK struct err *jobs__check_flags_known(struct jobs *js, const struct job_start_args *a);
 
 #endif

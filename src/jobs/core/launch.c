@@ -30,7 +30,7 @@
 #define ID_LEN 10 /* wire: 9 to 11 characters */
 #define RUNNING_MAX 256
 #define ON_DEMAND_MAX 4096 /* beside those: clients start an archive job for each shard */
-#define START_TIMEOUT_NS (20 * NS_PER_SEC)
+#define START_TIMEOUT_MAX_NS (3600 * NS_PER_SEC)
 #define ABORT_TIMEOUT_NS (5 * NS_PER_SEC)
 
 struct err *jobs__start_part(struct jobs *js, struct job_plan *plan, bool again)
@@ -171,7 +171,7 @@ static bool is_fatal(const struct job_answer *a, bool heals)
 static struct err *start_everywhere(struct jobs *js, struct start *s, bool heals)
 {
         struct job_ask ask = { .path = "/jobs/start", .write = write_start, .wanted = takes_part, .arg = s,
-                               .timeout_ns = START_TIMEOUT_NS };
+                               .timeout_ns = MIN(config_int(s->snap->config, "timeout.max_host_busy"), START_TIMEOUT_MAX_NS) };
         struct job_answer *answers;
         unsigned n, absent = 0;
         struct err *e = NULL;
@@ -333,29 +333,4 @@ struct err *jobs__start_here(struct jobs *js, const struct snapshot *snap, const
         str_copy(p->node, sizeof(p->node), str_of(snap->target->id));
         str_copy(p->ctlmsg, sizeof(p->ctlmsg), str_of(why));
         return jobs__start_part(js, p, false);
-}
-
-struct err *jobs__start_plain(struct jobs *js, const struct job_start_args *a,
-                              char ret_id[static 40])
-{
-        struct job_plan *p;
-
-        TRY(job__plan_new(a->kind, &p));
-        if (a->bucket) {
-                p->bck = a->bucket->bck;
-                p->bid = a->bucket->bid;
-        }
-        str_copy(p->node, sizeof(p->node), a->kind->scope == JOB_NODE ? a->node : STR(""));
-        return jobs__launch(js, p, ret_id);
-}
-
-struct err *job_start_kind(struct jobs *js, const struct job_start_args *a, char ret_id[static 40])
-{
-        const struct job_kind *k = a->kind;
-
-        if (k->scope == JOB_BUCKET && !a->bucket)
-                return err_new(ERR_INVALID, "xaction \"%s\" requires a bucket to start", k->name);
-        if (!k->work->start)
-                return err_new(ERR_INVALID, "xaction \"%s\" cannot be started by name", k->name);
-        return k->work->start(js, a, ret_id);
 }

@@ -22,7 +22,7 @@ struct err *jobs__excludes(const struct job_snap *running, const struct job_kind
              moves = running->kind->conflict == JOB_MOVES ||
                      running->kind->conflict == JOB_MOVES_ALONE;
 
-        if (same && kind->work->once && bck_eq(&running->src, src) && bck_eq(&running->dst, dst))
+        if (same && kind->work->once && named(dst) && bck_eq(&running->src, src) && bck_eq(&running->dst, dst))
                 return err_new(
                         ERR_CONFLICT,
                         "%s[%s] is already running - not starting another; stop it first for a %s "

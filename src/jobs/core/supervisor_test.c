@@ -391,7 +391,7 @@ static bool summed_up(void *arg)
         AUTO_ARENA struct arena a;
 
         arena_init(&a, 0, 0);
-        assert_ok(job_summary_get(w->at->jobs, str_of(w->id), &a, &sum));
+        assert_ok(job_summary_get(w->at->jobs, str_of(w->id), false, &a, &sum));
         if (!sum.done)
                 return false;
         assert_int_equal(sum.n, 1);
@@ -420,7 +420,7 @@ static void test_summary(void **state)
         assert_ok(job_start_summary(members[1].jobs, bucket(&members[1], "sums", &snap), STR(""), false, id)); /* by anybody */
         w.id = id;
         assert_true(test_wait_until(summed_up, &w, 30));
-        e = job_summary_get(members[0].jobs, STR("nobody12345"), &a, &sum);
+        e = job_summary_get(members[0].jobs, STR("nobody12345"), false, &a, &sum);
         assert_int_equal(err_code(e), ERR_JOB_NOT_FOUND);
         err_free(e);
 }

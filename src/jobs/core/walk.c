@@ -138,11 +138,27 @@ static struct err *list_page(struct node *n, struct page *p)
         return flow_list(n, p->bucket, &o, add_name, p, p->arena, &p->more, &p->last);
 }
 
+/* A job on a cache does not wait for a target that is down. */
+static struct err *degraded_cache_page(struct job *j, struct page *p)
+{
+        bool replicated = p->bucket->props.redundancy > 1;
+        struct err *e = replicated ? list_page(job_node(j), p) : err_static(ERR_UNAVAILABLE);
+
+        if (err_code(e) != ERR_UNAVAILABLE)
+                return e;
+        err_free(e);
+        if (p->after.n == 0 || replicated)
+                job_note_error(j, err_new(ERR_UNAVAILABLE, "a target is down, so its cached objects were left out: "
+                                                           "run the job again when it is back"));
+        p->n = 0;
+        return scan_page(job_node(j), p);
+}
+
 static struct err *read_page(struct job *j, struct page *p)
 {
         struct node *n = job_node(j);
 
-        if (job__kind(j)->change == JOB_CHANGE_NOTHING)
+        if (job__kind(j)->change == JOB_CHANGE_NOTHING && !p->walk->unmoved)
                 return scan_page(n, p);
         if (flow_is_at_owners(n, p->snap, p->bucket->bid)) {
                 struct err *e = scan_page(n, p);
@@ -151,10 +167,7 @@ static struct err *read_page(struct job *j, struct page *p)
                         return e;
                 err_free(e);
         } else if (!flow_is_authoritative(p->bucket) && snapshot_misses_target(p->snap)) {
-                if (p->after.n == 0)
-                        job_note_error(j, err_new(ERR_UNAVAILABLE, "a target is down, so its cached objects were left out: "
-                                                                   "run the job again when it is back"));
-                return scan_page(n, p);
+                return degraded_cache_page(j, p);
         }
         return list_page(n, p);
 }

@@ -320,6 +320,15 @@ struct err *job_start_evict(struct jobs *js, const struct bucket *b, struct job_
         return job__start_selected(js, "evict-listrange", b, sel, l, false, STR_NONE, ret_id);
 }
 
+struct err *job_note_bucket_evicted(struct jobs *js, const struct bck *bck, char ret_id[static 40])
+{
+        struct job_plan *p;
+
+        TRY(job__plan_new(jobs__kind(js, "evict-remote-bck"), &p));
+        p->bck = *bck;
+        return jobs__launch(js, p, ret_id);
+}
+
 /* ---- the start by name ---- */
 
 static struct err *check_bucket(const struct job_start_args *a)
@@ -335,8 +344,12 @@ static struct err *check_bucket(const struct job_start_args *a)
 static struct err *start_prefetch(struct jobs *js, const struct job_start_args *a,
                                   char ret_id[static 40])
 {
+        struct job_names *sel = NULL;
+
         TRY(check_bucket(a));
-        return job_start_prefetch(js, a->bucket, NULL, &(struct job_limits){ .workers = 0 },
+        if (a->name.n > 0)
+                TRY(job_names_prefix(a->name, &sel));
+        return job_start_prefetch(js, a->bucket, sel, &(struct job_limits){ .workers = 0 },
                                   &(struct flow_fetch_options){ .above = 0 }, false, ret_id);
 }
 
@@ -349,6 +362,6 @@ static struct err *refuse_fetch(struct jobs *js, const struct job_start_args *a,
         return err_new(ERR_INVALID, "xaction \"%s\" cannot be started by name", a->kind->name);
 }
 
-const struct job_work job_work_prefetch = { .part = prefetch, .start = start_prefetch, .recounts = true };
+const struct job_work job_work_prefetch = { .part = prefetch, .start = start_prefetch, .takes.prefix = true, .recounts = true };
 const struct job_work job_work_fetch = { .part = prefetch, .start = refuse_fetch, .recounts = true };
 const struct job_work job_work_evict = { .part = evict };

@@ -140,7 +140,7 @@ static struct err *start_encrypt(struct jobs *js, const struct job_start_args *a
         return jobs__start_plain(js, a, ret_id);
 }
 
-const struct job_work job_work_encrypt = { .part = encrypt, .start = start_encrypt };
+const struct job_work job_work_encrypt = { .part = encrypt, .start = start_encrypt, .destroys = true };
 
 /* ---- rewrap-keys ---- */
 

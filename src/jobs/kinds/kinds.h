@@ -44,6 +44,8 @@ MUST_CHECK struct err *job_start_inventory(struct jobs *js, const struct bucket 
 MUST_CHECK struct err *job_start_evict(struct jobs *js, const struct bucket *b,
                                        struct job_names *sel, const struct job_limits *l,
                                        char ret_id[static 40]);
+/* Records the eviction of a whole bucket as a finished job. */
+MUST_CHECK struct err *job_note_bucket_evicted(struct jobs *js, const struct bck *bck, char ret_id[static 40]);
 /* Starts cleanup-store on all targets. */
 MUST_CHECK struct err *job_start_cleanup(struct jobs *js, char ret_id[static 40]);
 
@@ -71,6 +73,9 @@ MUST_CHECK struct err *job_etl_reports(struct jobs *js, struct str name, const c
 MUST_CHECK struct err *job_start_rechunk(struct jobs *js, const struct bucket *b, struct str prefix,
                                          uint64_t limit, uint64_t chunk_size,
                                          char ret_id[static 40]);
+/* Starts a rechunk if the bucket's new properties ask for other chunks than b's. Otherwise ret_id stays. */
+MUST_CHECK struct err *job_rechunk_of_change(struct jobs *js, const struct bucket *b,
+                                             const struct bucket_props *after, char ret_id[static 40]);
 
 /* Has every object of a bucket have its copies; the bucket's properties say how many already. */
 MUST_CHECK struct err *job_start_mirror(struct jobs *js, const struct bucket *b, unsigned copies,
@@ -135,9 +140,18 @@ MUST_CHECK struct err *job_download_forget(struct jobs *js, struct str id);
  * also what it has. */
 MUST_CHECK struct err *job_start_summary(struct jobs *js, const struct bucket *b, struct str prefix,
                                          bool clouds, char ret_id[static 40]);
+/* The objects of a bucket that one target owns. */
+struct job_summary_share {
+        struct job_summary_share *next;
+        char target[NODE_ID_MAX + 1];
+        struct flow_summary sum;
+        uint64_t disks;
+};
 struct job_summary_row {
         struct bck bck;
         struct flow_summary sum;
+        struct job_summary_share *shares;
+        bool listed; /* one target has counted for all, so the shares mean nothing */
 };
 struct job_summary {
         struct job_summary_row *rows; /* in the arena */
@@ -146,8 +160,8 @@ struct job_summary {
         uint64_t disks; /* bytes of all disks of the targets that counted */
 };
 /* What a summary has found so far on all targets. JOB_NOT_FOUND; UNAVAILABLE; the job's own
- * error when it failed. */
-MUST_CHECK struct err *job_summary_get(struct jobs *js, struct str id, struct arena *a,
+ * error when it failed. per_target: the rows get their shares. */
+MUST_CHECK struct err *job_summary_get(struct jobs *js, struct str id, bool per_target, struct arena *a,
                                        struct job_summary *ret);
 
 struct job_archive_options {
@@ -165,10 +179,11 @@ MUST_CHECK struct err *job_start_archive(struct jobs *js, struct job_names *sel,
                                          char ret_id[static 40]);
 
 /* Makes the indexes of a bucket's archives (below a prefix), where they are missing. workers: as
- * in job_limits. skip_verify: a stale or damaged index is left for the archive's next reader to replace. */
+ * in job_limits. skip_verify: a stale or damaged index is left for the archive's next reader to replace.
+ * cache: existing indexes are loaded into memory. */
 MUST_CHECK struct err *job_start_index_shards(struct jobs *js, const struct bucket *b,
                                               struct str prefix, int64_t workers, bool skip_verify,
-                                              char ret_id[static 40]);
+                                              bool cache, char ret_id[static 40]);
 /* Counts archives and their indexes. */
 MUST_CHECK struct err *job_start_shard_summary(struct jobs *js, const struct bucket *b,
                                                struct str prefix, char ret_id[static 40]);

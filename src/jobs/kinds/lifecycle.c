@@ -360,5 +360,5 @@ static struct err *look(struct jobs *js, const struct snapshot *snap)
 }
 
 const struct job_work job_work_lifecycle = {
-        .part = lifecycle, .start = jobs__start_plain, .look = look, .look_every_ns = NS_PER_SEC
+        .part = lifecycle, .start = jobs__start_plain, .destroys = true, .look = look, .look_every_ns = NS_PER_SEC
 };

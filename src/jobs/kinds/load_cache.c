@@ -27,4 +27,4 @@ static struct err *load_cache(struct job *j, void *plan)
                                                .total = true, .here = true });
 }
 
-const struct job_work job_work_load_cache = { .part = load_cache, .start = jobs__start_plain };
+const struct job_work job_work_load_cache = { .part = load_cache, .start = jobs__start_plain, .takes.node = true };

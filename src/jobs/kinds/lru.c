@@ -14,6 +14,7 @@
 
 #include "flow/hub/hub.h"
 #include "flow/object/cloud_cache.h"
+#include "flow/object/cloud_holders.h"
 #include "flow/object/pieces.h"
 #include "flow/replica/health.h"
 #include "jobs/core/launch.h"
@@ -173,10 +174,16 @@ static bool claim(struct lru *l, struct lru_disk *disk, int64_t age, uint64_t si
         return true;
 }
 
+static void count_eviction(struct job *j, uint64_t size)
+{
+        job_progress(j, 1, size);
+        stat_add(&job_node(j)->stats, STAT_LRU_EVICT_N, 1);
+        stat_add(&job_node(j)->stats, STAT_LRU_EVICT_SIZE, (int64_t)size);
+}
+
 static struct err *evict(struct job *j, const struct bucket *b, struct str name, void *arg)
 {
         struct lru *l = arg;
-        struct flow_stats *stats = &job_node(j)->stats;
         struct lru_disk *disk;
         struct obj_meta meta;
         int64_t age;
@@ -191,9 +198,7 @@ static struct err *evict(struct job *j, const struct bucket *b, struct str name,
                 return NULL;
         }
         TRY(e);
-        job_progress(j, 1, meta.size);
-        stat_add(stats, STAT_LRU_EVICT_N, 1);
-        stat_add(stats, STAT_LRU_EVICT_SIZE, (int64_t)meta.size);
+        count_eviction(j, meta.size);
         return NULL;
 }
 
@@ -288,7 +293,7 @@ static bool yields(struct node *n, const struct bucket *b)
         if (!flow_is_cache(b) || !(b->props.access & ACCESS_DELETE_OBJ) || (b->props.features & FEATURE_DISABLE_COLD_GET))
                 return false;
         store_held(n->store, b->bid, &held);
-        return held.objects > 0;
+        return held.objects > 0 || flow_cache_holds_for_others(n, b);
 }
 
 /* Copies are spread evenly over the disks, so all disks count as one here. */
@@ -305,6 +310,22 @@ static struct err *shrink(struct job *j, struct lru *l, const struct cache *cach
                 }
                 lru_choose(l->disks);
         }
+        return NULL;
+}
+
+static bool evicted_by_owner(void *job, uint64_t size)
+{
+        count_eviction(job, size);
+        return job_go_on(job);
+}
+
+/* This target's own objects go first, because only an owner knows when an object was read. */
+static struct err *yield_to_writes(struct job *j, struct lru *l, const struct cache *caches, size_t n)
+{
+        TRY(shrink(j, l, caches, n, flow_cache_excess(job_node(j))));
+        for (size_t i = 0; i < n; i++)
+                if (caches[i].min_idle_ns != INT64_MAX)
+                        TRY(flow_cache_evict_for_others(job_node(j), caches[i].bucket, &l->disks->want, evicted_by_owner, j));
         return NULL;
 }
 
@@ -336,7 +357,7 @@ static struct err *shrink_caches(struct job *j, struct lru *l)
                 refusals += caches[n++].demand.refusals;
         }
         if (flow_cache_must_yield(node))
-                return shrink(j, l, caches, n, flow_cache_excess(node));
+                return yield_to_writes(j, l, caches, n);
         l->by_size = true;
         for (struct cache *c = caches; c < caches + n; c++) {
                 c->min_idle_ns = is_wanted(l, c->bucket) ? unused_after(c, refusals) : INT64_MAX;
@@ -389,6 +410,7 @@ static struct err *start(struct jobs *js, const struct job_start_args *a, char r
         TRY(job__plan_new(jobs__kind(js, "lru"), &p));
         if (a->nbuckets == 1)
                 p->bck = a->buckets[0]->bck;
+        str_copy(p->node, sizeof(p->node), a->node);
         e = job__plan_text(p, buf_str(&args), &p->args);
         if (e) {
                 job__plan_free(p);
@@ -425,5 +447,6 @@ static struct err *look(struct jobs *js, const struct snapshot *snap)
 }
 
 const struct job_work job_work_lru = {
-        .part = lru, .start = start, .look = look, .look_every_ns = 5 * NS_PER_SEC
+        .part = lru, .start = start, .takes = { .node = true, .buckets = true }, .destroys = true,
+        .look = look, .look_every_ns = 5 * NS_PER_SEC
 };

@@ -161,7 +161,11 @@ static struct err *start(struct jobs *js, const struct job_start_args *a, char r
                 run++;
         if (run == JOB_REBALANCES_PER_EPOCH)
                 return err_new(ERR_CONFLICT, "rebalance was started %u times for the same set of targets", run - 1);
+        bool latest = a->flags & (JOB_FLAG_LATEST | JOB_FLAG_SYNC);
+        if (latest)
+                TRY(jobs__check_flags_known(js, a));
         TRY(make_plan(js, snap, run, "by hand", &p));
+        p->copy.latest = latest;
         if (a->bucket) {
                 struct err *e = job__plan_text(p, a->name, &p->under);
 
@@ -261,8 +265,11 @@ static struct err *look(struct jobs *js, const struct snapshot *snap)
         return e;
 }
 
+/* Every rebalance removes misplaced copies. */
 const struct job_work job_work_rebalance = { .part = job__rebalance,
                                              .start = start,
+                                             .takes.prefix = true,
+                                             .takes.flags = JOB_FLAG_LATEST | JOB_FLAG_SYNC | JOB_FLAG_REMOVE_MISPLACED,
                                              .follow = follow,
                                              .look = look,
                                              .look_every_ns = AGAIN_NS };

@@ -13,6 +13,8 @@
 #include "flow/own/owner.h"
 #include "flow/replica/health.h"
 #include "jobs/core/job.h"
+#include "jobs/core/walk.h"
+#include "meta/hub.h"
 #include "os/backoff.h"
 #include "os/clock.h"
 
@@ -72,16 +74,12 @@ static struct err *one_pass(struct pass *p, uint64_t epoch, bool *ret_done)
         return e;
 }
 
-struct err *job__rebalance(struct job *j, void *plan)
+static struct err *move_all(struct job *j, const struct job_plan *p)
 {
-        const struct job_plan *p = plan;
         struct pass pass = { .job = j };
         struct backoff retry = { .first_ns = FIRST_PAUSE_NS, .max_ns = LONGEST_PAUSE_NS };
         bool done = false;
 
-        job__receives(j);
-        if (p->bid != 0)
-                return job__rebalance_bucket(j, p);
         if (!job__sleep(j, DEBOUNCE_NS))
                 return job__cancelled();
         for (;;) {
@@ -99,4 +97,46 @@ struct err *job__rebalance(struct job *j, void *plan)
                 if (!job__sleep(j, backoff_next(&retry)))
                         return job__cancelled();
         }
+}
+
+static struct err *drop_if_stale(struct job *j, const struct bucket *b, struct str name, void *arg)
+{
+        struct err *e = flow_refresh(job_node(j), b, name);
+
+        (void)arg;
+        if (err_code(e) != ERR_NOT_FOUND)
+                return e;
+        err_free(e);
+        return NULL;
+}
+
+/* Drops the cached objects that their clouds have replaced or deleted. A cloud's error is only noted, so that the
+ * other targets finish moving. */
+static struct err *drop_stale_copies(struct job *j, const struct job_plan *p)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(job_node(j)->cluster);
+        struct job_names *sel = NULL;
+
+        if (p->under.n > 0)
+                TRY(job_names_prefix(p->under, &sel));
+        for (size_t i = 0; i < s->bucket_count && !job__aborted(j); i++) {
+                const struct bucket *b = snapshot_bucket_at(s, i);
+                if (!bck_is_remote(&b->bck) || bck_is_hub(&b->bck) || (p->bid != 0 && p->bid != b->bid))
+                        continue;
+                struct err *e = job__each(j, &(struct job_walk){ .bid = b->bid, .sel = sel, .fn = drop_if_stale,
+                                                                 .far = true, .here = true, .unmoved = true });
+                if (e)
+                        job_note_error(j, e);
+        }
+        job_names_free(sel);
+        return job__aborted(j) ? job__cancelled() : NULL;
+}
+
+struct err *job__rebalance(struct job *j, void *plan)
+{
+        const struct job_plan *p = plan;
+
+        job__receives(j);
+        TRY(p->bid != 0 ? job__rebalance_bucket(j, p) : move_all(j, p));
+        return p->copy.latest ? drop_stale_copies(j, p) : NULL;
 }

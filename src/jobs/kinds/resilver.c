@@ -77,19 +77,12 @@ struct err *jobs_resilver_of_change(struct jobs *js, const char *why)
 /* By name it works on one target, which must be named. */
 static struct err *start(struct jobs *js, const struct job_start_args *a, char ret_id[static 40])
 {
-        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(jobs__node(js)->cluster);
-        const struct cluster_node *node;
-
         if (a->node.n == 0)
                 return err_new(ERR_UNSUPPORTED, "cannot run resilver on all targets in the cluster "
                                                 "- operation not supported");
-        node = snapshot_node(snap, a->node);
-        if (!node || !node->target)
-                return err_new(ERR_NODE_NOT_FOUND, "node " STR_FMT " not present in Smap v%llu",
-                               STR_ARG(a->node), (unsigned long long)snap->smap_version);
         return jobs__start_plain(js, a, ret_id);
 }
 
 const struct job_work job_work_resilver = {
-        .part = resilver, .start = start, .look = jobs_check_disks, .look_every_ns = NS_PER_SEC
+        .part = resilver, .start = start, .takes.node = true, .look = jobs_check_disks, .look_every_ns = NS_PER_SEC
 };

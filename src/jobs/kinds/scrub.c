@@ -101,5 +101,5 @@ static struct err *look(struct jobs *js, const struct snapshot *snap)
 }
 
 const struct job_work job_work_scrub = {
-        .part = scrub, .start = jobs__start_plain, .look = look, .look_every_ns = 600 * NS_PER_SEC
+        .part = scrub, .start = jobs__start_plain, .takes.node = true, .look = look, .look_every_ns = 600 * NS_PER_SEC
 };

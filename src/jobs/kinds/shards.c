@@ -13,11 +13,12 @@
 
 struct index_args {
         int64_t workers;
-        bool skip_verify;
+        bool skip_verify, cache;
 };
 static const struct json_field index_fields[] = {
         JSON_FIELD(struct index_args, "workers", JSON_F_INT, workers),
         JSON_FIELD(struct index_args, "skip_verify", JSON_F_BOOL, skip_verify),
+        JSON_FIELD(struct index_args, "cache", JSON_F_BOOL, cache),
 };
 
 static struct err *index_one(struct job *j, const struct bucket *b, struct str name, const struct index_args *g)
@@ -31,7 +32,7 @@ static struct err *index_one(struct job *j, const struct bucket *b, struct str n
         arena_init(&a, 1024, 0);
         TRY(flow_head(job_node(j), b, name, &a, &meta));
         TRY(flow_shard_kept(job_node(j), b, name, &meta, &state, &members));
-        if (state == FLOW_INDEX_GOOD || (g->skip_verify && state != FLOW_INDEX_NONE))
+        if (state == FLOW_INDEX_GOOD ? !g->cache : g->skip_verify && state != FLOW_INDEX_NONE)
                 return NULL;
         TRY(flow_shard_open(job_node(j), b, name, STR_NONE, &a, &s));
         job_progress(j, 1, meta.size);
@@ -75,10 +76,10 @@ static struct err *index_shards(struct job *j, void *plan)
 }
 
 struct err *job_start_index_shards(struct jobs *js, const struct bucket *b, struct str prefix, int64_t workers, bool skip_verify,
-                                   char ret_id[static 40])
+                                   bool cache, char ret_id[static 40])
 {
         struct job_plan *p;
-        char args[64];
+        char args[96];
         struct err *e;
 
         if (workers < -1)
@@ -88,7 +89,8 @@ struct err *job_start_index_shards(struct jobs *js, const struct bucket *b, stru
         p->bck = b->bck;
         p->bid = b->bid;
         snprintf(p->ctlmsg, sizeof(p->ctlmsg), "%s%.*s", prefix.n ? "prefix:" : "", (int)MIN(prefix.n, 200), prefix.p);
-        snprintf(args, sizeof(args), "{\"workers\":%lld,\"skip_verify\":%s}", (long long)workers, skip_verify ? "true" : "false");
+        snprintf(args, sizeof(args), "{\"workers\":%lld,\"skip_verify\":%s%s}", (long long)workers, skip_verify ? "true" : "false",
+                 cache ? ",\"cache\":true" : "");
         e = job__plan_text(p, str_of(args), &p->args);
         if (!e && prefix.n)
                 e = job_names_prefix(prefix, &p->names);

@@ -1,11 +1,12 @@
 /* jobs/kinds/space.c: cleanup-store: removes left-over work, trash, contents without a record, indexes of archives that are
- * gone, and cached pieces that no bucket uses. It needs no bucket: what it removes belongs to none. */
+ * gone, and cached pieces that no bucket uses. These belong to no bucket. It never removes misplaced objects. */
 #include "base/log.h"
 #include "flow/layout/sweep.h"
 #include "flow/object/pieces.h"
 #include "flow/shard/shard.h"
 #include "jobs/core/job.h"
 #include "jobs/core/launch.h"
+#include "jobs/kinds/empty_objects.h"
 #include "jobs/kinds/kinds.h"
 
 static bool go_on(void *arg)
@@ -32,7 +33,6 @@ static struct err *cleanup(struct job *j, void *plan)
         AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(job_node(j)->cluster);
         uint64_t files = 0, bytes = 0, indexes = 0;
 
-        (void)plan;
         if (!job_go_on(j))
                 return job__cancelled();
         TRY(store_cleanup(job_node(j)->store, config_int(snap->config, "space.dont_cleanup_time"), &files, &bytes));
@@ -45,7 +45,12 @@ static struct err *cleanup(struct job *j, void *plan)
         TRY(flow_pieces_sweep(job_node(j), &(struct flow_pieces_sweep){ .goes = is_orphan, .go_on = go_on, .arg = j }));
         stat_add(&job_node(j)->stats, STAT_CLEANUP_N, (int64_t)removed.objects);
         stat_add(&job_node(j)->stats, STAT_CLEANUP_SIZE, (int64_t)removed.bytes);
-        return NULL;
+        return job__remove_empty(j, plan);
+}
+
+static struct err *start(struct jobs *js, const struct job_start_args *a, char ret_id[static 40])
+{
+        return (a->flags & JOB_FLAG_ZERO_SIZE ? job__start_removing_empty : jobs__start_plain)(js, a, ret_id);
 }
 
 struct err *job_start_cleanup(struct jobs *js, char ret_id[static 40])
@@ -53,4 +58,8 @@ struct err *job_start_cleanup(struct jobs *js, char ret_id[static 40])
         return job_start_kind(js, &(struct job_start_args){ .kind = jobs__kind(js, "cleanup-store") }, ret_id);
 }
 
-const struct job_work job_work_cleanup = { .part = cleanup, .start = jobs__start_plain };
+const struct job_work job_work_cleanup = {
+        .part = cleanup,
+        .start = start,
+        .takes = { .node = true, .buckets = true, .flags = JOB_FLAG_ZERO_SIZE | JOB_FLAG_KEEP_MISPLACED },
+};

@@ -28,6 +28,7 @@ struct summary_args {
 struct row_update {
         unsigned at;
         const struct flow_summary *sum;
+        bool listed;
 };
 
 static void set_row(void *arg, void *result)
@@ -36,6 +37,7 @@ static void set_row(void *arg, void *result)
         struct summary *s = result;
 
         s->rows[u->at].sum = *u->sum;
+        s->rows[u->at].listed = u->listed;
 }
 
 static bool go_on(void *arg, const struct flow_summary *so_far)
@@ -44,7 +46,7 @@ static bool go_on(void *arg, const struct flow_summary *so_far)
         int64_t now = clock_mono_ns();
 
         if (now - a->shown_ns >= SHOW_EVERY_NS) {
-                struct row_update u = { a->at, so_far };
+                struct row_update u = { .at = a->at, .sum = so_far };
 
                 a->shown_ns = now;
                 job__with_result(a->job, set_row, &u);
@@ -96,14 +98,19 @@ static struct err *check_countable(const struct snapshot *s, const struct bucket
         return NULL;
 }
 
+/* All targets must count in the same way, so the choice must not change when the rebalance completes. */
+static bool counts_by_list(const struct snapshot *s, const struct bucket *b, const struct summary_args *a)
+{
+        return flow_is_authoritative(b) && (a->lists || (b->props.redundancy > 1 && !snapshot_bucket_is_settled(s, b->bid)));
+}
+
 /* This target's share of the sum. While the owners may lack their objects, one
  * target lists the whole bucket instead. */
 static struct err *count_share(struct job *j, const struct snapshot *s, const struct bucket *b, struct str prefix,
                                struct summary_args *a, struct flow_summary *ret)
 {
         TRY(check_countable(s, b));
-        /* All targets must count in the same way, so the choice must not change when the rebalance completes. */
-        if (!flow_is_authoritative(b) || (!a->lists && (b->props.redundancy <= 1 || snapshot_bucket_is_settled(s, b->bid))))
+        if (!counts_by_list(s, b, a))
                 return flow_summary(job_node(j), b, prefix, go_on, a, ret);
         *ret = (struct flow_summary){ .objects = 0 };
         unsigned tries = 0;
@@ -140,6 +147,7 @@ static struct err *summary(struct job *j, void *plan)
                 if (p->copy.latest && job__is_ours(snap, b, STR("")))
                         TRY(flow_cloud_summary(job_node(j), b, p->under, go_on, &a, &sum));
                 u.sum = &sum;
+                u.listed = counts_by_list(snap, b, &a);
                 job__with_result(j, set_row, &u);
                 job_progress(j, sum.objects, sum.bytes);
         }
@@ -236,6 +244,8 @@ static struct err *answer(struct jobs *js, struct str message, struct buf *out)
                 jw_u64s(&w, "bytes", rows[i].sum.bytes);
                 jw_u64s(&w, "min", rows[i].sum.min_size);
                 jw_u64s(&w, "max", rows[i].sum.max_size);
+                if (rows[i].listed)
+                        jw_bool(&w, "listed", true);
                 if (rows[i].sum.cloud_objects > 0) {
                         jw_u64s(&w, "cloud_objects", rows[i].sum.cloud_objects);
                         jw_u64s(&w, "cloud_bytes", rows[i].sum.cloud_bytes);
@@ -249,7 +259,23 @@ static struct err *answer(struct jobs *js, struct str message, struct buf *out)
 
 /* ---- of all targets ---- */
 
-static struct err *add_row(struct job_summary *sum, unsigned room, const json_t *item)
+static struct err *add_share(struct arena *a, struct job_summary_row *row, const char *target, uint64_t disks,
+                             const struct flow_summary *sum)
+{
+        struct job_summary_share *share = arena_new(a, struct job_summary_share);
+
+        if (!share)
+                return err_static(ERR_NO_MEMORY);
+        *share = (struct job_summary_share){ .next = row->shares, .sum = *sum, .disks = disks };
+        share->sum.cloud_objects = share->sum.cloud_bytes = 0;
+        str_copy(share->target, sizeof(share->target), str_of(target));
+        row->shares = share;
+        return NULL;
+}
+
+/* shares: the arena for the target's share, or null if it is not wanted. */
+static struct err *add_row(struct job_summary *sum, unsigned room, const json_t *item, struct arena *shares,
+                           const char *target, uint64_t disks)
 {
         struct raw {
                 struct str bck;
@@ -276,10 +302,9 @@ static struct err *add_row(struct job_summary *sum, unsigned room, const json_t 
         if (i == room)
                 return err_static(ERR_TOO_LARGE);
         s = &sum->rows[i].sum;
-        if (i == sum->n) {
-                sum->rows[sum->n++].bck = bck;
-                *s = (struct flow_summary){ .objects = 0 };
-        }
+        if (i == sum->n)
+                sum->rows[sum->n++] = (struct job_summary_row){ .bck = bck };
+        sum->rows[i].listed |= json_is_true(json_object_get(item, "listed"));
         if (r.s.objects > 0) {
                 s->min_size = s->objects ? MIN(s->min_size, r.s.min_size) : r.s.min_size;
                 s->max_size = MAX(s->max_size, r.s.max_size);
@@ -288,10 +313,10 @@ static struct err *add_row(struct job_summary *sum, unsigned room, const json_t 
         s->bytes += r.s.bytes;
         s->cloud_objects += r.s.cloud_objects;
         s->cloud_bytes += r.s.cloud_bytes;
-        return NULL;
+        return shares ? add_share(shares, &sum->rows[i], target, disks, &r.s) : NULL;
 }
 
-static struct err *add_rows(struct job_answer *a, unsigned room, struct job_summary *sum)
+static struct err *add_rows(struct job_answer *a, unsigned room, struct arena *shares, struct job_summary *sum)
 {
         AUTO_JSON json_t *doc = NULL;
         struct raw {
@@ -313,7 +338,7 @@ static struct err *add_rows(struct job_answer *a, unsigned room, struct job_summ
         sum->done = sum->done && r.done;
         sum->disks += r.disks;
         for (size_t i = 0; i < json_array_size(r.rows); i++)
-                TRY(add_row(sum, room, json_array_get(r.rows, i)));
+                TRY(add_row(sum, room, json_array_get(r.rows, i), shares, a->target->id, r.disks));
         return NULL;
 }
 
@@ -328,18 +353,21 @@ static void write_question(void *arg, const struct cluster_node *target, struct 
         jw_object_end(&w);
 }
 
-static struct err *get_alone(struct jobs *js, struct str id, struct arena *a,
+static struct err *get_alone(struct jobs *js, struct str id, bool per_target, struct arena *a,
                              struct job_summary *ret)
 {
+        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(jobs__node(js)->cluster);
         struct store_usage u;
 
         TRY(get_here(js, id, a, &ret->done, &ret->rows, &ret->n));
         store_usage(jobs__node(js)->store, &u);
         ret->disks = u.used + u.avail;
+        for (unsigned i = 0; i < ret->n && per_target; i++)
+                TRY(add_share(a, &ret->rows[i], snap->target->id, ret->disks, &ret->rows[i].sum));
         return NULL;
 }
 
-struct err *job_summary_get(struct jobs *js, struct str id, struct arena *a,
+struct err *job_summary_get(struct jobs *js, struct str id, bool per_target, struct arena *a,
                             struct job_summary *ret)
 {
         AUTO_SNAPSHOT const struct snapshot *snap = NULL;
@@ -353,7 +381,7 @@ struct err *job_summary_get(struct jobs *js, struct str id, struct arena *a,
         unsigned n, room;
 
         if (!jobs__has_peers(js))
-                return get_alone(js, id, a, ret);
+                return get_alone(js, id, per_target, a, ret);
         uint64_t epoch;
         TRY(jobs__refresh(js, id, &epoch));
         TRY(jobs__ask_all(js, &ask, &snap, &answers, &n));
@@ -363,7 +391,7 @@ struct err *job_summary_get(struct jobs *js, struct str id, struct arena *a,
                 e = err_static(ERR_NO_MEMORY);
         bool fresh = sum.done = jobs__is_fresh(js, epoch);
         for (unsigned i = 0; i < n && !e && fresh; i++)
-                e = add_rows(&answers[i], room, &sum);
+                e = add_rows(&answers[i], room, per_target ? a : NULL, &sum);
         jobs__answers_free(answers, n);
         TRY(e);
         *ret = sum;

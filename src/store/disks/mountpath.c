@@ -109,6 +109,7 @@ struct err *mountpath__open(struct mountpath *mp, enum mountpath_make make)
                 str_copy(mp->id, sizeof mp->id, str_of(id.id));
                 str_copy(mp->disk, sizeof mp->disk, str_of(fs.disk));
                 mp->dev = fs.dev;
+                mp->size = fs.total;
                 mp->digest = hash_xxh64(mp->id, strlen(mp->id), 0);
                 e = open_parts(mp);
         }

@@ -32,12 +32,17 @@ struct peers {
         unsigned noutdated;
         char unsure[STORE_MOUNTPATHS_MAX][32]; /* the same for buckets with one copy */
         unsigned nunsure;
+        uint64_t sizes[STORE_MOUNTPATHS_MAX]; /* by mountpath.index, as placement uses them; all 0: equal shares */
         bool mixed;
         bool running;   /* a disk is in use, or was when its last run ended (trust.h) */
         uint64_t doubt; /* not 0: records are missing (trust.h) */
 };
 /* Reads what the active mountpaths remember and makes of it what holds now. */
 MUST_CHECK struct err *peers__load(struct store *s, struct peers *ret);
+/* Gives a size to each active disk that has none. Returns whether there was such a disk. */
+bool peers__weigh(const struct store *s, struct peers *p);
+/* Whether the sizes in `p` give the disks of `set` the weights that they have there. */
+bool peers__places_like(const struct peers *p, const struct mp_set *set);
 /* Adds the disks that this one has marked as outdated. */
 MUST_CHECK struct err *peers__load_outdated(struct mountpath *mp, struct peers *p);
 /* Saves `p` and publishes its set. The caller has withdrawn the old set, which is restored after an error. */

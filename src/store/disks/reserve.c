@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "os/random.h"
+
 #define MIB (UINT64_C(1) << 20)
 #define OPENING (UINT64_C(1) << 19) /* what the engine writes before it can be asked anything */
 #define TRY_BYTES ((size_t)1 << 20)
@@ -95,6 +97,24 @@ static bool spend_locked(struct mountpath *mp)
         return true;
 }
 
+/* ZFS accepts fallocate but reserves nothing, and it compresses zeros. */
+static struct err *fill_on_zfs(int fd, uint64_t bytes)
+{
+        struct fs_usage fs;
+
+        TRY(fs_usage(fd, &fs));
+        if (strcmp(fs.type, "zfs") != 0)
+                return NULL;
+        AUTO_FREE char *piece = malloc(TRY_BYTES);
+        if (!piece)
+                return err_static(ERR_NO_MEMORY);
+        for (uint64_t at = 0; at < bytes; at += TRY_BYTES) {
+                random_bytes(piece, TRY_BYTES);
+                TRY(file_pwrite_full(fd, piece, TRY_BYTES, (int64_t)at));
+        }
+        return file_datasync(fd);
+}
+
 /* The file that holds the bytes, if there is room for twice as much beside it. */
 static struct err *make_first(int dir, uint64_t bytes)
 {
@@ -103,7 +123,8 @@ static struct err *make_first(int dir, uint64_t bytes)
         TRY(file_open(dir, "0", O_CREAT | O_RDWR, 0600, &fd));
         TRY(file_allocate(fd, (int64_t)(3 * bytes)));
         TRY(file_truncate(fd, 0)); /* btrfs gives back nothing less */
-        return file_allocate(fd, (int64_t)bytes);
+        TRY(file_allocate(fd, (int64_t)bytes));
+        return fill_on_zfs(fd, bytes);
 }
 
 static struct err *make(int orlop_fd, uint64_t bytes)

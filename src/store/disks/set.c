@@ -4,6 +4,7 @@
  * count oneself in and look again whether the set is still current; the changer takes the pointer away first and then
  * waits until the count is zero: one of both sees the other (sequential consistency). Sets are freed at the end of the
  * store: they are small and change when a person says so. */
+#include "meta/placement.h"
 #include "store/engine.h"
 
 struct mp_set *store__set_try_enter(struct store *s)
@@ -67,18 +68,7 @@ void store__set_publish(struct store *s, struct mp_set *set)
 
 struct mountpath *store__set_choose(const struct mp_set *set, uint64_t digest)
 {
-        struct mountpath *best = set->mp[0];
-        if (set->n == 1)
-                return best;
-        uint64_t best_weight = hash_mix(best->digest ^ digest);
-        for (unsigned i = 1; i < set->n; i++) {
-                uint64_t w = hash_mix(set->mp[i]->digest ^ digest);
-                if (w > best_weight) {
-                        best = set->mp[i];
-                        best_weight = w;
-                }
-        }
-        return best;
+        return set->mp[set->n == 1 ? 0 : placement_choose(set->digests, set->weights, set->n, digest)];
 }
 
 bool mountpath_enter(struct mountpath *mp)

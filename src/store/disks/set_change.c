@@ -221,7 +221,7 @@ static struct err *stop_placing(struct store *s, struct mountpath *mp)
 static struct err *forget_peers(struct mountpath *mp)
 {
         static const char *const names[] = { "peers", "absent", "mended", "outdated", "unsure",
-                                             "mixed", "opened", "openings" };
+                                             "weight", "mixed", "opened", "openings" };
         struct commit_row rows[ARRAY_LEN(names)];
         for (unsigned i = 0; i < ARRAY_LEN(names); i++)
                 rows[i] = (struct commit_row){ RECORDS_META, str_of(names[i]), STR_NONE, true };

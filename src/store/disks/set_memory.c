@@ -6,6 +6,7 @@
  * lie elsewhere than HRW says. A mountpath whose peers are not those of today has lived in another
  * set: the store is mixed until a resilver has looked at every record. Peers of old that are not
  * here today are absent: they may return with records that were replaced or deleted meanwhile. */
+#include "meta/weights.h"
 #include "store/commit/commit.h"
 #include "store/disks/openings.h"
 #include "store/engine.h"
@@ -89,6 +90,66 @@ static struct err *load_trust(struct mountpath *mp, struct peers *p)
         return err_code(e) == ERR_NOT_FOUND ? NULL : e;
 }
 
+static struct err *load_size(struct mountpath *mp, struct peers *p)
+{
+        AUTO_RECORDS_VALUE struct records_value v = { STR_NONE, NULL };
+        struct err *e = records_get(mp->records, RECORDS_META, STR("weight"), &v);
+        if (!e && v.data.n == sizeof p->sizes[0])
+                memcpy(&p->sizes[mp->index], v.data.p, v.data.n);
+        return err_code(e) == ERR_NOT_FOUND ? NULL : e;
+}
+
+/* Directories on one file system divide it equally. */
+static uint64_t size_for(const struct store *s, const struct peers *p, const struct mountpath *mp)
+{
+        unsigned sharing = 1;
+        for (unsigned i = 0; i < s->nmp; i++) {
+                if (s->mp[i] == mp || !active(s->mp[i]) || s->mp[i]->dev != mp->dev || !weights_alike(s->mp[i]->size, mp->size))
+                        continue;
+                if (p->sizes[i] != 0)
+                        return p->sizes[i];
+                sharing++;
+        }
+        for (unsigned i = 0; i < s->nmp; i++)
+                if (p->sizes[i] != 0 && (mp->size == 0 || weights_alike(p->sizes[i], mp->size / sharing)))
+                        return p->sizes[i];
+        return MAX(mp->size / sharing, (uint64_t)1);
+}
+
+bool peers__weigh(const struct store *s, struct peers *p)
+{
+        bool any = false;
+        for (unsigned i = 0; i < s->nmp; i++)
+                if (active(s->mp[i]) && p->sizes[i] == 0) {
+                        p->sizes[i] = size_for(s, p, s->mp[i]);
+                        any = true;
+                }
+        return any;
+}
+
+static bool has_sizes(const struct peers *p)
+{
+        for (unsigned i = 0; i < STORE_MOUNTPATHS_MAX; i++)
+                if (p->sizes[i] != 0)
+                        return true;
+        return false;
+}
+
+static void weights_of(const struct peers *p, const struct mp_set *set, uint32_t *ret)
+{
+        uint64_t sizes[STORE_MOUNTPATHS_MAX] = { 0 };
+        for (unsigned i = 0; i < set->n; i++)
+                sizes[i] = MAX(p->sizes[set->mp[i]->index], (uint64_t)1);
+        weights_fit(sizes, NULL, set->n, 1, ret);
+}
+
+bool peers__places_like(const struct peers *p, const struct mp_set *set)
+{
+        uint32_t weights[STORE_MOUNTPATHS_MAX];
+        weights_of(p, set, weights);
+        return memcmp(weights, set->weights, set->n * sizeof weights[0]) == 0;
+}
+
 static struct err *load_one(struct mountpath *mp, struct peers *p, char (*known)[32], unsigned *nknown,
                             unsigned *nwith_peers)
 {
@@ -112,6 +173,7 @@ static struct err *load_one(struct mountpath *mp, struct peers *p, char (*known)
         TRY(get_ids(mp, STR("mixed"), unused, &nunused, &mixed));
         p->mixed |= mixed;
         TRY(load_trust(mp, p));
+        TRY(load_size(mp, p));
         return peers__load_outdated(mp, p);
 }
 
@@ -138,6 +200,10 @@ struct err *peers__load(struct store *s, struct peers *ret)
                         TRY(load_one(s->mp[i], ret, known, &nknown, &nwith));
         if (nwith && nwith < ret->nactive) /* a new one among old ones */
                 ret->mixed = true;
+        if (has_sizes(ret))
+                ret->mixed |= peers__weigh(s, ret);
+        else if (nwith == 0 && s->o.by_size)
+                (void)peers__weigh(s, ret);
         for (unsigned i = 0; i < nknown; i++)
                 if (!has(ret->active, ret->nactive, known[i]))
                         add(ret->absent, &ret->nabsent, known[i]);
@@ -176,7 +242,9 @@ struct err *peers__save(struct store *s, const struct peers *p)
         TRY(buf_err(&active_ids));
         TRY(buf_err(&absent_ids));
         TRY(buf_err(&mended_ids));
+        uint64_t size = 0; /* in one batch with "mixed" */
         struct commit_row rows[] = {
+                { RECORDS_META, STR("weight"), { (const char *)&size, sizeof size }, !has_sizes(p) },
                 { RECORDS_META, STR("peers"), buf_str(&active_ids), false },
                 { RECORDS_META, STR("absent"), buf_str(&absent_ids), p->nabsent == 0 },
                 { RECORDS_META, STR("mended"), buf_str(&mended_ids), false },
@@ -187,8 +255,10 @@ struct err *peers__save(struct store *s, const struct peers *p)
                 { RECORDS_META, STR("mixed"), STR(""), !p->mixed }
         };
         for (unsigned i = 0; i < s->nmp; i++)
-                if (active(s->mp[i]) && atomic_load(&s->mp[i]->state) != MOUNTPATH_FAILED)
+                if (active(s->mp[i]) && atomic_load(&s->mp[i]->state) != MOUNTPATH_FAILED) {
+                        size = p->sizes[i];
                         TRY(store__commit_rows(s->mp[i], rows, ARRAY_LEN(rows), false));
+                }
         return openings__save(s, p);
 }
 
@@ -212,6 +282,11 @@ struct err *peers__set(struct store *s, const struct peers *p, struct mp_set **r
                 if (active(s->mp[i]))
                         set->mp[set->n++] = s->mp[i];
         set->nall = set->n;
+        weights_of(p, set, set->weights);
+        for (unsigned i = 0; i < set->n; i++) {
+                set->digests[i] = set->mp[i]->digest;
+                set->mp[i]->share = weights_differ(set->weights, set->n) ? set->weights[i] / (PLACEMENT_WEIGHT_MAX / 1024) : 1;
+        }
         for (unsigned i = 0; i < s->nmp; i++)
                 if (atomic_load(&s->mp[i]->open) && !atomic_load(&s->mp[i]->closing) && !active(s->mp[i]))
                         set->mp[set->nall++] = s->mp[i];

@@ -139,7 +139,7 @@ static uint64_t renew_credit(struct mountpath *mp, const struct fs_usage *fs, ui
         return room;
 }
 
-/* The distinct file systems of the open mountpaths, each with one that lies on it and their number. */
+/* The distinct file systems of the open mountpaths, each with one that lies on it and the sum of their shares. */
 static unsigned ask_all(struct store *s, struct fs_usage *fs, unsigned *mp_of, unsigned *sharing)
 {
         unsigned n = 0, nmp = atomic_load(&s->nmp);
@@ -162,13 +162,13 @@ static unsigned ask_all(struct store *s, struct fs_usage *fs, unsigned *mp_of, u
                 mp_of[n] = i;
                 while (k < n && !fs_same(&fs[k], &fs[n]))
                         k++;
-                sharing[k]++;
+                sharing[k] += MAX(atomic_load(&mp->share), 1u);
                 n += k == n;
         }
         return n;
 }
 
-/* Every mountpath gets the same share of the objects, so the one with the least room decides. */
+/* Every mountpath gets a fixed share of the objects, so the one with the least room for its share decides. */
 static uint64_t room_of_all(const struct space *sp, const struct fs_usage *fs, const unsigned *sharing, unsigned n)
 {
         uint64_t least = UINT64_MAX, mountpaths = 0;

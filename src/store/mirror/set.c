@@ -1,6 +1,7 @@
 /* store/mirror/set.c: how many copies a bucket has, where those of a key lie, and the locks of keys that have some.
  *
  * The table in memory is read without a lock by those who stand in the set, and replaced while nobody does. */
+#include "meta/placement.h"
 #include "store/engine.h"
 #include "store/find.h"
 #include "store/mirror/table.h"
@@ -96,24 +97,10 @@ struct err *mirror__set_row(struct mirror *m, struct mirror_row row)
 
 unsigned mirror__places(const struct mp_set *set, uint64_t digest, unsigned n, struct mountpath *ret[static MIRROR_MAX])
 {
-        uint64_t weight[MIRROR_MAX] = { 0 };
-        unsigned have = 0;
-        n = MIN(n, MIN(set->n, MIRROR_MAX));
-        for (unsigned i = 0; i < set->n; i++) { /* insertion into the best so far; of equal weights the first stays */
-                uint64_t w = hash_mix(set->mp[i]->digest ^ digest);
-                unsigned at = have;
-                while (at && weight[at - 1] < w)
-                        at--;
-                if (at == n)
-                        continue;
-                have = MIN(have + 1, n);
-                for (unsigned j = have - 1; j > at; j--) {
-                        weight[j] = weight[j - 1];
-                        ret[j] = ret[j - 1];
-                }
-                weight[at] = w;
-                ret[at] = set->mp[i];
-        }
+        unsigned at[MIRROR_MAX];
+        unsigned have = placement_spread(set->digests, set->weights, NULL, set->n, digest, MIN(n, MIRROR_MAX), at);
+        for (unsigned i = 0; i < have; i++)
+                ret[i] = set->mp[at[i]];
         return have;
 }
 

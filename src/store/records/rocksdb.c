@@ -15,8 +15,11 @@
 #include "store/records/records.h"
 
 #include <errno.h>
+#include <libgen.h>
+#include <linux/magic.h>
 #include <rocksdb/c.h>
 #include <stdatomic.h>
+#include <sys/statfs.h>
 #include <unistd.h>
 #include <stdio.h>
 
@@ -246,12 +249,22 @@ static rocksdb_options_t *family_options(const struct records_env *e, enum recor
         return o;
 }
 
+/* The directory itself may not exist yet. */
+static bool is_on_btrfs(const char *dir)
+{
+        AUTO_FREE char *copy = strdup(dir);
+        struct statfs fs;
+        return copy && statfs(dirname(copy), &fs) == 0 && (uint32_t)fs.f_type == BTRFS_SUPER_MAGIC;
+}
+
 static struct err *database_options(struct records *r, const struct records_env *e, bool create)
 {
         /* What is not written out is in the journal. This option has no call of its own in C. */
         rocksdb_options_t *base = r->options[RECORDS_META], *o = rocksdb_options_create();
         char *text = NULL;
-        rocksdb_get_options_from_string(base, "avoid_flush_during_shutdown=true", o, &text);
+        bool btrfs = is_on_btrfs(r->dir); /* it does not free unused preallocated space */
+        rocksdb_get_options_from_string(base, btrfs ? "avoid_flush_during_shutdown=true;allow_fallocate=false" : "avoid_flush_during_shutdown=true",
+                                        o, &text);
         if (text) {
                 rocksdb_options_destroy(o);
                 return engine_error(text, r->dir, "options of");

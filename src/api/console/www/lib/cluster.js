@@ -111,8 +111,8 @@ function jobOf(parts) {
   };
 }
 
-// Counts and listings are requests rather than work, and a running ETL is a job for as long as it exists.
-const NOT_SHOWN = ['summary-bck', 'list', 'etl-inline'];
+// Counts, listings, reads and writes are requests rather than work, and a running ETL is a job for as long as it exists.
+const NOT_SHOWN = ['summary-bck', 'list', 'put-copies', 'ec-put', 'ec-get', 'ec-resp', 'etl-inline'];
 
 export async function loadJobs(onlyRunning, signal) {
   const targets = await askJson('cluster?what=qryxstats', {}, { signal });

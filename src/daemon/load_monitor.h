@@ -1,0 +1,24 @@
+/* daemon/load_monitor.h: the task that measures the load for os/load.h. */
+#ifndef ORLOP_DAEMON_LOAD_MONITOR_H
+#define ORLOP_DAEMON_LOAD_MONITOR_H
+
+#include "flow/flow.h"
+#include "net/server.h"
+#include "os/background.h"
+
+/* It starts as zeros. task_stop() ends it. */
+struct load_monitor {
+        struct task task;
+        struct node *node;
+        struct http_server *server;
+        unsigned max_connections;
+        /* The previous sample: */
+        int64_t at_ns; /* 0: there is none */
+        uint64_t cpu_ms, disk_ms[CLUSTER_MOUNTPATHS_MAX];
+};
+
+/* The node and the server must outlive the task. */
+MUST_CHECK struct err *load_monitor_start(struct load_monitor *m, struct node *n,
+                                          struct http_server *server, unsigned max_connections);
+
+#endif

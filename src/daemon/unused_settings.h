@@ -1,0 +1,10 @@
+/* daemon/unused_settings.h: logs a warning about settings that have no effect. */
+#ifndef ORLOP_DAEMON_UNUSED_SETTINGS_H
+#define ORLOP_DAEMON_UNUSED_SETTINGS_H
+
+#include "cluster/control.h"
+
+/* Names those that were set since `before`. At the start it is null, and only the configuration is checked. */
+void unused_settings_log(const struct snapshot *before, const struct snapshot *after);
+
+#endif

@@ -1,0 +1,26 @@
+/* flow/object/chunks.h: the chunks.* properties of a bucket. They decide only which files the owner
+ * stores an object in; stamps, versions and other holders are not affected. Workers. */
+#ifndef ORLOP_FLOW_OBJECT_CHUNKS_H
+#define ORLOP_FLOW_OBJECT_CHUNKS_H
+
+#include "flow/flow.h"
+
+/* The size of the smallest object that is stored in chunks, or 0 if none is. Any thread. */
+static inline uint64_t flow_chunk_limit(const struct bucket_props *p)
+{
+        if (p->mirror.enabled)
+                return 0;
+        return p->chunks.objsize_limit > 0 ? p->chunks.objsize_limit
+                                           : p->chunks.max_monolithic_size + 1;
+}
+/* The chunk size for an object of this size, or 0 for one piece. Any thread. */
+static inline uint64_t flow_chunk_size(const struct bucket_props *p, uint64_t size)
+{
+        uint64_t limit = flow_chunk_limit(p);
+        return limit > 0 && size >= limit ? p->chunks.chunk_size : 0;
+}
+/* Splits an object that was just committed, if its bucket asks for that. The write has succeeded, so a
+ * failure is only logged. A large object is split in the background, or its client would time out. */
+void flow__chunk_written(struct node *n, const struct bucket *b, struct str name, uint64_t size);
+
+#endif

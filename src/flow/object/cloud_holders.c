@@ -1,0 +1,188 @@
+/* flow/object/cloud_holders.c: see cloud_holders.h. Both calls require feature level 7, as
+ * replicated caches do.
+ *
+ *   GET  /data/cache/room?bid&size  → nothing, or NO_SPACE
+ *   POST /data/cache/evict?bid&name → nothing */
+#include "flow/object/cloud_holders.h"
+
+#include "flow/layout/layout.h"
+#include "flow/object/cloud_cache.h"
+#include "flow/object/cloud_copy.h"
+#include "flow/object/kept_index.h"
+#include "flow/own/ask.h"
+#include "flow/own/begin.h"
+#include "flow/replica/holders.h"
+#include "meta/placement.h"
+#include "os/clock.h"
+#include "store/slices.h"
+
+#define ROOM_WAIT_NS (2 * NS_PER_SEC)
+
+/* ---- admission ---- */
+
+bool flow__holders_have_room(struct node *n, const struct bucket *b, struct str name, uint64_t size)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        const struct placement *p = &s->placement;
+        if (!flow__is_replicated(s, b) || p->n < 2)
+                return true;
+        uint64_t shape = flow__shape_for_write(s, b, size, store_small_max(n->store));
+        unsigned at[LAYOUT_SLICES_MAX], count = 0;
+        unsigned all =
+                placement_spread(p->digests, p->weights, p->domains, p->n, snapshot_digest(b, name),
+                                 shape != 0 ? layout_width(shape) : bucket_copies(&b->props), at);
+        AUTO_FREE struct rpc_fan *calls = calloc(all, sizeof(*calls));
+        AUTO_BUF struct buf target = BUF_INIT;
+        buf_printf(&target, "/data/cache/room?bid=%lu&size=%lu", (unsigned long)b->bid,
+                   (unsigned long)(shape != 0 ? size / MAX(layout_data(shape), 1u) : size));
+        if (calls == NULL || target.bad)
+                return false;
+        for (unsigned i = 1; i < all; i++, count++) {
+                calls[count].peer = cluster_peer_of(snapshot_member(s, str_of(p->ids[at[i]])));
+                calls[count].rq =
+                        (struct rpc_request){ .method = "GET", .target = buf_str(&target) };
+        }
+        rpc_fanout(cluster_rpc(n->cluster), calls, count, clock_mono_ns() + ROOM_WAIT_NS);
+        bool room = true; /* the commit deals with a holder that does not respond */
+        for (unsigned i = 0; i < count; i++) {
+                room = room && err_code(calls[i].err) != ERR_NO_SPACE;
+                err_free(calls[i].err);
+                buf_fini(&calls[i].body);
+        }
+        return room;
+}
+
+/* ---- eviction ---- */
+
+/* A position among the copies, and then the slices, that this target stores for other owners. */
+struct held {
+        bool in_slices, found;
+        struct buf name;
+        uint64_t size;
+};
+
+static void consider(const struct snapshot *s, const struct bucket *b, struct str name,
+                     uint64_t size, struct held *h)
+{
+        if (str_eq(name, buf_str(&h->name)) || snapshot_owns(s, snapshot_digest(b, name)))
+                return;
+        buf_clear(&h->name);
+        buf_adds(&h->name, name);
+        h->size = size;
+        h->found = true;
+}
+
+/* Each step opens its own scan, so that none stays open during a call to another node. */
+static struct err *next_held(struct node *n, const struct bucket *b, struct held *h)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        h->found = false;
+        if (!flow__is_replicated(s, b))
+                return NULL;
+        if (!h->in_slices) {
+                struct scan *scan;
+                struct str name;
+                struct obj_meta m;
+                TRY(store_scan_open(n->store, b->bid, STR(""), buf_str(&h->name), &scan));
+                while (!h->found && store_scan_next(scan, true, &name, &m))
+                        if (m.layout == 0 && !m.deferred)
+                                consider(s, b, name, m.size, h);
+                TRY(store_scan_close(scan));
+                if (h->found)
+                        return buf_err(&h->name);
+                h->in_slices = true;
+                buf_clear(&h->name);
+        }
+        struct slices *it;
+        struct store_slice slice;
+        TRY(store_slices_open(n->store, b->bid | BID_LAYOUTS, buf_str(&h->name), false, &it));
+        while (!h->found && store_slices_next(it, &slice))
+                consider(s, b, slice.name, slice.size, h);
+        return err_first(store_slices_close(it), buf_err(&h->name));
+}
+
+bool flow_cache_holds_for_others(struct node *n, const struct bucket *b)
+{
+        struct held h = { .name = BUF_INIT };
+        err_free(next_held(n, b, &h));
+        buf_fini(&h.name);
+        return h.found;
+}
+
+static struct err *ask_to_evict(struct node *n, const struct bucket *b, struct str name)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        AUTO_BUF struct buf target = BUF_INIT;
+        AUTO_ARENA struct arena a;
+        const struct cluster_member *owner;
+        arena_init(&a, 1024, 0);
+        TRY(flow__owner_of(s, b, name, &owner));
+        flow__peer_target(&target, "/data/cache/evict", b->bid, name, &a);
+        TRY(buf_err(&target));
+        struct rpc_peer peer = cluster_peer_of(owner);
+        return rpc_call(cluster_rpc(n->cluster), &peer, "POST", buf_cstr(&target), STR(""),
+                        clock_mono_ns() + FLOW_WAIT_NS, 64, NULL);
+}
+
+struct err *flow_cache_evict_for_others(struct node *n, const struct bucket *b, uint64_t *bytes,
+                                        bool (*evicted)(void *arg, uint64_t size), void *arg)
+{
+        struct held h = { .name = BUF_INIT };
+        struct err *e = NULL;
+        while (*bytes > 0 && (e = next_held(n, b, &h)) == NULL && h.found) {
+                e = ask_to_evict(n, b, buf_str(&h.name));
+                if (e == NULL && !evicted(arg, h.size))
+                        e = err_static(ERR_CANCELLED);
+                if (e != NULL)
+                        break;
+                *bytes -= MIN(*bytes, h.size);
+        }
+        buf_fini(&h.name);
+        return e;
+}
+
+/* ---- routes ---- */
+
+static struct err *cache_of(struct rpc_req *rq, const struct snapshot **ret_snap,
+                            const struct bucket **ret)
+{
+        struct node *n = rq->ctx;
+        uint64_t bid;
+        TRY(rpc_query_u64(rq, "bid", 0, &bid));
+        TRY(flow__peer_bucket(n, bid, ret_snap, ret));
+        if (!flow_is_cache(*ret))
+                return err_new(ERR_MALFORMED, "the bucket is not the cache of a cloud");
+        return n->store != NULL ? NULL : err_static(ERR_NOT_OWNER);
+}
+
+static struct err *serve_room(struct rpc_req *rq)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = NULL;
+        const struct bucket *b;
+        uint64_t size;
+        TRY(rpc_query_u64(rq, "size", 0, &size));
+        TRY(cache_of(rq, &s, &b));
+        return flow__cache_fits(rq->ctx, b, size) ? rpc_reply_bytes(rq, STR(""))
+                                                  : err_static(ERR_NO_SPACE);
+}
+
+static struct err *serve_evict(struct rpc_req *rq)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = NULL;
+        const struct bucket *b;
+        struct str name = rpc_query(rq, "name");
+        TRY(object_stored_name_check(name));
+        TRY(cache_of(rq, &s, &b));
+        TRY(flow__cache_invalidate(rq->ctx, b, name));
+        flow__index_forget(rq->ctx, b, name);
+        return rpc_reply_bytes(rq, STR(""));
+}
+
+const struct rpc_route flow__cache_routes[] = {
+        { .method = "GET", .path = "/data/cache/room", .cls = POOL_PEER, .handle = serve_room },
+        { .method = "POST",
+          .path = "/data/cache/evict",
+          .cls = POOL_BACKEND,
+          .handle = serve_evict },
+        { .method = NULL },
+};

@@ -1,0 +1,114 @@
+/* flow/object/current.c: see current.h.
+ *
+ * A reader shares only a question that is sent after it arrived. An answer that is already in transit may
+ * be older than a write that was acknowledged before the read began. */
+#include "flow/object/current.h"
+
+#include "flow/own/ask.h"
+#include "flow/own/begin.h"
+#include "flow/work.h"
+#include "os/clock.h"
+
+#define GATHER_NS                                                                                  \
+        (2 *                                                                                       \
+         NS_PER_MS) /* the longest wait for the previous question, while readers join the next */
+
+/* Guarded by the stripe's lock. The sender fills in the answer before it sets ANSWERED. */
+struct flow_question {
+        struct list link;
+        struct flow_stripe *stripe;
+        struct obj_key key;
+        enum { NEW, GATHERING, SENT, ANSWERED } state;
+        unsigned readers;
+        bool found;
+        struct obj_meta answer;
+        struct arena arena;
+};
+
+static struct flow_question *find_locked(struct flow_stripe *stripe, const struct obj_key *key,
+                                         bool sent)
+{
+        LIST_FOREACH (at, &stripe->questions) {
+                struct flow_question *q = LIST_ENTRY(at, struct flow_question, link);
+                if ((q->state == SENT) == sent && q->key.bid == key->bid &&
+                    str_eq(q->key.name, key->name))
+                        return q;
+        }
+        return NULL;
+}
+
+struct flow_question *flow__question_join(struct node *n, const struct bucket *b, struct str name)
+{
+        struct obj_key key = { b->bid, name };
+        struct flow_stripe *stripe = flow__stripe(n->work, obj_key_digest(&key));
+        LOCK_SCOPE(&stripe->lock);
+        struct flow_question *q = find_locked(stripe, &key, false);
+        if (q == NULL) {
+                q = malloc(sizeof(*q) + name.n);
+                if (q == NULL)
+                        return NULL;
+                key.name.p = memcpy(q + 1, name.p, name.n);
+                *q = (struct flow_question){ .stripe = stripe, .key = key };
+                arena_init(&q->arena, 1024, 0);
+                list_append(&stripe->questions, &q->link);
+        }
+        q->readers++;
+        return q;
+}
+
+/* True: the caller must send the question now. False: it has been answered. */
+static bool await_turn(struct flow_question *q)
+{
+        struct flow_stripe *stripe = q->stripe;
+        LOCK_SCOPE(&stripe->lock);
+        if (q->state != NEW) {
+                while (q->state != ANSWERED)
+                        cond_wait(&stripe->ended, &stripe->lock);
+                return false;
+        }
+        q->state = GATHERING;
+        int64_t deadline = clock_mono_ns() + GATHER_NS;
+        while (find_locked(stripe, &q->key, true) != NULL)
+                if (!cond_wait_until(&stripe->ended, &stripe->lock, deadline))
+                        break;
+        q->state = SENT;
+        return true;
+}
+
+static void ask(struct node *n, const struct bucket *b, struct flow_question *q)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        const struct cluster_member *owner;
+        AUTO_ERR struct err *e = flow__owner_of(s, b, q->key.name, &owner);
+        if (e == NULL)
+                e = flow__peer_current(n, owner, b, q->key.name, &q->arena, &q->answer);
+        LOCK_SCOPE(&q->stripe->lock);
+        q->found = e == NULL;
+        q->state = ANSWERED;
+        list_remove(&q->link);
+        cond_broadcast(&q->stripe->ended);
+}
+
+static void leave(struct flow_question *q)
+{
+        LOCK_SCOPE(&q->stripe->lock);
+        if (--q->readers > 0)
+                return;
+        arena_fini(&q->arena);
+        free(q);
+}
+
+bool flow__question_finish(struct node *n, const struct bucket *b, struct flow_question *q,
+                           struct arena *a, struct obj_meta *ret)
+{
+        if (await_turn(q))
+                ask(n, b, q);
+        bool found = q->found;
+        if (found) {
+                *ret = q->answer;
+                ret->cksum = str_arena(a, ret->cksum);
+                ret->custom = str_arena(a, ret->custom);
+        }
+        leave(q);
+        return found && ret->cksum.p != NULL && ret->custom.p != NULL;
+}

@@ -1,0 +1,18 @@
+/* flow/object/current.h (inside flow): asks an object's owner which version is current, for a read that
+ * another node serves. Concurrent readers share a question. It requires feature level 7. Threads: workers.
+ *
+ *   GET /data/current?bid&name → one parcel record */
+#ifndef ORLOP_FLOW_OBJECT_CURRENT_H
+#define ORLOP_FLOW_OBJECT_CURRENT_H
+
+#include "flow/flow.h"
+
+struct flow_question;
+/* Joins the next question about a stored name, without waiting. Null: out of memory. */
+struct flow_question *flow__question_join(struct node *n, const struct bucket *b, struct str name);
+/* Sends the question unless another reader does, waits for the answer, and leaves the question. The strings are
+ * in the arena. False: the object is not stored, or the call failed. */
+bool flow__question_finish(struct node *n, const struct bucket *b, struct flow_question *q,
+                           struct arena *a, struct obj_meta *ret);
+
+#endif

@@ -1,0 +1,51 @@
+/* flow/object/write_ids.h (inside flow): the owner's side of a streamed write (writer.h).
+ *
+ * The owner opens an id, under which the writer stores slices or stages copies. The id stays open while the writer pins
+ * it (own/pins.h), and commits at most once. Only the owner releases its data. Threads: workers. */
+#ifndef ORLOP_FLOW_OBJECT_WRITE_IDS_H
+#define ORLOP_FLOW_OBJECT_WRITE_IDS_H
+
+#include "flow/flow.h"
+#include "net/rpc.h"
+
+/* What will be written. */
+struct write_plan {
+        const struct bucket *bucket;
+        struct str name;
+        struct obj_key
+                key;   /* where the data is stored: the same, or a part in the bucket of uploads */
+        uint64_t size; /* as stored */
+};
+
+/* What the writer knows after the last byte. */
+struct write_report {
+        uint64_t id;
+        uint64_t slices;   /* how many are durable */
+        struct str staged; /* the targets that have a copy, with a comma after each */
+        enum cksum_type cksum_type;
+        struct str cksum;
+        /* Of an object: */
+        struct flow_put_options
+                options; /* custom, custom_replace, cond, verify and skip_vc count */
+        bool encrypted;  /* by this write */
+        /* The result for an object, as that of flow_put_commit(): */
+        struct obj_meta meta;
+        bool same;
+};
+
+/* A writer that is the owner calls these through flow_work, because a commit uses the code that uses the writer. */
+struct write_id_ops {
+        /* Checks the quotas, and opens an id for the placement of `s`. It is a layout id, or with the shape 0 a ticket
+         * for copies. NOT_OWNER, QUOTA. */
+        struct err *(*open)(struct node *n, const struct snapshot *s, const struct write_plan *plan,
+                            uint64_t *ret);
+        /* Closes the id, and commits the object or part. UNAVAILABLE: the id is not open, perhaps because it was committed. */
+        struct err *(*commit)(struct node *n, struct write_report *r, struct arena *a);
+};
+extern const struct write_id_ops flow__write_id_ops;
+/* Closes the ids that their writers have abandoned by `now` (clock_mono). INT64_MAX closes all. */
+void flow__write_ids_expire(struct node *n, int64_t now);
+
+extern const struct rpc_route flow__write_id_routes[];
+
+#endif

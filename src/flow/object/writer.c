@@ -1,0 +1,251 @@
+/* flow/object/writer.c: see writer.h. docs/format/layout.md lists the calls. */
+#include "flow/object/writer.h"
+
+#include "flow/crypt/plaintext.h"
+#include "flow/layout/write.h"
+#include "flow/object/commit.h"
+#include "flow/own/ask.h"
+#include "flow/own/begin.h"
+#include "flow/own/damage.h"
+#include "flow/own/pins.h"
+#include "flow/replica/chain.h"
+#include "flow/work.h"
+#include "os/clock.h"
+
+/* A commit is silent while it waits for a failover, and then stores the data again. */
+#define COMMIT_WAIT_S 60
+#define COMMIT_BYTES_PER_S (UINT64_C(2) << 20)
+
+struct flow_stream {
+        struct node *node;
+        const struct snapshot *snap; /* its placement gets the data */
+        const struct cluster_member *owner;
+        struct flow_pin pin;
+        uint64_t size, written;
+        struct layout_ref ref;       /* the key's name, and the id */
+        struct slice_stream *slices; /* null: the data is stored as copies */
+        struct chain chain;
+        struct buf holders; /* the chain's targets */
+        char name[];
+};
+
+bool flow_can_stream(struct node *n, const struct bucket *b, int64_t size)
+{
+        if (b->props.redundancy < 2 || n->store == NULL ||
+            size <= 8 * (int64_t)store_small_max(n->store))
+                return false;
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        return s->feature_level >= FEATURE_LEVEL_7 && s->placement.n > 1 && s->target != NULL &&
+               flow__commits_in_place(n, b);
+}
+
+static bool is_owner(const struct flow_stream *x)
+{
+        return flow__is_self(x->snap, x->owner->target);
+}
+
+static struct err *call_owner(const struct flow_stream *x, struct buf *target,
+                              struct rpc_request rq, struct buf *response)
+{
+        struct rpc_peer peer = cluster_peer_of(x->owner);
+        bool answered = false;
+        TRY(buf_err(target));
+        rq.method = "PUT";
+        rq.target = buf_str(target);
+        rq.ret_answered = &answered;
+        struct err *e = rpc_call_with(cluster_rpc(x->node->cluster), &peer, &rq, response);
+        if (e == NULL || answered)
+                return e;
+        return err_recode(e, ERR_UNAVAILABLE,
+                          "target %s does not respond, and the write may or may not take effect",
+                          x->owner->target);
+}
+
+/* ---- the begin ---- */
+
+static struct err *open_remotely(struct flow_stream *x, const struct write_plan *plan)
+{
+        AUTO_BUF struct buf target = BUF_INIT, response = BUF_INIT;
+        AUTO_ARENA struct arena a;
+        arena_init(&a, 1024, 0);
+        flow__peer_target(&target, "/data/stream/open", plan->bucket->bid, plan->name, &a);
+        buf_printf(&target, "&size=%lu&epoch=%lu", (unsigned long)x->size,
+                   (unsigned long)x->snap->placement.epoch);
+        if (plan->key.bid != plan->bucket->bid) {
+                buf_printf(&target, "&uploads=%lu&part=", (unsigned long)plan->key.bid);
+                buf_add_percent(&target, plan->key.name, false);
+        }
+        TRY(call_owner(x, &target,
+                       (struct rpc_request){ .deadline_ns = clock_mono_ns() + FLOW_WAIT_NS },
+                       &response));
+        struct buf_reader in = buf_reader_of(buf_str(&response));
+        x->ref.layout = buf_get_u64(&in);
+        return in.bad ? err_static(ERR_MALFORMED) : NULL;
+}
+
+/* The owner comes first in the chain, and later sends the data to the holders that the chain has not reached. */
+static struct err *check_owner_has_copy(struct flow_stream *x)
+{
+        struct err *e = is_owner(x) ? NULL : x->chain.broken;
+        if (e != NULL)
+                x->chain.broken = NULL;
+        return e;
+}
+
+static struct err *begin_copies(struct flow_stream *x, const struct bucket *into)
+{
+        const struct placement *p = &x->snap->placement;
+        const struct obj_key key = { into->bid, x->ref.name };
+        struct holders h = flow__holders(p, into, snapshot_digest(into, key.name));
+        x->chain = (struct chain){ .node = x->node, .ticket = x->ref.layout, .size = x->size };
+        for (unsigned i = 0; i < h.n; i++) {
+                if (flow__is_self(x->snap, p->ids[h.at[i]]))
+                        TRY(store_put_begin(x->node->store, &key, (int64_t)x->size, &x->chain.put));
+                else
+                        buf_printf(&x->holders, "%s,", p->ids[h.at[i]]);
+        }
+        TRY(buf_err(&x->holders));
+        flow__chain_connect(&x->chain, &key, buf_str(&x->holders));
+        return check_owner_has_copy(x);
+}
+
+static struct err *begin(struct flow_stream *x, const struct write_plan *plan)
+{
+        const struct bucket *into = snapshot_bucket_by_id(x->snap, plan->key.bid);
+        if (into == NULL)
+                return err_static(ERR_BUCKET_NOT_FOUND);
+        TRY(flow__owner_of(x->snap, into, x->ref.name, &x->owner));
+        TRY(is_owner(x) ? x->node->work->write_ids->open(x->node, x->snap, plan, &x->ref.layout)
+                        : open_remotely(x, plan));
+        flow__pin(x->node, &x->pin, x->ref.layout, x->owner);
+        if ((x->ref.layout & LAYOUT_SHAPE_MASK) == 0)
+                return begin_copies(x, into);
+        return flow__slice_stream_begin(x->node, x->snap, into, &x->ref, x->size, &x->slices);
+}
+
+struct flow_stream *flow__writer_begin(struct node *n, const struct write_plan *plan)
+{
+        struct flow_stream *x = malloc(sizeof(*x) + plan->key.name.n);
+        if (x == NULL || !flow__stream_slot_take(n)) {
+                free(x);
+                return NULL;
+        }
+        *x = (struct flow_stream){ .node = n,
+                                   .snap = cluster_pin(n->cluster),
+                                   .size = plan->size,
+                                   .ref.name = { x->name, plan->key.name.n } };
+        memcpy(x->name, plan->key.name.p, plan->key.name.n);
+        AUTO_ERR struct err *e = begin(x, plan);
+        if (e == NULL)
+                return x;
+        flow__writer_free(x);
+        return NULL;
+}
+
+/* ---- the data ---- */
+
+struct put *flow__writer_copy(const struct flow_stream *x)
+{
+        return x->chain.put;
+}
+
+struct err *flow__writer_write(void *stream, const void *p, size_t n)
+{
+        struct flow_stream *x = stream;
+        if (n > x->size - x->written)
+                return err_new(ERR_INVALID, "the data is longer than announced");
+        x->written += n;
+        struct err *e = x->slices != NULL ? flow__slice_stream_write(x->slices, p, n)
+                                          : flow__chain_write(&x->chain, p, n);
+        if (flow__is_damage(e))
+                return err_recode(e, ERR_UNAVAILABLE, "a disk is failing; repeat the request");
+        return e != NULL ? e : check_owner_has_copy(x);
+}
+
+static struct err *end_copies(struct flow_stream *x, struct write_report *r)
+{
+        struct str unreached = buf_str(&x->holders);
+        for (unsigned reached = flow__chain_end(&x->chain); reached > 0; reached--)
+                (void)str_cut(&unreached, ',');
+        TRY(check_owner_has_copy(x));
+        x->holders.n -= unreached.n;
+        if (x->chain.put != NULL)
+                buf_printf(&x->holders, "%s,", x->snap->target->id);
+        TRY(buf_err(&x->holders));
+        r->staged = buf_str(&x->holders);
+        return flow__chain_keep(&x->chain);
+}
+
+/* ---- the commit ---- */
+
+static void encode_report(const struct write_report *r, struct buf *target)
+{
+        const struct flow_put_options *o = &r->options;
+        buf_printf(target, "/data/stream/commit?id=%lu&slices=%lu&staged=", (unsigned long)r->id,
+                   (unsigned long)r->slices);
+        buf_add_percent(target, r->staged, false);
+        buf_printf(target, "&cksum_type=%s&cksum=", cksum_type_name(r->cksum_type));
+        buf_add_percent(target, r->cksum, false);
+        buf_printf(target, "&encrypted=%d&merge=%d&compare=%d&absent=%d", r->encrypted,
+                   !o->custom_replace, o->verify && !o->skip_vc, o->cond.kind == COND_ABSENT);
+        if (o->cond.kind == COND_STAMP)
+                buf_printf(target, "&if_hlc=%lu&if_node=%u", (unsigned long)o->cond.stamp.hlc,
+                           o->cond.stamp.node);
+        flow__peer_add_cause(target);
+}
+
+static struct err *commit_remotely(struct flow_stream *x, struct write_report *r, struct arena *a)
+{
+        AUTO_BUF struct buf target = BUF_INIT, response = BUF_INIT;
+        struct rpc_request rq = { .body = r->options.custom.n > 0 ? r->options.custom : STR(""),
+                                  .idle_timeout_ns = (COMMIT_WAIT_S +
+                                                      (int64_t)(x->size / COMMIT_BYTES_PER_S)) *
+                                                     NS_PER_SEC };
+        struct parcel result;
+        encode_report(r, &target);
+        TRY(call_owner(x, &target, rq, &response));
+        if (response.n == 0) /* a part */
+                return NULL;
+        TRY(flow__peer_err(flow__peer_decode(str_skip(buf_str(&response), 1), a, &result),
+                           x->owner->target));
+        r->same = response.p[0] != 0;
+        r->meta = result.meta;
+        r->meta.copies = 1;
+        r->meta.plaintext = flow_is_encrypted(&r->meta);
+        return NULL;
+}
+
+static struct err *report(struct flow_stream *x, struct write_report *r, struct arena *a)
+{
+        return is_owner(x) ? x->node->work->write_ids->commit(x->node, r, a)
+                           : commit_remotely(x, r, a);
+}
+
+struct err *flow__writer_commit(struct flow_stream *x, struct write_report *r, struct arena *a)
+{
+        if (x->written != x->size)
+                return err_new(ERR_INVALID, "the data is shorter than announced");
+        r->id = x->ref.layout;
+        if (x->slices == NULL) {
+                TRY(end_copies(x, r));
+                return report(x, r, a);
+        }
+        /* A failure is reported too, as no slices, so that the owner releases those that exist. */
+        unsigned stored = 0;
+        struct err *e = flow__slice_stream_end(x->slices, &stored);
+        r->slices = stored;
+        return err_first(e, report(x, r, a));
+}
+
+void flow__writer_free(struct flow_stream *x)
+{
+        if (x == NULL)
+                return;
+        flow__slice_stream_free(x->slices);
+        flow__chain_fini(&x->chain);
+        flow__unpin(x->node, &x->pin);
+        flow__stream_slot_give(x->node);
+        cluster_unpin(x->snap);
+        buf_fini(&x->holders);
+        free(x);
+}

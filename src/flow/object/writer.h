@@ -1,0 +1,28 @@
+/* flow/object/writer.h: a large write whose bytes go to their targets as they arrive
+ * (docs/adr/0094-streamed-writes.md). The writer is the target that receives the body. The object's owner opens the
+ * write and commits it (write_ids.h). Threads: workers, one at a time for each stream. */
+#ifndef ORLOP_FLOW_OBJECT_WRITER_H
+#define ORLOP_FLOW_OBJECT_WRITER_H
+
+#include "flow/object/write_ids.h"
+
+/* Whether this node would try to stream a body of this size, which is -1 if it is unknown. */
+bool flow_can_stream(struct node *n, const struct bucket *b, int64_t size);
+
+/* ---- inside flow ---- */
+
+/* Begins one. Returns null if that fails for any reason. The write then takes the ordinary path through the owner,
+ * which waits for a failover or gives the reason for a refusal. */
+struct flow_stream *flow__writer_begin(struct node *n, const struct write_plan *plan);
+/* This node's copy of the bytes so far, or null. */
+struct put *flow__writer_copy(const struct flow_stream *x);
+/* A sink_fn over a stream. After an error the caller frees the stream. */
+MUST_CHECK struct err *flow__writer_write(void *stream, const void *p, size_t n);
+/* Ends the data, sets the first three members of the report, and has the owner commit it. The result is in the arena.
+ * UNAVAILABLE: the write may or may not have taken effect. */
+MUST_CHECK struct err *flow__writer_commit(struct flow_stream *x, struct write_report *r,
+                                           struct arena *a);
+/* Frees it. Data that has reached its end stays until the owner releases it. Null is fine. */
+void flow__writer_free(struct flow_stream *x);
+
+#endif

@@ -1,0 +1,192 @@
+/* flow/replica/chain.c: see chain.h and docs/format/replica.md. */
+#include "flow/replica/chain.h"
+
+#include <sys/resource.h>
+
+#include "flow/own/ask.h"
+#include "flow/replica/failing.h"
+#include "flow/replica/receive.h"
+#include "flow/replica/stage.h"
+#include "flow/work.h"
+#include "os/clock.h"
+#include "os/sysinfo.h"
+
+#define SLOTS_MAX UINT64_C(128) /* half of the workers for other nodes' calls */
+#define MEMORY_PER_SLOT (UINT64_C(32) << 20)
+#define FILES_PER_SLOT 128u
+/* A link waits longer than the links after it, so that only the holder that hangs is blamed. */
+#define SILENCE_NS (25 * NS_PER_SEC)
+#define SILENCE_PER_LINK_NS (5 * NS_PER_SEC)
+
+void flow__stream_slots_init(struct node *n)
+{
+        uint64_t memory = sysinfo_memory_limit(), slots = SLOTS_MAX;
+        struct rlimit files;
+        if (memory != 0)
+                slots = MIN(slots, memory / MEMORY_PER_SLOT);
+        if (getrlimit(RLIMIT_NOFILE, &files) == 0)
+                slots = MIN(slots, (uint64_t)files.rlim_cur / FILES_PER_SLOT);
+        atomic_store(&n->work->stream_slots, (int)slots);
+}
+
+bool flow__stream_slot_take(struct node *n)
+{
+        if (atomic_fetch_sub(&n->work->stream_slots, 1) > 0)
+                return true;
+        flow__stream_slot_give(n);
+        return false;
+}
+
+void flow__stream_slot_give(struct node *n)
+{
+        atomic_fetch_add(&n->work->stream_slots, 1);
+}
+
+/* ---- sending ---- */
+
+static struct err *call_next(struct chain *c, const struct obj_key *key, struct str targets)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c->node->cluster);
+        AUTO_BUF struct buf target = BUF_INIT;
+        AUTO_ARENA struct arena a;
+        struct rpc_request rq = { .method = "POST",
+                                  .expect_continue = c->size > ASK_FIRST_ABOVE,
+                                  .idle_timeout_ns = SILENCE_NS };
+        arena_init(&a, 1024, 0);
+        for (size_t i = 0; i < targets.n; i++)
+                rq.idle_timeout_ns += targets.p[i] == ',' ? SILENCE_PER_LINK_NS : 0;
+        const struct cluster_member *m = snapshot_member(s, str_cut(&targets, ','));
+        if (m == NULL)
+                return err_new(ERR_UNAVAILABLE, "a target has left the cluster");
+        c->peer = cluster_peer_of(m);
+        str_copy(c->next, sizeof(c->next), str_of(m->target));
+        flow__peer_target(&target, "/data/replica/stage", key->bid, key->name, &a);
+        buf_printf(&target, "&ticket=%lu&size=%lu&streamed=1&next=", (unsigned long)c->ticket,
+                   (unsigned long)c->size);
+        buf_add_percent(&target, targets, false);
+        TRY(buf_err(&target));
+        rq.target = buf_str(&target);
+        return flow__write_step(c->node,
+                                rpc_begin(cluster_rpc(c->node->cluster), &c->peer, &rq, &c->call),
+                                c->next);
+}
+
+void flow__chain_connect(struct chain *c, const struct obj_key *key, struct str targets)
+{
+        c->broken = targets.n > 0 ? call_next(c, key, targets) : NULL;
+}
+
+static void push(struct chain *c, const void *p, size_t n)
+{
+        if (c->call == NULL)
+                return;
+        c->broken = flow__write_step(c->node, http_client_push(c->call, p, n), c->next);
+        if (c->broken == NULL)
+                return;
+        http_reply_close(c->call);
+        c->call = NULL;
+}
+
+struct err *flow__chain_write(struct chain *c, const void *p, size_t n)
+{
+        if (c->call != NULL)
+                c->crc = hash_crc32c(c->crc, p, n);
+        push(c, p, n);
+        return c->put != NULL ? store_put_write(c->put, p, n) : NULL;
+}
+
+unsigned flow__chain_end(struct chain *c)
+{
+        AUTO_BUF struct buf response = BUF_INIT;
+        if (c->put != NULL)
+                store_put_write_back(c->put);
+        push(c, &c->crc, sizeof(c->crc));
+        if (c->call == NULL)
+                return 0;
+        c->broken =
+                flow__write_step(c->node, rpc_finish(&c->peer, c->call, 64, &response), c->next);
+        c->call = NULL;
+        if (c->broken != NULL)
+                return 0;
+        stat_sent(&c->node->stats, c->size);
+        return 1u + (response.n == 1 ? (unsigned char)response.p[0] : 0u);
+}
+
+struct err *flow__chain_keep(struct chain *c)
+{
+        struct put *put = c->put;
+        c->put = NULL;
+        return put != NULL ? flow__staged_keep(c->node, c->ticket, put) : NULL;
+}
+
+void flow__chain_fini(struct chain *c)
+{
+        store_put_abort(c->put);
+        http_reply_close(c->call);
+        err_free(c->broken);
+}
+
+/* ---- at a holder ---- */
+
+struct holder {
+        struct data_receiver in;
+        struct chain chain;
+        bool has_slot;
+};
+
+static struct err *write_copy(struct data_receiver *r, const void *p, size_t n)
+{
+        return flow__chain_write(&CONTAINER_OF(r, struct holder, in)->chain, p, n);
+}
+
+static struct err *stage_copy(struct holder *h)
+{
+        char further = (char)flow__chain_end(&h->chain);
+        TRY(flow__chain_keep(&h->chain));
+        stat_came(&h->chain.node->stats, h->in.size);
+        return rpc_reply_bytes(h->in.rq, (struct str){ &further, 1 });
+}
+
+static struct err *end_copy(struct data_receiver *r, struct err *e)
+{
+        struct holder *h = CONTAINER_OF(r, struct holder, in);
+        if (e == NULL)
+                e = stage_copy(h);
+        if (h->has_slot)
+                flow__stream_slot_give(h->chain.node);
+        flow__chain_fini(&h->chain);
+        return e;
+}
+
+static struct err *do_stage(struct rpc_req *rq)
+{
+        struct node *n = rq->ctx;
+        struct obj_key key = { .name = rpc_query(rq, "name") };
+        struct str next = rpc_query(rq, "next");
+        struct holder *h = arena_new(rq->http->arena, struct holder);
+        uint64_t ticket, size;
+        if (n->store == NULL)
+                return err_static(ERR_NOT_OWNER);
+        if (h == NULL)
+                return err_static(ERR_NO_MEMORY);
+        TRY(rpc_query_u64(rq, "bid", 0, &key.bid));
+        TRY(rpc_query_u64(rq, "ticket", 0, &ticket));
+        TRY(rpc_query_u64(rq, "size", 0, &size));
+        if (ticket == 0 || size > INT64_MAX)
+                return err_new(ERR_MALFORMED, "staged data needs a ticket and a size");
+        h->in = (struct data_receiver){
+                .rq = rq, .size = size, .write = write_copy, .end = end_copy
+        };
+        h->chain = (struct chain){ .node = n, .ticket = ticket, .size = size };
+        TRY(store_put_begin(n->store, &key, (int64_t)size, &h->chain.put));
+        h->has_slot = next.n > 0 && flow__stream_slot_take(n);
+        if (h->has_slot)
+                flow__chain_connect(&h->chain, &key, next);
+        flow__receive_data(&h->in);
+        return NULL;
+}
+
+const struct rpc_route flow__chain_routes[] = {
+        { .method = "POST", .path = "/data/replica/stage", .cls = POOL_PEER, .handle = do_stage },
+        { .method = NULL },
+};

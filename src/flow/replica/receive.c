@@ -1,0 +1,35 @@
+/* flow/replica/receive.c: see receive.h. */
+#include "flow/replica/receive.h"
+
+#include "base/hash.h"
+
+static struct err *take(void *receiver, const void *p, size_t n)
+{
+        struct data_receiver *r = receiver;
+        if (n > r->size + sizeof(r->sent_crc) - r->received)
+                return err_new(ERR_MALFORMED, "the data of a replica is longer than announced");
+        size_t data = r->received < r->size ? (size_t)MIN((uint64_t)n, r->size - r->received) : 0;
+        if (data < n)
+                memcpy((char *)&r->sent_crc + (r->received + data - r->size),
+                       (const char *)p + data, n - data);
+        r->received += n;
+        r->crc = hash_crc32c(r->crc, p, data);
+        return data > 0 ? r->write(r, p, data) : NULL;
+}
+
+static void end(void *receiver, struct err *e)
+{
+        struct data_receiver *r = receiver;
+        if (e == NULL && r->received != r->size + sizeof(r->sent_crc))
+                e = err_new(ERR_MALFORMED, "the data of a replica is cut off");
+        if (e == NULL && r->sent_crc != r->crc)
+                e = err_new(ERR_BAD_CHECKSUM, "the data of a replica was damaged in transit");
+        rpc_received(r->rq, r->end(r, e));
+}
+
+void flow__receive_data(struct data_receiver *r)
+{
+        static const struct http_sink sink = { take, end };
+        r->rq->http->patient = str_eq(rpc_query(r->rq, "streamed"), STR("1"));
+        http_req_receive(r->rq->http, &sink, r);
+}

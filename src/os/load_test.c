@@ -1,0 +1,42 @@
+/* Each resource limits the queues by itself, and the disk's watermarks set the pauses of jobs. */
+#include "os/load.h"
+
+#include "os/clock.h"
+#include "os/test_util.h"
+
+static void test_levels(void **state)
+{
+        const int64_t high = 2 * NS_PER_SEC, critical = NS_PER_SEC / 2;
+        const struct {
+                struct load load;
+                int pause_pct;
+                int64_t limit_ns;
+        } rows[] = {
+                { { 84, 94, 79, 20, 20, 80, 95 }, 0, INT64_MAX },
+                { { 85, 0, 0, 0, 20, 80, 95 }, 0, high },
+                { { 95, 0, 0, 0, 20, 80, 95 }, 0, critical },
+                { { 0, 95, 0, 0, 20, 80, 95 }, 0, high },
+                { { 0, 98, 0, 0, 20, 80, 95 }, 0, critical },
+                { { 0, 0, 80, 0, 20, 80, 95 }, 0, high },
+                { { 0, 0, 95, 0, 20, 80, 95 }, 0, critical },
+                { { 0, 0, 0, 50, 20, 80, 95 }, 50, INT64_MAX },
+                { { 0, 0, 0, 50, 20, 50, 95 }, 100, high },
+                { { 0, 0, 0, 50, 20, 40, 50 }, 200, critical },
+        };
+        (void)state;
+        for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+                load_publish(&rows[i].load);
+                assert_false(load_is_wanted());
+                assert_int_equal(load_queue_limit_ns(), rows[i].limit_ns);
+                assert_int_equal(load_disk_pause_pct(), rows[i].pause_pct);
+                assert_true(load_is_wanted());
+        }
+        load_publish(NULL);
+        assert_int_equal(load_queue_limit_ns(), INT64_MAX);
+}
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = { cmocka_unit_test(test_levels) };
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
