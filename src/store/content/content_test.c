@@ -303,6 +303,31 @@ static void test_self(void **state)
         assert_err(file_open(dir->content_fd, path, O_RDONLY, 0, &fd), ERR_NOT_FOUND);
 }
 
+static void keep_cleaning(void *arg)
+{
+        _Atomic bool *stop = arg;
+        uint64_t files, bytes;
+
+        while (!*stop)
+                err_free(content_clean(dir, 0, NULL, NULL, &files, &bytes));
+}
+
+static void test_self_during_cleanup(void **state)
+{
+        struct content_id id = make("data", 4, 4, STR("first"), false);
+        _Atomic bool stop = false;
+        struct thread *cleaner;
+        struct err *e = NULL;
+
+        (void)state;
+        assert_ok(thread_start(&cleaner, "cleaner", THREAD_OTHER, keep_cleaning, &stop));
+        for (unsigned i = 0; i < 100 && !e; i++)
+                e = content_file_set_self(dir, id, STR("second"), false);
+        stop = true;
+        thread_join(cleaner);
+        assert_ok(e);
+}
+
 /* ---- unfinished files ---- */
 
 static void spoil_tail(struct content_id id, uint64_t size)
@@ -741,7 +766,7 @@ int main(void)
                 TEST(test_round_trip),     TEST(test_large),   TEST(test_every_bit), TEST(test_grown),
                 TEST(test_misdirected),    TEST(test_self),    TEST(test_resume),    TEST(test_resume_damaged),
                 TEST(test_folders),        TEST(test_faults),  TEST(test_short_and_broken), TEST(test_threads),
-                cmocka_unit_test(test_example),
+                TEST(test_self_during_cleanup), cmocka_unit_test(test_example),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -296,6 +296,8 @@ static struct err *clean_stray(void *arg, const char *name, unsigned char type)
         (void)type;
         if (content__name_parse(s, &id))
                 return NULL;
+        if (name[0] == '.' && atomic_load(&c->d->describing) > 0) /* this temporary file may be in use */
+                return NULL;
         TRY(file_open_dir(c->d->content_fd, c->folder, &fd));
         c->fd = fd;
         if (str_ends(s, STR(".self")) && content__name_parse((struct str){ s.p, s.n - 5 }, &id)) {

@@ -368,5 +368,8 @@ struct err *content_file_set_self(struct content_dir *d, struct content_id id, s
         content__path(id, ".self", path);
         content__self_add(&file, id, self);
         TRY(buf_err(&file));
-        return file_replace(d->content_fd, path, buf_str(&file), 0600);
+        atomic_fetch_add(&d->describing, 1);
+        struct err *e = file_replace(d->content_fd, path, buf_str(&file), 0600);
+        atomic_fetch_sub(&d->describing, 1);
+        return e;
 }
