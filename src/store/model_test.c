@@ -363,7 +363,7 @@ static void step(struct model *m)
 
 static void run(unsigned mountpaths, bool many, unsigned copies)
 {
-        const char *seed = getenv("ORLOP_TEST_SEED"), *steps = getenv("ORLOP_TEST_STEPS");
+        const char *seed = getenv(getenv("ORLOP_TEST_SEED") ? "ORLOP_TEST_SEED" : "SEED"), *steps = getenv("ORLOP_TEST_STEPS");
         struct model *m = calloc(1, sizeof *m);
         m->random = seed ? strtoull(seed, NULL, 10) : (uint64_t)clock_wall_ns();
         m->steps = steps ? strtoull(steps, NULL, 10) : 3000;

@@ -35,7 +35,7 @@ static void newcomers_start(struct newcomer *list, unsigned n)
 static void test_one_makes_it(void **state)
 {
         struct newcomer list[NODES] = { { .port = 0 } };
-        unsigned seed = (unsigned)getpid(), makers = 0;
+        unsigned seed = getenv("SEED") ? (unsigned)strtoul(getenv("SEED"), NULL, 10) : (unsigned)getpid(), makers = 0;
         (void)state;
         print_message("seed %u\n", seed);
         newcomers_start(list, NODES);

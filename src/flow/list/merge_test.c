@@ -353,7 +353,7 @@ static void one_round(void)
 static void test_random(void **state)
 {
         (void)state;
-        const char *given = getenv("LIST_SEED");
+        const char *given = getenv(getenv("LIST_SEED") ? "LIST_SEED" : "SEED");
         uint64_t seed = given ? strtoull(given, NULL, 10) : (uint64_t)time(NULL);
         print_message("LIST_SEED=%llu\n", (unsigned long long)seed);
         for (unsigned i = 0; i < ROUNDS; i++) {

@@ -689,7 +689,7 @@ static void settle_everything(void)
 static void test_model(void **state)
 {
         (void)state;
-        uint64_t seed = env_or("ORLOP_TEST_SEED", (uint64_t)clock_wall_ns()), steps = env_or("ORLOP_TEST_STEPS", 3000);
+        uint64_t seed = env_or("ORLOP_TEST_SEED", env_or("SEED", (uint64_t)clock_wall_ns())), steps = env_or("ORLOP_TEST_STEPS", 3000);
         w.random = seed | 1;
         print_message("seed %lu\n", (unsigned long)seed);
         for (uint64_t i = 0; i < steps; i++) {
