@@ -354,6 +354,8 @@ void import_bucket_finish(struct import_bucket *b)
                 { "replication", "Rule", 1, "replication rules are not imported; set them up with \"orlop replication\"" },
                 { "website", NULL, 1, "Orlop does not serve websites" },
                 { "logging", "LoggingEnabled", 1, "access logging is not imported; enable it with PutBucketLogging" },
+                { "inventory", "InventoryConfiguration", 1, "Orlop does not write S3 inventory reports" },
+                { "analytics", "AnalyticsConfiguration", 1, "Orlop does not analyze storage classes" },
                 { "acl", "Grant", 2, "grants to others than the owner are not imported; use a bucket policy" },
         };
         for (size_t i = 0; i < ARRAY_LEN(settings) && !import_stopped(b->import); i++)
