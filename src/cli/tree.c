@@ -179,21 +179,25 @@ static struct err *walk_entry(struct walk *w, const char *path, unsigned depth)
                         skip(w, path, strerror(errno));
                 return NULL;
         }
-        bool enters = S_ISDIR(st.st_mode) && w->how.follow && !cli_filter_excludes(w->how.filter, below, true) && !is_inside(w, &st, depth);
-        if (link && (enters || (S_ISREG(st.st_mode) && cli_filter_selects(w->how.filter, below))))
-                warn_if_outside(w, path);
-        if (S_ISREG(st.st_mode))
-                w->stop = cli_filter_selects(w->how.filter, below) && !w->how.file(w->how.arg, path, below, (uint64_t)st.st_size);
-        else if (!S_ISDIR(st.st_mode))
+        if (S_ISREG(st.st_mode)) {
+                if (!cli_filter_selects(w->how.filter, below))
+                        return NULL;
+                if (link)
+                        warn_if_outside(w, path);
+                w->stop = !w->how.file(w->how.arg, path, below, (uint64_t)st.st_size);
+        } else if (!S_ISDIR(st.st_mode)) {
                 leave_out(w, path, "neither a file nor a directory");
-        else if (cli_filter_excludes(w->how.filter, below, true))
+        } else if (cli_filter_excludes(w->how.filter, below, true)) {
                 return NULL;
-        else if (link && !w->how.follow)
+        } else if (link && !w->how.follow) {
                 skip(w, path, "a link to a directory");
-        else if (is_inside(w, &st, depth))
+        } else if (is_inside(w, &st, depth)) {
                 leave_out(w, path, "loop of symbolic links");
-        else
+        } else {
+                if (link)
+                        warn_if_outside(w, path);
                 return walk_dir(w, path, depth + 1);
+        }
         return NULL;
 }
 
