@@ -111,7 +111,7 @@ static int hidden_usage(struct usage *u, const struct cli_uri *at)
         }
         if (u->uploads) {
                 u->kind = "unfinished uploads";
-                int code = cli_s3_each_upload(u->cli, at, add, u);
+                int code = cli_s3_each_upload(u->cli, at, NULL, add, u);
                 if (code)
                         return code;
                 print_total(u, at);

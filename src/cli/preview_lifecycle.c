@@ -153,7 +153,8 @@ int cli__preview_rules(struct cli *c, const struct orlop_bucket *b, const json_t
                 code = judge_pending(&w, true);
         json_decref(w.pending);
         if (!code && aborts_uploads(&w.rules))
-                code = cli_s3_each_upload(c, &(struct cli_uri){ .bucket = *b }, take_upload, &w);
+                code = cli_s3_each_upload(c, &(struct cli_uri){ .bucket = *b }, NULL, take_upload,
+                                          &w);
         return w.code ? w.code : code;
 }
 

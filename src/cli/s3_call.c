@@ -137,6 +137,7 @@ static int add_parts(const struct cli *c, const struct orlop_bucket *b,
 }
 
 int cli_s3_each_upload(const struct cli *c, const struct cli_uri *u,
+                       bool (*selects)(void *arg, const struct orlop_entry *e),
                        bool (*fn)(void *arg, const struct orlop_entry *e), void *arg)
 {
         AUTO_ARENA struct arena a;
@@ -167,9 +168,11 @@ int cli_s3_each_upload(const struct cli *c, const struct cli_uri *u,
                                 .version = str_arena(&a, xml_child_text(upload, "UploadId")).p,
                                 .modified = str_arena(&a, xml_child_text(upload, "Initiated")).p
                         };
-                        code = e.name && e.version && e.modified
-                                       ? add_parts(c, &u->bucket, upload, &e.size)
-                                       : cli__fail_err(err_static(ERR_NO_MEMORY));
+                        if (!e.name || !e.version || !e.modified)
+                                return cli__fail_err(err_static(ERR_NO_MEMORY));
+                        if (selects && !selects(arg, &e))
+                                continue;
+                        code = add_parts(c, &u->bucket, upload, &e.size);
                         if (code == CLI_NOT_FOUND) /* it has finished meanwhile */
                                 continue;
                         if (code || !fn(arg, &e))

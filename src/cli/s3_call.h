@@ -21,8 +21,10 @@ int cli_s3_presign(const struct cli *c, struct arena *a, const struct cli_s3_key
 /* Sends a request and parses its response, unless `ret` is null. CLI_NOT_FOUND is not printed. */
 int cli_s3_call(const struct cli *c, struct arena *a, const struct orlop_call *call,
                 const struct xml_node **ret);
-/* Calls fn with the name, the ID (as version), the start time and the stored bytes of each unfinished multipart upload below a prefix. */
+/* Calls fn with the name, the ID (as version), the start time and the stored bytes of each unfinished multipart upload below a prefix.
+ * `selects`, unless it is null, can skip an upload before its parts are listed for the size. */
 int cli_s3_each_upload(const struct cli *c, const struct cli_uri *u,
+                       bool (*selects)(void *arg, const struct orlop_entry *e),
                        bool (*fn)(void *arg, const struct orlop_entry *e), void *arg);
 /* Aborts one of these uploads. CLI_NOT_FOUND is not printed. */
 int cli_s3_abort_upload(const struct cli *c, const struct orlop_bucket *b,

@@ -16,8 +16,9 @@ struct selection {
         int code; /* of the last abort that failed */
 };
 
-static bool is_selected(const struct selection *s, const struct orlop_entry *upload)
+static bool is_selected(void *arg, const struct orlop_entry *upload)
 {
+        const struct selection *s = arg;
         bool is_named = strcmp(upload->name, s->at.object) == 0 ||
                         (s->recursive && !cli_prefix_overreaches(s->at.object, upload->name));
         int64_t begun_ns;
@@ -50,8 +51,6 @@ static void print_upload(const struct selection *s, const struct orlop_entry *up
 static bool take(void *arg, const struct orlop_entry *upload)
 {
         struct selection *s = arg;
-        if (!is_selected(s, upload))
-                return true;
         int code = s->abort && !s->cli->dry ? cli_s3_abort_upload(s->cli, &s->at.bucket, upload)
                                             : CLI_OK;
         s->found += code == CLI_OK;
@@ -72,7 +71,7 @@ static int run(struct selection *s, const struct cli_args *a)
                 return cli__usage(a, e);
         s->until_ns = age_ns > 0 ? clock_wall_ns() - age_ns : INT64_MAX;
         int code = cli__uri(a->pos[0], &s->at);
-        return code ? code : cli_s3_each_upload(s->cli, &s->at, take, s);
+        return code ? code : cli_s3_each_upload(s->cli, &s->at, is_selected, take, s);
 }
 
 int cli__run_uploads_ls(struct cli *c, const struct cli_args *a)
