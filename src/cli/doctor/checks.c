@@ -128,7 +128,8 @@ static void check_sizes(struct doctor *d, const struct sizes *s, const char *wha
 {
         char a[32], b[32];
         if (s->most - s->least > s->least / 2)
-                doctor_say(d, DOCTOR_WARNING, "capacity", "Use equal capacities. Objects are spread evenly, so the smallest fills up first.",
+                doctor_say(d, DOCTOR_WARNING, "capacity",
+                           "Check the weights with `orlop cluster placement`. The smallest still fills up first if it stores a part of every object.",
                            "%s %s has %s, but %s has %s", what, s->smallest, cli__bytes(s->least, a), s->largest, cli__bytes(s->most, b));
 }
 
