@@ -175,6 +175,9 @@ static const char *const other_names[][2] = {
         { "mkdir", "bucket create" },                    { "rmdir", "bucket rm" },
         { "mirror", "sync" },   { "rsync", "sync" },     { "health", "status" },
         { "presign", "share" }, { "alias", "profile set" },
+        { "pipe", "put" },      { "rcat", "put" },       { "size", "du" },      { "tree", "du" },
+        { "link", "share" },    { "diff", "sync --dry-run" },                   { "undo", "versions restore" },
+        { "ilm", "bucket settings set" },                { "anonymous", "bucket settings set" },
 };
 
 /* As many of the typed words as the name has are compared with it. */
