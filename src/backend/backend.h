@@ -68,6 +68,7 @@ struct backend_options {
         struct str ca;                   /* AWS_CA_BUNDLE: a file of authorities, besides the system's */
         struct str machine;              /* "aws", "gcp", "azure" or "oci": this is a machine there, and its metadata address says who it is; empty: none is asked */
         struct str tokens;               /* a directory with tokens for attached clusters, in files called as their aliases */
+        struct pool *pool;               /* the node's workers; borrowed until backends_end(); may be null */
 };
 /* As the environment says it, by the names that each cloud's own tools use; borrowed from there and the arena. */
 void backend_environment(struct arena *a, struct backend_options *ret);

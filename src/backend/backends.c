@@ -99,6 +99,8 @@ struct err *backends_new(const struct backend_options *o, struct backends **ret)
                 return err_static(ERR_NO_MEMORY);
         arena_init(&be->arena, 1024, 0);
         mutex_init(&be->pace_lock, "pace", RANK_LEAF);
+        for (size_t i = 0; i < ARRAY_LEN(be->outages); i++)
+                be->outages[i].be = be;
         struct err *e = start(be, o);
         if (e == NULL)
                 *ret = be;

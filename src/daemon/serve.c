@@ -204,6 +204,7 @@ static void know_clouds(struct service *v)
         arena_init(&a, 512, 0);
         backend_environment(&a, &o);
         o.helper = v->helper;
+        o.pool = v->pool;
         o.outside = v->set->download_from;
         o.machine = v->set->cloud_identity;
         o.tokens = v->set->cluster_tokens;

@@ -36,6 +36,7 @@ static int64_t next_deadline(const struct client_patience *w)
 static struct err *wait_for(int fd, short events, const struct client_patience *w, short *ret_events)
 {
         int64_t deadline = next_deadline(w), usual = w->interrupted ? ASK_EACH_NS : CONGESTION_CHECK_NS;
+        int64_t began = w->times_out ? clock_mono_ns() : 0;
 
         for (int64_t pause = CONGESTION_URGENT_NS;; pause = congestion_retry(fd)) {
                 int64_t until = MIN(deadline, clock_mono_ns() + (pause > 0 && pause < usual ? pause : usual));
@@ -46,6 +47,8 @@ static struct err *wait_for(int fd, short events, const struct client_patience *
                 err_free(e);
                 if (w->interrupted && w->interrupted(w->interrupted_arg))
                         return err_static(ERR_CANCELLED);
+                if (w->times_out && w->times_out(w->times_out_arg, clock_mono_ns() - began))
+                        return err_static(ERR_TIMEOUT);
         }
 }
 

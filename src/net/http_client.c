@@ -427,6 +427,8 @@ static struct err *reply_new(struct http_client *c, const struct http_client_req
         r->patience.total_deadline_ns = total_deadline_ns;
         r->patience.interrupted = c->o.interrupted;
         r->patience.interrupted_arg = c->o.interrupted_arg;
+        r->patience.times_out = rq->times_out;
+        r->patience.times_out_arg = rq->times_out_arg;
         r->is_head = !strcmp(rq->method, "HEAD");
         r->span = client__span_begin(rq);
         *ret = r;

@@ -91,6 +91,9 @@ struct http_client_request {
         bool clear;                     /* between nodes: the answer's body may come in clear (tls_take_clear()) */
         int64_t total_timeout_ns;       /* 0: the client's */
         int64_t idle_timeout_ns;        /* 0: the client's */
+        /* Null, or asked now and then while the peer is silent, until the reply is closed: true ends the wait with TIMEOUT. */
+        bool (*times_out)(void *arg, int64_t waited_ns);
+        void *times_out_arg;
         const char *peer_id;            /* who must be there: CN of its verified certificate (os/tls.h), else FOREIGN;
                                            null: anybody */
 };

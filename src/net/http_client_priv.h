@@ -37,6 +37,8 @@ struct client_patience {
         uint64_t got;
         bool (*interrupted)(void *arg); /* of http_client_options */
         void *interrupted_arg;
+        bool (*times_out)(void *arg, int64_t waited_ns); /* of http_client_request */
+        void *times_out_arg;
 };
 
 /* Connects as the options say, with TLS when tls is not null, which a proxy passes on unread. */

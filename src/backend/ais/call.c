@@ -69,6 +69,7 @@ static struct err *send_once(const struct cloud_call *common, void *arg, struct 
                         return err_new(ERR_FORBIDDEN, "the remote cluster redirects from https to " STR_FMT, STR_ARG(url));
                 tls = rq.endpoint.tls;
                 backend__body(&body, c->source, c->offset, c->length, &rq);
+                cloud_outage_watch(c->be, c->bucket, &rq);
                 struct err *e = http_client_send(c->be->near, &rq, ret);
                 enum err_code code = err_code(e);
                 ret_again->silent = code == ERR_TIMEOUT;

@@ -45,6 +45,7 @@ struct err *cloud_exchange(const struct cloud_call *c, const struct cloud_try *t
                         backend__body(&body, &memory, 0, memory.size, &rq);
                 rq.body_rewind = NULL;
         }
+        cloud_outage_watch(c->be, c->bucket, &rq);
         struct err *e = http_client_send(t->client, &rq, ret);
         enum err_code code = err_code(e);
         ret_again->again = !body.failed && (code == ERR_IO || code == ERR_TIMEOUT || code == ERR_CLOSED);
@@ -209,8 +210,10 @@ struct err *cloud_send(const struct cloud_call *c, cloud_once_fn *once, void *ar
         for (unsigned tries = 1;; tries++) {
                 struct cloud_again again = { .again = false };
                 TRY(cloud_check_enabled(be, c->bucket));
-                int64_t turn = cloud_pace(be, c->bucket, c->method);
+                TRY(cloud_outage_admit(be, c->bucket));
+                int64_t turn = cloud_pace(be, c->bucket, c->method), sent = clock_mono_ns();
                 struct err *e = try_once(c, once, arg, a, &again, ret);
+                cloud_outage_note(be, c->bucket, sent, again.silent);
                 if (e == NULL || again.throttled)
                         cloud_pace_adapt(be, c->bucket, c->method, turn, again.throttled);
                 tries += again.silent ? 2 : 0;

@@ -6,6 +6,7 @@
 
 #define LOG_FOLDER "backend"
 #include "backend/backend.h"
+#include "backend/common/outage.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "base/xml.h"
@@ -49,6 +50,7 @@ struct backends {
                 int64_t gap_ns;    /* between requests, while the cloud takes fewer than the limit allows; else 0 */
                 int64_t slowed_ns; /* when gap_ns was last raised */
         } pace[256];
+        struct cloud_outage outages[256];
         backend_throttled_fn *on_throttled; /* may be null */
         void *on_throttled_arg;
 };

@@ -1,0 +1,28 @@
+/* backend/common/outage.h: a circuit breaker, so that a cloud that hangs cannot occupy all workers.
+ *
+ * An outage of a bucket starts when a request times out and none has got a response for five
+ * seconds. Then one request per second is sent, and the others are refused, until a request ends
+ * without a timeout. Any thread. */
+#ifndef ORLOP_BACKEND_COMMON_OUTAGE_H
+#define ORLOP_BACKEND_COMMON_OUTAGE_H
+
+#include "backend/backend.h"
+#include "net/http_client.h"
+
+/* An entry of a table of fixed size. An outage never refuses another bucket of the same entry. */
+struct cloud_outage {
+        struct backends *be;
+        _Atomic uint64_t bucket; /* the hash of the bucket that has an outage, or 0 */
+        _Atomic int64_t answered_ns, next_probe_ns;
+};
+
+/* UNAVAILABLE if the bucket has an outage and this request is not the next probe. */
+MUST_CHECK struct err *cloud_outage_admit(struct backends *be, const struct bucket *b);
+/* Makes a read time out early if the bucket is silent while other requests wait for workers. */
+void cloud_outage_watch(struct backends *be, const struct bucket *b,
+                        struct http_client_request *rq);
+/* Records how a request that was sent at began_ns has ended. */
+void cloud_outage_note(struct backends *be, const struct bucket *b, int64_t began_ns,
+                       bool timed_out);
+
+#endif
