@@ -15,7 +15,7 @@ import azure_double
 import gcs_double
 import oci_double
 from double import Blob, Double, Request
-from lib.orlop import Node, Wire, free_port, scratch
+from lib.orlop import Node, Wire, free_port, scratch_until_exit
 from lib.values import Bytes
 
 
@@ -28,7 +28,7 @@ def make_key() -> tuple[str, int]:
 
 def oci_environment(port: int) -> dict[str, str]:
     """A user, as the file of Oracle's tools has him."""
-    folder = scratch("orlop-oci-")
+    folder = scratch_until_exit("orlop-oci-")
     key, oci_double.Oci.modulus = make_key()
     tenancy, user, fingerprint = oci_double.KEY_ID.split("/")
     (folder / "key.pem").write_text(key)
@@ -40,7 +40,7 @@ def oci_environment(port: int) -> dict[str, str]:
 
 def gcp_environment(port: int) -> dict[str, str]:
     """A service account with a key of its own, whose tokens the double gives."""
-    folder = scratch("orlop-gcp-")
+    folder = scratch_until_exit("orlop-gcp-")
     key, gcs_double.Gcs.modulus = make_key()
     (folder / "key.json").write_text(json.dumps({
         "type": "service_account", "project_id": "proj-a", "private_key_id": "k1", "private_key": key,
@@ -72,7 +72,7 @@ class Place:
 
     def aws_environment(self, port: int) -> dict[str, str]:
         keys = aws_double.give(self.cloud, "e")
-        return {"HOME": str(scratch("orlop-aws-")), "AWS_ENDPOINT_URL": f"http://127.0.0.1:{port}", "AWS_ACCESS_KEY_ID": keys["AccessKeyId"],
+        return {"HOME": str(scratch_until_exit("orlop-aws-")), "AWS_ENDPOINT_URL": f"http://127.0.0.1:{port}", "AWS_ACCESS_KEY_ID": keys["AccessKeyId"],
                 "AWS_SECRET_ACCESS_KEY": keys["SecretAccessKey"], "AWS_SESSION_TOKEN": keys["SessionToken"]}
 
     def close(self) -> None:
@@ -106,7 +106,7 @@ class Place:
 def of_store(port: int) -> dict[str, str]:
     """Where objects lie, and no word of who we are. Who asks for that where he should not finds the same double."""
     here = f"http://127.0.0.1:{port}"
-    return {**of_machine(port), "HOME": str(scratch("orlop-nobody-")), "AWS_ENDPOINT_URL": here, "GOOGLE_CLOUD_PROJECT": "proj-a",
+    return {**of_machine(port), "HOME": str(scratch_until_exit("orlop-nobody-")), "AWS_ENDPOINT_URL": here, "GOOGLE_CLOUD_PROJECT": "proj-a",
             "CLOUDSDK_API_ENDPOINT_OVERRIDES_STORAGE": here, "AZURE_STORAGE_ACCOUNT": azure_double.ACCOUNT,
             "AZURE_STORAGE_SERVICE_ENDPOINT": f"{here}/{azure_double.ACCOUNT}", "OCI_CLI_ENDPOINT": here}
 

@@ -33,13 +33,16 @@ PATIENCE = float(os.environ.get("PATIENCE", "60"))
 READY = re.compile(r"ready (https?://\S+?)/?$")
 
 _running: set[Node] = set()
+_leftovers: list[pathlib.Path] = []
 _given = set(range(24600, 24680))  # the stored clusters of tests/released need these ports
 
 
 @atexit.register
-def _kill_all() -> None:
+def _clean_up() -> None:
     for node in list(_running):
         node.kill()
+    for folder in _leftovers:
+        shutil.rmtree(folder, ignore_errors=True)
 
 
 # A test that is stopped takes its daemons, mounts and directories with it.
@@ -104,6 +107,12 @@ def scratch(prefix: str) -> pathlib.Path:
     in_memory = ("TMPDIR" not in os.environ and os.access(shm, os.W_OK)
                  and shutil.disk_usage(shm).free > 1 << 30)
     return pathlib.Path(tempfile.mkdtemp(prefix=prefix, dir=shm if in_memory else None))
+
+
+def scratch_until_exit(prefix: str) -> pathlib.Path:
+    """A scratch() that is removed when this process exits. Nothing may be mounted in it."""
+    _leftovers.append(folder := scratch(prefix))
+    return folder
 
 
 def is_nearly_empty(folder: pathlib.Path) -> bool:

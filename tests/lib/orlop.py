@@ -30,6 +30,7 @@ from lib.node import (
     make_cert,
     need_binary,
     scratch,
+    scratch_until_exit,
     skip,
     until,
 )
@@ -37,5 +38,6 @@ from lib.wire import Follower, Reply, Wire
 
 __all__ = [
     "BINARY", "PATIENCE", "ROOT", "Cluster", "Follower", "Member", "Node", "Reply", "StartFailed",
-    "Wire", "free_port", "make_cert", "need_binary", "scratch", "skip", "until",
+    "Wire", "free_port", "make_cert", "need_binary", "scratch", "scratch_until_exit", "skip",
+    "until",
 ]
