@@ -10,7 +10,7 @@ import sys
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from lib.orlop import Node, skip
+from lib.orlop import Node, scratch_until_exit, skip
 
 PORT = 0  # of the node that was started last
 SMALL = b"s" * 4096
@@ -37,6 +37,11 @@ def started(**options):
     w.expect(w.create_bucket("b"))
     w.expect(w.put("b", "small", SMALL))
     return node
+
+
+def started_in_memory():
+    """For tests that allow no refusal: a node with a backlog refuses requests while other programs keep its disk busy."""
+    return started(dirs=[scratch_until_exit("orlop-load-")])
 
 
 def threads(node):
@@ -71,7 +76,7 @@ def ordinary(seconds, c=None, large=b""):
     """GETs, small PUTs, and large ones if given, for so long. Returns latencies of the GETs in µs; a wrong answer ends the test."""
     c = c or connection()
     times, end, i = [], time.monotonic() + seconds, 0
-    while time.monotonic() < end:
+    while time.monotonic() < end or len(times) < 2:  # quantiles require two
         t = time.perf_counter_ns()
         status, body = request("GET", "/v1/objects/b/small?provider=ais", c=c)
         times.append((time.perf_counter_ns() - t) / 1e3)
