@@ -312,7 +312,7 @@ def test_the_language_model_is_killed_and_loses_a_node(tmp_path, monkeypatch):
         until("both ranks have left the barrier", lambda: len(list(tmp_path.glob("dying*"))) == 2)
         os.kill(os.getpid(), signal.SIGKILL)
 
-    with Cluster(proxies=0, targets=0, both=3, copies=3, mountpaths=1, root=tmp_path / "cluster") as cluster:
+    with Cluster(proxies=0, targets=0, both=3, copies=3, mountpaths=1) as cluster:
         victim = cluster.proxies[1]
         monkeypatch.setenv("ORLOP_ENDPOINT", f"http://127.0.0.1:{victim.port}")
         texts.main()

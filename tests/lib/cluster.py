@@ -36,7 +36,8 @@ class Member:
             self.host, self.port = "127.0.0.1", cluster.base + 2 * number
             self.cluster_port = self.port + 1
         self.dir = cluster.root / self.name
-        disks = [self.dir / f"mp{i}" for i in range(cluster.mountpaths)]
+        data = pathlib.Path(cluster.data, self.name) if cluster.data else self.dir
+        disks = [data / f"mp{i}" for i in range(cluster.mountpaths)]
         self.dirs = [self.dir] if role == "proxy" else disks
         self.ns = f"orlop-{cluster.base}-{number}" if cluster.netns else ""
         self.node: Node | None = None
@@ -134,11 +135,14 @@ class Cluster:
     makes the cluster. mountpaths: of each target. args: options of every daemon, from its next
     start on. root: a directory that stays. netns: each daemon gets a network namespace of its own
     on one bridge (root only), so that cut() can part them. copies: of new buckets. Most tests are
-    about where the one copy of an object is, so it is 1 here; None leaves the product's default."""
+    about where the one copy of an object is, so it is 1 here; None leaves the product's default.
+    data: a directory for the mountpaths, for tests that require a real disk. The state directories
+    stay in memory, because a node sends no heartbeats while its state disk stalls."""
 
     def __init__(self, proxies: int = 3, targets: int = 3, both: int = 0, mountpaths: int = 2,
                  netns: bool = False, args: Iterable[object] = (), seed: int | str | None = None,
-                 root: str | pathlib.Path | None = None, copies: int | None = 1, mtu: int = 1500):
+                 root: str | pathlib.Path | None = None, copies: int | None = 1, mtu: int = 1500,
+                 data: str | None = None):
         need_binary()
         self.rng, self.copies, self.mtu = random.Random(seed), copies, mtu
         self.netns, self.mountpaths, self.args = netns, mountpaths, [str(a) for a in args]
@@ -149,6 +153,7 @@ class Cluster:
         self.network: Network | None = None
         self.keep = root is not None
         self.root = pathlib.Path(root) if root else scratch("orlop-cluster-")
+        self.data = data
         self.members: list[Member] = []
         for role, n in (("both", both), ("proxy", proxies), ("target", targets)):
             for _ in range(n):
