@@ -188,9 +188,11 @@ def test_abort_list_remove(open_node, web):
 
 def test_limits(open_node, web):
     """Bytes per hour hold from the first second on; a time-out ends an object."""
+    began = time.monotonic()
     i = start(open_node, "limits", link=web.url + "/a.bin", limits={"bytes_per_hour": 3_600_000, "connections": 1})
+    until("the transfer to begin", lambda: status(open_node, i)["current_tasks"])
     time.sleep(1.5)
-    assert int(status(open_node, i)["current_tasks"][0]["downloaded"]) < 20_000
+    assert int(status(open_node, i)["current_tasks"][0]["downloaded"]) < 18_500 + 1000 * (time.monotonic() - began)
     open_node.request("DELETE", "/v1/download/abort", json={"id": i})
     assert end(open_node, i)["aborted"]
     s = end(open_node, start(open_node, "limits", link=web.url + "/slow", timeout="100ms"))

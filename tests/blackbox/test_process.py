@@ -3,12 +3,11 @@
 import os
 import signal
 import subprocess
-import time
 
 import pytest
 
 from conftest import EXTERNAL
-from lib.orlop import BINARY, Node, free_port
+from lib.orlop import BINARY, Node, free_port, scratch_until_exit
 from wire import Wire, custom
 
 pytestmark = [
@@ -60,13 +59,14 @@ def test_stops_on_sigint(own):
     own.stop()
 
 
-def test_stops_with_idle_connections(own):
-    wire = Wire(own.url)
-    for _ in range(5):
-        wire.session.get(own.url + "/v1/health", timeout=10)
-    begin = time.monotonic()
-    assert own.stop() == 0
-    assert time.monotonic() - begin < 10
+def test_stops_with_idle_connections():
+    with Node([scratch_until_exit("orlop-idle-")]) as node:  # a slow disk would delay the stop
+        wire = Wire(node.url)
+        for _ in range(5):
+            wire.session.get(node.url + "/v1/health", timeout=10)
+        node.proc.terminate()
+        node.proc.wait(10)
+        assert node.stop() == 0
 
 
 def test_restart_keeps_everything(own):

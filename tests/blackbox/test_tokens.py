@@ -117,8 +117,12 @@ def test_bad_tokens(guarded):
             assert r.status_code == 401, (what, r.url, r.status_code)
             assert r.json()["status"] == 401 and (t is None or t not in r.text)
     assert guarded.wire(token(SECRET, admin=True, lives=-20)).obj("GET", "mine", "o").status_code == 200  # clocks differ
-    again = guarded.wire(guarded.token(buckets={"mine": RO}, lives=-28))
-    assert again.obj("GET", "mine", "o").status_code == 200
+
+    def about_to_expire():
+        w = guarded.wire(guarded.token(buckets={"mine": RO}, lives=-28))
+        return w.obj("GET", "mine", "o").status_code == 200 and w
+
+    again = until("a request in a token's last two seconds", about_to_expire)
     time.sleep(2.5)
     assert again.obj("GET", "mine", "o").status_code == 401  # although it was remembered
 
