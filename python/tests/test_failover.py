@@ -78,7 +78,7 @@ def test_endpoint_and_owner_die_during_a_checkpoint(cluster, names, monkeypatch)
     monkeypatch.setattr(_streams, "PART", 1 << 20)
     wire = cluster.wire()
     wire.expect(wire.put("b", "m.pt", b"old"))
-    location = str(wire.head("b", "m.pt")[1])
+    location = wire.head("b", "m.pt")[1]["Ais-Location"]
     (owner,) = [m for m in cluster.targets if f"t[{m.ids()['target']}]" in location]
     send = _streams._Parts._send_part
 
