@@ -24,8 +24,11 @@ static int open_handle(struct cli *c, const struct cli_args *a)
                 .timeout_ms = (unsigned)MIN(MAX(timeout / NS_PER_MS, 1), (int64_t)INT32_MAX),
                 .connections = 256,
         };
-        if (!orlop_open(&o, &c->h, &error))
+        if (!orlop_open(&o, &c->h, &error)) {
+                if (getenv("ORLOP_RETRY") == NULL)
+                        orlop_set_retry(c->h, 0, ORLOP_RETRY_FAILOVER);
                 return CLI_OK;
+        }
         int code = cli__fail(&error, "open");
         return error.code == ORLOP_INVALID ? CLI_USAGE : code;
 }
@@ -52,6 +55,8 @@ static int run(struct cli *c, const struct cli_args *a)
         struct err *e = cli_filter_of(a, &c->filter);
         if (e)
                 return cli__usage(a, e);
+        static _Atomic bool included;
+        c->filter.included = &included;
         if (!a->command->offline || strcmp(c->command, "mount") == 0)
                 e = cli_profile_apply(a);
         if (e)
@@ -59,6 +64,8 @@ static int run(struct cli *c, const struct cli_args *a)
         int code = a->command->offline ? CLI_OK : open_handle(c, a);
         if (!code)
                 code = run_with_role(c, a);
+        if (!code && c->filter.includes > 0 && !included)
+                cli__error("warning: no name matches --include");
         cli__hint_bucket(c);
         AUTO_FREE char *message = cli_take_node_error();
         const char *hosts = cli__interrupted() ? "" : cli_hosts_in(c, message);

@@ -663,7 +663,7 @@ static const struct cli_command commands[] = {
           .run = cli__run_status },
         { .name = "health", .synopsis = "", .summary = "show failed nodes and disks, and the redundancy of each bucket's objects",
           .details = "Exits with code 1 if a node or a disk is down, a node is out of space, or objects are degraded, at\n"
-                     "risk or unavailable.",
+                     "risk or unavailable. It requires the ADMIN permission; other users see failed nodes with \"orlop status\".",
           .examples = "  orlop health\n  orlop health --without NODE", .options = health_options, .run = cli__run_health },
         { .name = "doctor", .synopsis = "[DIR...]", .summary = "check the cluster, or this machine, for common mistakes",
           .details = "Checks file systems, limits, clocks, certificates, open ports, redundancy, keys and releases, and says what to do.\n"

@@ -28,6 +28,16 @@ static bool would(struct cli_work *w, const struct transfer *t, const char *from
         return !cli__interrupted();
 }
 
+/* A copy that was counted as done is a failed move if its source stays. `code` is the result of the removal. */
+static int count_removal(struct cli_work *w, int code)
+{
+        if (code == CLI_OK)
+                return CLI_OK;
+        atomic_fetch_sub(&w->progress.done, 1);
+        atomic_fetch_add(&w->progress.failed, 1);
+        return CLI_PARTIAL;
+}
+
 /* ---- uploads ---- */
 
 struct upload {
@@ -58,11 +68,11 @@ static int upload_item(struct cli_work *w, struct cli_item *item)
         int code = cli__put_file(w, &u->how, item->from, &u->to.bucket, item->to);
         if (!code && u->t.remove && !(known && is_unchanged(item->from, &before))) {
                 cli__error("%s was not deleted, because it changed during the upload", item->from);
-                return CLI_FAILED;
+                return count_removal(w, CLI_FAILED);
         }
         if (!code && u->t.remove && unlink(item->from) != 0) {
                 cli__error("%s is stored but could not be removed", item->from);
-                return CLI_FAILED;
+                return count_removal(w, CLI_FAILED);
         }
         return code;
 }
@@ -216,7 +226,7 @@ static int download_item(struct cli_work *w, struct cli_item *item)
         if (cli__interrupted())
                 return CLI_INTERRUPTED;
         int code = cli__get_file(w, d->options, &d->from.bucket, item->from, item->to);
-        return !code && d->t.remove ? remove_source(d, item->from) : code;
+        return !code && d->t.remove ? count_removal(w, remove_source(d, item->from)) : code;
 }
 
 static bool found_entry(void *arg, const struct orlop_entry *e)

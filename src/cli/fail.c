@@ -71,6 +71,8 @@ static const char *advice(const struct orlop_error *e)
                         return "\"orlop replication show\" lists the replicas; a token does not make one writable";
                 if (strstr(e->message, "invalid credentials"))
                         return "check the user name and the password";
+                if (strstr(e->message, "user is disabled"))
+                        return "ask an administrator to run \"orlop user enable\"";
                 if (strstr(e->message, "has no permission for"))
                         return "\"orlop whoami\" shows your permissions; an administrator can see the deciding rule with \"orlop can\"";
                 return "run \"orlop login USER --save\", or give a token with --token-file or ORLOP_TOKEN; "

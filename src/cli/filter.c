@@ -110,6 +110,8 @@ bool cli_filter_selects(const struct cli_filter *f, const char *name)
         bool included = f->includes == 0;
         for (unsigned i = 0; i < f->includes && !included; i++)
                 included = matches(f->include[i], name, false);
+        if (included && f->included != NULL)
+                *f->included = true;
         return included && !cli_filter_excludes(f, name, false);
 }
 

@@ -1,4 +1,4 @@
-/* cli/filter.h: --include and --exclude. Pure.
+/* cli/filter.h: --include and --exclude.
  *
  * A pattern (pattern.h) matches whole elements of a relative name, at any depth. A leading "/" anchors it at the top,
  * and a trailing "/" restricts it to directories. A directory that matches stands for everything below it.
@@ -12,6 +12,7 @@
 struct cli_filter {
         const char *include[CLI_OPTIONS_MAX], *exclude[CLI_OPTIONS_MAX];
         unsigned includes, excludes;
+        _Atomic bool *included; /* null, or set when a name matches an inclusion */
 };
 /* Reads the options. INVALID. */
 MUST_CHECK struct err *cli_filter_of(const struct cli_args *a, struct cli_filter *ret);

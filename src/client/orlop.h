@@ -103,6 +103,7 @@ char *orlop_endpoints(const struct orlop *h);
 char *orlop_token(struct orlop *h);
 #define ORLOP_RETRY_DISCOVER 1u /* read the cluster map once a minute, and fail over to its proxies too; they get the token */
 #define ORLOP_RETRY_FIRST 2u    /* also wait for endpoints that have never responded; otherwise a wrong address fails at once */
+#define ORLOP_RETRY_FAILOVER 4u /* if a redirect leads to a dead node, wait up to 10 s for its failover, whatever the patience */
 /* While the cluster is unreachable or busy, calls are repeated for patience_ms. Reads, puts, copies, deletes and upload parts
  * are always safe to repeat; other calls are repeated only if they had no effect. The default is 0 without flags, or the
  * duration in ORLOP_RETRY ("2m") with both flags. */

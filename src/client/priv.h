@@ -19,9 +19,11 @@ struct orlop {
         struct tls_ctx *tls;
         bool has_token;
         char *token_file;           /* null: the token did not come from a file */
-        atomic_uint patience_ms;    /* these three: orlop_set_retry() */
+        atomic_uint patience_ms;    /* these four: orlop_set_retry() */
         atomic_bool wait_for_first;
         atomic_bool discover;
+        atomic_bool wait_for_failover;
+        _Atomic int64_t failover_ns; /* when the last wait for a failover began */
         atomic_bool latest;         /* orlop_set_latest() */
         int64_t timeout_ns;         /* the longest wait for the next byte */
         char *user_agent;
@@ -92,6 +94,8 @@ void client__endpoints_learn(struct endpoints *l, struct str cluster_map, bool t
 bool client__is_transient(enum orlop_code code);
 /* Pauses and returns true if a call that ended with *code is to be repeated. *r starts as zeros. An interruption sets CANCELLED. */
 bool client__retry(struct orlop *h, struct backoff *r, enum orlop_code *code, struct orlop_error *ret_error);
+/* Pauses and returns true if a call that was redirected to a dead node is to be repeated (ORLOP_RETRY_FAILOVER). */
+bool client__await_failover(struct orlop *h);
 
 /* ---- process.c ---- */
 

@@ -6,12 +6,16 @@
 
 #define PAUSE_MIN_NS (50 * NS_PER_MS)
 #define PAUSE_MAX_NS (2 * NS_PER_SEC)
+#define FAILOVER_NS (10 * NS_PER_SEC)
+#define FAILOVER_PAUSE_NS (250 * NS_PER_MS)
+#define FAILOVERS_APART_NS (60 * NS_PER_SEC)
 
 void orlop_set_retry(struct orlop *h, unsigned patience_ms, unsigned flags)
 {
         h->patience_ms = patience_ms;
         h->wait_for_first = flags & ORLOP_RETRY_FIRST;
         h->discover = flags & ORLOP_RETRY_DISCOVER;
+        h->wait_for_failover = flags & ORLOP_RETRY_FAILOVER;
 }
 
 unsigned orlop_patience_ms(const struct orlop *h)
@@ -22,6 +26,20 @@ unsigned orlop_patience_ms(const struct orlop *h)
 bool client__is_transient(enum orlop_code code)
 {
         return code == ORLOP_CONNECTION || code == ORLOP_TIMEOUT || code == ORLOP_BUSY;
+}
+
+/* All calls share one wait, so that a node that stays unreachable does not delay each object of a transfer. */
+bool client__await_failover(struct orlop *h)
+{
+        if (!h->wait_for_failover || client__interrupted(h))
+                return false;
+        int64_t began = h->failover_ns, now = clock_mono_ns();
+        if (began == 0 || now - began > FAILOVERS_APART_NS)
+                h->failover_ns = now;
+        else if (now - began > FAILOVER_NS)
+                return false;
+        clock_sleep_ns(FAILOVER_PAUSE_NS);
+        return true;
 }
 
 /* The last attempt's message alone reads as if one address had been tried once. */

@@ -293,6 +293,8 @@ static enum orlop_code send_with_retries(struct orlop *h, struct client_request 
                 unknown = unknown || lost;
                 if (lost && moved && ++failovers < client__endpoints_count(h->endpoints))
                         continue;
+                if (code == ORLOP_CONNECTION && elsewhere && !rq->no_wait && client__await_failover(h))
+                        continue;
                 if (rq->no_wait || !client__retry(h, &retry, &code, error))
                         return code;
         }
