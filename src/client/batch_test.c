@@ -34,6 +34,7 @@ static struct {
         size_t cut;        /* bytes that are missing at its end, and in its length */
         bool crc;          /* checksums are CRC32C */
         const char *targets;     /* ids as JSON has them; null: nobody knows of a cluster */
+        bool weighted;           /* the targets have the weights 1, 3 and 9 */
         const char *away;        /* the target that answers nothing */
         const char *origin;      /* the bucket's name when it was made; null: this one */
         const char *wrong_sum;   /* the object whose checksum is another one */
@@ -63,8 +64,8 @@ static void tell_targets(struct http_resp *rs)
 {
         AUTO_BUF struct buf b = BUF_INIT;
         size_t n;
-        buf_printf(&b, "{\"placement\": {\"epoch\": \"7\", \"targets\": %s}, \"renamed\": {%s}}", f.targets ? f.targets : "[\"t1\"]",
-                   f.origin ? "\"ais/@#/b/\": \"ais/@#/first/\"" : "");
+        buf_printf(&b, "{\"placement\": {\"epoch\": \"7\", \"targets\": %s%s}, \"renamed\": {%s}}", f.targets ? f.targets : "[\"t1\"]",
+                   f.weighted ? ", \"weights\": [1, 3, 9]" : "", f.origin ? "\"ais/@#/b/\": \"ais/@#/first/\"" : "");
         char *p = buf_take(&b, &n);
         http_resp_status(rs, 200);
         http_resp_mem(rs, (struct str){ p, n }, free, p);
@@ -74,12 +75,13 @@ static void tell_targets(struct http_resp *rs)
 static void check_owner(struct str target, struct str object)
 {
         static const char *const ids[] = { "t1", "t2", "t3" };
+        static const uint32_t weights[] = { 1, 3, 9 };
         struct bck bck;
         uint64_t digests[ARRAY_LEN(ids)];
         for (size_t i = 0; i < ARRAY_LEN(ids); i++)
                 digests[i] = placement_digest(str_of(ids[i]));
         assert_ok(bck_make(str_of(f.origin ? f.origin : "b"), STR("ais"), STR(""), &bck));
-        size_t owner = placement_choose(digests, NULL, ARRAY_LEN(ids), placement_object_digest(&bck, object));
+        size_t owner = placement_choose(digests, f.weighted ? weights : NULL, ARRAY_LEN(ids), placement_object_digest(&bck, object));
         assert_true(str_eq(target, str_of(ids[owner])));
 }
 
@@ -268,6 +270,7 @@ static void test_targets(void **state)
         assert_int_equal(orlop_open(&options, &h, NULL), ORLOP_OK);
         f.targets = "[\"t1\", \"t2\", \"t3\"]";
         for (unsigned turn = 0; turn < 3; turn++) {
+                f.weighted = turn == 2;
                 f.away = turn == 1 ? "t2" : NULL; /* then its part comes from whoever can have it, and who has what is asked again */
                 f.origin = turn == 2 ? "first" : NULL; /* the bucket's name when it was made */
                 f.named = f.unnamed = 0;
@@ -286,6 +289,7 @@ static void test_targets(void **state)
         assert_int_equal(orlop_batch_get(h, &bucket, items, N, true, &x, &error), ORLOP_CHECKSUM);
         assert_non_null(strstr(error.message, "\"o42\""));
         f.targets = f.away = f.origin = f.wrong_sum = NULL;
+        f.weighted = false;
         orlop_close(h);
 }
 

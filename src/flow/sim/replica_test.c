@@ -10,7 +10,8 @@
  * Losing slices takes a rare schedule, so each release and removal is also checked when it happens.
  * Other rare schedules are written out in test_schedules.h.
  *
- * ORLOP_TEST_SEED is the first seed, ORLOP_TEST_SEEDS their number; ORLOP_TEST_VERBOSE prints the steps. */
+ * ORLOP_TEST_SEED is the first seed, ORLOP_TEST_SEEDS their number; ORLOP_TEST_VERBOSE prints the steps.
+ * ORLOP_TEST_WEIGHTS=1 adds changes of the targets' weights to the schedules. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -64,7 +65,7 @@ static struct history {
 } histories[NAMES];
 static struct {
         uint64_t seed;
-        bool verbose, may_lose, loss_pending;
+        bool verbose, weights, may_lose, loss_pending;
         bool relays;       /* a new owner reads files from their holders, and does not copy them first */
         bool stalled;      /* a request is held up while many steps pass */
         unsigned stalls;   /* how many more requests may be */
@@ -100,8 +101,8 @@ static void require(bool holds, const char *what)
 {
         if (holds)
                 return;
-        printf("violation: %s; repeat with ORLOP_TEST_SEED=%llu ORLOP_TEST_SEEDS=1 ORLOP_TEST_VERBOSE=1\n", what,
-               (unsigned long long)sim.seed);
+        printf("violation: %s; repeat with ORLOP_TEST_SEED=%llu ORLOP_TEST_SEEDS=1 ORLOP_TEST_VERBOSE=1%s\n", what,
+               (unsigned long long)sim.seed, sim.weights ? " ORLOP_TEST_WEIGHTS=1" : "");
         fflush(stdout);
         err_free(file_remove_tree(AT_FDCWD, w.root));
         _exit(1);
@@ -822,6 +823,7 @@ static void test_schedules(void **state)
         sim.acknowledged = sim.refused = sim.reads = sim.lists = sim.losses = sim.purges = 0;
         sim.conversions = sim.swept = sim.drains = sim.restored = sim.large = sim.returns = 0;
         sim.uploads = sim.appends = sim.renames = sim.streams = 0;
+        sim.weights = env_or("ORLOP_TEST_WEIGHTS", 0) != 0;
         for (sim.seed = first; sim.seed < first + seeds; sim.seed++) {
                 w.random = hash_mix(sim.seed);
                 begin();

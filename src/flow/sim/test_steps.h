@@ -55,6 +55,17 @@ static void return_to_service(struct cluster *c)
         world_place();
 }
 
+/* Names move between targets that all stay in service. */
+static void change_weights(void)
+{
+        if (w.level < FEATURE_LEVEL_7 || !has_room_for_epoch())
+                return;
+        SAY("the weights change");
+        for (struct cluster *c = w.t; c < w.t + TARGETS; c++)
+                c->weight = 1u << rnd(5);
+        world_place();
+}
+
 /* As cluster/member/crash.c does. */
 static void record_crash(struct cluster *c)
 {
@@ -310,6 +321,8 @@ static void deliver_any(void)
 
 static void step(void)
 {
+        if (sim.weights && rnd(16) == 0)
+                change_weights();
         if (sim.faults && rnd(5) == 0)
                 fault_step();
         if (sim.faults && sim.depth == 0 && rnd(8) == 0)

@@ -28,6 +28,7 @@
 #include "flow/replica/stage.h"
 #include "meta/placement.h"
 #include "meta/upload_key.h"
+#include "os/background.h"
 #include "os/clock.h"
 #include "os/sock.h"
 #include "os/thread.h"
@@ -46,6 +47,7 @@ struct view {
         struct {
                 char ids[TARGETS][NODE_ID_MAX + 1];
                 uint64_t digests[TARGETS];
+                uint32_t weights[TARGETS];
                 bool pending[TARGETS], departed[TARGETS], crashed[TARGETS];
         } sets[EPOCHS_EARLIER_HARD + 1];
 };
@@ -61,6 +63,7 @@ struct cluster {
         bool member, up, running; /* in the cluster; not declared down; the process is alive */
         bool drained;             /* in maintenance: it has a lease, but no place in the placement */
         bool doubtful, full;
+        uint32_t weight; /* 0: no target has one */
         bool crashed;   /* and has not been started again */
         uint64_t since; /* the epoch with which it came back */
         unsigned busy;  /* requests in progress: it cannot restart before they have ended */
@@ -126,6 +129,7 @@ static struct placement placement_of(struct view *v, unsigned at, const struct e
         for (unsigned i = 0; i < set->n; i++) {
                 memcpy(v->sets[at].ids[i], set->targets[i].id, sizeof(set->targets[i].id));
                 v->sets[at].digests[i] = placement_digest(str_of(set->targets[i].id));
+                v->sets[at].weights[i] = set->targets[i].weight;
                 v->sets[at].pending[i] = set->targets[i].pending;
                 v->sets[at].departed[i] = set->targets[i].departed;
                 v->sets[at].crashed[i] = set->targets[i].crashed;
@@ -133,7 +137,8 @@ static struct placement placement_of(struct view *v, unsigned at, const struct e
         return (struct placement){ .epoch = set->epoch, .n = set->n, .digests = v->sets[at].digests,
                                    .ids = (const char(*)[NODE_ID_MAX + 1]) v->sets[at].ids,
                                    .pending = v->sets[at].pending, .departed = v->sets[at].departed,
-                                   .crashed = v->sets[at].crashed };
+                                   .crashed = v->sets[at].crashed,
+                                   .weights = v->sets[at].weights[0] != 0 ? v->sets[at].weights : NULL };
 }
 
 static struct view *view_of(const struct cluster *self)
@@ -204,13 +209,16 @@ static void world_give_up_removed(void)
 static void world_place(void)
 {
         const char *ids[TARGETS];
+        uint32_t weights[TARGETS];
         unsigned n = 0;
         bool changed;
         for (const struct cluster *c = w.t; c < w.t + TARGETS; c++)
-                if (c->member && c->up && !c->drained)
+                if (c->member && c->up && !c->drained) {
+                        weights[n] = c->weight;
                         ids[n++] = c->id;
+                }
         ASSERT((w.epochs.current.epoch == 0 ? cluster__epochs_first(&w.epochs, ids, n)
-                                            : cluster__epochs_change(&w.epochs, ids, n, NULL, NULL, true, &changed)) == NULL);
+                                            : cluster__epochs_change(&w.epochs, ids, n, NULL, weights, true, &changed)) == NULL);
         world_give_up_removed();
 }
 
@@ -345,6 +353,12 @@ WRAPPED(int64_t, clock_mono_ns, (void))
         return virtual_time ? atomic_load(&w.elapsed) : __real_clock_mono_ns() + waited_ns;
 }
 
+/* Grants of space expire by this clock, and their renewal is a call. */
+WRAPPED(int64_t, clock_mono_coarse_ns, (void))
+{
+        return atomic_load(&w.elapsed);
+}
+
 WRAPPED(void, clock_sleep_ns, (int64_t ns))
 {
         if (!virtual_time) {
@@ -454,17 +468,14 @@ WRAPPED(void, flow__pins_retain, (struct node *n, struct content *c))
         (void)n, (void)c;
 }
 
-/* The schedule decides what expires, and not the task that does so in real time. */
-WRAPPED(void, flow__write_ids_expire, (struct node *n, int64_t now))
+/* The schedule does their work. They would run beside it if a seed took long in real time. */
+WRAPPED(struct err *, task_start, (struct task *t, const char *name, int64_t every_ns, task_step_fn *fn, void *arg))
 {
-        if (now == INT64_MAX)
-                __real_flow__write_ids_expire(n, now);
-}
-
-WRAPPED(void, flow__staged_expire, (struct node *n, int64_t now))
-{
-        if (now == INT64_MAX)
-                __real_flow__staged_expire(n, now);
+        static const char *const periodic[] = { "expiry", "tombstones", "copy-repair", "slice-sweep", "upload-sweep" };
+        for (size_t i = 0; i < ARRAY_LEN(periodic); i++)
+                if (strcmp(name, periodic[i]) == 0)
+                        return NULL;
+        return __real_task_start(t, name, every_ns, fn, arg);
 }
 
 static bool is_commit(const struct rpc_request *rq)
@@ -760,7 +771,7 @@ static void world_reset(uint64_t seed, unsigned members, unsigned copies, bool v
                 c->node.store = w.stores[i];
                 c->member = c->up = c->running = i < members;
                 c->doubtful = c->drained = c->crashed = false;
-                c->since = 0;
+                c->since = c->weight = 0;
         }
         world_place();
         for (struct cluster *c = w.t; c < w.t + TARGETS; c++) {
