@@ -68,7 +68,8 @@ int cli__run_placement(struct cli *c, const struct cli_args *a)
                 const json_t *t = json_array_get(targets, i);
                 uint64_t weight = cli__number(t, "weight");
                 char text[32];
-                const char *shown = sizes ? cli__bytes(weight, text) : cli__count(weight, text);
+                const char *shown = sizes || weight % (1u << 20) == 0 ? cli__bytes(weight, text)
+                                                                      : cli__count(weight, text);
                 cli__say(c, "%-20s %14s %6.1f%%%s\n", cli__field(t, "node"),
                          weight != 0 ? shown : "-",
                          100 * json_number_value(json_object_get(t, "owns")),
@@ -102,6 +103,8 @@ static int add_arguments(const struct cli_args *a, json_t *weights)
                                                      "\"%s\": expecting size, equal, or "
                                                      "NODE=WEIGHT with a weight above 0",
                                                      a->pos[i]));
+                if (json_object_size(weights) <= i)
+                        return cli__usage(a, err_new(ERR_INVALID, "node %s is given twice", node));
         }
         return CLI_OK;
 }

@@ -150,7 +150,8 @@ static void add_responding_node(struct report *r, const struct cluster_member *m
         if (json_is_true(json_object_get(share, "full")))
                 say(r->problems, "node %s is out of space and refuses writes", m->id);
         if (r->snap->earlier_count > 0 && json_is_true(json_object_get(share, "full")))
-                say(r->blockers, "node %s is out of space: delete objects, or add disks or nodes", m->id);
+                say(r->blockers, "node %s is out of space: delete objects, or add disks or nodes%s", m->id,
+                    r->snap->by_size ? "" : "; if other nodes are larger, run \"orlop cluster placement set size\"");
         if (!running && text(rebalance, "error")[0] != '\0' && snapshot_is_pending(r->snap, str_of(m->target)))
                 say(r->blockers, "the rebalance has stopped on node %s (%s): restart it with \"orlop cluster rebalance start\"", m->id,
                     text(rebalance, "error"));
