@@ -1,7 +1,7 @@
 /* client/get.c: reading an object: stream, compare with its checksum, and go on after a lost connection.
  *
  * A body that breaks off is asked for again from where it stopped, at most three times, provided that the object is still the same: the answer's
- * checksum and version must not have changed.
+ * size, version and checksum (or else its ETag) must not have changed.
  *
  * For an erasure-coded object the first answer may be a plan (plan.h). If that fails, ordinary requests get the rest. */
 #include <inttypes.h>
@@ -117,14 +117,22 @@ static enum orlop_code first_head(struct get *g, const struct http_reply *r, con
         return ORLOP_OK;
 }
 
+static enum orlop_code changed(struct orlop_error *ret_error)
+{
+        return client__error(ret_error, ORLOP_CONFLICT, "the object changed while it was being read");
+}
+
 /* Whether a later answer goes on with the same content. */
 static enum orlop_code next_head(const struct get *g, const struct http_reply *r, struct orlop_error *ret_error)
 {
         struct orlop_info now;
         client__info(r, &now);
+        bool by_etag = !now.cksum_value[0] && now.etag[0] && g->info.etag[0];
+        if ((by_etag && strcmp(now.etag, g->info.etag) != 0) || (content_range_size(r, &now.size) && g->info.size > 0 && now.size != g->info.size))
+                return changed(ret_error);
         if ((g->done > 0 && http_reply_status(r) != 206) || content_range_start(r) != g->start + g->done ||
             strcmp(now.cksum_value, g->info.cksum_value) != 0 || strcmp(now.version, g->info.version) != 0)
-                return client__error(ret_error, ORLOP_CONFLICT, "the object changed while it was being read");
+                return changed(ret_error);
         return ORLOP_OK;
 }
 
@@ -194,7 +202,7 @@ static enum orlop_code get_all(struct get *g, char *piece, struct orlop_error *r
                 struct http_reply *r;
                 code = get_send(g, &r, ret_error);
                 if (code)
-                        return code;
+                        return code == ORLOP_RANGE && g->begun ? changed(ret_error) : code;
                 code = take_reply(g, r, piece, ret_error);
                 http_reply_close(r);
                 if (code ? !worth_resuming(g, code) : g->begun)

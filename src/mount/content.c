@@ -2,6 +2,7 @@
  * larger parts, and the next ones are fetched before he wants them. Each answer must be of the version that was opened. */
 #include <string.h>
 
+#include "base/hash.h"
 #include "mount/priv.h"
 #include "os/clock.h"
 
@@ -13,18 +14,33 @@
 /* ---- one answer ---- */
 
 struct answer {
-        const struct file *f;
+        struct file *f;
+        const char *name;
         uint64_t n;
         bool other; /* version */
         bool (*write)(void *arg, const void *p, size_t n);
         void *arg;
 };
 
+/* Without a checksum, the facts of an object that was deleted and written again can be the same. Its ETag differs,
+ * but also changes with a rename. */
+static bool continues_earlier_reads(const struct answer *a, const struct orlop_info *info)
+{
+        if (info->cksum_value[0] || !info->etag[0])
+                return true;
+        uint64_t name = hash_xxh3(a->name, strlen(a->name)) >> 40 | 1, before = a->f->seen;
+        uint64_t now = name << 40 | hash_xxh3(info->etag, strlen(info->etag)) >> 24;
+        while (before >> 40 != name)
+                if (atomic_compare_exchange_weak(&a->f->seen, &before, now))
+                        return true;
+        return before == now;
+}
+
 static bool check(void *arg, const struct orlop_info *info, uint64_t n)
 {
         struct answer *a = arg;
         struct facts facts = mount__facts(info);
-        a->other = !mount__same(&facts, &a->f->facts) || n != a->n;
+        a->other = !mount__same(&facts, &a->f->facts) || n != a->n || !continues_earlier_reads(a, info);
         return !a->other;
 }
 
@@ -42,6 +58,7 @@ int mount__get(struct file *f, uint64_t at, uint64_t n, bool (*write)(void *arg,
         struct orlop_error error;
         struct name name;
         mount__name(m, f->node, &name);
+        a.name = name.text;
         if (at > 0 || n < f->facts.size) { /* else its checksum is compared */
                 o.offset = (int64_t)at;
                 o.length = (int64_t)n;

@@ -26,7 +26,7 @@ struct object {
         char name[80];
         char *p; /* null: there is none */
         size_t n;
-        unsigned version;
+        unsigned version, id;
 };
 static struct {
         struct pool *pool;
@@ -34,7 +34,7 @@ static struct {
         struct mount *m;
         struct mutex lock; /* the objects, in order of their names, and what was asked */
         struct object objects[OBJECTS];
-        unsigned puts, gets;
+        unsigned puts, gets, ids;
         atomic_bool away, refuses, impatient;
         atomic_uint said;
 } f;
@@ -65,7 +65,7 @@ static void put(const char *name, const char *p, size_t n)
         assert_non_null(copy);
         memcpy(copy, p, n);
         free(o->p);
-        *o = (struct object){ .p = copy, .n = n, .version = version };
+        *o = (struct object){ .p = copy, .n = n, .version = version, .id = ++f.ids };
         snprintf(o->name, sizeof(o->name), "%s", name);
         qsort(f.objects, OBJECTS, sizeof(*o), by_name);
 }
@@ -121,6 +121,7 @@ static void answer_content(struct http_req *rq, struct http_resp *rs, const stru
         struct str range = http_req_header(rq, STR("Range"));
         unsigned long from = 0, to = o->n - 1;
         http_resp_headerf(rs, "Ais-Version", "%u", o->version);
+        http_resp_headerf(rs, "Orlop-Data-Id", "%u", o->id);
         if (rq->method == HTTP_HEAD) {
                 http_resp_head_length(rs, (int64_t)o->n);
                 return;
@@ -373,6 +374,28 @@ static void test_versions(void **state)
         leave(small);
 }
 
+/* The new object has the same size and version, and no checksum. */
+static void test_deleted_and_written_again(void **state)
+{
+        static char data[20 << 20];
+        char byte;
+        size_t n;
+        (void)state;
+        mutex_lock(&f.lock);
+        put("v/again", data, sizeof(data));
+        mutex_unlock(&f.lock);
+        struct mount_node *node = at("v/again");
+        assert_int_equal(mount_open(f.m, node, O_RDONLY), 0);
+        assert_int_equal(mount_read(f.m, node, &byte, 1, 0, &n), 0);
+        mutex_lock(&f.lock);
+        drop(find(STR("v/again")));
+        put("v/again", data, sizeof(data));
+        mutex_unlock(&f.lock);
+        assert_int_equal(mount_read(f.m, node, &byte, 1, sizeof(data) - 1, &n), ESTALE);
+        mount_close(f.m, node, O_RDONLY);
+        leave(node);
+}
+
 /* One PUT for a file that is written and closed, whatever is written where. */
 static void test_write(void **state)
 {
@@ -542,7 +565,8 @@ static void test_away(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
-                cmocka_unit_test(test_names),   cmocka_unit_test(test_versions), cmocka_unit_test(test_write),
+                cmocka_unit_test(test_names),   cmocka_unit_test(test_versions),
+                cmocka_unit_test(test_deleted_and_written_again), cmocka_unit_test(test_write),
                 cmocka_unit_test(test_refused), cmocka_unit_test(test_change),   cmocka_unit_test(test_away),
                 cmocka_unit_test(test_retained),
         };

@@ -72,6 +72,7 @@ struct file {
         unsigned handles, writers; /* the mount's lock */
         _Atomic int fd;            /* the scratch file; -1: the content is the server's */
         atomic_bool ending;
+        _Atomic uint64_t seen;     /* without a checksum: digests of the name and the ETag of earlier reads */
         struct mutex lock;         /* the rest */
         struct cond changed;
         struct facts facts;        /* of the content that is read */

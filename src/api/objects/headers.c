@@ -75,6 +75,10 @@ void api_render_object(const struct obj_key *key, const struct obj_meta *meta, s
         struct str etag = store_custom_get(meta->custom, STR("ETag"));
         if (etag.n > 0)
                 line(out, "Etag", etag);
+        /* A deleted name begins again at version 1. A cloud's object would get a new ID with each fetch. */
+        bool has_cksum = meta->cksum_type != CKSUM_NONE && meta->cksum.n > 0;
+        if (!has_cksum && meta->born != 0 && store_custom_get(meta->custom, STR("source")).n == 0)
+                buf_printf(out, "Orlop-Data-Id: %llx\r\n", (unsigned long long)meta->born);
 }
 
 struct err *api__checksum_headers(struct api_req *r, bool *ret_has, enum cksum_type *ret_type, struct str *ret_value)
