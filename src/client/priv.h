@@ -48,6 +48,7 @@ struct client_request {
         bool idempotent; /* may be repeated when its outcome is unknown; GET and HEAD always are */
         bool deletes;    /* NOT_FOUND after an unknown outcome counts as success */
         bool no_wait;    /* other endpoints are tried, but the caller does the waiting and repeating */
+        bool was_spread; /* set by send.c: the last attempt followed the redirect of a hot object */
         int64_t work_ns; /* how much longer than the timeout the server may be silent */
         /* Null, or where the answers to such requests come from, as "http://host:port": if it is known already, the
          * request goes there; else it is noted when a redirect tells. Unless a token goes along: that is the endpoint's. */

@@ -12,6 +12,7 @@
 
 #define REDIRECTS_MAX 5
 #define BUSY_TRIES 4
+#define SPREAD_SILENCE_NS (10 * NS_PER_SEC)
 #define REPLY_MAX ((size_t)256 << 20)
 #define ERROR_MAX ((size_t)64 << 10)
 
@@ -85,6 +86,12 @@ static bool token_allowed(const struct orlop *h, const struct hop *hop)
         return h->has_token && str_eq(hop->at.host, first->host) && (hop->at.tls || !first->tls);
 }
 
+/* Whether a hot object was redirected to a target that need not be its owner. */
+static bool is_spread(const struct hop *hop)
+{
+        return hop->location && str_find_str(hop->target, STR("?orlop-hot=1&")) >= 0;
+}
+
 static struct err *send_once(struct orlop *h, const struct client_request *rq, const struct hop *hop, struct feed *feed, struct http_reply **ret)
 {
         AUTO_BUF struct buf head = BUF_INIT;
@@ -102,7 +109,7 @@ static struct err *send_once(struct orlop *h, const struct client_request *rq, c
                 .target = hop->target,
                 .head = buf_str(&head),
                 .body = rq->body,
-                .idle_timeout_ns = h->timeout_ns + rq->work_ns,
+                .idle_timeout_ns = is_spread(hop) ? MIN(h->timeout_ns, SPREAD_SILENCE_NS) : h->timeout_ns + rq->work_ns,
         };
         if (rq->source) {
                 bool repeatable = rq->source->rewind != NULL;
@@ -223,6 +230,7 @@ static enum orlop_code send_to(struct orlop *h, const struct endpoint *x, struct
         if (!e && rq->place && !place && hop.location && hop.location[0] != '/')
                 note_place(rq->place, hop.location);
         *ret_elsewhere = place || hop.location;
+        rq->was_spread = is_spread(&hop);
         free(hop.location);
         if (e) {
                 /* Headers were checked before, and bodies count as started: what is invalid now is the address. */
@@ -269,7 +277,7 @@ static enum orlop_code send_with_retries(struct orlop *h, struct client_request 
 {
         struct feed feed = { rq->source, false };
         struct backoff retry = { .failures = 0 };
-        bool reloaded = false, unknown = false;
+        bool reloaded = false, unknown = false, at_owner = false;
         for (unsigned failovers = 0;;) {
                 const struct endpoint *x = client__endpoint(h->endpoints);
                 bool elsewhere;
@@ -285,6 +293,11 @@ static enum orlop_code send_with_retries(struct orlop *h, struct client_request 
                 if (error->status == 401 && can_resend && !reloaded && h->token_file) {
                         reloaded = true;
                         client__token_reload(h);
+                        continue;
+                }
+                if ((lost || error->status == 503) && rq->was_spread && !at_owner) {
+                        at_owner = true;
+                        client__query_add(rq, "orlop-hot", "0");
                         continue;
                 }
                 bool moved = (lost || error->status == 503) && !elsewhere && client__endpoint_failed(h, x);
@@ -383,6 +396,8 @@ void client__info(const struct http_reply *r, struct orlop_info *ret)
         client__copy_header(r, "Ais-Checksum-Value", ret->cksum_value, sizeof(ret->cksum_value));
         client__copy_header(r, "Ais-Version", ret->version, sizeof(ret->version));
         client__copy_header(r, "Etag", ret->etag, sizeof(ret->etag));
+        if (!ret->etag[0])
+                client__copy_header(r, "Orlop-Data-Id", ret->etag, sizeof(ret->etag));
         client__copy_header(r, "Last-Modified", ret->last_modified, sizeof(ret->last_modified));
         client__copy_header(r, "Ais-Location", ret->location, sizeof(ret->location));
         uint64_t copies = 1;

@@ -523,10 +523,17 @@ static struct err *do_write(struct rpc_req *rq)
         return e;
 }
 
+/* object/probes.h */
+static struct err *do_probe(struct rpc_req *rq)
+{
+        return rpc_reply_bytes(rq, STR(""));
+}
+
 const struct rpc_route flow__peer_routes[] = {
         { .method = "GET", .path = "/data/record", .cls = POOL_PEER, .handle = do_record },
         { .method = "POST", .path = "/data/fetch", .cls = POOL_BACKEND, .handle = do_fetch },
         { .method = "GET", .path = "/data/current", .cls = POOL_BACKEND, .handle = do_current },
+        { .method = "GET", .path = "/data/probe", .cls = POOL_PEER, .handle = do_probe },
         { .method = "GET", .path = "/data/head", .cls = POOL_BACKEND, .handle = do_head },
         { .method = "GET", .path = "/data/object", .cls = POOL_PEER, .handle = do_object },
         { .method = "PUT", .path = "/data/objects", .cls = POOL_BACKEND, .handle = do_objects },

@@ -216,6 +216,7 @@ static struct err *start_tasks(struct node *n)
         u->sweep.quiet = true;
         TRY(flow__protocols_start(n));
         TRY(flow__upload_sweep_start(n));
+        TRY(flow__heat_start(n));
         TRY(task_start(&u->expiry, "expiry", TEND_EVERY_NS, expire, n));
         TRY(task_start(&u->tombstones, "tombstones", TEND_EVERY_NS, purge_tombstones, n));
         TRY(task_start(&u->repair, "copy-repair", TEND_EVERY_NS, repair_copies, n));
@@ -279,6 +280,7 @@ void flow_release_store(struct node *n)
         task_stop(&w->upkeep->tombstones);
         task_stop(&w->upkeep->repair);
         task_stop(&w->upkeep->sweep);
+        flow__heat_stop(n);
         flow__upload_sweep_stop(n);
         flow__protocols_stop(n);
         flow__staged_expire(n, INT64_MAX);

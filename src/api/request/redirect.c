@@ -212,7 +212,7 @@ void api__route_hot(struct api *a, const struct snapshot *s, const struct http_r
         if (rq->method != HTTP_GET || !flow_can_spread(s) || (w->kind != ROUTE_HERE && w->kind != ROUTE_AWAY))
                 return;
         if (api__query_has(rq->query, ROUTE_HOT_KEY)) {
-                if (s->target != NULL && is_plain_get(rq))
+                if (s->target != NULL && api__sign_number(rq->query, ROUTE_HOT_KEY) != 0 && is_plain_get(rq))
                         w->kind = ROUTE_HERE;
                 return;
         }

@@ -5,6 +5,7 @@
  * sampled, so that most of them write no shared memory. */
 #include "flow/object/heat.h"
 
+#include "flow/object/probes.h"
 #include "flow/work.h"
 #include "os/clock.h"
 
@@ -28,6 +29,7 @@ struct flow_heat {
         uint64_t bytes;
         uint64_t ranges[RANGES];
         struct slot slots[SLOTS];
+        struct flow_probes probes;
 };
 
 struct flow_heat *flow__heat_new(void)
@@ -36,6 +38,16 @@ struct flow_heat *flow__heat_new(void)
         if (h != NULL)
                 mutex_init(&h->lock, "heat", RANK_LEAF);
         return h;
+}
+
+struct err *flow__heat_start(struct node *n)
+{
+        return flow__probes_start(&n->work->heat->probes, n);
+}
+
+void flow__heat_stop(struct node *n)
+{
+        task_stop(&n->work->heat->probes.task);
 }
 
 void flow__heat_free(struct flow_heat *h)
@@ -132,9 +144,11 @@ const struct cluster_node *flow_heat_next_target(struct node *n, const struct sn
 {
         struct slot *slot = slot_of(n->work->heat, digest);
         for (unsigned i = 0; i < s->placement.n; i++) {
-                struct str id = str_of(s->placement.ids[(digest + slot->turn++) % s->placement.n]);
+                unsigned at = (unsigned)((digest + slot->turn++) % s->placement.n);
+                struct str id = str_of(s->placement.ids[at]);
                 const struct cluster_member *m = snapshot_member(s, id);
-                if (m != NULL && m->up)
+                if (m != NULL && m->up &&
+                    flow__target_responds(&n->work->heat->probes, &s->placement, at))
                         return snapshot_node(s, id);
         }
         return NULL;

@@ -13,6 +13,10 @@
 struct flow_heat;
 /* Null: out of memory. */
 struct flow_heat *flow__heat_new(void);
+/* Starts the probes of targets (probes.h). */
+MUST_CHECK struct err *flow__heat_start(struct node *n);
+/* Stops them, and waits for their calls. It may be repeated. */
+void flow__heat_stop(struct node *n);
 /* Null is fine. */
 void flow__heat_free(struct flow_heat *h);
 
@@ -38,7 +42,7 @@ struct heat {
 };
 /* The present state of an object. */
 struct heat flow_heat_of(struct node *n, uint64_t digest, int64_t now_mono_ns);
-/* The target whose turn it is to serve a hot object, or null if none is up. */
+/* The target whose turn it is to serve a hot object, or null if none responds. */
 const struct cluster_node *flow_heat_next_target(struct node *n, const struct snapshot *s,
                                                  uint64_t digest);
 
