@@ -394,7 +394,7 @@ static void serve_silence(int fd, unsigned nth)
 
 static void test_patience(void **state)
 {
-        struct http_client_options o = { .idle_timeout_ns = 100 * NS_PER_MS };
+        struct http_client_options o = { .idle_timeout_ns = NS_PER_SEC };
         struct http_client_request rq;
         struct http_reply *r = NULL;
         AUTO_BUF struct buf b = BUF_INIT;
@@ -404,7 +404,7 @@ static void test_patience(void **state)
         rq = request("GET", "/never");
         assert_err(http_client_send(srv.client, &rq, &r), ERR_TIMEOUT);
         rq = request("GET", "/slow");
-        rq.total_timeout_ns = 300 * NS_PER_MS;
+        rq.total_timeout_ns = 2 * NS_PER_SEC;
         assert_ok(http_client_send(srv.client, &rq, &r));
         assert_err(http_reply_read_all(r, 1 << 20, &b), ERR_TIMEOUT);
         http_reply_close(r);

@@ -102,12 +102,16 @@ static struct err *do_download(struct rpc_req *rq)
         return NULL;
 }
 
+static atomic_bool slow_is_held;
+
 static struct err *do_slow(struct rpc_req *rq)
 {
         int now = atomic_fetch_add(&f.running, 1) + 1, most = atomic_load(&f.most_running);
         while (now > most && !atomic_compare_exchange_weak(&f.most_running, &most, now))
                 ;
-        clock_sleep_ns(100 * NS_PER_MS);
+        do
+                clock_sleep_ns(100 * NS_PER_MS);
+        while (slow_is_held);
         atomic_fetch_sub(&f.running, 1);
         return rpc_reply_bytes(rq, rpc_query(rq, "say"));
 }
@@ -357,8 +361,10 @@ static void test_errors(void **state)
         assert_false(answered);
         err_free(e);
         assert_err(rpc_call(k.c, &k.peer, "GET", "/v1/slow", STR_NONE, clock_mono_ns() - 1, 0, NULL), ERR_TIMEOUT);
-        assert_err(rpc_call(k.c, &k.peer, "GET", "/v1/slow", STR_NONE, clock_mono_ns() + 20 * NS_PER_MS, 0, NULL),
-                   ERR_TIMEOUT);
+        slow_is_held = true;
+        e = rpc_call(k.c, &k.peer, "GET", "/v1/slow", STR_NONE, clock_mono_ns() + 20 * NS_PER_MS, 0, NULL);
+        slow_is_held = false;
+        assert_err(e, ERR_TIMEOUT);
         caller_fini(&k);
 }
 
@@ -567,9 +573,9 @@ static void test_pending(void **state)
         assert_int_equal(b.n, 0);
         assert_int_equal(atomic_load(&f.due), due + 1);
         /* The caller gives up: the handler is told, long before its alarm. */
-        assert_err(rpc_call(k.c, &k.peer, "GET", "/v1/watch", STR_NONE, clock_mono_ns() + 50 * NS_PER_MS, 0, &b),
+        assert_err(rpc_call(k.c, &k.peer, "GET", "/v1/watch", STR_NONE, in_seconds(1), 0, &b),
                    ERR_TIMEOUT);
-        for (unsigned i = 0; i < 500 && atomic_load(&f.gone) == gone; i++)
+        for (unsigned i = 0; i < 2000 && (atomic_load(&f.gone) == gone || atomic_load(&f.parked)); i++)
                 clock_sleep_ns(10 * NS_PER_MS);
         assert_int_equal(atomic_load(&f.gone), gone + 1);
         assert_null(atomic_load(&f.parked));

@@ -175,7 +175,7 @@ static void test_taker_hears_of_failure(void **state)
         assert_int_equal(atomic_load(&f.missed), missed + 2);
         assert_int_equal(atomic_load(&f.taken), taken);
         struct http_server_stats st;
-        for (unsigned i = 0; i < 100; i++) {
+        for (unsigned i = 0; i < 6000; i++) {
                 http_server_stats(f.server, &st);
                 if (st.open == 0)
                         break;

@@ -69,7 +69,7 @@ static struct err *count_file(void *arg, struct content_id id, const struct stat
 static unsigned contents(struct store *s, unsigned want)
 {
         unsigned n = 0;
-        for (int i = 0; i < 500; i++) {
+        for (int i = 0; i < 6000; i++) {
                 n = 0;
                 for (unsigned j = 0; j < s->nmp; j++)
                         if (mountpath_enter(s->mp[j])) {

@@ -5,6 +5,7 @@
  * then. */
 #ifndef ORLOP_STORE_MEM
 #include "store/test_script.h"
+#include "store/test_seed.h"
 
 #include <signal.h>
 #include <sys/wait.h>
@@ -80,13 +81,6 @@ static void check_after(struct test_store *t, unsigned acked, const char *spec, 
         assert_counted(t->s);
         store_close(t->s);
         t->s = NULL;
-}
-
-/* SEED repeats a run; without it, each second has another seed. */
-static unsigned run_seed(void)
-{
-        const char *seed = getenv("SEED");
-        return (unsigned)(seed ? strtoull(seed, NULL, 10) : (uint64_t)clock_wall_ns() / NS_PER_SEC);
 }
 
 /* Every stride-th call that changes something; the seed chooses the first. copies > 1: the crash takes a disk with it, each time another one. */

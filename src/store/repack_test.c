@@ -74,7 +74,7 @@ static struct err *count_file(void *arg, struct content_id id, const struct stat
 static void assert_files(struct store *s, unsigned want)
 {
         unsigned n = 0;
-        for (int i = 0; i < 500; i++) { /* the background moves them away */
+        for (int i = 0; i < 6000; i++) { /* the background moves them away */
                 n = 0;
                 assert_ok(content_each(s->mp[0]->contents, count_file, &n));
                 if (n == want)

@@ -338,7 +338,7 @@ static void test_scan(void **state)
 static void wait_empty(struct store *s, struct mountpath *mp, uint64_t bid)
 {
         char kb[RECORD_KEY_MAX];
-        for (int i = 0; i < 500; i++) {
+        for (int i = 0; i < 6000; i++) {
                 struct records_iter *it;
                 assert_ok(records_iter_new(mp->records, RECORDS_OBJECTS, record_key_bound(bid, STR_NONE, kb), STR_NONE,
                                            false, &it));

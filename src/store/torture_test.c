@@ -8,6 +8,8 @@
 
 #include "base/test_alloc.h"
 #include "os/fault.h"
+#include "store/commit/commit.h"
+#include "store/test_seed.h"
 
 /* What fails: begin has the n-th fail, end says whether it came to that. */
 struct failure {
@@ -50,11 +52,14 @@ struct torture {
         unsigned failures, errors;
 };
 
+/* The fault may have hit a commit that nobody waits for, such as the removal of an intent. An empty commit waits for its result. */
 static bool any_failed(const struct test_store *t)
 {
         bool any = false;
-        for (unsigned i = 0; i < t->o.npaths; i++)
-                any |= atomic_load(&t->s->mp[i]->state) == MOUNTPATH_FAILED;
+        for (unsigned i = 0; i < t->o.npaths; i++) {
+                AUTO_ERR struct err *e = store__commit_rows(t->s->mp[i], NULL, 0, true);
+                any |= err_code(e) == ERR_IO || atomic_load(&t->s->mp[i]->state) == MOUNTPATH_FAILED;
+        }
         return any;
 }
 
@@ -111,7 +116,7 @@ static void torture(const struct failure *f, unsigned mountpaths, unsigned copie
         struct torture x = { .f = f, .buf = malloc(200000), .copies = copies, .stride = stride };
         bool left = true;
         for (unsigned i = 0; i < STEPS; i++)
-                x.next[i] = 1 + (i + (unsigned)(clock_wall_ns() / NS_PER_SEC)) % stride;
+                x.next[i] = 1 + (i + run_seed()) % stride;
         while (left) {
                 left = false;
                 x.w = (struct world){ .kept = 0 };
@@ -127,7 +132,7 @@ static void torture(const struct failure *f, unsigned mountpaths, unsigned copie
         free(x.buf);
 }
 
-/* How many failures are passed over after each; all are met in time, since it begins with another one each second. */
+/* How many failures are passed over after each; all are met in time, since the seed chooses the first. */
 static unsigned stride(unsigned usual)
 {
         const char *all = getenv("ORLOP_TEST_ALL");
@@ -157,7 +162,7 @@ static void torture_open(const struct failure *f, unsigned mountpaths, unsigned 
         struct test_store t;
         struct world w = { .kept = 0 };
         char *buf = malloc(200000), text[512];
-        unsigned errors = 0, first = 1 + (unsigned)(clock_wall_ns() / NS_PER_SEC) % stride, n = first;
+        unsigned errors = 0, first = 1 + run_seed() % stride, n = first;
         test_store_begin(&t, mountpaths);
         assert_ok(store_bucket_copies(t.s, 1, copies));
         for (unsigned i = 0; i < STEPS; i++) {

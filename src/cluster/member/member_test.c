@@ -92,7 +92,7 @@ static void assert_settled(unsigned targets, int64_t seconds)
                               s->placement.n, (unsigned long long)cluster_open_epoch(nodes[i].c), s->earlier_count,
                               cluster_has_lease(nodes[i].c, clock_mono_ns()), cluster_is_leader(nodes[i].c));
         }
-        fail_msg("not settled at %u targets", targets);
+        fail_msg("timed out waiting for %u settled targets", targets);
 }
 
 static char *token(unsigned uses)
@@ -290,6 +290,7 @@ static void test_leader_dies_and_returns(void **state)
         grow(3);
         assert_settled(3, 15);
         clock_sleep_ns(6 * NS_PER_SEC); /* voters */
+        assert_true(test_wait_until(votes, &(struct voting){ .want = 3 }, 30));
         struct test_member *old = leader();
         test_create(old->c, "before");
         int64_t died = clock_mono_ns();

@@ -1,5 +1,6 @@
 /* The raft engine with voters in one process: alone, growing, handing over, shrinking, restarting, catching up by snapshot. */
 #include "cluster/raft/test_util.h"
+#include "cluster/raft/priv.h"
 #include "cluster/state/state.h"
 
 #include <stdatomic.h>
@@ -252,20 +253,33 @@ static void *waiting_fence(void *arg)
         return engine_fence(((struct node *)arg)->e, soon(60));
 }
 
+static bool has_caller(struct engine *e)
+{
+        LOCK_SCOPE(&e->lock);
+        return e->users > 0;
+}
+
 static void closing_ends_what_waits(void **state)
 {
+        const unsigned usual_ms = election_ms;
         pthread_t t;
         void *end = NULL;
 
         (void)state;
+        election_ms = 30000; /* the leader must not step down while the others close */
         grow_to(3);
+        election_ms = usual_ms;
         uint64_t leader = the_leader();
         for (uint64_t id = 1; id <= 3; id++) {
                 if (id != leader)
                         node_close(id);
         }
         assert_int_equal(pthread_create(&t, NULL, waiting_fence, &nodes[leader]), 0);
-        clock_sleep_ns(30 * NS_PER_MS);
+        int64_t end_ns = soon(20);
+        do {
+                assert_true(clock_mono_ns() < end_ns);
+                clock_sleep_ns(30 * NS_PER_MS);
+        } while (!has_caller(nodes[leader].e));
         node_close(leader); /* takes the lock of dials, which the fence does not */
         pthread_join(t, &end);
         assert_err((struct err *)end, ERR_UNAVAILABLE);

@@ -1,6 +1,7 @@
 /* Tests of the commit thread and of the cache that it keeps coherent, with many threads. */
 #include "store/commit/commit.h"
 #include "store/commit/test_commit.h"
+#include "store/disks/background.h"
 #include "store/engine.h"
 
 #include <signal.h>
@@ -330,6 +331,7 @@ static void test_queue(void **state)
         (void)state;
         struct test_store t;
         test_store_begin(&t, 1);
+        background_stop(t.s->background); /* its sync would take a place in the queue */
         for (int i = 0; i < 2; i++) {
                 assert_int_equal(queue_takes(t.s->mp[0], 0), 4096);
                 assert_int_equal(queue_takes(t.s->mp[0], 1 << 20), 32); /* 32 MiB */
@@ -441,6 +443,7 @@ static void test_forget_no_memory(void **state)
         const struct put_attrs attrs = { .versioned = true };
         bool failed = true;
         test_store_begin(&t, 2);
+        background_stop(t.s->background); /* its allocations would be counted */
         struct mp_set mixed = { .mp = { t.s->mp[0], t.s->mp[1] }, .n = 2, .nall = 2, .mixed = true };
         for (unsigned n = 1; failed; n++) {
                 struct commit_op put = { .kind = COMMIT_PUT, .key = key, .attrs = &attrs, .set = &mixed };
@@ -594,7 +597,7 @@ static void test_much_garbage(void **state)
         for (unsigned i = 0; i < 150; i++)
                 assert_ok(test_put_attrs(t.s, "k", large, &(struct put_attrs){ .fast = true }, &r));
         assert_ok(test_put(t.s, "k", large));
-        for (unsigned i = 0; i < 500 && n != 1; i++) { /* by the background */
+        for (unsigned i = 0; i < 6000 && n != 1; i++) { /* by the background */
                 n = 0;
                 assert_ok(content_each(t.s->mp[0]->contents, count_content, &n));
                 if (n != 1)

@@ -2,6 +2,7 @@
 #ifndef ORLOP_STORE_MEM /* which ends the process when it gets no memory */
 #include "store/commit/commit.h"
 #include "store/commit/test_commit.h"
+#include "store/disks/background.h"
 #include "store/engine.h"
 
 #include "base/test_alloc.h"
@@ -49,6 +50,7 @@ static void test_no_memory(void **state)
         const struct put_attrs on = { .keep = VERSIONS_ON }, pairs = { .custom = { "\001k\001v", 4 }, .custom_mode = CUSTOM_MERGE };
         const struct put_attrs null = { .keep = VERSIONS_SUSPENDED };
         test_store_begin(&t, 2);
+        background_stop(t.s->background); /* its allocations would be counted */
         struct mountpath *mp = t.s->mp[0];
         struct mp_set *left = store__set_enter(t.s);
         struct mp_set mixed = { .mp = { mp, t.s->mp[1] }, .n = 2, .nall = 2, .mixed = true }, *set = &mixed;

@@ -80,10 +80,10 @@ static void test_placement(void **state)
         struct test_store t;
         unsigned unused = 0;
         test_store_begin(&t, 3);
-        put_all(t.s, 0, N, "first");
-        check_all(t.s, 0, N, "first");
+        put_all(t.s, 0, 3 * N, "first"); /* enough for any random disk ids */
+        check_all(t.s, 0, 3 * N, "first");
         for (unsigned i = 0; i < 3; i++)
-                assert_true(keys_on(t.s, i, &unused) > N / 8);
+                assert_true(keys_on(t.s, i, &unused) > 3 * N / 8);
         assert_int_equal(unused, 0);
         struct mountpath_info info[8];
         unsigned n;

@@ -3,6 +3,7 @@
 
 #include "base/test_alloc.h"
 #include "store/fsck/test_fsck.h"
+#include "store/test_seed.h"
 
 #ifdef ORLOP_STORE_MEM
 
@@ -203,7 +204,7 @@ static void test_any_failure(void **state)
                 unsigned disks;
         } rows[] = { { damage_rows, 2 }, { damage_manifest, 1 }, { lose_first_records, 1 } };
         const char *all = getenv("ORLOP_TEST_ALL");
-        unsigned sum = 0, step = all && *all == '1' ? 1 : 6; /* else every sixth, beginning with another one each second: all are met in time */
+        unsigned sum = 0, step = all && *all == '1' ? 1 : 6; /* else every sixth, and the seed chooses the first: all are met in time */
         char saved[80];
 
         (void)state;
@@ -215,7 +216,7 @@ static void test_any_failure(void **state)
                 (void)snprintf(to, sizeof(to), "%.79s%u", saved, i);
                 copy_tree(paths[i], to);
         }
-        for (unsigned i = (unsigned)(clock_wall_ns() / NS_PER_SEC) % step; i < ARRAY_LEN(rows) * 6; i += step) {
+        for (unsigned i = run_seed() % step; i < ARRAY_LEN(rows) * 6; i += step) {
                 void (*damage)(void) = rows[i / 6].damage;
                 enum fsck_mode mode = i / 2 % 3 == 2 ? FSCK_ACCEPT_LOSS : (enum fsck_mode)(i / 2 % 3);
                 bool memory = i % 2;

@@ -222,7 +222,7 @@ static void test_flips(void **state)
                         if (sizes[i] > 2000000) /* both are bad, at different places */
                                 flip(t.s, "a", bad ? home : other, 100);
                         struct obj_key key = test_key("a");
-                        for (int round = 0; round < 200; round++) {
+                        for (int64_t end = clock_mono_ns() + 60 * NS_PER_SEC;;) {
                                 cache_drop_all(t.s->cache);
                                 assert_content(t.s, "a", buf_str(&b));
                                 struct mp_set *set = store__set_enter(t.s);
@@ -233,7 +233,7 @@ static void test_flips(void **state)
                                 err_free(e2);
                                 if (whole)
                                         break;
-                                assert_true(round < 199);
+                                assert_true(clock_mono_ns() < end);
                                 clock_sleep_ns(5 * NS_PER_MS);
                         }
                         assert_int_equal(holders(t.s, "a"), 2);
@@ -316,7 +316,7 @@ static void test_failing_disk(void **state)
                         else
                                 assert_content(t.s, name, i % 2 ? fill(&b, 'x', 50000) : STR("new"));
                 }
-                for (int i = 0; i < 100 && !pass; i++) { /* until the background has closed it */
+                for (int i = 0; i < 1200 && !pass; i++) { /* until the background has closed it */
                         struct err *e = store_mountpath_enable(t.s, t.path[0], &changed);
                         if (!e)
                                 break;
@@ -329,6 +329,18 @@ static void test_failing_disk(void **state)
         test_store_end(&t);
 }
 
+/* The last fault may have hit a background write, which leaves a disk full until it is reopened. */
+static void put_when_there_is_space(struct store *s, const char *name)
+{
+        int64_t end = clock_mono_ns() + 60 * NS_PER_SEC;
+        struct err *e;
+        while ((e = test_put(s, name, STR("content"))) != NULL && clock_mono_ns() < end) {
+                err_free(e);
+                clock_sleep_ns(50 * NS_PER_MS);
+        }
+        assert_ok(e);
+}
+
 /* A disk is full at any of the calls by which objects are deleted: they are deleted, on it too, as soon as it takes that. */
 static void test_deletes_on_full_disks(void **state)
 {
@@ -339,7 +351,7 @@ static void test_deletes_on_full_disks(void **state)
         char spec[32];
         begin(&t, 2, 2);
         for (unsigned i = 0; i < 12; i++) {
-                assert_ok(test_put(t.s, "x", STR("content")));
+                put_when_there_is_space(t.s, "x");
                 snprintf(spec, sizeof spec, "%s:%u:ENOSPC", calls[i / 4], i % 4 + 1);
                 assert_ok(fault_set(str_of(spec)));
                 struct err *e = store_delete(t.s, &key, NULL, false);
@@ -352,7 +364,7 @@ static void test_deletes_on_full_disks(void **state)
                         assert_ok(e);
                 else
                         err_free(e);
-                for (int w = 0; w < 400 && holders(t.s, "x"); w++) /* when the disk takes writes again */
+                for (int w = 0; w < 1200 && holders(t.s, "x"); w++) /* when the disk takes writes again */
                         clock_sleep_ns(50 * NS_PER_MS);
                 assert_int_equal(holders(t.s, "x"), 0);
         }

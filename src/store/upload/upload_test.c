@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "base/test_assert.h"
+#include "store/disks/background.h"
 #include "store/disks/room.h"
 #include "store/disks/space.h"
 #include "store/engine.h"
@@ -842,6 +843,7 @@ static void test_cleanup(void **state)
         AUTO_FREE char *p = malloc(100000);
 
         (void)state;
+        background_stop(store->background); /* it would empty the trash before the files are counted */
         fill(1, p, 100000);
         assert_ok(store_put_begin(store, &key, -1, &put));
         assert_ok(store_put_write(put, p, 100000));
