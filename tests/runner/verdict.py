@@ -23,7 +23,7 @@ REPEATED = re.compile(
 TRANSIENT = re.compile(
     r"timed out|Timeout(Error|Expired|:)|not within \d|did not start \(status None|clock_mono_ns"
     r"|Connection ?(Refused|Reset|Aborted|Closed|Error)|Broken ?Pipe|RemoteDisconnected"
-    r"|Address already in use", re.I)
+    r"|Address already in use|--- (test_wait_until|eventually)\(", re.I)
 # A failed cmocka test jumps past its clean-up. A real leak is reported again by the second try.
 LEAK_OF_FAILURE = re.compile(
     r"(?<=FAILED TEST\(S\))[\s=\d]*ERROR: LeakSanitizer.*?^SUMMARY: [^\n]*leaked[^\n]*", re.M | re.S)

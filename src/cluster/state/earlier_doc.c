@@ -53,7 +53,7 @@ static void write_indexes(struct json_w *w, const char *key, const struct epoch_
 /* The weight that a target has in `newer`, which may be null, or 0. Targets must be asked for in their order. */
 static uint32_t weight_in(const struct epoch_set *newer, unsigned *at, const char *id)
 {
-        for (; newer != NULL && *at < newer->n; ++*at) {
+        for (; newer != NULL && newer->targets != NULL && *at < newer->n; ++*at) {
                 int order = strcmp(newer->targets[*at].id, id);
                 if (order >= 0)
                         return order == 0 ? newer->targets[*at].weight : 0;
