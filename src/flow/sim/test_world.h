@@ -103,6 +103,7 @@ static struct {
         struct rpc_client *client;
         char root[128];
 } w;
+static _Thread_local bool scheduling;   /* this is the main thread */
 static _Thread_local bool virtual_time; /* this thread runs a request of a client */
 static _Thread_local bool handling;     /* this thread handles a call of another target */
 static _Thread_local bool receiving;    /* it is an upload, which runs beside the schedule */
@@ -393,10 +394,11 @@ WRAPPED(struct err *, flow__placeholder_check_list, (struct node *n, uint64_t bi
         return e;
 }
 
-/* Slices are visited in the order of their layout ids. */
+/* Slices are visited in the order of their layout ids. A store's own threads draw at any time, so they have another sequence. */
 WRAPPED(uint64_t, random_u64, (void))
 {
-        return hash_mix(atomic_fetch_add(&w.ids, 1));
+        static _Atomic uint64_t others;
+        return hash_mix(scheduling || handling ? atomic_fetch_add(&w.ids, 1) : ~atomic_fetch_add(&others, 1));
 }
 
 /* The ids of a target's disks decide which of them gets a name. */
@@ -708,6 +710,7 @@ static int world_open(void **state)
         snprintf(w.root, sizeof(w.root), "%s/orlop-sim-XXXXXX",
                  tmp != NULL ? tmp : access("/dev/shm", W_OK) == 0 ? "/dev/shm" : "/tmp");
         assert_non_null(mkdtemp(w.root));
+        scheduling = true;
         mutex_init(&w.lock, "world", RANK_LEAF);
         w.config = config_new();
         assert_ok(config_set(w.config, STR("redundancy.repair_delay"), STR("0s"), CONFIG_SCOPE_CLUSTER, NULL));
