@@ -18,6 +18,7 @@ BUILD = pathlib.Path(os.environ.get("ORLOP_BUILD", ROOT / "build" / "release"))
 os.environ.setdefault("ORLOPD", str(BUILD / "orlopd"))  # before lib.orlop is imported
 WORK = ROOT / "build" / "bench" / "cluster"
 KIB, MIB = 1024, 1024 * 1024
+BRIEF = "only the cases that the benchmarks page shows"
 
 
 def size_text(n):
@@ -46,9 +47,10 @@ def memory_is_kept():
     before = None
     with contextlib.suppress(OSError):
         before = order.read_text()
-        order.write_text("11")  # larger than any
-        free = int(re.search(r"MemFree:\s+(\d+) kB", pathlib.Path("/proc/meminfo").read_text()).group(1)) * KIB
-        mmap.mmap(-1, free // 4 * 3, mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS | 0x8000).close()  # MAP_POPULATE
+        if int(before) != 11:  # otherwise a caller has done this already
+            order.write_text("11")  # larger than any
+            free = int(re.search(r"MemFree:\s+(\d+) kB", pathlib.Path("/proc/meminfo").read_text()).group(1)) * KIB
+            mmap.mmap(-1, free // 4 * 3, mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS | 0x8000).close()  # MAP_POPULATE
     try:
         yield
     finally:
@@ -59,6 +61,18 @@ def memory_is_kept():
 
 def median(rows):
     return {k: statistics.median(r[k] for r in rows) for k in rows[0]}
+
+
+def provide_packages(name: str, python: str, pinned: list[str]) -> None:
+    """Puts the package orlop of BUILD and the pinned packages on the PYTHONPATH of child processes. Downloads only once."""
+    folder = ROOT / "build" / f"bench-{name}"
+    installed = folder / "installed.txt"
+    if pinned and not (installed.exists() and installed.read_text().split() == pinned):
+        subprocess.run([python, "-m", "pip", "--quiet", "--disable-pip-version-check", "install", "--no-deps", "--no-compile",
+                        "--root-user-action=ignore", "--upgrade", "--target", folder, *pinned], check=True)
+        installed.write_text("\n".join(pinned))
+    subprocess.run([ROOT / "python/build-in-place", folder], check=True)
+    os.environ["PYTHONPATH"] = str(folder)
 
 
 # ---- load ----
@@ -220,7 +234,8 @@ def loopback():
 def tcp_memory_is_short():
     """The kernel has one amount of memory for all connections; beyond it windows shrink to nothing, and all that is measured here means nothing."""
     used = int(re.search(r"TCP:.* mem (\d+)", pathlib.Path("/proc/net/sockstat").read_text()).group(1))
-    return used > int(pathlib.Path("/proc/sys/net/ipv4/tcp_mem").read_text().split()[1])
+    limits = pathlib.Path("/proc/sys/net/ipv4/tcp_mem")  # only the first network namespace has it
+    return limits.exists() and used > int(limits.read_text().split()[1])
 
 
 def save(results):
