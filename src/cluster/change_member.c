@@ -6,6 +6,7 @@
 #include "cluster/state/change_frame.h"
 #include "cluster/state/instance.h"
 #include "cluster/state/redundancy.h"
+#include "cluster/state/stale_caches.h"
 #include "cluster/state/state.h"
 #include "os/clock.h"
 
@@ -66,6 +67,7 @@ struct err *cluster_member_remove(struct cluster *c, struct str id, bool lost)
                                              "the rebalance, or declare them lost", m->m.target);
         char member[NODE_ID_MAX + 1];
         str_copy(member, sizeof(member), str_of(m->m.id));
+        TRY(cluster__validate_caches_after(s, m->m.target, LOSS_OF_TARGET));
         cluster__epochs_depart(&s->epochs, m->m.target);
         cluster__state_member_remove(s, str_of(member));
         uint64_t epoch = s->epochs.current.epoch;

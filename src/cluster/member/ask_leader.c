@@ -3,12 +3,14 @@
 #define LOG_FOLDER "cluster"
 
 #include "base/log.h"
+#include "cluster/disk_losses.h"
 #include "cluster/document.h"
 #include "cluster/member/member.h"
 #include "cluster/state/change_frame.h"
 #include "cluster/state/instance.h"
 #include "cluster/state/publish.h"
 #include "cluster/state/redundancy.h"
+#include "cluster/state/stale_caches.h"
 #include "cluster/unreachable.h"
 #include "os/clock.h"
 #include "os/random.h"
@@ -167,6 +169,55 @@ static struct err *handle_unreachable(struct rpc_req *rq)
         return rpc_reply_json(rq, json_object());
 }
 
+static struct err *take_disk_loss(struct cluster *c, const char *member, bool before_start)
+{
+        AUTO_CHANGE struct change ch = { .c = NULL };
+        TRY(cluster__change_begin(c, &ch));
+        const struct member *x = cluster__state_member(&ch.next, str_of(member));
+        if (x == NULL)
+                return err_new(ERR_INVALID, "%s is not a target", member);
+        TRY(cluster__validate_caches_after(&ch.next, x->m.target, before_start ? LOSS_OF_DISK_BEFORE_START : LOSS_OF_DISK));
+        return cluster__change_commit(&ch);
+}
+
+static struct err *send_disk_loss(struct cluster *c, bool before_start)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
+        struct rpc_peer p;
+        if (s->feature_level < FEATURE_LEVEL_7)
+                return NULL;
+        if (cluster__many_leads(c->many))
+                return take_disk_loss(c, c->id.member, before_start);
+        if (!cluster__leader_peer(c, &p))
+                return err_new(ERR_UNAVAILABLE, "no primary is known");
+        AUTO_JSON json_t *in = json_pack("{s:b}", "before_start", before_start);
+        return rpc_call_json(c->many->client, &p, "POST", "/cluster/disk-lost", in, clock_mono_ns() + REPORT_WAIT_NS, NULL);
+}
+
+struct err *cluster_report_disk_losses(struct cluster *c, uint64_t losses)
+{
+        struct many *m = c->many;
+        if (m == NULL)
+                return NULL;
+        bool known = m->disk_losses_known;
+        if (losses != 0 && losses != m->disk_losses)
+                TRY(send_disk_loss(c, !known));
+        m->disk_losses = losses;
+        m->disk_losses_known = true;
+        return NULL;
+}
+
+static struct err *handle_disk_lost(struct rpc_req *rq)
+{
+        struct many *m = rq->ctx;
+        AUTO_JSON json_t *j = NULL;
+        if (!cluster__many_leads(m))
+                return cluster__not_leader(m, rq);
+        TRY(rpc_read_json(rq, &j));
+        TRY(take_disk_loss(m->c, rq->peer_id, json_is_true(json_object_get(j, "before_start"))));
+        return rpc_reply_json(rq, json_object());
+}
+
 static struct err *fenced_index(struct many *m, int64_t deadline, uint64_t *ret)
 {
         TRY(engine_fence(m->engine, deadline));
@@ -308,6 +359,7 @@ const struct rpc_route cluster__relay_routes[] = {
         { .method = "POST", .path = "/cluster/clean", .cls = POOL_CONTROL, .handle = handle_clean },
         { .method = "POST", .path = "/cluster/new-epoch", .cls = POOL_CONTROL, .handle = handle_new_epoch },
         { .method = "POST", .path = "/cluster/unreachable", .cls = POOL_CONTROL, .handle = handle_unreachable },
+        { .method = "POST", .path = "/cluster/disk-lost", .cls = POOL_CONTROL, .handle = handle_disk_lost },
         { .method = "GET", .path = "/cluster/index", .cls = POOL_CONTROL, .handle = handle_index },
         { .method = "PUT", .path = "/cluster/doc", .cls = POOL_CONTROL, .handle = handle_doc },
         { .method = "DELETE", .path = "/cluster/doc", .cls = POOL_CONTROL, .handle = handle_doc },

@@ -65,6 +65,10 @@ struct many {
         uint64_t recoveries; /* how often this voter was made the only one by hand */
         struct engine *engine; /* null: never votes */
 
+        /* ask_leader.c */
+        _Atomic uint64_t disk_losses; /* the last value that was reported */
+        _Atomic bool disk_losses_known;
+
         /* publisher.c */
         struct mutex feed;
         struct cond fed;

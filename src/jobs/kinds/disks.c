@@ -8,6 +8,7 @@
 #include "jobs/kinds/kinds.h"
 
 #include "base/log.h"
+#include "cluster/disk_losses.h"
 #include "cluster/unreachable.h"
 #include "flow/replica/spare.h"
 #include "jobs/core/launch.h"
@@ -91,6 +92,7 @@ struct err *jobs_check_disks(struct jobs *js, const struct snapshot *snap)
         if (store_mountpaths_resume(s))
                 TRY(jobs_resilver_of_change(js, "a disk responds again"));
         struct store_lack lack = store_lacks(s);
+        err_free(cluster_report_disk_losses(jobs__node(js)->cluster, lack.losses)); /* an error must not pause the checks */
         bool rebuilt = lack.may_return && lack.losses == 0 && flow_any_replicated(snap) && !flow_any_unreplicated(snap);
         return rebuilt ? store_retire_rebuilt(s) : NULL;
 }

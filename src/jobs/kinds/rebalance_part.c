@@ -10,6 +10,7 @@
 #include "jobs/kinds/rebalance.h"
 
 #include "base/log.h"
+#include "cluster/disk_losses.h"
 #include "flow/own/owner.h"
 #include "flow/replica/health.h"
 #include "jobs/core/job.h"
@@ -17,6 +18,7 @@
 #include "meta/hub.h"
 #include "os/backoff.h"
 #include "os/clock.h"
+#include "store/slices.h"
 
 #define DEBOUNCE_NS NS_PER_SEC
 #define FIRST_PAUSE_NS (500 * NS_PER_MS)
@@ -65,6 +67,9 @@ static struct err *one_pass(struct pass *p, uint64_t epoch, bool *ret_done)
         p->before.bytes += moved.bytes;
         job__sent(p->job, p->before.objects, p->before.bytes);
         if (!e && moved.left == 0) {
+                e = cluster_report_disk_losses(n->cluster, store_lacks(n->store).losses);
+                if (e)
+                        return err_recode(e, ERR_UNAVAILABLE, "the primary has not yet learned of a lost disk");
                 /* After the loss of a disk, "clean" would vouch for names that this target no longer has.
                  * It is reported by the next rebalance, once this one has restored them. */
                 AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
