@@ -343,6 +343,11 @@ def blob_by_get(s: Place) -> None:
         assert [r.rest() for r in readers] == 2 * [None if stopped else bytes(2 * MIB)]
         assert finished(s, job["id"].encode())["aborted"] == stopped and cold.is_here(s, "byget", "o") != stopped
         assert metric(s, "getblob_bytes") - before == (0 if stopped else 2 * MIB)
+    for size in 1, 10_000, 100_000:
+        s.cloud.put("byget", name := f"small{size}", Blob(b"x" * size))
+        assert s.wire.request("GET", s.at("byget", name), None, {"Ais-Blob-Download": "true"})[2] == b"x" * size
+        (job,) = (j for j in jobs() if j.get("ctlmsg") == name)
+        assert not finished(s, job["id"].encode())["aborted"]
     objects = s.of("byget").replace("/buckets/", "/objects/")
     assert b"full-size" in s.wire.action("POST", objects, "blob-download", {"full-size": 5}, "o")[2]
 

@@ -453,11 +453,16 @@ struct err *flow__arrival_wait(struct node *n, const struct bucket *b, struct st
 
 /* ---- blob downloads as jobs ---- */
 
+static bool is_blob(const struct flow_arrival *v)
+{
+        return v->how.above > 0 && v->meta.size >= v->how.above;
+}
+
 struct flow_arrival *flow_blob_take(const struct flow_object *o)
 {
         const struct follower *f = o->reader.ops != NULL && o->reader.ops->close == close_follower ? o->reader.arg : NULL;
         struct flow_arrival *v = f != NULL ? f->arrival : NULL;
-        if (v == NULL || v->how.above == 0 || v->meta.size < v->how.above)
+        if (v == NULL || !is_blob(v))
                 return NULL;
         mutex_lock(&v->lock);
         bool taken = v->watched;
@@ -512,7 +517,7 @@ static void work(struct pool_task *t)
 static bool hand_over(struct flow_arrival *v)
 {
         struct flow_work *w = v->node->work;
-        if (v->node->pool == NULL || v->meta.size < FOLLOWED)
+        if (v->node->pool == NULL || (v->meta.size < FOLLOWED && !is_blob(v)))
                 return false;
         mutex_lock(&w->lock);
         v->refs++;
