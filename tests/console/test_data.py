@@ -156,6 +156,12 @@ def test_cloud_bucket(tabs, tmp_path):
             assert cloud.wire().names("far") == ["docs/a.txt"]
             tab.click("a.txt", "link")
             tab.sees("from afar")
+        tab.open("buckets").click("s3://far", "link")
+        tab.click("Settings", "link")
+        tab.click("Change redundancy")
+        tab.fill({"Redundancy": "2"})
+        assert tab.submit("Save", "Redundancy changed") == "orlop bucket props set s3://far redundancy=2"
+        tab.sees("Cache: 2 copies")
         tab.page.close()
 
 

@@ -8,8 +8,9 @@ export function describeRedundancy(value) {
 }
 
 export function redundancyLabel({ redundancy, ec, provider, backend_bck: backend }) {
-  if (provider !== 'ais' || backend?.name) return 'In the cloud';
-  return describeRedundancy(ec.enabled ? `${ec.data_slices}+${ec.parity_slices}` : redundancy ?? '1').label;
+  const { label, losses } = describeRedundancy(ec.enabled ? `${ec.data_slices}+${ec.parity_slices}` : redundancy ?? '1');
+  if (backend?.name || (provider !== 'ais' && !losses)) return 'In the cloud';
+  return provider === 'ais' ? label : `Cache: ${label.toLowerCase()}`;
 }
 
 export function explainRedundancy(value, targetCount) {

@@ -35,7 +35,8 @@ const Edit = ({ bucket, data: { redundancy: now = '1' } }) => html`
 export function Redundancy({ bucket, props }) {
   const targets = useTargetCount();
   const plain = !props.ec.enabled && !props.backend_bck?.name;
+  const about = bucket.provider === 'ais' ? 'How many failures the objects survive.' : 'How many failures the cached copies survive. The cloud keeps the objects.';
   const show = () => html`<strong>${redundancyLabel(props)}</strong>${plain && html`<small>${explainRedundancy(props.redundancy ?? '1', targets)}</small>`}`;
   return html`
-    <${Setting} title="Redundancy" about="How many failures the objects survive." bucket=${bucket} result=${{ data: props }} show=${show} edit=${Edit} />`;
+    <${Setting} title="Redundancy" about=${about} bucket=${bucket} result=${{ data: props }} show=${show} edit=${Edit} />`;
 }

@@ -22,7 +22,7 @@ export function Settings({ bucket }) {
     <${Page} title="Settings" crumbs=${crumbsOf(bucket, '')} about=${!own && 'Versions, encryption and policies of a cloud bucket are set in its cloud.'}>
       ${props.data
         ? html`
-          ${own && html`<${Card} title="Data protection" flush>${sections([Redundancy, Versioning, ObjectLock, Encryption])}<//>`}
+          <${Card} title="Data protection" flush>${sections(own ? [Redundancy, Versioning, ObjectLock, Encryption] : [Redundancy])}<//>
           ${(own || isAdmin()) && html`<${Card} title="Access and limits" flush>${sections([own && Policy, isAdmin() && Quota])}<//>`}
           ${own && sections([Lifecycle, Removal])}`
         : html`<${Card}><${Loaded} result=${props} /><//>`}
