@@ -16,6 +16,7 @@
 #include "meta/features.h"
 #include "meta/validation.h"
 #include "os/clock.h"
+#include "store/slices.h"
 
 #define FETCHES_MAX 5u /* of one read: each time somebody else has dropped it again */
 
@@ -24,6 +25,15 @@ static bool may_bring(const struct bucket *b, unsigned *times, const struct err 
 {
         return err_code(e) == ERR_NOT_FOUND && bck_is_remote(&b->bck) && ++*times <= FETCHES_MAX &&
                !(b->props.features & FEATURE_DISABLE_COLD_GET);
+}
+
+/* Whether the cloud stands in for a disk of this target that is away and may have the cached copy. */
+static bool bypasses_disk(struct node *n, const struct bucket *b, const struct err *e)
+{
+        char path[STORE_PATH_MAX];
+        return err_code(e) == ERR_UNAVAILABLE && bck_is_remote(&b->bck) && !bck_is_hub(&b->bck) &&
+               !(b->props.features & FEATURE_DISABLE_COLD_GET) && cluster_has_lease(n->cluster, clock_mono_ns()) &&
+               store_away(n->store, path);
 }
 
 /* Whether a read must compare a cached copy with the cloud's object first. A copy that this read has just fetched is current. */
@@ -184,6 +194,10 @@ static struct err *open_owned(struct node *n, const struct bucket *b, struct str
                 struct err *e = open_stored(n, b, name, !o->cached && validates(b, times), a, ret);
                 if (e == NULL)
                         flow__cache_hit(n, b, name, &ret->meta);
+                if (!o->cached && bypasses_disk(n, b, e)) {
+                        err_free(e);
+                        return open_uncached(n, b, name, a, ret);
+                }
                 if (o->cached || !may_bring(b, &times, e))
                         return e;
                 err_free(e);
@@ -244,10 +258,10 @@ struct err *flow_head(struct node *n, const struct bucket *b, struct str name, s
 {
         if (bck_is_hub(&b->bck))
                 return flow__aliases(n)->head(n, b, name, ALIAS_ANY, a, ret);
-        if (b->bid != 0 && validates(b, 0))
-                TRY(flow_refresh(n, b, name));
-        struct err *e = b->bid != 0 ? flow_head_present(n, b, name, a, ret) : err_static(ERR_NOT_FOUND); /* 0: a cloud's that is only looked at */
-        if (err_code(e) != ERR_NOT_FOUND || !bck_is_remote(&b->bck))
+        struct err *e = b->bid != 0 && validates(b, 0) ? flow_refresh(n, b, name) : NULL;
+        if (e == NULL)
+                e = b->bid != 0 ? flow_head_present(n, b, name, a, ret) : err_static(ERR_NOT_FOUND); /* 0: a cloud's that is only looked at */
+        if ((err_code(e) != ERR_NOT_FOUND || !bck_is_remote(&b->bck)) && !bypasses_disk(n, b, e))
                 return e;
         err_free(e);
         return flow_cloud_head(n, b, name, a, ret);
