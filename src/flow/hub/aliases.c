@@ -46,7 +46,10 @@ static struct err *fetch(struct node *n, const struct bucket *b, struct str name
         const struct hub_entry *file = NULL;
         arena_init(&a, 256, 0);
         TRY(look_up(n, b, name, false, &a, &r, &file));
-        return flow__object_err(hub__file_fetch(&r, file, o), b, name);
+        TRY(flow__object_err(hub__file_fetch(&r, file, o), b, name));
+        struct hub_name parts;
+        bool by_job = o != NULL && o->go_on != NULL;
+        return by_job && hub_name_parse(&a, name, &parts) ? hub__note_prefetched(&r, parts.revision) : NULL;
 }
 
 static struct err *refresh(struct node *n, const struct bucket *b, struct str name)

@@ -14,6 +14,7 @@
 #include "flow/object/heat.h"
 #include "flow/object/nearby.h"
 #include "flow/object/cloud_copy.h"
+#include "flow/object/cold_range.h"
 #include "flow/object/peer_reader.h"
 #include "flow/own/claim.h"
 #include "flow/replica/holders.h"
@@ -275,6 +276,16 @@ struct err *hub__serve_file(struct rpc_req *rq)
         return rpc_reply_bytes(rq, found.n > 0 ? buf_str(&found) : STR(""));
 }
 
+/* Takes `full`, the failure to cache a file whose source this node knows, and reads the file from the hub. */
+static struct err *bypass_cache(struct node *n, const struct bucket *b, struct str name, struct err *full, struct arena *a,
+                                struct flow_object *ret)
+{
+        struct obj_meta m;
+        err_free(full);
+        TRY(flow_cloud_head(n, b, name, a, &m));
+        return flow__cold_range_open(n, b, name, &m, ret);
+}
+
 struct err *flow_hub_open_place(struct node *n, const struct bucket *b, struct str name, const struct flow_fetch_options *how,
                                 struct arena *a, struct flow_object *ret, bool *ret_suspect)
 {
@@ -289,6 +300,8 @@ struct err *flow_hub_open_place(struct node *n, const struct bucket *b, struct s
                 e = flow_fetch(n, b, name, &stream);
         if (e == NULL)
                 e = flow_open(n, b, name, FLOW_OPEN(.stored = true, .unaliased = true, .arriving = how == NULL || suspect ? NULL : &stream), a, ret);
+        if (err_code(e) == ERR_NO_SPACE)
+                e = bypass_cache(n, b, name, e, a, ret);
         return err_code(e) == ERR_NOT_FOUND ? err_recode(e, ERR_CONFLICT, "the file has just been evicted") : without_name(e, b, name);
 }
 
@@ -435,8 +448,14 @@ static struct err *open_once(const struct hub_repo *r, const struct hub_entry *f
         TRY(locate(&f, HUB_NEAREST, &place));
         if (place.here)
                 return flow_hub_open_place(r->node, r->bucket, place.name, how, a, ret, ret_suspect);
-        if (!place.cached)
-                TRY(ask(&f, 0, OP_FETCH, NULL, &place));
+        struct err *e = place.cached ? NULL : ask(&f, 0, OP_FETCH, NULL, &place);
+        if (err_code(e) == ERR_NO_SPACE) {
+                struct err *unknown = backend_hub_expect(r->node->backends, r->bucket, f.name, &f.source);
+                if (ret_suspect != NULL)
+                        *ret_suspect = backend_hub_is_suspect(r->node->backends, r->bucket, f.name);
+                return unknown != NULL ? err_first(unknown, e) : bypass_cache(r->node, r->bucket, f.name, e, a, ret);
+        }
+        TRY(e);
         if (flow_can_spread(s)) {
                 struct heat_read read = { .digest = snapshot_digest(r->bucket, place.name),
                                           .length = how != NULL && how->partial ? MIN(file->size, HUB_LARGE) : file->size };
@@ -444,7 +463,7 @@ static struct err *open_once(const struct hub_repo *r, const struct hub_entry *f
                 if (flow_heat_of(r->node, read.digest, clock_mono_ns()).warm && flow_open_hot_unaliased(r->node, r->bucket, place.name, a, ret))
                         return NULL;
         }
-        struct err *e = flow__open_at(r->node, place.member, r->bucket, place.name, a, ret);
+        e = flow__open_at(r->node, place.member, r->bucket, place.name, a, ret);
         if (e == NULL || !flow__is_replicated(s, r->bucket))
                 return e;
         /* A new owner does not copy large data for a read, so the file may be only on another target. */

@@ -7,9 +7,8 @@
 
 /* ---- reading without the hub ---- */
 
-/* *ret is to be closed even after an error. NOT_FOUND: it is not cached. */
-static struct err *select_cached(const struct hub_repo *r, struct str repo, struct str revision,
-                                 struct hub_repo *ret)
+struct err *hub__select_cached(const struct hub_repo *r, struct str repo, struct str revision,
+                               struct hub_repo *ret)
 {
         *ret = (struct hub_repo){ .node = r->node,
                                   .bucket = r->bucket,
@@ -44,7 +43,7 @@ bool hub__has_public_pin(const struct hub_repo *r, struct str repo)
             !hub__has_pin(r, repo,
                           STR(""))) { /* it may be an earlier name of a pinned repository */
                 AUTO_ERR struct err *unknown =
-                        select_cached(r, repo, STR(HUB_DEFAULT_REVISION), &renamed);
+                        hub__select_cached(r, repo, STR(HUB_DEFAULT_REVISION), &renamed);
                 if (unknown == NULL)
                         repo = renamed.id;
         }
@@ -52,7 +51,7 @@ bool hub__has_public_pin(const struct hub_repo *r, struct str repo)
                 if (!str_eq(pin.repo, repo))
                         continue;
                 AUTO_HUB_REPO struct hub_repo pinned = { .node = NULL };
-                AUTO_ERR struct err *unknown = select_cached(r, repo, pin.revision, &pinned);
+                AUTO_ERR struct err *unknown = hub__select_cached(r, repo, pin.revision, &pinned);
                 if (unknown == NULL && pinned.revision->info.is_public)
                         return true;
         }
@@ -64,9 +63,10 @@ static struct err *visit_ref(const struct hub_repo *r, struct str name,
                              void *arg)
 {
         AUTO_HUB_REPO struct hub_repo ref = { .node = NULL };
-        struct err *e = select_cached(r, r->name, name, &ref);
+        char commit[HUB_COMMIT_LENGTH + 1];
+        struct err *e = hub__select_cached(r, r->name, name, &ref);
         if (e == NULL && (r->refusal == ERR_NONE || ref.revision->info.is_public))
-                visit(arg, name, ref.commit);
+                visit(arg, name, hub__stand_in(&ref, name, commit) ? str_of(commit) : ref.commit);
         if (err_code(e) != ERR_NOT_FOUND)
                 return e;
         err_free(e);
@@ -127,6 +127,16 @@ static struct err *pin_needs(struct node *n, const struct bucket *b, const struc
         return NULL;
 }
 
+static struct err *prefetched_needs(struct node *n, const struct bucket *b,
+                                    const struct hub_name *pin, struct str name, bool *ret)
+{
+        char commit[HUB_COMMIT_LENGTH + 1];
+        TRY(hub__prefetched(&(struct hub_repo){ .node = n, .bucket = b, .name = pin->repo },
+                            pin->revision, commit));
+        struct hub_name prefetched = { .repo = pin->repo, .revision = str_of(commit) };
+        return commit[0] != '\0' ? pin_needs(n, b, &prefetched, name, true, ret) : NULL;
+}
+
 struct err *hub__is_pinned(struct node *n, const struct bucket *b, struct str name, bool *ret)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
@@ -136,7 +146,9 @@ struct err *hub__is_pinned(struct node *n, const struct bucket *b, struct str na
         arena_init(&a, 256, 0);
         *ret = false;
         while (!*ret && hub_next_pin(&a, &rest, &b->bck, &pin)) {
-                struct err *e = pin_needs(n, b, &pin, name, true, ret);
+                struct err *e = prefetched_needs(n, b, &pin, name, ret);
+                if (e == NULL && !*ret)
+                        e = pin_needs(n, b, &pin, name, true, ret);
                 struct str hash;
                 if (err_code(e) != ERR_NOT_FOUND)
                         TRY(e);

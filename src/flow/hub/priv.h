@@ -63,6 +63,15 @@ bool hub__is_self(const struct snapshot *s, const struct cluster_member *m);
 bool hub__again(struct err **e, int64_t deadline_ns);
 rpc_handler_fn hub__serve_document;
 
+/* ---- prefetched.c ---- */
+
+/* Records that the branch or tag was prefetched at the selected commit. */
+MUST_CHECK struct err *hub__note_prefetched(const struct hub_repo *r, struct str revision);
+/* That commit, or an empty text. */
+MUST_CHECK struct err *hub__prefetched(const struct hub_repo *r, struct str revision, char ret[static HUB_COMMIT_LENGTH + 1]);
+/* True, with that commit, if the selected commit is another one and cannot be loaded without the hub. */
+bool hub__stand_in(const struct hub_repo *r, struct str revision, char ret[static HUB_COMMIT_LENGTH + 1]);
+
 /* ---- files.c ---- */
 
 /* The stored name of a file. p null: out of memory. */
@@ -79,6 +88,8 @@ rpc_handler_fn hub__serve_file;
 
 /* ---- pins.c ---- */
 
+/* Selects a revision without the hub or an access check. *ret is to be closed even after an error. NOT_FOUND: it is not cached. */
+MUST_CHECK struct err *hub__select_cached(const struct hub_repo *r, struct str repo, struct str revision, struct hub_repo *ret);
 /* Whether a pinned revision needs this stored name. */
 MUST_CHECK struct err *hub__is_pinned(struct node *n, const struct bucket *b, struct str name, bool *ret);
 /* Whether hub.pins names this revision of the repository; any revision, if that is empty. */

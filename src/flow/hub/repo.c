@@ -3,6 +3,7 @@
 
 #include "meta/validation.h"
 
+#define CLOCK_SKEW_NS (2 * NS_PER_SEC)
 #define PAGE_FILES 1000u /* the hub lists so many in one response */
 
 static int64_t option(struct node *n, enum config_option o)
@@ -139,7 +140,7 @@ static struct err *store_as_commit(const struct hub_repo *r)
         return hub__document(r->node, r->bucket, &ask, &d);
 }
 
-struct err *flow_hub_select(struct hub_repo *r, struct str revision)
+static struct err *select_revision(struct hub_repo *r, struct str revision)
 {
         struct hub_ask ask = ask_for(r, HUB_KIND_REVISION, r->name, revision);
         bool is_commit = hub_is_hash(revision, HUB_COMMIT_LENGTH);
@@ -159,6 +160,20 @@ struct err *flow_hub_select(struct hub_repo *r, struct str revision)
         if (r->refusal != ERR_NONE && !info->is_public)
                 return not_retained(r);
         return is_commit || r->caller.offline ? NULL : store_as_commit(r);
+}
+
+struct err *flow_hub_select(struct hub_repo *r, struct str revision)
+{
+        int64_t due = clock_wall_ns() - option(r->node, CONFIG_O_HUB_REVALIDATE) - CLOCK_SKEW_NS;
+        char commit[HUB_COMMIT_LENGTH + 1];
+        TRY(select_revision(r, revision));
+        bool without_hub = r->refusal != ERR_NONE || (!r->caller.offline && r->revision->checked_ns < due);
+        if (!r->pinned || !without_hub || str_eq(revision, r->commit) || !hub__has_pin(r, r->name, revision) ||
+            !hub__stand_in(r, revision, commit))
+                return NULL;
+        flow_hub_close(r);
+        r->id = r->commit = r->info = STR_NONE;
+        return select_revision(r, str_of(commit));
 }
 
 static struct err *read_entries(struct hub_repo *r, enum hub_kind kind, struct str what, bool only_cached)

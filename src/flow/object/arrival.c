@@ -338,7 +338,7 @@ static struct err *finish(struct flow_arrival *v)
         stat_remote(&v->node->stats, v->bucket->bid, STAT_REMOTE_GET_N, v->meta.size, clock_mono_ns() - v->begun_ns);
         arena_init(&a, 1024, 0);
         struct err *e = flow_put_commit(put, &a, &stored, &noop);
-        v->uncached = flow__cache_is_bypassed(v->bucket, e);
+        v->uncached = err_code(e) == ERR_NO_SPACE || flow__cache_is_bypassed(v->bucket, e);
         if (e != NULL && e->code != ERR_PRECONDITION)
                 return e;
         err_free(e); /* another owner's copy has arrived here meanwhile */

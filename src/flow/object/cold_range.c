@@ -1,9 +1,11 @@
 /* flow/object/cold_range.c: see cold_range.h. */
 #include "flow/object/cold_range.h"
 
+#include "backend/hub.h"
 #include "flow/object/cloud_cache.h"
 #include "flow/object/cloud_read.h"
 #include "flow/object/pieces.h"
+#include "meta/hub.h"
 #include "os/clock.h"
 
 #define RUN_MAX 256u /* the most missing pieces that one request fetches */
@@ -23,7 +25,7 @@ struct flow_cold_range {
         uint64_t end;
         int64_t begun_ns;
         uint64_t wanted_end;      /* 0: no range has been selected */
-        struct cksum_ctx *sum;    /* with checksum.validate_cold_get: of all bytes before `at` */
+        struct cksum_ctx *sum;    /* with checksum.validate_cold_get, or of a hub's file: of all bytes before `at` */
         bool keeps;               /* pieces that are fetched are cached */
         struct flow_pieces pieces;
         char *piece;              /* null: nothing is cached */
@@ -49,14 +51,14 @@ static struct err *restart_checksum(struct flow_cold_range *r, bool whole)
 {
         if (!whole)
                 return err_new(ERR_NO_SPACE, "the cache has no room for the object, and checksum.validate_cold_get cannot verify a part of it");
-        cksum_free(r->sum);
-        r->sum = cksum_new(r->meta.cksum_type);
+        r->sum = bck_is_hub(&r->bucket->bck) ? backend_hub_hash_new(r->name, r->meta.size) : cksum_new(r->meta.cksum_type);
         return r->sum != NULL ? NULL : err_static(ERR_NO_MEMORY);
 }
 
-static bool validates(const struct flow_cold_range *r)
+/* A hub's file is compared with its hash whenever all of it is read. */
+static bool validates(const struct flow_cold_range *r, bool whole)
 {
-        return r->bucket->props.checksum.validate_cold_get && r->meta.cksum.n > 0;
+        return (whole && bck_is_hub(&r->bucket->bck)) || (r->bucket->props.checksum.validate_cold_get && r->meta.cksum.n > 0);
 }
 
 /* A large object then comes in parallel ranges. */
@@ -79,7 +81,9 @@ static struct err *request(struct flow_cold_range *r, uint64_t offset, uint64_t 
         r->received = STR("");
         r->begun_ns = clock_mono_ns();
         bool whole = offset == 0 && end == r->meta.size;
-        if (validates(r))
+        cksum_free(r->sum);
+        r->sum = NULL;
+        if (validates(r, whole))
                 TRY(restart_checksum(r, whole));
         if (whole && r->piece == NULL)
                 return request_whole(r, of.etag);
@@ -108,6 +112,8 @@ static struct err *receive(struct flow_cold_range *r, void *p, size_t n, size_t 
         r->at += *ret_n;
         if (r->sum == NULL || r->at < r->meta.size)
                 return NULL;
+        if (bck_is_hub(&r->bucket->bck))
+                return backend_hub_verify(r->node->backends, r->bucket, r->name, r->sum);
         cksum_final(r->sum, hex);
         return str_eq(str_of(hex), r->meta.cksum) ? NULL : err_new(ERR_BAD_CHECKSUM, "the data does not match the cloud's checksum");
 }
@@ -118,7 +124,7 @@ static struct err *seek(struct flow_cold_range *r, uint64_t offset)
         bool ahead = r->in != NULL && offset >= r->at && offset - r->at <= WINDOW;
         if (!ahead || offset >= r->end) {
                 uint64_t length = MAX(WINDOW, ahead ? (r->end - r->start) * WINDOW_GROWTH : 0);
-                return request(r, offset, validates(r) ? r->meta.size : MIN(offset + length, r->meta.size));
+                return request(r, offset, validates(r, offset == 0) ? r->meta.size : MIN(offset + length, r->meta.size));
         }
         for (size_t n; r->at < offset;)
                 TRY(receive(r, NULL, (size_t)(offset - r->at), &n));
