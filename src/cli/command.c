@@ -477,8 +477,9 @@ static const struct cli_command commands[] = {
           .examples = "  orlop shard ls -l ais://data/train-000000.tar",
           .options = shard_ls_options, .min_args = 1, .max_args = 1, .complete = CLI_URI, .run = cli__run_shard_ls },
         { .name = "head", .alias = "stat", .synopsis = "URI...", .summary = "show the size, checksum, version and metadata of objects",
-          .details = "\"copies\" counts the mirror copies on the owner's disks. \"redundancy\" is the bucket's setting for\n"
-                     "copies or slices on different nodes; \"orlop health\" reports whether they all exist.",
+          .details = "\"copies\" counts the copies on all nodes or, with a mirror, those on the owner's disks.\n"
+                     "\"redundancy\" is the bucket's setting for copies or slices on different nodes;\n"
+                     "\"orlop health\" reports whether they all exist.",
           .examples = "  orlop head ais://data/models/model.bin",
           .min_args = 1, .max_args = 100000, .complete = CLI_URI, .run = cli__run_head },
         { .name = "append", .synopsis = "FILE|- URI", .summary = "append a file to an object, creating the object if needed",

@@ -104,7 +104,8 @@ static int list_objects(struct cli *c, const struct cli_args *a, const char *tex
                 printf(LONG_LINE "%s\n", "SIZE", "WRITTEN", "VER.", "CHECKSUM", "NAME");
         orlop_uri_text(&u.bucket, prefix[0] ? prefix : NULL, uri, sizeof(uri));
         enum orlop_code r = orlop_list(c->h, &u.bucket, prefix, cli_opt(a, "start-after"),
-                                       (deep ? ORLOP_LIST_RECURSIVE : 0) | (l.details ? ORLOP_LIST_DETAILS : 0), list_entry, &l, &e);
+                                       (deep ? ORLOP_LIST_RECURSIVE : 0) | (l.details ? ORLOP_LIST_DETAILS : 0) |
+                                               (cli_has(a, "cached") ? ORLOP_LIST_CACHED : 0), list_entry, &l, &e);
         if (r == ORLOP_CANCELLED && ferror(stdout))
                 return CLI_OK; /* told by cli__flush */
         if (r)
@@ -190,7 +191,7 @@ static void head_text(const char *uri, const struct orlop_info *i, const char *r
         printf("written        %s\n", cli__when(cli__when_s(i->last_modified) * NS_PER_SEC, written));
         printf("etag           %s\n", i->etag[0] ? i->etag : "-");
         bool spread = redundancy[0] && strcmp(redundancy, "1") != 0;
-        printf("copies         %u%s\n", i->copies, spread ? " on the owner's disks" : "");
+        printf("copies         %u\n", i->copies);
         if (spread)
                 printf("redundancy     %s %s across nodes (bucket setting)\n", redundancy, strchr(redundancy, '+') ? "erasure coding" : "copies");
         printf("location       %s\n", i->location[0] ? i->location : "-");

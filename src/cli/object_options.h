@@ -32,6 +32,7 @@ static const struct cli_option ls_options[] = {
         { 'l', "long", NULL, "also show size, modification time, version and checksum", CLI_NOTHING },
         { 0, "prefix", "TEXT", "only names with this prefix, relative to the URI", CLI_NOTHING },
         { 0, "start-after", "NAME", "only names that sort after NAME", CLI_NOTHING },
+        { 0, "cached", NULL, "only the cached objects of a cloud bucket; works without the cloud", CLI_NOTHING },
         { 's', "summary", NULL, "print object and byte counts instead of names", CLI_NOTHING },
         { 0 },
 };
