@@ -18,6 +18,8 @@ uint64_t store_room(struct store *s);
 /* The same if a further `pct` percent of each disk must stay free. It can be negative. It is measured now, unless the last
  * sample has far more room than `wanted`. */
 int64_t store_room_below(struct store *s, int pct, uint64_t wanted);
+/* The store_room() that a recently refused write requires for its retry, or 0. */
+uint64_t store_room_wanted(struct store *s);
 /* Deletes the unfinished appends whose last piece was added before this time (wall clock). */
 MUST_CHECK struct err *store_expire_appends(struct store *s, int64_t before_ns);
 

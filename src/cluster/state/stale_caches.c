@@ -3,6 +3,7 @@
 #include "cluster/state/stale_caches.h"
 
 #include "base/log.h"
+#include "meta/evictable.h"
 #include "meta/validation.h"
 
 /* Age 0 is the current placement. */
@@ -73,8 +74,7 @@ struct err *cluster__validate_caches_after(struct state *s, const char *target, 
         char text[192];
         for (size_t i = 0; i < s->buckets.n; i++) {
                 const struct bucket *b = cluster__buckets_at(&s->buckets, i);
-                bool writable_cloud = bck_is_remote(&b->bck) && b->bck.provider != PROVIDER_HF;
-                if (!writable_cloud || bucket_validates_reads(&b->props) ||
+                if (!bucket_is_cache(b) || bucket_validates_reads(&b->props) ||
                     !may_be_stale(s, b, target, kind))
                         continue;
                 struct bucket changed = *b;

@@ -9,6 +9,7 @@
 
 #include "base/log.h"
 #include "flow/object/arrival.h"
+#include "flow/object/cloud_cache.h"
 #include "flow/object/cloud_repeat.h"
 #include "flow/object/condition.h"
 #include "flow/object/kept_index.h"
@@ -91,9 +92,22 @@ static struct err *read_put(void *put, uint64_t offset, void *p, size_t n)
         return store_put_read(put, offset, p, n);
 }
 
+/* A change that is bound to fail must not cost a copy that is meant to outlast the cloud. */
+static struct err *check_cloud_if_cached(struct node *n, const struct bucket *b, struct str name)
+{
+        AUTO_ARENA struct arena a;
+        struct obj_meta unused;
+        arena_init(&a, 1024, 0);
+        if (b->props.redundancy <= 1)
+                return NULL;
+        AUTO_ERR struct err *absent = flow__cache_head(n, b, name, &a, &unused);
+        return absent == NULL ? flow_cache_check_cloud(n, b, name) : NULL;
+}
+
 /* Invalidates the copy and enters the gate under one epoch, so that no other owner can cache the object in between. */
 static struct err *enter_uncached(struct node *n, const struct bucket *b, struct str name, struct gate_pass *ret, uint64_t *ret_owners_epoch)
 {
+        TRY(check_cloud_if_cached(n, b, name));
         for (int64_t deadline = clock_mono_ns() + 2 * FLOW_WAIT_NS;;) {
                 AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
                 TRY(flow__cache_invalidate(n, b, name));

@@ -7,6 +7,7 @@
 #include "flow/own/limits_priv.h"
 #include "flow/replica/holders.h"
 #include "flow/work.h"
+#include "meta/evictable.h"
 #include "meta/hub.h"
 #include "os/clock.h"
 #include "store/space.h"
@@ -17,12 +18,37 @@
 
 bool flow_is_cache(const struct bucket *b)
 {
-        return bck_is_remote(&b->bck) && !bck_is_hub(&b->bck);
+        return bucket_is_cache(b);
 }
 
 static struct flow_cache_use *use_of(struct node *n, const struct bucket *b)
 {
         return &n->work->caches[b->bid % ARRAY_LEN(n->work->caches)];
+}
+
+static uint64_t on_disks(const struct bucket *b, uint64_t size)
+{
+        return size * (b->props.mirror.enabled ? (uint64_t)b->props.mirror.copies : 1);
+}
+
+/* The room beside a refused write and `pct` percent of each disk. A write that no eviction could
+ * make room for does not count. */
+static int64_t room_beside_write(struct node *n, int pct)
+{
+        uint64_t wanted = store_room_wanted(n->store), evictable = 0;
+        if (wanted == 0)
+                return INT64_MAX;
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        for (size_t i = 0; i < s->bucket_count; i++) {
+                const struct bucket *b = snapshot_bucket_at(s, i);
+                struct store_held held = { .bytes = 0 };
+                if (bucket_is_evictable_cache(b))
+                        store_held(n->store, b->bid, &held);
+                evictable += on_disks(b, held.bytes) * bucket_copies(&b->props);
+        }
+        if (store_room_below(n->store, 0, wanted) + (int64_t)evictable < (int64_t)wanted)
+                return INT64_MAX;
+        return store_room_below(n->store, pct, wanted) - (int64_t)wanted;
 }
 
 /* The room on the disks for copies. It is exact unless it is far above `wanted`. */
@@ -31,8 +57,10 @@ static int64_t disk_room(struct node *n, uint64_t wanted)
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         int64_t gap =
                 config_int(s->config, "space.out_of_space") - config_int(s->config, "space.highwm");
-        return store_room_below(n->store, (int)MAX(gap, (int64_t)YIELD_PCT) + BELOW_HIGH_PCT,
-                                wanted);
+        int64_t room = store_room_below(n->store,
+                                        (int)MAX(gap, (int64_t)YIELD_PCT) + BELOW_HIGH_PCT, wanted);
+        int64_t beside_write = room_beside_write(n, YIELD_PCT);
+        return MIN(room, beside_write);
 }
 
 /* The room in this target's equal share of the bucket's quota. */
@@ -48,11 +76,6 @@ static int64_t quota_room(struct node *n, const struct bucket *b)
         /* With redundancy, the share of a target that is down stays cached. */
         unsigned shares = flow__is_replicated(s, b) ? flow__expected_targets(s) : s->placement.n;
         return (int64_t)(most.bytes / MAX(shares, 1u)) - (int64_t)held.bytes;
-}
-
-static uint64_t on_disks(const struct bucket *b, uint64_t size)
-{
-        return size * (b->props.mirror.enabled ? (uint64_t)b->props.mirror.copies : 1);
 }
 
 /* The job lru counts an object with the space that it takes in the whole cluster. */
@@ -148,8 +171,6 @@ struct flow_cache_demand flow_cache_take_demand(struct node *n, const struct buc
         d.for_disks = atomic_exchange(&use->for_disks, 0);
         d.for_quota = atomic_exchange(&use->for_quota, 0);
         d.refusals = atomic_exchange(&use->refusals, 0);
-        if (d.for_quota > 0) /* the quota may have been lowered */
-                d.for_quota += (uint64_t)-MIN(quota_room(n, b), (int64_t)0);
         return d;
 }
 
@@ -165,5 +186,31 @@ uint64_t flow_cache_excess(struct node *n)
 
 bool flow_cache_must_yield(struct node *n)
 {
-        return store_room_below(n->store, YIELD_PCT, 0) < 0;
+        return store_room_below(n->store, YIELD_PCT, 0) < 0 || room_beside_write(n, 0) < 0;
+}
+
+uint64_t flow_cache_beyond_quota(struct node *n, const struct bucket *b)
+{
+        int64_t room = bucket_is_evictable_cache(b) ? quota_room(n, b) : 0;
+        if (room >= 0)
+                return 0;
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        return snapshot_bucket_is_settled(s, b->bid) ? (uint64_t)-room : 0;
+}
+
+struct err *flow_cache_check_cloud(struct node *n, const struct bucket *b, struct str name)
+{
+        AUTO_ARENA struct arena a;
+        struct backend_object unused;
+        struct str region;
+        arena_init(&a, 4096, 0);
+        if (!flow_is_cache(b) || b->props.redundancy <= 1)
+                return NULL;
+        struct err *e = name.n > 0 ? backend_head(n->backends, b, name, &a, &unused)
+                                   : backend_bucket_head(n->backends, b, &a, &region);
+        if (err_code(e) == ERR_UNAVAILABLE || err_code(e) == ERR_TIMEOUT ||
+            err_code(e) == ERR_RATE_LIMIT)
+                return e;
+        err_free(e);
+        return NULL;
 }

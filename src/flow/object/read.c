@@ -31,7 +31,7 @@ static bool may_bring(const struct bucket *b, unsigned *times, const struct err 
 static bool bypasses_disk(struct node *n, const struct bucket *b, const struct err *e)
 {
         char path[STORE_PATH_MAX];
-        return err_code(e) == ERR_UNAVAILABLE && bck_is_remote(&b->bck) && !bck_is_hub(&b->bck) &&
+        return err_code(e) == ERR_UNAVAILABLE && flow_is_cache(b) &&
                !(b->props.features & FEATURE_DISABLE_COLD_GET) && cluster_has_lease(n->cluster, clock_mono_ns()) &&
                store_away(n->store, path);
 }

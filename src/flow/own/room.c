@@ -13,6 +13,7 @@
 #include "flow/own/limits_priv.h"
 #include "flow/work.h"
 #include "net/rpc.h"
+#include "meta/evictable.h"
 #include "os/clock.h"
 #include "os/random.h"
 
@@ -282,6 +283,8 @@ struct err *flow__room_take(struct node *n, const struct bucket *b, struct str n
                 return NULL;
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         int64_t deadline = clock_mono_ns() + WAIT_NS;
+        if (bucket_is_evictable_cache(b)) /* the job lru evicts other copies instead */
+                size = 0;
         struct flow_amount need = { size, 1 };
         bool exact = false, alone = is_alone(s);
         uint64_t of = 0;    /* the limit that others were asked for, */

@@ -9,7 +9,7 @@
  * removes what is as old, until enough is gone. Starts by itself when a disk is that full.
  *
  * Cached copies of cloud objects are also evicted below that mark, by the same walks (flow/object/cloud_cache.h): unused
- * ones for copies that were refused, and any when writes are about to run out of space. */
+ * ones for copies that were refused, and any when writes are about to run out of space or a quota is exceeded. */
 #include "jobs/kinds/lru_plan.h"
 
 #include "flow/hub/hub.h"
@@ -19,7 +19,7 @@
 #include "flow/replica/health.h"
 #include "jobs/core/launch.h"
 #include "jobs/core/walk.h"
-#include "meta/features.h"
+#include "meta/evictable.h"
 #include "os/clock.h"
 #include "os/thread.h"
 
@@ -202,6 +202,16 @@ static struct err *evict(struct job *j, const struct bucket *b, struct str name,
         return NULL;
 }
 
+static bool awaits_cloud(struct job *j, const struct bucket *b)
+{
+        struct err *e = flow_cache_check_cloud(job_node(j), b, STR_NONE);
+
+        if (!e)
+                return false;
+        job_note_error(j, err_wrap(e, "the cached copies of %s are not evicted while its cloud is unavailable", b->bck.name));
+        return true;
+}
+
 static struct err *walk_bucket(struct job *j, struct lru *l, const struct bucket *b, job_visit_fn *fn)
 {
         struct err *e = job__each(j, &(struct job_walk){ .bid = b->bid, .fn = fn, .arg = l, .here = true });
@@ -219,7 +229,7 @@ static struct err *walk(struct job *j, struct lru *l, job_visit_fn *fn)
         for (size_t i = 0; i < snap->bucket_count; i++) {
                 const struct bucket *b = snapshot_bucket_at(snap, i);
 
-                if (is_wanted(l, b))
+                if (is_wanted(l, b) && !awaits_cloud(j, b))
                         TRY(walk_bucket(j, l, b, fn));
         }
         return NULL;
@@ -285,12 +295,12 @@ struct cache {
         int64_t min_idle_ns; /* INT64_MAX: nothing is evicted */
 };
 
-/* Whether the bucket's copies may be evicted for writes. They must be readable from the cloud afterwards. */
+/* Whether the bucket's copies may be evicted for writes. */
 static bool yields(struct node *n, const struct bucket *b)
 {
         struct store_held held;
 
-        if (!flow_is_cache(b) || !(b->props.access & ACCESS_DELETE_OBJ) || (b->props.features & FEATURE_DISABLE_COLD_GET))
+        if (!bucket_is_evictable_cache(b))
                 return false;
         store_held(n->store, b->bid, &held);
         return held.objects > 0 || flow_cache_holds_for_others(n, b);
@@ -350,7 +360,7 @@ static struct err *shrink_caches(struct job *j, struct lru *l)
         for (size_t i = 0; i < snap->bucket_count; i++) {
                 const struct bucket *b = snapshot_bucket_at(snap, i);
 
-                if (!flow_is_cache(b) || (l->wishes.bids && !is_named(l, b->bid)))
+                if (!flow_is_cache(b) || (l->wishes.bids && !is_named(l, b->bid)) || awaits_cloud(j, b))
                         continue;
                 caches[n] = (struct cache){ b, flow_cache_take_demand(node, b), yields(node, b) ? INT64_MIN : INT64_MAX };
                 wanted += caches[n].demand.for_disks;
@@ -360,6 +370,7 @@ static struct err *shrink_caches(struct job *j, struct lru *l)
                 return yield_to_writes(j, l, caches, n);
         l->by_size = true;
         for (struct cache *c = caches; c < caches + n; c++) {
+                TRY(shrink(j, l, c, 1, flow_cache_beyond_quota(node, c->bucket)));
                 c->min_idle_ns = is_wanted(l, c->bucket) ? unused_after(c, refusals) : INT64_MAX;
                 TRY(shrink(j, l, c, 1, c->demand.for_quota));
         }
@@ -419,15 +430,23 @@ static struct err *start(struct jobs *js, const struct job_start_args *a, char r
         return jobs__launch(js, p, ret_id);
 }
 
+static bool any_beyond_quota(struct node *n, const struct snapshot *snap)
+{
+        for (size_t i = 0; i < snap->bucket_count; i++)
+                if (flow_cache_beyond_quota(n, snapshot_bucket_at(snap, i)) > 0)
+                        return true;
+        return false;
+}
+
 static struct err *look(struct jobs *js, const struct snapshot *snap)
 {
         struct node *n = jobs__node(js);
         struct store_usage u;
         char why[40];
-        bool any = false, urgent = false, recent, short_of_space = flow_cache_must_yield(n);
+        bool any = false, urgent = any_beyond_quota(n, snap), recent, short_of_space = flow_cache_must_yield(n);
 
         store_usage(n->store, &u);
-        if (u.state < SPACE_HIGH && !short_of_space && !flow_cache_has_refused(n))
+        if (u.state < SPACE_HIGH && !urgent && !short_of_space && !flow_cache_has_refused(n))
                 return NULL;
         for (size_t i = 0; i < snap->bucket_count; i++) {
                 const struct bucket *b = snapshot_bucket_at(snap, i);

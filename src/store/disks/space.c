@@ -26,6 +26,7 @@
 #define PERMILLE 1000
 #define HYSTERESIS_PERMILLE 5
 #define RESAMPLE_NS (250 * NS_PER_MS)
+#define RETRY_WITHIN_NS (300 * NS_PER_SEC) /* of a write that was refused */
 #define THROTTLE_NS (2 * NS_PER_SEC)
 #define THROTTLE_LOOK_NS (20 * NS_PER_MS)
 #define RESERVE ((uint64_t)96 << 20)      /* RocksDB's log of at most 64 MiB, and room for what is being written */
@@ -48,6 +49,8 @@ struct space {
         atomic_bool plenty; /* writes need not look at the rest */
         atomic_int limit_pct;  /* marks.out_of_space_pct */
         _Atomic uint64_t room; /* store_room() */
+        _Atomic uint64_t refused; /* the size of the last large write that did not fit, until one as large does */
+        _Atomic int64_t refused_ns;
         struct mutex lock; /* RANK_LEAF: guards the rest */
         struct watermarks marks;
         struct store_usage usage;
@@ -336,8 +339,15 @@ struct err *store__space_take(struct mountpath *mp, uint64_t bytes)
         if (e)
                 return NULL; /* the write itself reports a broken disk */
         uint64_t room = renew_credit(mp, &fs, bytes);
-        if (bytes <= room)
+        if (bytes <= room) {
+                if (bytes >= s->space->refused)
+                        s->space->refused = 0;
                 return NULL;
+        }
+        if (bytes > s->o.small_max) {
+                s->space->refused_ns = clock_mono_ns();
+                s->space->refused = bytes;
+        }
         return err_new(ERR_NO_SPACE, "out of space: disk %s of node %s has room for %llu more bytes, and the write requires %llu",
                        mp->path, s->target_id, (unsigned long long)room, (unsigned long long)bytes);
 }
@@ -380,6 +390,15 @@ bool store_is_full(struct store *s)
 uint64_t store_room(struct store *s)
 {
         return store_is_full(s) ? 0 : atomic_load(&s->space->room);
+}
+
+uint64_t store_room_wanted(struct store *s)
+{
+        uint64_t bytes = s->space->refused;
+
+        if (bytes == 0 || clock_mono_ns() - s->space->refused_ns > RETRY_WITHIN_NS)
+                return 0;
+        return MIN(bytes, (uint64_t)INT64_MAX / (2 * STORE_MOUNTPATHS_MAX)) * atomic_load(&s->nmp);
 }
 
 int64_t store_room_below(struct store *s, int pct, uint64_t wanted)

@@ -1,0 +1,22 @@
+/* meta/evictable.h: which buckets give up their cached copies to make room for writes. */
+#ifndef ORLOP_META_EVICTABLE_H
+#define ORLOP_META_EVICTABLE_H
+
+#include "meta/bucket.h"
+#include "meta/features.h"
+#include "meta/hub.h"
+
+/* Whether it caches a cloud that clients can write to. The hub's buckets have their own rules. */
+static inline bool bucket_is_cache(const struct bucket *b)
+{
+        return bck_is_remote(&b->bck) && !bck_is_hub(&b->bck);
+}
+
+/* The objects must be readable from the cloud afterwards. */
+static inline bool bucket_is_evictable_cache(const struct bucket *b)
+{
+        return bucket_is_cache(b) && (b->props.access & ACCESS_DELETE_OBJ) &&
+               !(b->props.features & FEATURE_DISABLE_COLD_GET);
+}
+
+#endif
