@@ -191,7 +191,8 @@ json_t *cli__health_loss(struct cli *c, const char *node)
         bool more = cli__number(totals, "unchecked") > 0;
         for (size_t i = 0; i < json_array_size(buckets); i++)
                 more = more || json_is_true(json_object_get(json_array_get(buckets, i), "incomplete"));
-        cli__say(c, "Without node %s, %s objects are unavailable%s.\n", node, cli__count(cli__number(totals, "unavailable"), count),
+        cli__say(c, "Without node%s %s, %s objects are unavailable%s.\n", str_find(str_of(node), ',') >= 0 ? "s" : "", node,
+                 cli__count(cli__number(totals, "unavailable"), count),
                  more ? ", and possibly more that could not be counted" : "");
         for (size_t i = 0; i < json_array_size(buckets); i++) {
                 json_t *row = json_array_get(buckets, i);

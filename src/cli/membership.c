@@ -394,13 +394,13 @@ static int cancel_decommission(struct cli *c, const struct cli_args *a)
 
 static void show_losses(struct cli *c, const struct cli_args *a)
 {
+        AUTO_BUF struct buf nodes = BUF_INIT;
         for (unsigned i = 0; i < a->npos; i++)
-                json_decref(cli__health_loss(c, a->pos[i]));
+                buf_printf(&nodes, "%s%s", i > 0 ? "," : "", a->pos[i]);
+        AUTO_JSON json_t *losses = nodes.bad ? NULL : cli__health_loss(c, buf_cstr(&nodes));
         (void)fflush(stdout); /* the report comes before the question */
-        if (a->npos > 1)
-                cli__error("each count is for one node alone. Removing %u nodes at once also loses objects of buckets with at most %u "
-                           "copies or fewer than %u parity slices: remove one at a time, and let the repair finish in between",
-                           a->npos, a->npos, a->npos);
+        if (losses == NULL)
+                cli__error("the number of objects that would be lost is unknown");
 }
 
 int cli__run_decommission(struct cli *c, const struct cli_args *a)

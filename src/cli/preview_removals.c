@@ -88,6 +88,7 @@ static int print_losses(struct cli *c, const char *node)
 int cli__preview_node_rm(struct cli *c, const struct cli_args *a)
 {
         AUTO_JSON json_t *report = NULL;
+        AUTO_BUF struct buf all = BUF_INIT;
         bool loses = cli_has(a, "lost") || cli_has(a, "no-rebalance");
         if (cli_has(a, "cancel"))
                 return cli__usage(
@@ -99,13 +100,11 @@ int cli__preview_node_rm(struct cli *c, const struct cli_args *a)
                 code = would_remove(c, id,
                                     contains(nodes, "id", id) || contains(nodes, "target", id) ||
                                             contains(nodes, "proxy", id));
-                if (!code && loses)
-                        code = print_losses(c, id);
+                buf_printf(&all, "%s%s", i > 0 ? "," : "", id);
         }
-        if (!code && loses && a->npos > 1)
-                cli__error("each count is for one node alone; \"orlop health --without\" counts "
-                           "for several");
-        return code;
+        if (code || !loses)
+                return code;
+        return all.bad ? CLI_FAILED : print_losses(c, buf_cstr(&all));
 }
 
 int cli__preview_detach(struct cli *c, const struct cli_args *a)
