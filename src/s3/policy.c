@@ -1,4 +1,5 @@
 /* s3/policy.c: evaluating a parsed policy. Nothing allocates; nothing fails. */
+#include "s3/policy_aliases.h"
 #include "s3/policy_priv.h"
 
 bool s3__action_matches(struct str pattern, struct str action)
@@ -47,6 +48,20 @@ static bool fits_action(const struct s3__statement *s, const struct s3_ask *q)
         return in != s->not_action;
 }
 
+static bool denies_aliases(const struct s3__statement *s, const struct s3_ask *q)
+{
+        return !s->allow && (q->unknown & S3_UNKNOWN_ALIASES) != 0;
+}
+
+/* Whether the pattern selects objects below `root` by more than the end of their file names. */
+static bool selects_directory(const struct s3__pattern *p, struct str root)
+{
+        struct s3__pattern start = *p;
+        while (start.n > 0 && start.c[start.n - 1] < PATTERN_ANY && start.c[start.n - 1] != '/')
+                start.n--;
+        return s3__pattern_matches_some(p, root) && !s3__pattern_matches_all(&start, root);
+}
+
 static bool fits_resource(const struct s3__statement *s, const struct s3_ask *q)
 {
         char text[sizeof(S3__ARN) + 256 + S3_KEY_MAX];
@@ -60,13 +75,17 @@ static bool fits_resource(const struct s3__statement *s, const struct s3_ask *q)
         name.n += q->bucket.n;
         if (q->some_object || q->key.n != 0)
                 text[name.n++] = '/';
+        const struct str root = name;
+        bool any_directory = denies_aliases(s, q) && !s->not_resource && str_ends(root, STR("/"));
         if (q->key.n != 0)
                 memcpy(text + name.n, q->key.p, q->key.n);
         name.n += q->key.n;
         for (unsigned i = 0; i < s->resources.n && !in; i++) {
                 if (!s3__pattern_expand(s->resources.items[i], true, q, &pattern))
                         continue;
-                if (!q->some_object)
+                if (any_directory && selects_directory(&pattern, root))
+                        in = true;
+                else if (!q->some_object)
                         in = s3__pattern_matches(&pattern, name, false);
                 else if (s->allow != s->not_resource)
                         in = s3__pattern_matches_all(&pattern, name);
@@ -87,6 +106,9 @@ static bool holds(const struct s3__statement *s, const struct s3__condition *c, 
         struct s3_ask with_all_roles = *q;
         if (is_unknown(c, q))
                 return !s->allow;
+        if (denies_aliases(s, q) && c->key == S3_C_PREFIX && !c->negated && c->kind != KIND_NULL &&
+            str_starts(q->action, STR("s3:ListBucket")))
+                return true;
         /* Roles that were not assumed still count where they restrict. */
         with_all_roles.assumed = STR_NONE;
         return s3__condition_holds(c, s->allow == (c->negated || c->set == SET_ALL) ? &with_all_roles : q);

@@ -8,7 +8,9 @@
 #include "cluster/buckets.h"
 #include "flow/object/tags.h"
 #include "flow/object/version_id.h"
+#include "meta/hub.h"
 #include "os/clock.h"
+#include "s3/policy_aliases.h"
 
 #define RULES "s3b/" /* api/s3/rules.h: the document, by the bucket's id */
 
@@ -199,6 +201,16 @@ static bool is_shadowed(const struct snapshot *s, const struct bck *b)
         return meant != NULL ? !bck_eq(&meant->bck, b) : b->provider != PROVIDER_AIS || b->ns_name[0] != '\0' || b->ns_uuid[0] != '\0';
 }
 
+/* A hub accepts a repository's name in any case, with any revision, and its former names. Users'
+ * policies mean the cluster's own bucket of the same name, if there is one. */
+static bool has_aliases(const struct snapshot *s, const struct bck *b, const struct s3_policy *own)
+{
+        if (b == NULL || !bck_is_hub(b))
+                return false;
+        const struct bucket *meant = snapshot_bucket_s3_named(s, str_of(b->name));
+        return own != NULL || meant == NULL || meant->bck.provider != PROVIDER_AIS;
+}
+
 static bool has_cloud_objects(const struct snapshot *s, const struct bck *bck)
 {
         const struct bucket *b = snapshot_bucket(s, bck);
@@ -230,6 +242,8 @@ struct err *policies_decide(struct api_req *r, const struct policies_question *q
                                         .arg = &a };
         if (any_policy)
                 TRY(describe(r, &a, &context));
+        if (any_policy && has_aliases(r->snap, q->bck, read->policy))
+                context.unknown |= S3_UNKNOWN_ALIASES;
         bool one = q->key.p != NULL && !q->prefix && q->who.vouched != ACCESS_ALL, by_object = goes_by_object(q->action.op), found;
         bool tags = one && any_policy &&
                     (s3_policy_asks(read->policy, S3_C_EXISTING_TAG) ||
