@@ -16,6 +16,7 @@
 #include "flow/protocol/table.h"
 #include "flow/replica/holders.h"
 #include "flow/replica/pass.h"
+#include "flow/replica/sources.h"
 #include "flow/replica/spare.h"
 #include "flow/single/lost_disks.h"
 #include "flow/work.h"
@@ -29,6 +30,7 @@
 #define ALONE_BYTES (256u * 1024u) /* contents above it travel alone */
 #define OWNERS_MAX 1024u
 #define WORKERS_MAX 64u
+#define LOOKUP_WAIT_NS (2 * NS_PER_SEC)
 #define LOOK_AGAIN_NS (50 * NS_PER_MS) /* whether clients are still active */
 #define WALK_STEP 4096u            /* records per scan: an open one holds old states */
 #define OPEN_WAIT_NS (10 * NS_PER_SEC)
@@ -156,6 +158,28 @@ static struct err *send_prepared(struct node *n, const struct snapshot *s, const
         return mark(n, list, count, sum);
 }
 
+/* After a change to one copy, a damaged copy cannot be sent. It is dropped when the owner's is intact. */
+static struct err *drop_if_damaged(struct node *n, const struct snapshot *s, const char *owner, const struct obj_key *key)
+{
+        AUTO_ARENA struct arena a;
+        const struct bucket *b = snapshot_bucket_by_id(s, key->bid);
+        const struct cluster_member *m = snapshot_member(s, str_of(owner));
+        struct obj_meta here;
+        struct parcel there;
+        arena_init(&a, 4096, 0);
+        if (b == NULL || m == NULL || !flow__is_losing_copies(s, b))
+                return NULL;
+        AUTO_ERR struct err *damage = store_check(n->store, key);
+        if (err_code(damage) != ERR_CORRUPT)
+                return NULL;
+        TRY(store_record_head(n->store, key, &a, &here));
+        TRY(flow__peer_record(n, m, key->bid, key->name, 0, clock_mono_ns() + LOOKUP_WAIT_NS, &a, &there));
+        if (there.absent || there.meta.moved || stamp_cmp(there.meta.stamp, here.stamp) != 0)
+                return NULL;
+        TRY(flow__check_row(n, m, key->bid, key->name, &a));
+        return store_mark_moved(n->store, key, here.stamp);
+}
+
 /* CONFLICT ends the pass; what else fails is counted as left. */
 static struct err *send_batch(struct node *n, const struct snapshot *s, const struct batch *b, struct sent *sum)
 {
@@ -166,8 +190,10 @@ static struct err *send_batch(struct node *n, const struct snapshot *s, const st
         if (list == NULL)
                 return err_static(ERR_NO_MEMORY);
         for (unsigned i = 0; i < b->count; i++) {
-                bool any;
-                struct err *e = prepare(n, &b->keys[i], &a, &list[count], &any);
+                bool any = false;
+                struct err *e = drop_if_damaged(n, s, b->owner, &b->keys[i]);
+                if (e == NULL)
+                        e = prepare(n, &b->keys[i], &a, &list[count], &any);
                 if (e != NULL) {
                         log_err(LOG_ERROR, LOG_FOLDER, e, STR_FMT " cannot be moved", STR_ARG(b->keys[i].name));
                         sum->left++;

@@ -17,6 +17,7 @@
 #include "flow/replica/install.h"
 #include "flow/replica/placeholder.h"
 #include "flow/replica/predecessor.h"
+#include "flow/replica/sources.h"
 #include "flow/replica/sync.h"
 #include "flow/replica/walk.h"
 #include "flow/work.h"
@@ -124,6 +125,8 @@ static struct err *act(struct node *n, const struct snapshot *s, const struct bu
                 TRY(flow__ask_conversion(n, s, b, name));
         if (!(actions & (DROP | RECOUNT | CLEAR)))
                 return NULL;
+        if ((actions & DROP) && flow__is_losing_copies(s, b))
+                TRY(flow__verify_holders(n, s, b, name));
         TRY(flow__claim(n, b->bid, name, clock_mono_ns() + LOCK_WAIT_NS, &claim));
         struct err *e = actions & CLEAR  ? flow__placeholder_clear(n, s, b->bid, name)
                         : actions & DROP ? flow__replica_drop(n, s, b, name, own)

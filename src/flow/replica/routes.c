@@ -1,13 +1,14 @@
 /* flow/replica/routes.c: see routes.h and docs/format/replica.md.
  *
  * Routes of the class PEER call no other target. "prefetch", "copy" and "offer" do, and never call each
- * other in a circle: an offer leads to the other two, which only read. */
+ * other in a circle: an offer leads to the other two, which only read. Only a rebalance calls "repair". */
 #include "flow/replica/routes.h"
 
 #include "flow/own/ask.h"
 #include "flow/own/claim.h"
 #include "flow/replica/calls.h"
 #include "flow/replica/install.h"
+#include "flow/replica/mend.h"
 #include "flow/replica/placeholder.h"
 #include "flow/replica/stage.h"
 #include "flow/replica/sync.h"
@@ -77,6 +78,19 @@ static struct err *do_check(struct rpc_req *rq)
                 return err_static(ERR_NOT_OWNER);
         TRY(rpc_query_u64(rq, "bid", 0, &key.bid));
         TRY(store_check(n->store, &key));
+        return rpc_reply_bytes(rq, STR(""));
+}
+
+static struct err *do_repair(struct rpc_req *rq)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = NULL;
+        const struct bucket *b;
+        struct str key = rpc_query(rq, "name");
+        uint64_t bid;
+        TRY(object_stored_name_check(object_name_of(key)));
+        TRY(rpc_query_u64(rq, "bid", 0, &bid));
+        TRY(flow__enter_caller_bucket(rq, bid, &s, &b));
+        TRY(flow__replica_mend(rq->ctx, s, b, key));
         return rpc_reply_bytes(rq, STR(""));
 }
 
@@ -244,5 +258,6 @@ const struct rpc_route flow__replica_routes[] = {
         { .method = "PUT", .path = "/data/replica/prefetch", .cls = POOL_BACKEND, .handle = do_prefetch },
         { .method = "PUT", .path = "/data/replica/copy", .cls = POOL_BACKEND, .handle = do_copy },
         { .method = "PUT", .path = "/data/replica/offer", .cls = POOL_JOBS, .handle = do_offer },
+        { .method = "PUT", .path = "/data/replica/repair", .cls = POOL_JOBS, .handle = do_repair },
         { .method = NULL },
 };

@@ -4,6 +4,7 @@
 #include "flow/own/ask.h"
 
 #define LOOKUP_WAIT_NS (2 * NS_PER_SEC)
+#define REPAIR_WAIT_NS (600 * NS_PER_SEC)
 
 static bool is_other_target(const struct snapshot *s, const struct cluster_member *m)
 {
@@ -94,4 +95,76 @@ bool flow__data_is_lost(struct node *n, const struct parcel *row)
                         return false;
         }
         return unknown == NULL;
+}
+
+bool flow__is_losing_copies(const struct snapshot *s, const struct bucket *b)
+{
+        unsigned now = MIN(bucket_copies(&b->props), s->placement.n);
+        for (unsigned i = 0; i < s->earlier_count; i++)
+                if (MIN(bucket_copies_at(b, s->earlier[i].epoch), s->earlier[i].n) > now)
+                        return true;
+        return false;
+}
+
+static struct err *ask_repair(struct node *n, const struct snapshot *s,
+                              const struct cluster_member *at, const struct parcel *there,
+                              struct arena *a)
+{
+        AUTO_BUF struct buf target = BUF_INIT, body = BUF_INIT;
+        struct rpc_peer peer = cluster_peer_of(at);
+        flow__peer_target(&target, "/data/replica/repair", there->bid, there->name, a);
+        buf_printf(&target, "&epoch=%lu", (unsigned long)s->placement.epoch);
+        TRY(buf_err(&target));
+        struct rpc_request rq = { .method = "PUT",
+                                  .target = buf_str(&target),
+                                  .idle_timeout_ns = REPAIR_WAIT_NS };
+        return flow__peer_err(rpc_call_with(cluster_rpc(n->cluster), &peer, &rq, &body),
+                              at->target);
+}
+
+static struct err *verify_holder(struct node *n, const struct snapshot *s,
+                                 const struct cluster_member *at, const struct parcel *row)
+{
+        AUTO_ARENA struct arena a;
+        struct parcel there;
+        arena_init(&a, 4096, 0);
+        struct err *e = locate(n, at, row, &a, &there);
+        if (err_code(e) == ERR_NOT_FOUND) { /* the version was deleted, or converted to slices */
+                err_free(e);
+                return NULL;
+        }
+        TRY(e);
+        e = flow__check_row(n, at, there.bid, there.name, &a);
+        if (e == NULL || s->feature_level < FEATURE_LEVEL_7)
+                return e;
+        err_free(e);
+        TRY(ask_repair(n, s, at, &there, &a));
+        return flow__check_row(n, at, there.bid, there.name, &a);
+}
+
+struct err *flow__verify_holders(struct node *n, const struct snapshot *s, const struct bucket *b,
+                                 struct str name)
+{
+        AUTO_ARENA struct arena a;
+        const struct cluster_member *holders[BUCKET_COPIES_MAX];
+        struct name_state here;
+        unsigned count = flow__other_holders(s, b, snapshot_digest(b, name), holders);
+        arena_init(&a, 4096, NAME_ARENA_MAX);
+        TRY(flow__local_rows(n, b->bid, name, bucket_versions(&b->props) == VERSIONS_OFF, &a,
+                             &here));
+        for (const struct parcel *row = here.rows; row < here.rows + here.n; row++) {
+                struct err *e = NULL;
+                if (!flow__row_has_data(&row->meta) || row->meta.deferred)
+                        continue;
+                for (unsigned i = 0; i < count; i++)
+                        e = err_first(e, verify_holder(n, s, holders[i], row));
+                if (e == NULL)
+                        continue;
+                AUTO_ERR struct err *own =
+                        store_check(n->store, &(struct obj_key){ b->bid, row->name });
+                if (err_code(own) != ERR_CORRUPT)
+                        return err_wrap(e, "verify the copies that stay");
+                err_free(e);
+        }
+        return NULL;
 }

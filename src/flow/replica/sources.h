@@ -17,5 +17,11 @@ MUST_CHECK struct err *flow__try_sources(struct node *n, const struct parcel *ro
 /* Whether no other target can have intact data of the version: all of them respond, and have all
  * disks that may come back. */
 bool flow__data_is_lost(struct node *n, const struct parcel *row);
+/* Before this node drops its copy of a name that has fewer holders than before: has them verify
+ * their data and repair it. Fails while one of them lacks data that is intact here. */
+MUST_CHECK struct err *flow__verify_holders(struct node *n, const struct snapshot *s,
+                                            const struct bucket *b, struct str name);
+/* Whether the bucket has more copies in an unsettled placement than in the current one. */
+bool flow__is_losing_copies(const struct snapshot *s, const struct bucket *b);
 
 #endif
