@@ -53,15 +53,6 @@ static bool denies_aliases(const struct s3__statement *s, const struct s3_ask *q
         return !s->allow && (q->unknown & S3_UNKNOWN_ALIASES) != 0;
 }
 
-/* Whether the pattern selects objects below `root` by more than the end of their file names. */
-static bool selects_directory(const struct s3__pattern *p, struct str root)
-{
-        struct s3__pattern start = *p;
-        while (start.n > 0 && start.c[start.n - 1] < PATTERN_ANY && start.c[start.n - 1] != '/')
-                start.n--;
-        return s3__pattern_matches_some(p, root) && !s3__pattern_matches_all(&start, root);
-}
-
 static bool fits_resource(const struct s3__statement *s, const struct s3_ask *q)
 {
         char text[sizeof(S3__ARN) + 256 + S3_KEY_MAX];
@@ -75,24 +66,36 @@ static bool fits_resource(const struct s3__statement *s, const struct s3_ask *q)
         name.n += q->bucket.n;
         if (q->some_object || q->key.n != 0)
                 text[name.n++] = '/';
-        const struct str root = name;
-        bool any_directory = denies_aliases(s, q) && !s->not_resource && str_ends(root, STR("/"));
         if (q->key.n != 0)
                 memcpy(text + name.n, q->key.p, q->key.n);
         name.n += q->key.n;
         for (unsigned i = 0; i < s->resources.n && !in; i++) {
                 if (!s3__pattern_expand(s->resources.items[i], true, q, &pattern))
                         continue;
-                if (any_directory && selects_directory(&pattern, root))
-                        in = true;
-                else if (!q->some_object)
+                if (!q->some_object)
                         in = s3__pattern_matches(&pattern, name, false);
                 else if (s->allow != s->not_resource)
                         in = s3__pattern_matches_all(&pattern, name);
                 else
                         in = s3__pattern_matches_some(&pattern, name);
+                if (!in && denies_aliases(s, q) && !s->not_resource)
+                        in = s3__alias_matches(&pattern, name, name.n - q->key.n, q->some_object);
         }
         return in != s->not_resource;
+}
+
+static bool lists_alias(const struct s3__condition *c, const struct s3_ask *q)
+{
+        char text[S3__VALUE_MAX];
+        struct s3__pattern pattern;
+        struct str prefix;
+        if (c->key != S3_C_PREFIX || c->negated || c->kind == KIND_NULL || !s3__key_value(q, c, 0, text, &prefix))
+                return false;
+        for (unsigned i = 0; i < c->values.n; i++)
+                if (s3__pattern_expand(c->values.items[i], c->kind == KIND_LIKE, q, &pattern) &&
+                    s3__alias_matches(&pattern, prefix, 0, false))
+                        return true;
+        return false;
 }
 
 /* Among many objects one may have a tag, and another may not. */
@@ -106,8 +109,7 @@ static bool holds(const struct s3__statement *s, const struct s3__condition *c, 
         struct s3_ask with_all_roles = *q;
         if (is_unknown(c, q))
                 return !s->allow;
-        if (denies_aliases(s, q) && c->key == S3_C_PREFIX && !c->negated && c->kind != KIND_NULL &&
-            str_starts(q->action, STR("s3:ListBucket")))
+        if (denies_aliases(s, q) && lists_alias(c, q))
                 return true;
         /* Roles that were not assumed still count where they restrict. */
         with_all_roles.assumed = STR_NONE;

@@ -201,7 +201,7 @@ static bool is_shadowed(const struct snapshot *s, const struct bck *b)
         return meant != NULL ? !bck_eq(&meant->bck, b) : b->provider != PROVIDER_AIS || b->ns_name[0] != '\0' || b->ns_uuid[0] != '\0';
 }
 
-/* A hub accepts a repository's name in any case, with any revision, and its former names. Users'
+/* A hub accepts a repository's name in any case, and with any revision. Users'
  * policies mean the cluster's own bucket of the same name, if there is one. */
 static bool has_aliases(const struct snapshot *s, const struct bck *b, const struct s3_policy *own)
 {
