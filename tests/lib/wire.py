@@ -5,6 +5,7 @@ from __future__ import annotations
 import http.client
 import json
 import select
+import socket
 import time
 import urllib.parse
 from collections.abc import Mapping
@@ -14,6 +15,13 @@ from urllib.parse import quote
 Reply = tuple[int, http.client.HTTPMessage, bytes]  # status, headers, body
 Body = bytes | str | None
 JSON = {"Content-Type": "application/json"}
+
+
+def is_readable(sock: socket.socket) -> bool:
+    """Unlike select(), this works with more than 1,024 open files."""
+    poll = select.poll()
+    poll.register(sock, select.POLLIN)
+    return bool(poll.poll(0))
 
 
 class Wire:
@@ -37,7 +45,7 @@ class Wire:
         """A connection that was closed between two requests is opened again, as clients do. One
         that is closed after the request was sent is a failure."""
         try:
-            if self.conn.sock is not None and select.select([self.conn.sock], [], [], 0)[0]:
+            if self.conn.sock is not None and is_readable(self.conn.sock):
                 self.conn.close()
             self.conn.request(method, path, body, headers or {})
             r = self.conn.getresponse()
