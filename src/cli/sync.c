@@ -46,6 +46,8 @@ struct sync {
         struct side from, to;
         json_t *planned; /* see cli__plan_path() */
         atomic_uint_fast64_t copied, same, removed;
+        atomic_uint_fast64_t assumed; /* of `same`, those that were compared only by size and time */
+        bool exact;
 };
 
 /* ---- the sides ---- */
@@ -249,18 +251,49 @@ static bool has_other_origin(const struct sync *s, const struct thing *from, con
         return own && from->cloud == to->cloud && from->etag != 0 && to->etag != 0 && from->etag != to->etag;
 }
 
-static bool is_same(const struct sync *s, const struct thing *from, const struct thing *to)
+static bool add_to_digest(void *digest, const void *p, size_t n)
 {
-        const struct thing *object = s->from.local ? to : from;
+        orlop_cksum_update(digest, p, n);
+        return !cli__interrupted();
+}
+
+/* Reads an object for its SHA-256. False if it cannot be read. */
+static bool digest_of(const struct sync *s, const struct side *side, const struct thing *t, char hex[static 132])
+{
+        AUTO_FREE char *object = cli__join(side->at.object, t->object ? t->object : t->name);
+        struct orlop_cksum *digest = orlop_cksum_new("sha256");
+        if (!object || !digest || orlop_get(s->cli->h, &side->at.bucket, object, NULL, add_to_digest, digest, NULL, NULL)) {
+                orlop_cksum_free(digest);
+                return false;
+        }
+        orlop_cksum_final(digest, hex);
+        return true;
+}
+
+static bool is_same(struct sync *s, const struct thing *from, const struct thing *to)
+{
         if (from->size != to->size)
                 return false;
-        if (!s->from.local && !s->to.local) /* checksums of two types can not be compared */
-                return from->cksum[0] && strlen(from->cksum) == strlen(to->cksum) ? strcmp(from->cksum, to->cksum) == 0 :
-                                                                                     is_younger(to, from) && !has_other_origin(s, from, to);
-        if (!object->cksum[0])
-                return is_younger(to, from);
+        bool has_file = s->from.local || s->to.local;
+        const char *cksum = s->from.local ? to->cksum : from->cksum, *other = to->cksum;
+        char digests[2][132];
+        bool comparable = cksum[0] && (has_file || strlen(cksum) == strlen(other));
+        if (!comparable && !s->exact) {
+                bool same = is_younger(to, from) && (has_file || !has_other_origin(s, from, to));
+                atomic_fetch_add(&s->assumed, same);
+                return same;
+        }
+        if (!comparable) {
+                if ((!s->from.local && !digest_of(s, &s->from, from, digests[0])) ||
+                    (!s->to.local && !digest_of(s, &s->to, to, digests[1])))
+                        return false;
+                cksum = digests[s->from.local];
+                other = digests[1];
+        }
+        if (!has_file)
+                return strcmp(cksum, other) == 0;
         AUTO_FREE char *path = s->from.local ? place_of(&s->from, from->name) : place_of(&s->to, to->name);
-        return path && file_has_cksum(path, object->cksum);
+        return path && file_has_cksum(path, cksum);
 }
 
 /* ---- what is done ---- */
@@ -437,6 +470,9 @@ static void summary(const struct sync *s, uint64_t bytes, int64_t start_ns)
         char count[3][32], size[32], took[32];
         struct buf b = BUF_INIT;
         struct json_w w;
+        if (s->assumed > 0)
+                cli__error("warning: %s had no comparable checksum, and only size and time were compared; --exact compares the data",
+                           cli__count(s->assumed, count[0]));
         if (!s->cli->json) {
                 cli__say(s->cli, "sync: %s %s, %s the same, %s %s, %s in %s\n", cli__count(copied, count[0]),
                          s->cli->dry ? "to copy" : "copied", cli__count(same, count[1]), cli__count(removed, count[2]),
@@ -449,6 +485,7 @@ static void summary(const struct sync *s, uint64_t bytes, int64_t start_ns)
         jw_bool(&w, "dry_run", s->cli->dry);
         jw_uint(&w, "copied", copied);
         jw_uint(&w, "same", same);
+        jw_uint(&w, "same_by_time", s->assumed);
         jw_uint(&w, "removed", removed);
         jw_uint(&w, "bytes", bytes);
         jw_double(&w, "seconds", (double)ns / 1e9);
@@ -529,6 +566,7 @@ int cli__run_sync(struct cli *c, const struct cli_args *a)
         AUTO_JSON json_t *planned = json_object();
         s->cli = c;
         s->planned = planned;
+        s->exact = cli_has(a, "exact");
         orlop_set_latest(c->h, true);
         struct err *e = cli__jobs(a, &jobs);
         if (!e)
