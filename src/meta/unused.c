@@ -48,8 +48,25 @@ static void add_if_unused(enum describe_table table, size_t i, struct buf *list)
                 add(list, d.key);
 }
 
+/* A cloud's region and credentials come from the environment and from bucket properties. */
+static void add_cloud_options(const struct config *c, struct buf *list)
+{
+        AUTO_JSON json_t *clouds = json_loads(config_str_at(c, CONFIG_O_BACKEND), 0, NULL);
+        const char *provider;
+        json_t *options;
+        char name[64];
+        json_object_foreach (clouds, provider, options) {
+                json_object_del(options, "disabled");
+                snprintf(name, sizeof(name), "backend.%s.*", provider);
+                if (strcmp(provider, "ais") != 0 && json_object_size(options) > 0)
+                        add(list, name);
+        }
+}
+
 void unused_config(const struct config *before, const struct config *now, struct buf *list)
 {
+        if (config__is_changed(before, now, CONFIG_O_BACKEND))
+                add_cloud_options(now, list);
         for (enum config_option o = 0; o < CONFIG_OPTION_COUNT; o++)
                 if (config__is_changed(before, now, o))
                         add_if_unused(DESCRIBE_CONFIG, o, list);
