@@ -117,9 +117,8 @@ static struct err *default_of(struct node *n, const struct bucket *b, struct enc
         *ret = flow_bucket_encryption(n, b);
         if (ret->kind != ENCRYPTION_NONE)
                 return NULL;
-        if (bck_is_remote(&b->bck))
-                return err_new(ERR_INVALID, "%s has no default encryption in Orlop: set that at its cloud", bck_text(&b->bck, text));
-        return err_new(ERR_INVALID, "%s has no default encryption: set it with orlop bucket settings set %s encryption on",
+        return err_new(ERR_INVALID, "%s has no default encryption: set it with orlop bucket settings set %s encryption on "
+                                    "(a cloud bucket is encrypted at its cloud instead)",
                        bck_text(&b->bck, text), text);
 }
 
