@@ -656,7 +656,7 @@ static void begin(void)
         sim.may_lose |= sim.faults;
         if (!sim.faults && rnd(2))
                 w.level = FEATURE_LEVEL_REDUNDANCY;
-        if (sim.may_lose && rnd(2) == 0)
+        if (sim.may_lose && rnd(2) == 0 && DISKS_KEEP_RECORDS)
                 disks_open(rnd(2) ? an_owner(&(struct history){ .name = STR("a") }) : &w.t[rnd(members)]);
         memset(sim.releases, 0, sizeof(sim.releases));
         w.bucket.props.data_slices = choose_slices(copies);

@@ -7,6 +7,12 @@
 
 #include "store/disks/background.h"
 
+#ifdef ORLOP_STORE_MEM /* a disk would return empty, without any sign of that */
+#define DISKS_KEEP_RECORDS false
+#else
+#define DISKS_KEEP_RECORDS true
+#endif
+
 static struct {
         struct cluster *target; /* null: none has two disks */
         struct store *store;
