@@ -236,7 +236,7 @@ class Twins:
             doc = json.loads(body)
             doc["message"] = doc["url_path"] = ""
             body = json.dumps(doc)
-        return status, headers, body
+        return status, [(k, "" if k == "orlop-data-id" else v) for k, v in headers], body
 
 
 @pytest.mark.orlop_only
