@@ -43,9 +43,8 @@ static bool blocks_other_requests(void *outage, int64_t waited_ns)
         if (MIN(waited_ns, clock_mono_ns() - o->answered_ns) < SILENCE_MIN_NS)
                 return false;
         pool_stats(o->be->o.pool, &workers);
-        return workers.queued[POOL_DATA] + workers.queued[POOL_UPLOAD] +
-                       workers.queued[POOL_BACKEND] >
-               0;
+        return workers.queued[POOL_DATA] > 0 || workers.queued[POOL_UPLOAD] > 0 ||
+               workers.queued[POOL_BACKEND] > 0;
 }
 
 void cloud_outage_watch(struct backends *be, const struct bucket *b, struct http_client_request *rq)
