@@ -158,8 +158,9 @@ static struct err *send_prepared(struct node *n, const struct snapshot *s, const
         return mark(n, list, count, sum);
 }
 
-/* After a change to one copy, a damaged copy cannot be sent. It is dropped when the owner's is intact. */
-static struct err *drop_if_damaged(struct node *n, const struct snapshot *s, const char *owner, const struct obj_key *key)
+/* After a change to one copy, a damaged copy cannot be sent. It is dropped when the owner's is intact.
+ * An intact copy stays if it cannot replace the owner's damaged one. */
+static struct err *check_surplus_copy(struct node *n, const struct snapshot *s, const char *owner, const struct obj_key *key)
 {
         AUTO_ARENA struct arena a;
         const struct bucket *b = snapshot_bucket_by_id(s, key->bid);
@@ -170,9 +171,16 @@ static struct err *drop_if_damaged(struct node *n, const struct snapshot *s, con
         if (b == NULL || m == NULL || !flow__is_losing_copies(s, b))
                 return NULL;
         AUTO_ERR struct err *damage = store_check(n->store, key);
-        if (err_code(damage) != ERR_CORRUPT)
+        if (!m->up || (damage != NULL && damage->code != ERR_CORRUPT))
                 return NULL;
         TRY(store_record_head(n->store, key, &a, &here));
+        if (damage == NULL) {
+                const struct parcel row = { .bid = key->bid, .name = key->name, .meta = here };
+                if (flow__row_has_data(&here))
+                        TRY_WRAP(flow__verify_changed_copy(n, m, &row, &a),
+                                 "verify the copy that stays (if it is damaged, restore the bucket's redundancy and run a scrub)");
+                return NULL;
+        }
         TRY(flow__peer_record(n, m, key->bid, key->name, 0, clock_mono_ns() + LOOKUP_WAIT_NS, &a, &there));
         if (there.absent || there.meta.moved || stamp_cmp(there.meta.stamp, here.stamp) != 0)
                 return NULL;
@@ -191,7 +199,7 @@ static struct err *send_batch(struct node *n, const struct snapshot *s, const st
                 return err_static(ERR_NO_MEMORY);
         for (unsigned i = 0; i < b->count; i++) {
                 bool any = false;
-                struct err *e = drop_if_damaged(n, s, b->owner, &b->keys[i]);
+                struct err *e = check_surplus_copy(n, s, b->owner, &b->keys[i]);
                 if (e == NULL)
                         e = prepare(n, &b->keys[i], &a, &list[count], &any);
                 if (e != NULL) {

@@ -142,6 +142,19 @@ static struct err *verify_holder(struct node *n, const struct snapshot *s,
         return flow__check_row(n, at, there.bid, there.name, &a);
 }
 
+struct err *flow__verify_changed_copy(struct node *n, const struct cluster_member *owner,
+                                      const struct parcel *row, struct arena *a)
+{
+        struct parcel there;
+        struct err *e = locate(n, owner, row, a, &there);
+        if (e == NULL && (!str_eq(there.name, row->name) || stamp_cmp(there.meta.stamp, row->meta.stamp) > 0))
+                e = flow__check_row(n, owner, there.bid, there.name, a);
+        if (err_code(e) != ERR_NOT_FOUND)
+                return e;
+        err_free(e);
+        return NULL;
+}
+
 struct err *flow__verify_holders(struct node *n, const struct snapshot *s, const struct bucket *b,
                                  struct str name)
 {
