@@ -157,7 +157,8 @@ static int upload(struct cli *c, const struct cli_args *a, bool remove)
 {
         AUTO_JSON json_t *claims = json_object();
         unsigned n = a->npos - 1;
-        const char *custom[CLI_OPTIONS_MAX + 1];
+        AUTO_ARENA struct arena arena;
+        arena_init(&arena, 2048, 0);
         unsigned jobs;
         AUTO_FREE struct upload *u = calloc(1, sizeof(*u));
         if (!u)
@@ -168,7 +169,7 @@ static int upload(struct cli *c, const struct cli_args *a, bool remove)
                 code = cli__check_dry_bucket(c, &u->to.bucket);
         if (code)
                 return code;
-        struct err *e = cli__put_how(a, custom, &u->how);
+        struct err *e = cli__put_how(a, &arena, &u->how);
         if (!e)
                 e = cli__jobs(a, &jobs);
         if (e)
@@ -643,10 +644,11 @@ static int remote(struct cli *c, const struct transfer *t, const char *from, con
                 code = cli__check_dry_bucket(c, &r->to.bucket);
         if (code)
                 return code;
-        const char *custom[CLI_OPTIONS_MAX + 1];
+        AUTO_ARENA struct arena arena;
+        arena_init(&arena, 2048, 0);
         struct err *e = cli__jobs(a, &jobs);
         if (!e)
-                e = cli__put_how(a, custom, &r->how);
+                e = cli__put_how(a, &arena, &r->how);
         r->edits = !t->remove && (str_of(r->how.content_type).n > 0 || cli_has(a, "custom"));
         if (!e && recursive && feeds_itself(r))
                 e = err_new(ERR_INVALID, "%s -r: the destination is inside the source", c->command);

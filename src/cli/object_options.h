@@ -15,7 +15,7 @@
         { 0, "checksum", "TYPE", "checksum for the server to verify: xxhash2, crc32c, md5, sha256, sha512 or none", CLI_NOTHING }, \
         { 0, "part-size", "SIZE", "use multipart upload with parts of this size (default: 64MiB, for files above 256MiB)", CLI_NOTHING }, \
         { 0, "content-type", "TYPE", "content type (default: that of a source object, or by the extension of the object name)", CLI_NOTHING }, \
-        { 0, "custom", "KEY=VALUE", "custom metadata; may be repeated. S3 clients see only lowercase x-amz-meta-NAME and headers such as cache-control", CLI_NOTHING }
+        { 0, "custom", "KEY=VALUE", "custom metadata; may be repeated. S3 clients see only x-amz-meta-NAME and headers such as cache-control", CLI_NOTHING }
 #define OPT_DRY_RUN { 'n', "dry-run", NULL, "only print what would be done", CLI_NOTHING }
 #define OPT_FILTER                                                                                                     \
         { 0, "include", "PATTERN", "only files or directories that match, such as '*.jpg'; may be repeated", CLI_NOTHING }, \

@@ -220,8 +220,8 @@ struct cli_put_how {
         const char *content_type; /* null: by the extension */
         uint64_t part_size, part_above;
 };
-/* Reads the options of put and cp. ERR_INVALID. */
-MUST_CHECK struct err *cli__put_how(const struct cli_args *a, const char **custom, struct cli_put_how *ret);
+/* Reads the options of put and cp. The result points into the arena. ERR_INVALID. */
+MUST_CHECK struct err *cli__put_how(const struct cli_args *a, struct arena *arena, struct cli_put_how *ret);
 /* Adds the metadata of --content-type and --custom, if there is any, to an existing object. Prints failures. */
 int cli__put_metadata(const struct cli *c, const struct cli_put_how *how, const struct orlop_bucket *b, const char *object);
 /* Sends one local file and checks what was stored. Prints failures. */

@@ -558,7 +558,8 @@ static int sync_sides(struct sync *s, const struct cli_args *a, unsigned jobs)
 
 int cli__run_sync(struct cli *c, const struct cli_args *a)
 {
-        const char *custom[CLI_OPTIONS_MAX + 1];
+        AUTO_ARENA struct arena arena;
+        arena_init(&arena, 2048, 0);
         unsigned jobs;
         AUTO_FREE struct sync *s = calloc(1, sizeof(*s));
         if (!s)
@@ -570,7 +571,7 @@ int cli__run_sync(struct cli *c, const struct cli_args *a)
         orlop_set_latest(c->h, true);
         struct err *e = cli__jobs(a, &jobs);
         if (!e)
-                e = cli__put_how(a, custom, &s->how);
+                e = cli__put_how(a, &arena, &s->how);
         int code = e ? cli__usage(a, e) : cli__check_paths(a, false);
         if (!code)
                 code = side_of(a->pos[0], &s->from);

@@ -2,6 +2,7 @@
  *
  * Small files are read whole, hashed, and sent with the value, so that the server refuses a damaged body before it commits. Larger ones are hashed
  * while they are sent and compared with what the server says it stored. Very large ones go in parts, by all workers at once. */
+#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
@@ -11,16 +12,49 @@
 #include "cli/priv.h"
 #include "os/clock.h"
 #include "os/file.h"
+#include "s3/target.h"
 
 #define SMALL_MAX ((uint64_t)4 << 20)
 #define DEFAULT_CKSUM "xxhash2"
 #define TYPE_KEY "content-type="
 #define TYPE_MAX 255
+#define CUSTOM_MAX (2 * CLI_OPTIONS_MAX)
 #define HASH_PIECE ((size_t)1 << 20)
 
-struct err *cli__put_how(const struct cli_args *a, const char **custom, struct cli_put_how *ret)
+/* S3 reads only lowercase keys, and native clients expect the key as it was given. A header's
+ * name with capitals is therefore stored in both forms. */
+static struct err *read_custom(const struct cli_args *a, struct arena *arena, struct cli_put_how *how)
 {
-        *ret = (struct cli_put_how){ .cksum = cli_opt(a, "checksum"), .custom = custom, .content_type = cli_opt(a, "content-type") };
+        const char **custom = arena_alloc(arena, (CUSTOM_MAX + 1) * sizeof(*custom)), *given;
+        unsigned n = 0;
+        if (!custom)
+                return err_static(ERR_NO_MEMORY);
+        for (unsigned i = 0; (given = cli_opt_nth(a, "custom", i)); i++) {
+                struct str key = { given, strcspn(given, "=") };
+                if (key.n == 0 || given[key.n] != '=')
+                        return err_new(ERR_INVALID, "--custom: expected KEY=VALUE, not \"%s\"", given);
+                char *lower = arena_dup(arena, given, strlen(given) + 1);
+                if (!lower)
+                        return err_static(ERR_NO_MEMORY);
+                for (size_t k = 0; k < key.n; k++)
+                        lower[k] = (char)tolower((unsigned char)lower[k]);
+                if (str_starts(str_of(lower), STR(TYPE_KEY))) {
+                        if (cli_has(a, "content-type"))
+                                return err_new(ERR_INVALID, "--content-type cannot be combined with --custom %s", given);
+                        how->content_type = "";
+                }
+                custom[n++] = given;
+                if (strcmp(lower, given) != 0 && s3_is_metadata_header(key))
+                        custom[n++] = lower;
+        }
+        custom[n] = NULL;
+        how->custom = custom;
+        return NULL;
+}
+
+struct err *cli__put_how(const struct cli_args *a, struct arena *arena, struct cli_put_how *ret)
+{
+        *ret = (struct cli_put_how){ .cksum = cli_opt(a, "checksum"), .content_type = cli_opt(a, "content-type") };
         if (ret->content_type && strlen(ret->content_type) > TYPE_MAX)
                 return err_new(ERR_INVALID, "--content-type: at most %d bytes", TYPE_MAX);
         if (ret->cksum && strcmp(ret->cksum, "none") != 0) {
@@ -34,24 +68,11 @@ struct err *cli__put_how(const struct cli_args *a, const char **custom, struct c
         if (ret->part_size < ((uint64_t)1 << 20))
                 return err_new(ERR_INVALID, "--part-size: at least 1MiB");
         ret->part_above = cli_has(a, "part-size") ? ret->part_size : (uint64_t)256 << 20;
-        unsigned n = 0;
-        for (const char *kv; (kv = cli_opt_nth(a, "custom", n)); n++) {
-                const char *eq = strchr(kv, '=');
-                if (!eq || eq == kv)
-                        return err_new(ERR_INVALID, "--custom: expected KEY=VALUE, not \"%s\"", kv);
-                if (strncasecmp(kv, TYPE_KEY, strlen(TYPE_KEY)) == 0) {
-                        if (cli_has(a, "content-type"))
-                                return err_new(ERR_INVALID, "--content-type cannot be combined with --custom %s", kv);
-                        ret->content_type = str_starts(str_of(kv), STR(TYPE_KEY)) ? "" : eq + 1; /* S3 reads only the lowercase key */
-                }
-                custom[n] = kv;
-        }
-        custom[n] = NULL;
-        return NULL;
+        return read_custom(a, arena, ret);
 }
 
 struct metadata {
-        const char *list[CLI_OPTIONS_MAX + 2];
+        const char *list[CUSTOM_MAX + 2];
         char type[sizeof(TYPE_KEY) + TYPE_MAX];
 };
 

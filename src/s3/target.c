@@ -281,6 +281,17 @@ static enum s3_code add_header(struct parsing *p, struct str name, struct str va
         return S3_OK;
 }
 
+bool s3_is_metadata_header(struct str name)
+{
+        static const char *const names[] = { "cache-control", "content-disposition", "content-encoding", "content-language", "content-type",
+                                             "expires", "x-amz-website-redirect-location" };
+        const struct str prefix = STR("x-amz-meta-");
+        for (size_t i = 0; i < ARRAY_LEN(names); i++)
+                if (str_eq_nocase(name, str_of(names[i])))
+                        return true;
+        return name.n > prefix.n && str_starts_nocase(name, prefix);
+}
+
 static enum header_kind kind_of(struct str name)
 {
         if (!str_starts_nocase(name, STR("x-amz-")))

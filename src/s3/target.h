@@ -195,6 +195,8 @@ MUST_CHECK enum s3_code s3_target_count(const struct s3_target *t, enum s3_param
 /* S3's rules for the name of a new bucket: 3 to 63 of lower-case letters, digits, '.', '-'; no IPv4 address, no
  * reserved prefix or suffix. */
 bool s3_bucket_name_ok(struct str name);
+/* Whether S3 stores a header of this name, in any case, with an object and returns it to readers. */
+bool s3_is_metadata_header(struct str name);
 /* "/bucket/key[?versionId=id]" of x-amz-copy-source, percent-decoded. False if malformed. */
 bool s3_copy_source_parse(struct arena *a, struct str value, struct str *ret_bucket, struct str *ret_key,
                           struct str *ret_version);

@@ -4,6 +4,7 @@
 #include "base/hash.h"
 #include "net/http_client.h"
 #include "s3/cksum.h"
+#include "s3/target.h"
 
 #define BREAKS_MAX 10u
 #define MD5_BYTES 16u
@@ -192,16 +193,6 @@ static void add_pair(struct import_fetch *f, const char *name, struct str value)
         buf_add_lstr(&f->pairs, value);
 }
 
-static bool is_stored(struct str name)
-{
-        static const char *const names[] = { "cache-control", "content-disposition", "content-encoding", "content-language", "content-type",
-                                             "expires", "x-amz-website-redirect-location" };
-        for (size_t i = 0; i < ARRAY_LEN(names); i++)
-                if (str_eq_nocase(name, str_of(names[i])))
-                        return true;
-        return name.n > 11 && str_eq_nocase((struct str){ name.p, 11 }, STR("x-amz-meta-"));
-}
-
 static void add_header(struct import_fetch *f, struct str name, struct str value)
 {
         char *lower = arena_dup(&f->arena, name.p, name.n);
@@ -241,7 +232,7 @@ static struct err *read_headers(struct import_fetch *f, struct arena *a)
         struct str name, value;
         enum s3_cksum kind;
         for (unsigned i = 0; http_reply_header_at(f->reply, i, &name, &value); i++)
-                if (is_stored(name))
+                if (s3_is_metadata_header(name))
                         add_header(f, name, value);
                 else if (s3_cksum_from_header(name, &kind) && value.n > 0)
                         add_checksum(f, kind, value);

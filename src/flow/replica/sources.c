@@ -147,7 +147,8 @@ struct err *flow__verify_changed_copy(struct node *n, const struct cluster_membe
 {
         struct parcel there;
         struct err *e = locate(n, owner, row, a, &there);
-        if (e == NULL && (!str_eq(there.name, row->name) || stamp_cmp(there.meta.stamp, row->meta.stamp) > 0))
+        if (e == NULL &&
+            (!str_eq(there.name, row->name) || stamp_cmp(there.meta.stamp, row->meta.stamp) > 0))
                 e = flow__check_row(n, owner, there.bid, there.name, a);
         if (err_code(e) != ERR_NOT_FOUND)
                 return e;

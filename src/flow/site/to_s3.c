@@ -15,6 +15,7 @@
 #include "flow/site/transfer.h"
 #include "os/bulk.h"
 #include "os/clock.h"
+#include "s3/target.h"
 #include "s3/when.h"
 
 #define ORIGIN "x-amz-meta-orlop-origin"
@@ -60,16 +61,6 @@ static struct err *add_header(struct copying *c, struct str name, struct str val
         return NULL;
 }
 
-static bool is_standard(struct str name)
-{
-        static const char *const names[] = { "cache-control", "content-disposition", "content-encoding", "content-language",
-                                             "content-type", "expires", "x-amz-website-redirect-location" };
-        for (size_t i = 0; i < ARRAY_LEN(names); i++)
-                if (str_eq(name, str_of(names[i])))
-                        return true;
-        return str_starts(name, STR("x-amz-meta-"));
-}
-
 /* Metadata of the native API becomes x-amz-meta-*. A value that is not ASCII goes in the words of RFC 2047. */
 static struct err *add_metadata(struct copying *c, struct str key, struct str value)
 {
@@ -86,7 +77,7 @@ static struct err *add_metadata(struct copying *c, struct str key, struct str va
         for (size_t i = 0; i < value.n; i++)
                 ascii = ascii && value.p[i] >= ' ' && value.p[i] <= '~';
         struct str name = { lower, key.n }, encoded = ascii ? STR_NONE : str_base64(&c->arena, value.p, value.n);
-        return add_header(c, is_standard(name) ? name : str_printf(&c->arena, "x-amz-meta-%s", lower),
+        return add_header(c, s3_is_metadata_header(name) ? name : str_printf(&c->arena, "x-amz-meta-%s", lower),
                           ascii ? str_trim(value) : str_printf(&c->arena, "=?UTF-8?B?" STR_FMT "?=", STR_ARG(encoded)));
 }
 
