@@ -159,7 +159,7 @@ static struct err *send_prepared(struct node *n, const struct snapshot *s, const
 }
 
 /* After a change to one copy, a damaged copy cannot be sent. It is dropped when the owner's is intact.
- * An intact copy stays if it cannot replace the owner's damaged one. */
+ * An intact copy stays until it has replaced the owner's damaged one. */
 static struct err *check_surplus_copy(struct node *n, const struct snapshot *s, const char *owner, const struct obj_key *key)
 {
         AUTO_ARENA struct arena a;
@@ -177,8 +177,7 @@ static struct err *check_surplus_copy(struct node *n, const struct snapshot *s, 
         if (damage == NULL) {
                 const struct parcel row = { .bid = key->bid, .name = key->name, .meta = here };
                 if (flow__row_has_data(&here))
-                        TRY_WRAP(flow__verify_changed_copy(n, m, &row, &a),
-                                 "verify the copy that stays (if it is damaged, restore the bucket's redundancy and run a scrub)");
+                        TRY_WRAP(flow__repair_changed_copy(n, s, m, &row, &a), "verify the copy that stays");
                 return NULL;
         }
         TRY(flow__peer_record(n, m, key->bid, key->name, 0, clock_mono_ns() + LOOKUP_WAIT_NS, &a, &there));
