@@ -250,9 +250,10 @@ static struct err *used_up(const struct limit *x, const struct bucket *b)
         if (x->is.space.bytes == 0)
                 return err_new(ERR_QUOTA, "the quota of %s%s is used up: %lu objects", user ? "user " : "", whose, (unsigned long)x->is.space.objects);
         if (x->is.space.objects == 0)
-                return err_new(ERR_QUOTA, "the quota of %s%s is used up, or has too little left for this write: %s", user ? "user " : "", whose, str_size_text(x->is.space.bytes, bytes));
-        return err_new(ERR_QUOTA, "the quota of %s%s is used up, or has too little left for this write: %s, %lu objects", user ? "user " : "", whose,
-                       str_size_text(x->is.space.bytes, bytes), (unsigned long)x->is.space.objects);
+                return err_new(ERR_QUOTA, "the quota of %s%s is used up, or has too little left for this write: %s",
+                               user ? "user " : "", whose, str_size_text(x->is.space.bytes, bytes));
+        return err_new(ERR_QUOTA, "the quota of %s%s is used up, or has too little left for this write: %s, %lu objects",
+                       user ? "user " : "", whose, str_size_text(x->is.space.bytes, bytes), (unsigned long)x->is.space.objects);
 }
 
 /* By how much a write makes what lies here more: what it replaces goes. */
