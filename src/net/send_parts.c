@@ -157,7 +157,7 @@ static enum net_sent fill_piece(struct conn *c, bool on_worker)
         buf_clear(&o->piece);
         o->piece_off = 0;
         const size_t most = c->who ? NODE_PIECE : NET_PIECE;
-        if (c->who && !o->piece.p && (o->piece.p = bulk_take()) != NULL) {
+        if (!o->piece.p && (o->piece.p = bulk_take()) != NULL) {
                 o->piece.cap = most; /* so it never grows */
                 o->piece_is_bulk = true;
         }

@@ -383,6 +383,9 @@ static struct err *verify_locked(struct content *c, uint64_t offset, uint64_t le
                 TRY(open_slot_locked(c, s, &f));
                 uint64_t from = MAX(offset, s->offset) - s->offset,
                          to = MIN(offset + length, s->offset + s->size) - s->offset;
+                /* Otherwise watch_locked() would revoke groups that this loop has skipped. */
+                if (for_reader)
+                        forget_evicted(s, from, to - from);
                 for (uint64_t g = from / CONTENT_GROUP; g * CONTENT_GROUP < to; g++) {
                         if (group_verified(c, s->group + g))
                                 continue;

@@ -1,5 +1,7 @@
 /* Passing contents: which are, that they are read whole and checked, and what the ordinary way of
  * reading makes of them. */
+#include <sys/mman.h>
+
 #include "base/hash.h"
 #include "os/bulk.h"
 #include "os/clock.h"
@@ -210,6 +212,23 @@ static void test_time_of_the_read(void **state)
         assert_true(m.atime_ns >= now);
 }
 
+/* A group that has left the page cache is verified again together with the rest of the range.
+ * Otherwise the range would not be ready, and the caller would read all of it a second time. */
+static void test_verify_after_eviction(void **state)
+{
+        static char large[2 * CONTENT_GROUP];
+        (void)state;
+        (void)guard_setup();
+        assert_ok(test_put(t.s, "o", (struct str){ large, sizeof(large) }));
+        struct content *c = open_it();
+        assert_ok(content_verify(c, 0, CONTENT_GROUP));
+        if (c->slots[0].guard.map != NULL) /* older kernels cannot watch pages */
+                assert_int_equal(madvise(c->slots[0].guard.map, CONTENT_GROUP, MADV_DONTNEED), 0);
+        assert_ok(content_verify(c, 0, sizeof(large)));
+        assert_true(content_range_ready(c, 0, sizeof(large)));
+        content_unref(c);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -220,6 +239,7 @@ int main(void)
                 cmocka_unit_test_setup_teardown(test_refused, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_replaced_meanwhile, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_time_of_the_read, setup, teardown),
+                cmocka_unit_test_setup_teardown(test_verify_after_eviction, setup, teardown),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -9,10 +9,11 @@
 #include <unistd.h>
 
 #include "base/hash.h"
+#include "os/bulk.h"
 #include "store/content/content_priv.h"
 
 enum {
-        READ_BLOCKS = 4, /* blocks per pread when only verifying: stays in the cache of the core */
+        READ_BLOCKS = BULK_SIZE / CONTENT_BLOCK, /* blocks per pread when only verifying */
         READ_WHOLE = 256 * 1024, /* so small a file comes from the disk together with its footer */
 };
 
@@ -244,21 +245,22 @@ static bool in_file(const struct content_file *f, uint64_t offset, uint64_t leng
 struct err *content_file_verify(struct content_file *f, uint64_t offset, uint64_t length)
 {
         uint64_t block = offset / CONTENT_BLOCK, end;
-        AUTO_FREE char *p = NULL;
+        struct err *e = NULL;
 
         ASSERT(in_file(f, offset, length));
         if (length == 0)
                 return NULL;
         end = content__blocks(offset + length);
-        p = malloc(bytes_from(f, block, (size_t)MIN(end - block, READ_BLOCKS) * CONTENT_BLOCK));
+        char *p = bulk_take();
         if (!p)
                 return err_static(ERR_NO_MEMORY);
-        for (; block < end; block += READ_BLOCKS) {
+        for (; !e && block < end; block += READ_BLOCKS) {
                 size_t n = bytes_from(f, block, (size_t)MIN(end - block, READ_BLOCKS) * CONTENT_BLOCK);
 
-                TRY(read_blocks(f, block, p, n));
+                e = read_blocks(f, block, p, n);
         }
-        return NULL;
+        bulk_give(p);
+        return e;
 }
 
 /* Part of one block, by way of a buffer. */
