@@ -151,6 +151,8 @@ def resumed(s: Place) -> None:
     s.cloud.lose += ["PUT .*upload_id.* 308$", "PUT .*upload_id.* 200$"]
     s.wire.expect(s.wire.request("PUT", s.at("resumed", "o"), data, {"Ais-Custom-Md": "Content-Type=image/jpeg"}))
     assert there["o"].data == data and there["o"].headers == {"content-type": "image/jpeg"}
+    s.wire.expect(s.wire.request("PUT", s.at("resumed", "twins"), b"x", {"Ais-Custom-Md": "Content-Type=a/old", "ais-custom-md": "content-type=a/new"}))
+    assert there["twins"].headers == {"content-type": "a/new"}
     s.cloud.once.append(("PUT .*upload_id", Refused(403, "no")))
     assert s.wire.request("PUT", s.at("resumed", "p"), data)[0] == 403 and "p" not in there and not s.cloud.uploads
     s.cloud.once.append(("PUT .*upload_id", Refused(410, "the session is gone")))

@@ -17,6 +17,16 @@ static bool has(const struct headers *h, struct str name)
         return false;
 }
 
+/* Whether the pairs also have this key in lowercase, which is the form that S3 clients see. */
+static bool is_shadowed(struct str custom, struct str key, struct str lower)
+{
+        struct buf_reader r = buf_reader_of(custom);
+        for (; !str_eq(key, lower) && r.p < r.end && !r.bad; (void)buf_get_lstr(&r))
+                if (str_eq(buf_get_lstr(&r), lower))
+                        return true;
+        return false;
+}
+
 static struct err *add_pairs(struct headers *h, const struct bucket *b, struct str custom, struct arena *a)
 {
         struct buf_reader r = buf_reader_of(custom);
@@ -29,6 +39,8 @@ static struct err *add_pairs(struct headers *h, const struct bucket *b, struct s
                         return err_new(ERR_NOT_IMPLEMENTED, "ACLs, locks and encryption are not supported in cloud buckets, and tags only in S3 and Azure (" STR_FMT ")",
                                        STR_ARG(key));
                 struct str name = tags ? STR("x-amz-tagging") : backend__lower(a, key);
+                if (name.p != NULL && !tags && is_shadowed(custom, key, name))
+                        continue;
                 if (name.p != NULL && !tags && !backend__is_standard(name) && !str_starts(name, STR("x-amz-meta-")))
                         name = str_printf(a, "x-amz-meta-" STR_FMT, STR_ARG(name));
                 if (name.p == NULL)

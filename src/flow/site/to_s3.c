@@ -62,7 +62,7 @@ static struct err *add_header(struct copying *c, struct str name, struct str val
 }
 
 /* Metadata of the native API becomes x-amz-meta-*. A value that is not ASCII goes in the words of RFC 2047. */
-static struct err *add_metadata(struct copying *c, struct str key, struct str value)
+static struct err *add_metadata(struct copying *c, struct str pairs, struct str key, struct str value)
 {
         char *lower = arena_dup(&c->arena, key.p, key.n);
         bool ascii = true;
@@ -77,6 +77,8 @@ static struct err *add_metadata(struct copying *c, struct str key, struct str va
         for (size_t i = 0; i < value.n; i++)
                 ascii = ascii && value.p[i] >= ' ' && value.p[i] <= '~';
         struct str name = { lower, key.n }, encoded = ascii ? STR_NONE : str_base64(&c->arena, value.p, value.n);
+        if (!str_eq(name, key) && store_custom_get(pairs, name).p != NULL) /* S3 clients see the lowercase key */
+                return NULL;
         return add_header(c, s3_is_metadata_header(name) ? name : str_printf(&c->arena, "x-amz-meta-%s", lower),
                           ascii ? str_trim(value) : str_printf(&c->arena, "=?UTF-8?B?" STR_FMT "?=", STR_ARG(encoded)));
 }
@@ -108,7 +110,7 @@ static struct err *describe(struct copying *c, struct str pairs)
                         TRY(add_retention(c, value));
                 else if (!str_ends(key, STR(ORIGIN_TAG)) && !store_custom_is_content(key) &&
                          !store_custom_is_origin(pairs, key))
-                        TRY(add_metadata(c, key, value));
+                        TRY(add_metadata(c, pairs, key, value));
         return NULL;
 }
 
