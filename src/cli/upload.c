@@ -21,6 +21,14 @@
 #define CUSTOM_MAX (2 * CLI_OPTIONS_MAX)
 #define HASH_PIECE ((size_t)1 << 20)
 
+static bool has_key(const char *const *pairs, unsigned n, struct str key)
+{
+        for (unsigned i = 0; i < n; i++)
+                if (str_starts(str_of(pairs[i]), key) && pairs[i][key.n] == '=')
+                        return true;
+        return false;
+}
+
 /* S3 reads only lowercase keys, and native clients expect the key as it was given. A header's
  * name with capitals is therefore stored in both forms. */
 static struct err *read_custom(const struct cli_args *a, struct arena *arena, struct cli_put_how *how)
@@ -29,6 +37,8 @@ static struct err *read_custom(const struct cli_args *a, struct arena *arena, st
         unsigned n = 0;
         if (!custom)
                 return err_static(ERR_NO_MEMORY);
+        while ((given = cli_opt_nth(a, "custom", n)))
+                custom[n++] = given;
         for (unsigned i = 0; (given = cli_opt_nth(a, "custom", i)); i++) {
                 struct str key = { given, strcspn(given, "=") };
                 if (key.n == 0 || given[key.n] != '=')
@@ -43,8 +53,7 @@ static struct err *read_custom(const struct cli_args *a, struct arena *arena, st
                                 return err_new(ERR_INVALID, "--content-type cannot be combined with --custom %s", given);
                         how->content_type = "";
                 }
-                custom[n++] = given;
-                if (strcmp(lower, given) != 0 && s3_is_metadata_header(key))
+                if (s3_is_metadata_header(key) && !has_key(custom, n, (struct str){ lower, key.n }))
                         custom[n++] = lower;
         }
         custom[n] = NULL;

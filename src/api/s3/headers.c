@@ -190,6 +190,15 @@ static void kept_headers(struct s3_req *q, const struct obj_meta *m)
         }
 }
 
+/* The native API also accepts keys that would break a response (RFC 9110, 5.6.2). */
+static bool is_header_name(struct str key)
+{
+        for (size_t i = 0; i < key.n; i++)
+                if (key.p[i] <= ' ' || key.p[i] > '~' || strchr("\"(),/:;<=>?@[\\]{}", key.p[i]) != NULL)
+                        return false;
+        return true;
+}
+
 void s3_object_headers(struct s3_req *q, const struct obj_meta *m, bool whole)
 {
         char etag[80], date[32];
@@ -203,7 +212,7 @@ void s3_object_headers(struct s3_req *q, const struct obj_meta *m, bool whole)
         s3_expiration_header(q, m);
         kept_headers(q, m);
         while (store_custom_next(&rest, &key, &value))
-                if (is_user_meta(key)) {
+                if (is_user_meta(key) && is_header_name(key)) {
                         struct str name = str_arena(q->r->arena, key);
                         if (name.p != NULL)
                                 http_resp_header(rs, name.p, in_ascii(q, str_trim(value)));
