@@ -250,9 +250,9 @@ static struct err *used_up(const struct limit *x, const struct bucket *b)
         if (x->is.space.bytes == 0)
                 return err_new(ERR_QUOTA, "the quota of %s%s is used up: %lu objects", user ? "user " : "", whose, (unsigned long)x->is.space.objects);
         if (x->is.space.objects == 0)
-                return err_new(ERR_QUOTA, "the quota of %s%s is used up, or has too little left for this write: %s",
+                return err_new(ERR_QUOTA, "the quota of %s%s is used up, or has too little left for this write: its limit is %s",
                                user ? "user " : "", whose, str_size_text(x->is.space.bytes, bytes));
-        return err_new(ERR_QUOTA, "the quota of %s%s is used up, or has too little left for this write: %s, %lu objects",
+        return err_new(ERR_QUOTA, "the quota of %s%s is used up, or has too little left for this write: its limits are %s and %lu objects",
                        user ? "user " : "", whose, str_size_text(x->is.space.bytes, bytes), (unsigned long)x->is.space.objects);
 }
 
@@ -361,8 +361,8 @@ static struct err *take_unfinished_locked(struct node *n, uint64_t id, uint64_t 
         if (used < x->is.space.bytes && size <= x->is.space.bytes)
                 return NULL;
         return err_new(ERR_QUOTA,
-                       "the quota of %s is used up by unfinished uploads and appends: complete or "
-                       "abort some",
+                       "the quota of %s is used up, or has too little left for this write; "
+                       "unfinished uploads and appends also count",
                        str_size_text(x->is.space.bytes, text));
 }
 
