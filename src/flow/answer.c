@@ -17,12 +17,10 @@
 #include "flow/hub/hub.h"
 #include "flow/own/ask.h"
 #include "flow/own/cause.h"
-#include "flow/own/damage.h"
 #include "flow/own/install.h"
 #include "flow/own/limits.h"
 #include "flow/own/pins.h"
 #include "flow/protocol/table.h"
-#include "flow/replica/sources.h"
 #include "flow/single/settle.h"
 #include "flow/shard/cache.h"
 #include "flow/site/sites.h"
@@ -369,17 +367,6 @@ static struct err *read_stream(void *arg, void *p, size_t n, size_t *ret_n)
         return parcel_read(arg, p, n, ret_n);
 }
 
-/* After a change to one copy, the sender drops a copy that may be the last intact one. */
-static bool replaces_damaged(struct node *n, const struct parcel *p)
-{
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        const struct bucket *b = snapshot_bucket_by_id(s, p->bid);
-        if (b == NULL || !flow__is_losing_copies(s, b))
-                return false;
-        AUTO_ERR struct err *e = store_check(n->store, &(struct obj_key){ p->bid, p->name });
-        return flow__is_damage(e);
-}
-
 static struct err *receive_one(struct receipt *r, struct parcel_stream *in, struct parcel *p)
 {
         unsigned slot;
@@ -394,7 +381,6 @@ static struct err *receive_one(struct receipt *r, struct parcel_stream *in, stru
                 r->results[slot].fate = PARCEL_NO_BUCKET;
                 return NULL;
         }
-        p->again = p->again || replaces_damaged(r->node, p);
         if (!p->meta.tombstone && p->meta.size <= store_small_max(r->node->store))
                 return gather(r, in, p, confirmed, slot);
         TRY(flow__install(r->node, p, r->epoch, confirmed, read_stream, in, &result));

@@ -137,6 +137,20 @@ static struct err *mark(struct node *n, const struct flow_sending *list, unsigne
         return NULL;
 }
 
+/* Moves the objects whose data is damaged to the end of the list, and returns the number of the others. */
+static unsigned set_damaged_aside(struct node *n, struct flow_sending *list, unsigned count)
+{
+        for (unsigned i = count; i-- > 0;) {
+                const struct flow_sending one = list[i];
+                AUTO_ERR struct err *e = store_check(n->store, &(struct obj_key){ one.parcel.bid, one.parcel.name });
+                if (err_code(e) == ERR_CORRUPT) {
+                        list[i] = list[--count];
+                        list[count] = one;
+                }
+        }
+        return count;
+}
+
 static struct err *send_prepared(struct node *n, const struct snapshot *s, const char *owner, struct flow_sending *list,
                                  unsigned count, struct sent *sum)
 {
@@ -148,6 +162,13 @@ static struct err *send_prepared(struct node *n, const struct snapshot *s, const
                 return NULL;
         }
         struct err *e = flow__peer_send(n, m, s->placement.epoch, list, count);
+        unsigned intact = e != NULL && count > 1 ? set_damaged_aside(n, list, count) : count;
+        if (intact > 0 && intact < count) {
+                log_err(LOG_WARN, LOG_FOLDER, e, "%u damaged objects could not be moved to %s", count - intact, owner);
+                sum->left += count - intact;
+                count = intact;
+                e = flow__peer_send(n, m, s->placement.epoch, list, count);
+        }
         if (err_code(e) == ERR_CONFLICT)
                 return e;
         if (e != NULL) {
@@ -158,8 +179,8 @@ static struct err *send_prepared(struct node *n, const struct snapshot *s, const
         return mark(n, list, count, sum);
 }
 
-/* After a change to one copy, a damaged copy cannot be sent. It is dropped when the owner's is intact.
- * An intact copy stays until it has replaced the owner's damaged one. */
+/* After a change to one copy, a damaged copy cannot be sent. It is dropped when the owner has that record or a newer one.
+ * An intact copy stays until the owner has verified its own, and repaired it if necessary. */
 static struct err *check_surplus_copy(struct node *n, const struct snapshot *s, const char *owner, const struct obj_key *key)
 {
         AUTO_ARENA struct arena a;
@@ -177,13 +198,14 @@ static struct err *check_surplus_copy(struct node *n, const struct snapshot *s, 
         if (damage == NULL) {
                 const struct parcel row = { .bid = key->bid, .name = key->name, .meta = here };
                 if (flow__row_has_data(&here))
-                        TRY_WRAP(flow__repair_changed_copy(n, s, m, &row, &a), "verify the copy that stays");
+                        TRY_WRAP(flow__verify_holder(n, s, m, &row), "verify the copy that stays");
                 return NULL;
         }
         TRY(flow__peer_record(n, m, key->bid, key->name, 0, clock_mono_ns() + LOOKUP_WAIT_NS, &a, &there));
-        if (there.absent || there.meta.moved || stamp_cmp(there.meta.stamp, here.stamp) != 0)
+        if (there.absent || there.meta.moved || stamp_cmp(there.meta.stamp, here.stamp) < 0)
                 return NULL;
-        TRY(flow__check_row(n, m, key->bid, key->name, &a));
+        log_warn("the damaged surplus copy of %s/" STR_FMT " is dropped; a scrub verifies the copy that stays", b->bck.name,
+                 STR_ARG(object_name_of(key->name)));
         return store_mark_moved(n->store, key, here.stamp);
 }
 

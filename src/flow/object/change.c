@@ -14,6 +14,7 @@
 #include "flow/own/begin.h"
 #include "flow/protocol/table.h"
 #include "flow/replica/holders.h"
+#include "flow/replica/sources.h"
 #include "flow/single/lost_disks.h"
 #include "os/clock.h"
 #include "s3/grants.h"
@@ -149,7 +150,9 @@ static struct err *rename_here(struct node *n, const struct bucket *b, struct st
         struct obj_key old = { b->bid, from }, new = { b->bid, to };
         struct gate_pass pass;
         TRY(begin_both(n, b, from, to, &own, &pass));
-        if (flow__is_replicated(own.snap, flow__bucket_now(own.snap, b))) /* the names have different holders */
+        /* The names have different holders, and other copies can repair only the old name. */
+        const struct bucket *now = flow__bucket_now(own.snap, b);
+        if (flow__is_replicated(own.snap, now) || flow__is_losing_copies(own.snap, now))
                 return flow__end(n, pass, err_static(ERR_NOT_OWNER));
         return flow__end(n, pass, store_rename(n->store, &old, &new, b->props.fast));
 }

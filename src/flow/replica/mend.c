@@ -1,12 +1,15 @@
 /* flow/replica/mend.c: see mend.h. */
 #include "flow/replica/mend.h"
 
+#include "flow/own/ask.h"
 #include "flow/own/claim.h"
 #include "flow/own/damage.h"
+#include "flow/own/install.h"
 #include "flow/replica/calls.h"
 #include "flow/replica/install.h"
 #include "flow/replica/pass.h"
 #include "flow/replica/predecessor.h"
+#include "flow/replica/sources.h"
 #include "flow/replica/sync.h"
 
 #define MEND_WAIT_NS (60 * NS_PER_SEC) /* for another thread's repair of the same row */
@@ -60,15 +63,67 @@ static struct err *mend(struct node *n, const struct snapshot *s, const struct b
         return n->work->predecessor->restore_data(n, s, b, key, &head);
 }
 
-struct err *flow__replica_mend(struct node *n, const struct snapshot *s, const struct bucket *b, struct str key)
+struct damaged_copy {
+        struct node *node;
+        uint64_t epoch;
+        struct parcel row;
+        struct http_reply *reply;
+};
+
+/* Stops when the rebalance has ended. Tombstones are then removed, so a deleted object could come back. */
+static struct err *read_surplus(void *arg, void *p, size_t n, size_t *ret_n)
+{
+        const struct damaged_copy *d = arg;
+        TRY(http_reply_read(d->reply, p, n, ret_n));
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(d->node->cluster);
+        return s->earlier_count > 0 ? NULL : err_new(ERR_CONFLICT, "the rebalance has ended");
+}
+
+static struct err *fetch_surplus(void *arg, const struct cluster_member *at, const struct parcel *there)
+{
+        struct damaged_copy *d = arg;
+        struct rpc_peer peer = cluster_peer_of(at);
+        AUTO_REPLY struct http_reply *reply = NULL;
+        struct parcel_result result;
+        TRY(flow__peer_open(d->node, &peer, there->bid, there->name, there->meta.stamp, 0, false, &reply));
+        d->reply = reply;
+        return flow__install(d->node, &d->row, d->epoch, d->row.meta.epoch, read_surplus, d, &result);
+}
+
+static struct err *mend_single(struct node *n, const struct snapshot *s, const struct bucket *b, struct str key)
+{
+        AUTO_ARENA struct arena a;
+        struct damaged_copy d = { n, s->placement.epoch, { .bid = b->bid, .name = key, .again = true }, NULL };
+        arena_init(&a, 4096, 0);
+        TRY(flow__local_row(n, b->bid, key, &a, &d.row.meta));
+        return flow__try_sources(n, &d.row, fetch_surplus, &d);
+}
+
+typedef struct err *mend_fn(struct node *n, const struct snapshot *s, const struct bucket *b, struct str key);
+
+static struct err *mend_once(struct node *n, const struct snapshot *s, const struct bucket *b, struct str key, mend_fn *fn)
 {
         struct flow_claim claim;
         TRY(flow__claim(n, b->bid | BID_MENDS, key, clock_mono_ns() + MEND_WAIT_NS, &claim));
         struct err *e = store_check(n->store, &(struct obj_key){ b->bid, key });
         if (flow__is_damage(e)) {
                 err_free(e);
-                e = mend(n, s, b, key);
+                e = fn(n, s, b, key);
         }
         flow__unclaim(n, &claim);
         return e;
+}
+
+struct err *flow__replica_mend(struct node *n, const struct snapshot *s, const struct bucket *b, struct str key)
+{
+        return mend_once(n, s, b, key, mend);
+}
+
+struct err *flow__surplus_mend(struct node *n, const struct snapshot *s, const struct bucket *b, struct str key)
+{
+        /* Only the owner repairs, so that two damaged copies never wait for each other. */
+        const struct cluster_node *owner = snapshot_owner_of(s, snapshot_digest(b, key));
+        if (!flow__is_losing_copies(s, b) || owner == NULL || !flow__is_self(s, owner->id))
+                return err_static(ERR_UNSUPPORTED);
+        return mend_once(n, s, b, key, mend_single);
 }

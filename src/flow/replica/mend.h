@@ -9,5 +9,9 @@
  * may hold. CORRUPT: no holder has a good copy. */
 MUST_CHECK struct err *flow__replica_mend(struct node *n, const struct snapshot *s, const struct bucket *b,
                                           struct str key);
+/* The same in a bucket that has been reduced to one copy, from the copies that the rebalance has not
+ * dropped yet. UNSUPPORTED: there are none, or this node is not the owner. */
+MUST_CHECK struct err *flow__surplus_mend(struct node *n, const struct snapshot *s, const struct bucket *b,
+                                          struct str key);
 
 #endif

@@ -86,11 +86,14 @@ static struct err *do_repair(struct rpc_req *rq)
         AUTO_SNAPSHOT const struct snapshot *s = NULL;
         const struct bucket *b;
         struct str key = rpc_query(rq, "name");
-        uint64_t bid;
+        uint64_t bid, epoch;
         TRY(object_stored_name_check(object_name_of(key)));
         TRY(rpc_query_u64(rq, "bid", 0, &bid));
-        TRY(flow__enter_caller_bucket(rq, bid, &s, &b));
-        TRY(flow__replica_mend(rq->ctx, s, b, key));
+        TRY(flow__await_caller_epoch(rq, &epoch));
+        TRY(flow__peer_bucket(rq->ctx, bid, &s, &b));
+        if (s->placement.epoch != epoch)
+                return err_new(ERR_CONFLICT, "epoch %lu is outdated", (unsigned long)epoch);
+        TRY(flow__is_replicated(s, b) ? flow__replica_mend(rq->ctx, s, b, key) : flow__surplus_mend(rq->ctx, s, b, key));
         return rpc_reply_bytes(rq, STR(""));
 }
 

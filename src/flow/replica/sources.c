@@ -2,7 +2,6 @@
 #include "flow/replica/sources.h"
 
 #include "flow/own/ask.h"
-#include "flow/own/damage.h"
 
 #define LOOKUP_WAIT_NS (2 * NS_PER_SEC)
 #define REPAIR_WAIT_NS (600 * NS_PER_SEC)
@@ -123,8 +122,8 @@ static struct err *ask_repair(struct node *n, const struct snapshot *s,
                               at->target);
 }
 
-static struct err *verify_holder(struct node *n, const struct snapshot *s,
-                                 const struct cluster_member *at, const struct parcel *row)
+struct err *flow__verify_holder(struct node *n, const struct snapshot *s,
+                                const struct cluster_member *at, const struct parcel *row)
 {
         AUTO_ARENA struct arena a;
         struct parcel there;
@@ -143,45 +142,6 @@ static struct err *verify_holder(struct node *n, const struct snapshot *s,
         return flow__check_row(n, at, there.bid, there.name, &a);
 }
 
-/* Sends the local data with the owner's record, which then replaces the damaged data there. */
-static struct err *send_data(struct node *n, const struct snapshot *s,
-                             const struct cluster_member *owner, const struct parcel *row,
-                             const struct parcel *there)
-{
-        struct content *c;
-        TRY(store_open_object(n->store, &(struct obj_key){ row->bid, row->name }, &c));
-        struct flow_sending copy = {
-                .parcel = { .bid = there->bid, .name = there->name, .meta = there->meta },
-                .source = flow__content_source(c)
-        };
-        struct err *e = flow__is_same_data(content_meta(c), &there->meta)
-                                ? flow__peer_send(n, owner, s->placement.epoch, &copy, 1)
-                                : NULL;
-        flow_reader_close(copy.source.reader);
-        return e;
-}
-
-struct err *flow__repair_changed_copy(struct node *n, const struct snapshot *s,
-                                      const struct cluster_member *owner, const struct parcel *row,
-                                      struct arena *a)
-{
-        struct parcel there;
-        struct err *e = locate(n, owner, row, a, &there);
-        if (err_code(e) == ERR_NOT_FOUND) {
-                err_free(e);
-                return NULL;
-        }
-        TRY(e);
-        if (str_eq(there.name, row->name) && stamp_cmp(there.meta.stamp, row->meta.stamp) <= 0)
-                return NULL;
-        e = flow__check_row(n, owner, there.bid, there.name, a);
-        if (!flow__is_damage(e))
-                return e;
-        err_free(e);
-        TRY(send_data(n, s, owner, row, &there));
-        return flow__check_row(n, owner, there.bid, there.name, a);
-}
-
 struct err *flow__verify_holders(struct node *n, const struct snapshot *s, const struct bucket *b,
                                  struct str name)
 {
@@ -197,7 +157,7 @@ struct err *flow__verify_holders(struct node *n, const struct snapshot *s, const
                 if (!flow__row_has_data(&row->meta) || row->meta.deferred)
                         continue;
                 for (unsigned i = 0; i < count; i++)
-                        e = err_first(e, verify_holder(n, s, holders[i], row));
+                        e = err_first(e, flow__verify_holder(n, s, holders[i], row));
                 if (e == NULL)
                         continue;
                 AUTO_ERR struct err *own =

@@ -21,11 +21,10 @@ bool flow__data_is_lost(struct node *n, const struct parcel *row);
  * their data and repair it. Fails while one of them lacks data that is intact here. */
 MUST_CHECK struct err *flow__verify_holders(struct node *n, const struct snapshot *s,
                                             const struct bucket *b, struct str name);
-/* After a change to one copy, the rebalance does not replace a version whose record the owner has
- * changed. This repairs the owner's data of such a version, and fails while it is damaged. */
-MUST_CHECK struct err *flow__repair_changed_copy(struct node *n, const struct snapshot *s,
-                                                 const struct cluster_member *owner,
-                                                 const struct parcel *row, struct arena *a);
+/* The same for one holder, and one version whose data is intact here. */
+MUST_CHECK struct err *flow__verify_holder(struct node *n, const struct snapshot *s,
+                                           const struct cluster_member *at,
+                                           const struct parcel *row);
 /* Whether the bucket has more copies in an unsettled placement than in the current one. */
 bool flow__is_losing_copies(const struct snapshot *s, const struct bucket *b);
 
