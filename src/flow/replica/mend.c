@@ -70,13 +70,13 @@ struct damaged_copy {
         struct http_reply *reply;
 };
 
-/* Stops when the rebalance has ended. Tombstones are then removed, so a deleted object could come back. */
+/* Stops when the rebalance is complete. Tombstones are then removed, so a deleted object could come back. */
 static struct err *read_surplus(void *arg, void *p, size_t n, size_t *ret_n)
 {
         const struct damaged_copy *d = arg;
         TRY(http_reply_read(d->reply, p, n, ret_n));
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(d->node->cluster);
-        return s->earlier_count > 0 ? NULL : err_new(ERR_CONFLICT, "the rebalance has ended");
+        return s->earlier_count > 0 ? NULL : err_new(ERR_CONFLICT, "the rebalance is complete");
 }
 
 static struct err *fetch_surplus(void *arg, const struct cluster_member *at, const struct parcel *there)
