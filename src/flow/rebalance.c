@@ -189,10 +189,10 @@ static struct err *check_surplus_copy(struct node *n, const struct snapshot *s, 
         struct obj_meta here;
         struct parcel there;
         arena_init(&a, 4096, 0);
-        if (b == NULL || m == NULL || !flow__is_losing_copies(s, b))
+        if (b == NULL || m == NULL || !m->up || !flow__is_losing_copies(s, b))
                 return NULL;
         AUTO_ERR struct err *damage = store_check(n->store, key);
-        if (!m->up || (damage != NULL && damage->code != ERR_CORRUPT))
+        if (damage != NULL && damage->code != ERR_CORRUPT)
                 return NULL;
         TRY(store_record_head(n->store, key, &a, &here));
         if (damage == NULL) {

@@ -96,19 +96,16 @@ struct err *s3_pairs_of_request(struct s3_req *q, bool tags, struct buf *ret)
         for (unsigned i = 0; i < h->nheaders; i++) {
                 char *low = arena_dup(q->r->arena, h->headers[i].name.p, h->headers[i].name.n);
                 struct str name = { low, h->headers[i].name.n }, value = h->headers[i].value;
-                bool keep = false;
+                bool keep = s3_is_metadata_header(h->headers[i].name);
                 if (low == NULL)
                         return err_static(ERR_NO_MEMORY);
                 for (size_t k = 0; k < name.n; k++)
                         if (low[k] >= 'A' && low[k] <= 'Z')
                                 low[k] = (char)(low[k] + ('a' - 'A'));
-                for (size_t k = 0; k < ARRAY_LEN(kept); k++)
-                        keep = keep || str_eq(name, kept[k].name);
                 if (str_eq(name, STR("content-encoding")))
                         value = s3_content_encoding(q->r->arena, value);
                 if (is_user_meta(name)) {
                         user += name.n - 11 + value.n;
-                        keep = true;
                         if (value.n == 0)
                                 value = STR(" "); /* a pair without a value is none; in a header line a blank is nothing */
                 }

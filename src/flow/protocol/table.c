@@ -59,7 +59,7 @@ static const struct flow_protocol single = {
         .remove = remove_record,
         .set_custom = set_custom,
         .count = flow__single_count,
-        .repair = flow__surplus_mend,
+        .repair = flow__repair_from_surplus,
 };
 static const struct flow_protocol replicated = {
         .is_current = flow__replica_is_checked,

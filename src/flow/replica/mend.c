@@ -90,7 +90,7 @@ static struct err *fetch_surplus(void *arg, const struct cluster_member *at, con
         return flow__install(d->node, &d->row, d->epoch, d->row.meta.epoch, read_surplus, d, &result);
 }
 
-static struct err *mend_single(struct node *n, const struct snapshot *s, const struct bucket *b, struct str key)
+static struct err *repair_single(struct node *n, const struct snapshot *s, const struct bucket *b, struct str key)
 {
         AUTO_ARENA struct arena a;
         struct damaged_copy d = { n, s->placement.epoch, { .bid = b->bid, .name = key, .again = true }, NULL };
@@ -99,9 +99,9 @@ static struct err *mend_single(struct node *n, const struct snapshot *s, const s
         return flow__try_sources(n, &d.row, fetch_surplus, &d);
 }
 
-typedef struct err *mend_fn(struct node *n, const struct snapshot *s, const struct bucket *b, struct str key);
+typedef struct err *repair_fn(struct node *n, const struct snapshot *s, const struct bucket *b, struct str key);
 
-static struct err *mend_once(struct node *n, const struct snapshot *s, const struct bucket *b, struct str key, mend_fn *fn)
+static struct err *repair_once(struct node *n, const struct snapshot *s, const struct bucket *b, struct str key, repair_fn *fn)
 {
         struct flow_claim claim;
         TRY(flow__claim(n, b->bid | BID_MENDS, key, clock_mono_ns() + MEND_WAIT_NS, &claim));
@@ -116,14 +116,14 @@ static struct err *mend_once(struct node *n, const struct snapshot *s, const str
 
 struct err *flow__replica_mend(struct node *n, const struct snapshot *s, const struct bucket *b, struct str key)
 {
-        return mend_once(n, s, b, key, mend);
+        return repair_once(n, s, b, key, mend);
 }
 
-struct err *flow__surplus_mend(struct node *n, const struct snapshot *s, const struct bucket *b, struct str key)
+struct err *flow__repair_from_surplus(struct node *n, const struct snapshot *s, const struct bucket *b, struct str key)
 {
         /* Only the owner repairs, so that two damaged copies never wait for each other. */
         const struct cluster_node *owner = snapshot_owner_of(s, snapshot_digest(b, key));
         if (!flow__is_losing_copies(s, b) || owner == NULL || !flow__is_self(s, owner->id))
                 return err_static(ERR_UNSUPPORTED);
-        return mend_once(n, s, b, key, mend_single);
+        return repair_once(n, s, b, key, repair_single);
 }

@@ -11,7 +11,7 @@ MUST_CHECK struct err *flow__replica_mend(struct node *n, const struct snapshot 
                                           struct str key);
 /* The same in a bucket that has been reduced to one copy, from the copies that the rebalance has not
  * dropped yet. UNSUPPORTED: there are none, or this node is not the owner. */
-MUST_CHECK struct err *flow__surplus_mend(struct node *n, const struct snapshot *s, const struct bucket *b,
-                                          struct str key);
+MUST_CHECK struct err *flow__repair_from_surplus(struct node *n, const struct snapshot *s, const struct bucket *b,
+                                                 struct str key);
 
 #endif

@@ -93,7 +93,7 @@ static struct err *do_repair(struct rpc_req *rq)
         TRY(flow__peer_bucket(rq->ctx, bid, &s, &b));
         if (s->placement.epoch != epoch)
                 return err_new(ERR_CONFLICT, "epoch %lu is outdated", (unsigned long)epoch);
-        TRY(flow__is_replicated(s, b) ? flow__replica_mend(rq->ctx, s, b, key) : flow__surplus_mend(rq->ctx, s, b, key));
+        TRY(flow__is_replicated(s, b) ? flow__replica_mend(rq->ctx, s, b, key) : flow__repair_from_surplus(rq->ctx, s, b, key));
         return rpc_reply_bytes(rq, STR(""));
 }
 
