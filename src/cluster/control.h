@@ -87,9 +87,11 @@ struct cluster_mountpath {
 
 /* The feature level from which buckets can be replicated across nodes. */
 #define FEATURE_LEVEL_REDUNDANCY 6
+/* The feature level of weights and streamed writes. */
+#define FEATURE_LEVEL_7 7
 /* The newest level. Formats and calls that earlier releases do not know may be used only at this level. A new cluster starts
  * with it; an existing one reaches it when the operator finishes the upgrade. */
-#define FEATURE_LEVEL_7 7
+#define FEATURE_LEVEL_8 8
 
 /* One state of the cluster: immutable. Everything reachable from it lives as long as a reference to it is held. */
 struct cluster_key;
