@@ -2,7 +2,7 @@
 
 PyTorch tells a data set nothing about its DataLoader, and neither accelerate nor Hugging Face datasets tells it that they
 divide the samples themselves. These facts decide which samples a worker has to yield, so they are looked up on the call
-stack (docs/adr/0044-training-position.md).
+stack (docs/design/training.md).
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 Lightning talks only to the DataLoader: it calls `sampler.set_epoch()` before each epoch, and stores `state_dict()` in its
 checkpoints. It asks for the length before it reads anything, and at that moment the data set gives its DataLoader those
-methods (docs/adr/0047-lightning-without-a-callback.md). This module does not import Lightning, so it serves the
+methods (docs/design/training.md). This module does not import Lightning, so it serves the
 packages `lightning` and `pytorch_lightning` alike.
 """
 

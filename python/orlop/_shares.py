@@ -5,7 +5,7 @@ DataLoader asks them. One number, `done`, therefore says how many samples each r
 
 For objects, a place is an index into the epoch's order. A corpus is read in blocks, which readers must not share, so each
 reader gets a contiguous part of the order instead. That division is a Deal. A job that resumes with other readers adds a
-deal, which divides what the earlier deals have left (docs/adr/0076-corpora.md).
+deal, which divides what the earlier deals have left (docs/design/training.md).
 """
 
 from __future__ import annotations

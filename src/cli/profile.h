@@ -1,4 +1,4 @@
-/* cli/profile.h: named clusters and remembered logins, in $XDG_CONFIG_HOME/orlop/profiles.json (docs/adr/0081-profiles.md).
+/* cli/profile.h: named clusters and remembered logins, in $XDG_CONFIG_HOME/orlop/profiles.json (docs/design/clients.md).
  * Main thread, before other threads start. */
 #ifndef ORLOP_CLI_PROFILE_H
 #define ORLOP_CLI_PROFILE_H

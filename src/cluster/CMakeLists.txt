@@ -1,4 +1,4 @@
-# libraft orders the cluster's state (docs/adr/0008-many-nodes.md). Only these versions have been measured; both are seen in this folder alone.
+# libraft orders the cluster's state (docs/design/cluster.md). Only these versions have been measured; both are seen in this folder alone.
 pkg_check_modules(RAFT IMPORTED_TARGET "raft>=0.22.1" "raft<0.23")
 if(NOT RAFT_FOUND)
   message(FATAL_ERROR "libraft 0.22.1 or later, before 0.23, is needed: run ./dev setup (Debian 13 has it in main, Debian 12 in backports: libraft-dev)")

@@ -19,7 +19,7 @@ MUST_CHECK struct err *cluster_bucket_encoded(struct cluster *c, uint64_t bid);
 /* Whether the bucket is ready for cluster_buckets_convert(). Any thread. */
 bool snapshot_may_convert(const struct snapshot *s, const struct bucket *b);
 /* At the leader: gives these buckets the redundancy that their ec.* properties ask for, and begins the rebalance that converts
- * their objects (docs/adr/0058-ec-properties.md). Their old slices stay until cluster_bucket_uncode(). */
+ * their objects (docs/design/erasure-coding.md). Their old slices stay until cluster_bucket_uncode(). */
 MUST_CHECK struct err *cluster_buckets_convert(struct cluster *c);
 
 #endif

@@ -7,7 +7,7 @@
  * Threads: reading from anywhere (loops use cluster_snapshot_cached); changes block for the disk: workers only.
  * Errors: those of each call, and IO, NO_SPACE when the state could not be written; then nothing has changed.
  *
- * Commands are decided by the leader alone (docs/adr/0008-many-nodes.md); elsewhere they end with NOT_PRIMARY, and the
+ * Commands are decided by the leader alone (docs/design/cluster.md); elsewhere they end with NOT_PRIMARY, and the
  * caller passes the request on to cluster_leader(). A node without a cluster port is its own leader. UNAVAILABLE: no
  * leader, or it was lost meanwhile and the outcome is not known. */
 #ifndef ORLOP_CLUSTER_CONTROL_H

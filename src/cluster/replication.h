@@ -1,5 +1,5 @@
 /* cluster/replication.h: which buckets are replicated to another site, and which are replicas, as of one snapshot
- * (docs/adr/0056-site-replication.md). Any thread; nothing blocks. */
+ * (docs/design/recovery.md). Any thread; nothing blocks. */
 #ifndef ORLOP_CLUSTER_REPLICATION_H
 #define ORLOP_CLUSTER_REPLICATION_H
 

@@ -2,7 +2,7 @@
  *
  * A write puts all its slices on stable storage before the object's owner commits it, and only later are those of the
  * generation before removed. So while no more targets are lost than the code allows for, an acknowledged write has slices
- * enough; one that has not was never acknowledged, nor seen by anybody. docs/adr/0014-erasure-coding.md has the proof. */
+ * enough; one that has not was never acknowledged, nor seen by anybody. docs/design/erasure-coding.md has the proof. */
 #ifndef ORLOP_EC_CHOOSE_H
 #define ORLOP_EC_CHOOSE_H
 

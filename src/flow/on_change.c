@@ -39,7 +39,7 @@
 #define TEND_EVERY_NS (30 * NS_PER_SEC)
 #define NAME_PURGE_EVERY_NS (300 * NS_PER_SEC) /* at least; it takes at most a hundredth of the time */
 #define NAME_PURGE_IDLE_NS (24 * NS_PER_SEC * 3600) /* without new tombstones: old ones may have waited for a disk */
-/* Disks that fall back further are refused at the start (docs/adr/0024-every-disk-knows.md). */
+/* Disks that fall back further are refused at the start (docs/design/disks.md). */
 #define TOMBSTONE_AGE_NS (900 * NS_PER_SEC)
 #define SWEEP_EVERY_NS (6 * NS_PER_SEC * 3600)
 _Static_assert(SETTLED_DELAY_NS > UPDATE_AGE_MAX_NS, "a tombstone outlives the updates that it must reject");

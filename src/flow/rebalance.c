@@ -1,4 +1,4 @@
-/* flow/rebalance.c: rule 4 of docs/adr/0008-many-nodes.md: what is not this target's is sent to its owner, acknowledged,
+/* flow/rebalance.c: rule 4 of docs/design/cluster.md: what is not this target's is sent to its owner, acknowledged,
  * and marked as moved.
  *
  * A pass walks all records; the walk fills batches by owner, up to `workers` threads send them. Small contents travel

@@ -105,9 +105,9 @@ static inline enum versions bucket_versions(const struct bucket_props *p)
         return p->versions[0] == '\0' ? VERSIONS_OFF : p->versions[0] == 'e' ? VERSIONS_ON : VERSIONS_SUSPENDED;
 }
 
-/* The erasure coding of earlier releases (docs/adr/0014-erasure-coding.md): what props.ec said when it began. After it was switched
+/* The erasure coding of earlier releases (docs/design/erasure-coding.md): what props.ec said when it began. After it was switched
  * off it goes on until every object has proved whole without its slices (jobs/kinds/ec.c). In a replicated bucket it describes the
- * slices that stay until the conversion is complete (docs/adr/0058-ec-properties.md). */
+ * slices that stay until the conversion is complete (docs/design/erasure-coding.md). */
 struct bucket_coding {
         uint64_t id; /* under which slices lie: of no other bucket, and never used again; 0: no slices */
         int64_t data, parity, objsize_limit;

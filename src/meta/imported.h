@@ -1,4 +1,4 @@
-/* meta/imported.h: version IDs of other services, which imported versions keep (docs/adr/0057-import.md). Pure; any thread.
+/* meta/imported.h: version IDs of other services, which imported versions keep (docs/design/recovery.md). Pure; any thread.
  *
  * Such a version has an ID of ours, which orders it, and a pair with the other ID. The pair starts with the version's own
  * birth. A copy has another birth, so the pair means nothing there, and no writer has to remove it. */

@@ -71,11 +71,11 @@ MUST_CHECK struct err *tls_pinned_client_new(const char *ca_fingerprint, struct 
 /* New credentials for a mutual context; connections keep those they began with. On error the old ones stay. Any thread. */
 MUST_CHECK struct err *tls_ctx_set_pem(struct tls_ctx *ctx, const struct tls_pem *pem);
 
-/* Leaves the records of new connections between nodes to OpenSSL, too (docs/adr/0019-records-between-nodes.md): the same on the wire, at twice the CPU. Of the
+/* Leaves the records of new connections between nodes to OpenSSL, too (docs/design/network.md): the same on the wire, at twice the CPU. Of the
  * whole process; any thread. */
 void tls_openssl_alone(bool yes);
 
-/* Contents in clear (docs/adr/0021-contents-in-clear.md): this process trusts the network between nodes; off unless said. Any thread. */
+/* Contents in clear (docs/design/network.md): this process trusts the network between nodes; off unless said. Any thread. */
 void tls_trust_network(bool yes);
 /* Whether it does. */
 bool tls_network_trusted(void);

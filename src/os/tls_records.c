@@ -2,7 +2,7 @@
  *
  * Nearly all bytes of a cluster pass here. OpenSSL shakes hands, verifies, and hands over its traffic secrets; then records are sealed and opened by its
  * ciphers, but from the caller's memory into the buffer that is sent, and from the buffer that was received into the caller's memory: no further copies,
- * and one system call for eight records. That costs half of SSL_read() and SSL_write() (docs/adr/0019-records-between-nodes.md).
+ * and one system call for eight records. That costs half of SSL_read() and SSL_write() (docs/design/network.md).
  *
  * Writing: up to BULK_SIZE bytes are sealed and sent; if the socket does not take them all, the call says so and is made again with the same bytes.
  * Reading: whole records go to the caller; of one that is longer than he asked for the rest stays in the buffer. An idle connection has no buffers.

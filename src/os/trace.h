@@ -1,4 +1,4 @@
-/* os/trace.h: spans of distributed traces (docs/adr/0053-traces.md).
+/* os/trace.h: spans of distributed traces (docs/design/network.md).
  *
  * Each thread has a current context: the span on whose behalf it works, or none. New spans are children of that span,
  * so code between two traced layers passes nothing along. Work that moves to another thread takes trace_current() with

@@ -1,5 +1,5 @@
 /* store/faults.h: disks that fail in part. The store detects the faults; the layers above decide what
- * follows, because they know where other copies are (docs/adr/0069-sick-disks.md). Threads: workers. */
+ * follows, because they know where other copies are (docs/design/disks.md). Threads: workers. */
 #ifndef ORLOP_STORE_FAULTS_H
 #define ORLOP_STORE_FAULTS_H
 

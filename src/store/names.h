@@ -1,4 +1,4 @@
-/* store/names.h: objects in buckets that are replicated across nodes (docs/adr/0039-replication.md).
+/* store/names.h: objects in buckets that are replicated across nodes (docs/design/redundancy.md).
  *
  * A name is an object's key with all of its versions. Its head is the record under the name itself,
  * which may be a tombstone; its other rows are the older versions. In a replicated bucket every

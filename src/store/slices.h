@@ -1,4 +1,4 @@
-/* store/slices.h: slices of objects whose owners are other nodes (docs/adr/0014-erasure-coding.md).
+/* store/slices.h: slices of objects whose owners are other nodes (docs/design/erasure-coding.md).
  *
  * They lie beside the objects, under bucket ids of their own, so that no read, condition or scan of objects ever meets
  * one. Several generations of an object's slices may lie here at a time, each under {name, write}: `write` is a number

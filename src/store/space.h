@@ -1,4 +1,4 @@
-/* store/space.h: free space, for callers that decide before they write (docs/adr/0067-space.md).
+/* store/space.h: free space, for callers that decide before they write (docs/design/store.md).
  * Threads: workers. */
 #ifndef ORLOP_STORE_SPACE_H
 #define ORLOP_STORE_SPACE_H

@@ -349,7 +349,7 @@ void store_held(struct store *s, uint64_t bid, struct store_held *ret);
  * theirs, with BID_SLICES set. */
 MUST_CHECK struct err *store_buckets_each(struct store *s, struct err *(*fn)(void *arg, uint64_t bid), void *arg);
 
-/* ---- further copies of objects, on different mountpaths (docs/adr/0013-mirror.md) ---- */
+/* ---- further copies of objects, on different mountpaths (docs/design/disks.md) ---- */
 
 /* The objects of a bucket have so many copies from now on, their own record counted: what is acknowledged after the return
  * has them. Objects that are there already get them, or lose those too many, by store_mirror. Kept over a restart. */

@@ -1,7 +1,7 @@
 /* api/buckets/job_rights.h (inside api): stops a job when the user who started it loses a permission that it required.
  *
  * The request that starts a job stores who asked and what they were allowed, as the document "job-rights/<id>"
- * (docs/adr/0059-rights-of-running-jobs.md). Once a second, a task of the primary asks those questions again. */
+ * (docs/design/access.md). Once a second, a task of the primary asks those questions again. */
 #ifndef ORLOP_API_BUCKETS_JOB_RIGHTS_H
 #define ORLOP_API_BUCKETS_JOB_RIGHTS_H
 

@@ -1,7 +1,7 @@
 /* api/buckets/new_name.h (inside api): whether a bucket may get another name, by a rename or a restore.
  *
  * Roles and the policies of users and keys name buckets by name. A new name must not give the requester a right, and must
- * not silently lift anybody's restriction (docs/adr/0048-jobs-copies-and-renames.md). Workers, at the primary. */
+ * not silently lift anybody's restriction (docs/design/access.md). Workers, at the primary. */
 #ifndef ORLOP_API_BUCKETS_NEW_NAME_H
 #define ORLOP_API_BUCKETS_NEW_NAME_H
 

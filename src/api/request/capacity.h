@@ -1,4 +1,4 @@
-/* api/request/capacity.h (inside api): estimates whether a rebalance fits on the disks (docs/adr/0067-space.md).
+/* api/request/capacity.h (inside api): estimates whether a rebalance fits on the disks (docs/design/store.md).
  *
  * A target that does not report its space is assumed to have room. Threads: workers. */
 #ifndef ORLOP_API_REQUEST_CAPACITY_H

@@ -1,5 +1,5 @@
 /* api/request/effects.h (inside api): what a request does, whichever API carries it
- * (docs/adr/0074-effects.md). Conditions of policies, the admission of a request (rate.h) and the
+ * (docs/design/access.md). Conditions of policies, the admission of a request (rate.h) and the
  * audit log read it. Workers.
  *
  * Each effect is one question to policies_decide(). This file holds what the questions share: the

@@ -1,7 +1,7 @@
 /* api/s3/body.c: bodies on their way to a handler: out of the client's encoding, with every promise
  * about them checked (s3/body.h).
  *
- * A content that is still to come is taken as it comes (docs/adr/0011-bodies-as-they-come.md): a
+ * A content that is still to come is taken as it comes (docs/design/network.md): a
  * slow client holds no worker. What is here already, and the file of a browser's form, is read in
  * one go. */
 #include "api/s3/body.h"

@@ -1,4 +1,4 @@
-/* api/s3/cached.h (inside api): reads that an event loop answers (docs/adr/0061-lanes.md).
+/* api/s3/cached.h (inside api): reads that an event loop answers (docs/design/network.md).
  *
  * The loop runs the same code as a worker, from the signature to the headers. Code on that path which would block returns
  * api__needs_worker() on a loop. After any error the loop forgets the request, and a worker starts it again. */

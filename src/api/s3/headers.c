@@ -1,7 +1,7 @@
 /* api/s3/headers.c: an object's metadata as S3's headers, and back.
  *
  * What is kept are the record's custom pairs: standard headers and x-amz-meta-* under their names
- * in lower case, what only S3's rules may change under names of its own (docs/adr/0009-s3.md,
+ * in lower case, what only S3's rules may change under names of its own (docs/design/s3.md,
  * 4). */
 #include "api/s3/headers.h"
 

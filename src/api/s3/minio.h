@@ -1,4 +1,4 @@
-/* api/s3/minio.h (inside api): requests that only MinIO understands (docs/migrate/minio-scripts.md). S3 ignores unknown headers and
+/* api/s3/minio.h (inside api): requests that only MinIO understands (docs/migrate/importing-data.md). S3 ignores unknown headers and
  * parameters, so without this they would succeed as a different operation. Workers. */
 #ifndef ORLOP_API_S3_MINIO_H
 #define ORLOP_API_S3_MINIO_H

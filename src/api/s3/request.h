@@ -1,5 +1,5 @@
 /* api/s3/request.h (inside api): one request of the S3 API, as its handlers see it
- * (docs/adr/0009-s3.md).
+ * (docs/design/s3.md).
  *
  * The node that is asked is the edge: it judges signature and rights (front.c) and has the
  * operation done where it belongs, here or at another member (route.c). Handlers run there; they

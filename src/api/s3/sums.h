@@ -1,5 +1,5 @@
 /* api/s3/sums.h (inside api): the MD5s of contents that have arrived, several at a time
- * (docs/adr/0030-md5-in-lanes.md).
+ * (docs/design/s3.md).
  *
  * A worker offers his content, does what he has to do anyway, and then wants its sum. Who wants one
  * takes along all that are offered, in lanes that would else run empty; nobody waits for company.

@@ -1,7 +1,7 @@
 /* api/users/credentials.h (inside api): what tokens, access keys, temporary keys and certificates stand for.
  *
  * A credential carries a description of its bearer, and not the bearer's rights. Those are looked up when it is used, so
- * that a change of a user or role counts at once (docs/adr/0042-authorization.md). A description has these claims:
+ * that a change of a user or role counts at once (docs/design/access.md). A description has these claims:
  *
  *   sub          the name
  *   orlop_user   the stamp of a user of the cluster, or true for whoever has the name now

@@ -1,5 +1,5 @@
 /* api/users/external.h (inside api): users of OpenID Connect issuers. An identity is an issuer and
- * a name (docs/adr/0073-issuers.md). Workers.
+ * a name (docs/design/access.md). Workers.
  *
  * An issuer is {url, audience, prefix, default}. `prefix` stands before the names of its users and
  * groups. Groups without a prefix belong to the one issuer that has `default`. An issuer of

@@ -1,6 +1,6 @@
 /* cli/doctor/checks.h: the rules of `orlop doctor`: from facts to findings. Pure.
  *
- * A finding is {level, check, node, message, advice}. docs/repair/doctor.md lists the checks. */
+ * A finding is {level, check, node, message, advice}. docs/repair/troubleshooting.md lists the checks. */
 #ifndef ORLOP_CLI_DOCTOR_CHECKS_H
 #define ORLOP_CLI_DOCTOR_CHECKS_H
 

@@ -1,4 +1,4 @@
-/* cli/import/import.h: what the files of `orlop import` share (docs/migrate/importing-data.md, docs/adr/0057-import.md).
+/* cli/import/import.h: what the files of `orlop import` share (docs/migrate/importing-data.md, docs/design/recovery.md).
  *
  * The command records no progress. Each run compares the source's listing with the cluster's, and sends what differs.
  * Threads: the main thread lists the source; workers each take a range of names. */

@@ -1,5 +1,5 @@
 /* cluster/member/crash.h (inside cluster): recording that a target has started after a crash
- * (docs/adr/0065-sick-copies.md).
+ * (docs/design/redundancy.md).
  *
  * Its disks may have lost acknowledged writes. The target therefore puts a random number into its
  * heartbeats, and takes no lease until the cluster metadata has that number. In the same change,

@@ -153,7 +153,7 @@ static struct err *tell_leases(struct many *m, const struct before *lead)
         return e;
 }
 
-/* Takes over what a member says of itself. With another label slices have other places (docs/adr/0014-erasure-coding.md): the next epoch
+/* Takes over what a member says of itself. With another label slices have other places (docs/design/erasure-coding.md): the next epoch
  * must begin, and its rebalance brings them there. Returns whether that is so. */
 static bool describe(const struct state *s, struct member *x, const struct member *self)
 {

@@ -1,6 +1,6 @@
 /* A primary with 1,000 targets in simulated time: the real lease table, batches, placements and documents. The targets are
  * simulated: they send heartbeats, confirm epochs and report their rebalance. Epochs, changes and published bytes are held to
- * budgets (docs/adr/0012-scale.md). */
+ * budgets (docs/design/scale.md). */
 #include "cluster/member/crash.h"
 #include "cluster/member/membership.h"
 #include "cluster/test_util.h"

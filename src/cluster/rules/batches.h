@@ -1,6 +1,6 @@
 /* cluster/rules/batches.h (inside cluster): when the primary acts on what its lease table says. Every change goes to every
  * node, and every epoch leaves a placement to rebalance, so events that belong together become one change
- * (docs/adr/0064-large-clusters.md). Waiting is always safe: it equals a late message.
+ * (docs/design/scale.md). Waiting is always safe: it equals a late message.
  *
  * Pure: time is an argument, nothing is locked. `e` is the placements of the current state. Errors: NO_MEMORY. */
 #ifndef ORLOP_CLUSTER_RULES_BATCHES_H

@@ -1,5 +1,5 @@
 /* cluster/rules/epochs.h (inside cluster): which targets own keys, and since when: the placements of the state as a value, and
- * how they change (rules 1 to 4 of docs/adr/0008-many-nodes.md). Pure: no clock, no lock, no I/O.
+ * how they change (rules 1 to 4 of docs/design/cluster.md). Pure: no clock, no lock, no I/O.
  *
  * The current placement is the newest; an earlier one is kept until each of its targets has said that it holds nothing
  * foreign any more. Errors: NO_MEMORY and those named. */

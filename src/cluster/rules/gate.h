@@ -1,5 +1,5 @@
 /* cluster/rules/gate.h (inside cluster): what stands between a decision about ownership and its commit (rule 1 of
- * docs/adr/0008-many-nodes.md).
+ * docs/design/cluster.md).
  *
  * One epoch is the newest here; commits enter under it and are counted. Moving to a newer epoch turns entries under the
  * old one away at once; cluster__gate_drained() tells when the last commit that is still inside has left. Lock-free: an

@@ -1,5 +1,5 @@
 /* cluster/state/places.h (inside cluster): where the files of the control plane lie: in the state directory, and once more
- * on every other disk of the node, so that any disk that is left brings it up. docs/adr/0024-every-disk-knows.md.
+ * on every other disk of the node, so that any disk that is left brings it up. docs/design/disks.md.
  *
  * Threads: any; a lock is held while the state directory is written. The other disks are written by a thread, so that one
  * that hangs holds nothing up for longer than a second. */

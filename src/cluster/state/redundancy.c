@@ -1,7 +1,7 @@
 /* cluster/state/redundancy.c: see redundancy.h.
  *
  * A takeover must know how many holders each unsettled placement had, so a bucket remembers its last
- * changes. Buckets with one copy move their objects by other rules (docs/adr/0008-many-nodes.md), so a
+ * changes. Buckets with one copy move their objects by other rules (docs/design/cluster.md), so a
  * change from or to one copy requires that all objects are at their owners. */
 #include "cluster/state/redundancy.h"
 

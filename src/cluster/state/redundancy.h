@@ -1,5 +1,5 @@
 /* cluster/state/redundancy.h (inside cluster): the bucket property `redundancy` in the cluster
- * metadata (docs/adr/0039-replication.md). The functions edit the copy of a change. */
+ * metadata (docs/design/redundancy.md). The functions edit the copy of a change. */
 #ifndef ORLOP_CLUSTER_STATE_REDUNDANCY_H
 #define ORLOP_CLUSTER_STATE_REDUNDANCY_H
 
@@ -7,7 +7,7 @@
 
 /* Checks the redundancy of a new bucket, or gives it the cluster's default. */
 MUST_CHECK struct err *cluster__redundancy_of_new(const struct state *s, struct bucket *b);
-/* Gives a bucket with ec.enabled the redundancy that implements it (docs/adr/0058-ec-properties.md). False, with no
+/* Gives a bucket with ec.enabled the redundancy that implements it (docs/design/erasure-coding.md). False, with no
  * change: the bucket has to use the erasure coding of earlier releases. */
 bool cluster__redundancy_from_ec(uint64_t feature_level, struct bucket *b);
 /* The same after a change of the bucket's properties, unless it has to be converted later. */

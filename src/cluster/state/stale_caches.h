@@ -1,4 +1,4 @@
-/* cluster/state/stale_caches.h (inside cluster): caches of cloud buckets after a loss in an unsettled cluster (docs/adr/0023-clouds.md).
+/* cluster/state/stale_caches.h (inside cluster): caches of cloud buckets after a loss in an unsettled cluster (docs/design/clouds.md).
  *
  * Until a target has completed its rebalance, it can have copies that were replaced or deleted at other targets. If those lose
  * their records, only the cloud can tell that the copies are stale. */

@@ -1,4 +1,4 @@
-/* flow/changes/log.h: the change log, for its subscribers (docs/adr/0051-change-log.md).
+/* flow/changes/log.h: the change log, for its subscribers (docs/design/recovery.md).
  *
  * The log is a replicated system bucket. An entry is an object in it, named "QUEUE/TIME-NODE-N". Each target reads the
  * entries that it owns, and deletes them when the subscriber has taken them. A subscriber gets each change at least

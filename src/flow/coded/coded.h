@@ -1,5 +1,5 @@
-/* flow/coded/coded.h (inside flow): the erasure coding of earlier releases. docs/adr/0014-erasure-coding.md has the protocol and why it
- * holds, and docs/adr/0058-ec-properties.md says which buckets still use it.
+/* flow/coded/coded.h (inside flow): the erasure coding of earlier releases. docs/design/erasure-coding.md has the protocol and why it
+ * holds, and docs/design/erasure-coding.md says which buckets still use it.
  *
  * The owner of a key keeps the object whole, like any other. Beside it lie slices (store/slices.h) at the targets that come
  * next by HRW: as many as are needed for the object to survive the loss of any `parity_slices` targets. A write

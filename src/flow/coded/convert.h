@@ -1,5 +1,5 @@
 /* flow/coded/convert.h (inside flow): the old slices of a bucket that is being converted to replicated
- * records and layouts (docs/adr/0058-ec-properties.md).
+ * records and layouts (docs/design/erasure-coding.md).
  *
  * The bucket is replicated already, and its old slices no longer change. Until an object is on all of
  * its holders, they stand in for its old owner. Threads: workers. */

@@ -1,5 +1,5 @@
 /* flow/hub/hub.h: the repositories of a model hub, cached in the buckets hf://models and hf://datasets
- * (docs/adr/0055-model-hub.md).
+ * (docs/design/clouds.md).
  *
  * A caller opens a repository, which decides their access, selects a revision, and finds files in its tree. A file is an
  * ordinary cached object whose name is its hash. Threads: workers, on any node. Errors: those of backend/hub.h and flow.h. */

@@ -1,4 +1,4 @@
-/* flow/layout/layout.h (inside flow): erasure coding in replicated buckets (docs/adr/0054-layouts.md).
+/* flow/layout/layout.h (inside flow): erasure coding in replicated buckets (docs/design/erasure-coding.md).
  *
  * A large version in a bucket with redundancy D+P has no data beside its record. The record has a
  * layout id instead, and D+P targets each store one immutable slice under that id. Slices are written

@@ -2,7 +2,7 @@
  *
  * A page needs the next name of every target, but uses only a few of the rows that it gets. With the rest, later pages
  * call a target only when its rows are used up. All those rows were read after the listing's first page was requested,
- * so the listing has every object that was acknowledged before that (docs/adr/0064-large-clusters.md).
+ * so the listing has every object that was acknowledged before that (docs/design/scale.md).
  *
  * A cursor that is lost costs only calls. Threads: any. */
 #ifndef ORLOP_FLOW_LIST_CURSORS_H

@@ -1,7 +1,7 @@
 /* flow/list/merge.h (inside flow): several targets' rows of one bucket as one listing.
  *
  * A source gives a target's rows in order of names. The merge hands out, name by name, the row with the largest stamp
- * (docs/adr/0008-many-nodes.md, rule 3); the lister makes entries of them: directories, page size, stop.
+ * (docs/design/cluster.md, rule 3); the lister makes entries of them: directories, page size, stop.
  *
  * An object that moves is at its old target, at its new one, or at both; it leaves a marker at the old one only after
  * it has arrived. Targets are not read at the same instant, though: the new one before it arrived, the old one after it

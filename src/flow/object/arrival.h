@@ -1,4 +1,4 @@
-/* flow/object/arrival.h (inside flow): objects of clouds on their way here (docs/adr/0031-cold-reads.md).
+/* flow/object/arrival.h (inside flow): objects of clouds on their way here (docs/design/clouds.md).
  *
  * All who want an object that is not here share one flight. Who wants it here waits for its end; who only reads it follows
  * the bytes as they come. Workers; errors are bare. */

@@ -1,4 +1,4 @@
-/* flow/object/cloud.c: objects of buckets that live in a cloud (docs/adr/0023-clouds.md).
+/* flow/object/cloud.c: objects of buckets that live in a cloud (docs/design/clouds.md).
  *
  * The cloud has the truth, what lies here is a copy. Whoever asks the cloud about a key and changes what lies here for it does so at the key's owner and under its
  * claim: so nobody brings an old content while a new one is on its way.

@@ -1,5 +1,5 @@
 /* flow/object/cloud_copy.h (inside flow): the cached copy of a cloud's object, with any redundancy
- * (docs/adr/0023-clouds.md). Nothing here changes the cloud. Errors are bare. Threads: workers. */
+ * (docs/design/clouds.md). Nothing here changes the cloud. Errors are bare. Threads: workers. */
 #ifndef ORLOP_FLOW_OBJECT_CLOUD_COPY_H
 #define ORLOP_FLOW_OBJECT_CLOUD_COPY_H
 

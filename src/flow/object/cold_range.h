@@ -1,4 +1,4 @@
-/* flow/object/cold_range.h (inside flow): an uncached object or a range of it, read straight from its cloud (docs/adr/0045-cold-ranges.md).
+/* flow/object/cold_range.h (inside flow): an uncached object or a range of it, read straight from its cloud (docs/design/clouds.md).
  *
  * Nothing is stored, unless the bucket caches pieces (pieces.h). The range is requested on condition that the object still matches the metadata that the reader got.
  * Threads: one worker at a time. */

@@ -1,4 +1,4 @@
-/* flow/object/heat.h: finds the objects whose data is read repeatedly (docs/adr/0091-hot-objects.md).
+/* flow/object/heat.h: finds the objects whose data is read repeatedly (docs/design/redundancy.md).
  *
  * Each node judges by the requests that it sees. Only speed depends on the result. Objects are identified by
  * snapshot_digest(). Threads: any, also loops; nothing waits. */

@@ -1,4 +1,4 @@
-/* flow/object/pieces.h: cached pieces of cloud objects, for buckets with extra.cold_range=pieces (docs/adr/0045-cold-ranges.md).
+/* flow/object/pieces.h: cached pieces of cloud objects, for buckets with extra.cold_range=pieces (docs/design/clouds.md).
  *
  * A piece is a record in the node's own scratch bucket, not an object: it is not listed, mirrored or rebalanced. Its key includes the
  * object's ETag and size, so it can never be taken for a part of another version. Losing one costs a request to the cloud, so

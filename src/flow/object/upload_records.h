@@ -1,4 +1,4 @@
-/* flow/object/upload_records.h (inside flow): replicated uploads (docs/adr/0063-replicated-uploads.md).
+/* flow/object/upload_records.h (inside flow): replicated uploads (docs/design/redundancy.md).
  *
  * An unfinished upload or append to a replicated bucket is a record and its parts, which are objects of a system bucket
  * with the same redundancy. They have the owner, the holders and the disk of the object that they will become.

@@ -1,5 +1,5 @@
 /* flow/own/begin.h (inside flow): what every operation on a key does before it looks, and around
- * its change: rules 1 to 3 of docs/adr/0008-many-nodes.md, beside own/owner.h. */
+ * its change: rules 1 to 3 of docs/design/cluster.md, beside own/owner.h. */
 #ifndef ORLOP_FLOW_OWN_BEGIN_H
 #define ORLOP_FLOW_OWN_BEGIN_H
 

@@ -1,5 +1,5 @@
 /* flow/own/gate.h (inside flow): the epoch fence around a commit (rule 1 of
- * docs/adr/0008-many-nodes.md). own/owner.h has the entry for a key's owner. */
+ * docs/design/cluster.md). own/owner.h has the entry for a key's owner. */
 #ifndef ORLOP_FLOW_OWN_GATE_H
 #define ORLOP_FLOW_OWN_GATE_H
 

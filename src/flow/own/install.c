@@ -1,5 +1,5 @@
 /* flow/own/install.c: taking over a copy that another node has: bytes are verified while they arrive, the record gets the
- * stamp that it was sent with, and the larger stamp wins (rule 3 of docs/adr/0008-many-nodes.md). */
+ * stamp that it was sent with, and the larger stamp wins (rule 3 of docs/design/cluster.md). */
 #include "flow/own/begin.h"
 #include "flow/own/install.h"
 #include "flow/own/pace.h"

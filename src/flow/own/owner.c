@@ -1,4 +1,4 @@
-/* flow/own/owner.c: may this node act on a key now? (rules 1 and 2 of docs/adr/0008-many-nodes.md)
+/* flow/own/owner.c: may this node act on a key now? (rules 1 and 2 of docs/design/cluster.md)
  *
  * A read is good when the key was owned, open, settled and leased at one moment within the request, and the record is
  * looked at after it: what a later owner writes by then is concurrent with the read. A write is good when all of that

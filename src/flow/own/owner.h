@@ -1,4 +1,4 @@
-/* flow/own/owner.h: acting on a key as its owner: the four rules of docs/adr/0008-many-nodes.md.
+/* flow/own/owner.h: acting on a key as its owner: the four rules of docs/design/cluster.md.
  *
  * Every operation on an object begins with flow_own() and, if it changes something, commits inside flow_enter() and
  * flow_leave(); the operations of flow.h do both by themselves. A cluster of one passes through both in a few

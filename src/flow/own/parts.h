@@ -1,5 +1,5 @@
 /* flow/own/parts.h (inside flow): data that consists of objects which the targets store already: the parts of a
- * replicated upload (docs/adr/0063-replicated-uploads.md). A target that has them joins them instead of receiving
+ * replicated upload (docs/design/redundancy.md). A target that has them joins them instead of receiving
  * their bytes. Threads: workers. */
 #ifndef ORLOP_FLOW_OWN_PARTS_H
 #define ORLOP_FLOW_OWN_PARTS_H

@@ -1,4 +1,4 @@
-/* flow/replica/admit.h (inside flow): admission of small replicated writes (docs/adr/0067-space.md).
+/* flow/replica/admit.h (inside flow): admission of small replicated writes (docs/design/store.md).
  *
  * Small data reaches the holders after the owner's commit, when a refusal would leave the name
  * unconfirmed. So the owner asks first. A holder responds with a grant, which covers further

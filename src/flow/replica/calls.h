@@ -11,7 +11,7 @@
  * so a late message cannot bring back a deleted object. */
 #define UPDATE_AGE_MAX_NS (20 * NS_PER_SEC)
 
-/* What a target does about the data of a state that it installs (docs/adr/0065-sick-copies.md). */
+/* What a target does about the data of a state that it installs (docs/design/redundancy.md). */
 struct data_policy {
         bool fetch;     /* in a call: it reads the data of new versions from the sender */
         bool complete;  /* a repair: it also reads data that it has deferred before */

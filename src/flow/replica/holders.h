@@ -1,5 +1,5 @@
 /* flow/replica/holders.h (inside flow): which targets hold a name, and which of their copies is the
- * truth (docs/adr/0039-replication.md). Pure; any thread. */
+ * truth (docs/design/redundancy.md). Pure; any thread. */
 #ifndef ORLOP_FLOW_REPLICA_HOLDERS_H
 #define ORLOP_FLOW_REPLICA_HOLDERS_H
 

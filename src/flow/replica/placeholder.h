@@ -1,5 +1,5 @@
 /* flow/replica/placeholder.h (inside flow): letting a request go on before a new holder has a large
- * name (docs/adr/0039-replication.md).
+ * name (docs/design/redundancy.md).
  *
  * A write must reach all holders, because each of them is a witness for its placement. A holder that
  * is new after a failover would first have to copy all versions. It gets a placeholder instead: a

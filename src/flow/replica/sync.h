@@ -1,4 +1,4 @@
-/* flow/replica/sync.h (inside flow): the owner's part of replication (docs/adr/0039-replication.md).
+/* flow/replica/sync.h (inside flow): the owner's part of replication (docs/design/redundancy.md).
  *
  * Before the owner acts on a name, its copy must be the highest revision (takeover). Before a client
  * sees a revision, all holders must have it (confirmation). `s` is the snapshot under which this node

@@ -1,4 +1,4 @@
-/* flow/replica/txn.c: see txn.h and docs/adr/0039-replication.md.
+/* flow/replica/txn.c: see txn.h and docs/design/redundancy.md.
  *
  * A replicated write stages its data at the holders, takes the name's write lock, and commits here with
  * an unconfirmed revision. Every refusal comes before that commit. After it, the rows that changed are

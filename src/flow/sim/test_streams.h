@@ -1,4 +1,4 @@
-/* flow/sim/test_streams.h: written-out schedules for the rules of streamed writes (docs/adr/0094-streamed-writes.md).
+/* flow/sim/test_streams.h: written-out schedules for the rules of streamed writes (docs/design/redundancy.md).
  * It follows test_schedules.h. The bucket has 2+1 on four targets, and the writer is D, which stores no slice. */
 #ifndef ORLOP_FLOW_SIM_TEST_STREAMS_H
 #define ORLOP_FLOW_SIM_TEST_STREAMS_H

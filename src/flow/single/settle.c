@@ -1,4 +1,4 @@
-/* flow/single/settle.c: rule 2 of docs/adr/0008-many-nodes.md: before the owner of a key acts, it takes over what an earlier
+/* flow/single/settle.c: rule 2 of docs/design/cluster.md: before the owner of a key acts, it takes over what an earlier
  * owner may have.
  *
  * A record that was confirmed under an epoch is the newest of all that were written up to its begin, and of what this

@@ -1,5 +1,5 @@
 /* flow/single/settle.h (inside flow): taking over what earlier owners have (rule 2 of
- * docs/adr/0008-many-nodes.md). */
+ * docs/design/cluster.md). */
 #ifndef ORLOP_FLOW_SINGLE_SETTLE_H
 #define ORLOP_FLOW_SINGLE_SETTLE_H
 

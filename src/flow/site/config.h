@@ -1,4 +1,4 @@
-/* flow/site/config.h: what a bucket is replicated to, and what it is a replica of (docs/adr/0056-site-replication.md).
+/* flow/site/config.h: what a bucket is replicated to, and what it is a replica of (docs/design/recovery.md).
  * Threads: workers. Changes are made at the primary. */
 #ifndef ORLOP_FLOW_SITE_CONFIG_H
 #define ORLOP_FLOW_SITE_CONFIG_H

@@ -1,5 +1,5 @@
 /* flow/site/evidence.h: tells what the source has deleted from what it has lost
- * (docs/adr/0078-failback.md).
+ * (docs/design/recovery.md).
  *
  * Replication destroys a version at the destination only if a logged change or an operator's
  * approval accounts for that. No I/O; any thread. */

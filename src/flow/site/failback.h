@@ -1,5 +1,5 @@
 /* flow/site/failback.h: returns a promoted bucket to its former source
- * (docs/adr/0078-failback.md). The client drives it in bounded steps. Threads: workers of the primary. */
+ * (docs/design/recovery.md). The client drives it in bounded steps. Threads: workers of the primary. */
 #ifndef ORLOP_FLOW_SITE_FAILBACK_H
 #define ORLOP_FLOW_SITE_FAILBACK_H
 

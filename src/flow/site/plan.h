@@ -1,5 +1,5 @@
 /* flow/site/plan.h: decisions about the versions of one name when two sites have diverged
- * (docs/adr/0078-failback.md). "Here" is the site that sends. No I/O; any thread. */
+ * (docs/design/recovery.md). "Here" is the site that sends. No I/O; any thread. */
 #ifndef ORLOP_FLOW_SITE_PLAN_H
 #define ORLOP_FLOW_SITE_PLAN_H
 

@@ -1,5 +1,5 @@
 /* flow/site/sites.h: a node's part in replication to other sites: it keeps a thread for each replicated bucket, and knows how
- * far all targets are (docs/adr/0056-site-replication.md). Threads: workers, unless a comment says otherwise. */
+ * far all targets are (docs/design/recovery.md). Threads: workers, unless a comment says otherwise. */
 #ifndef ORLOP_FLOW_SITE_SITES_H
 #define ORLOP_FLOW_SITE_SITES_H
 

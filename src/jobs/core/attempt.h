@@ -1,5 +1,5 @@
 /* jobs/core/attempt.h (inside jobs): fences a target's part of a job, and repeats it when the
- * targets change (docs/adr/0070-jobs-outlive-nodes.md).
+ * targets change (docs/design/jobs.md).
  *
  * An attempt is one call of a kind's function under one set of targets. Its changes are refused
  * under any other set. A repeated attempt leaves every name alone that was written or deleted after

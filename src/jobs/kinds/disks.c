@@ -3,7 +3,7 @@
  * held is made whole again by a resilver, as far as there are copies; what only it has is an error, not absent, until
  * somebody enables it again, or disables or detaches it for good.
  *
- * A disk that hangs, has damaged metadata or has lost its files needs no test (docs/adr/0069-sick-disks.md). */
+ * A disk that hangs, has damaged metadata or has lost its files needs no test (docs/design/disks.md). */
 #define LOG_FOLDER "jobs"
 #include "jobs/kinds/kinds.h"
 

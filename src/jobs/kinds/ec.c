@@ -5,7 +5,7 @@
  * since erasure coding was enabled, or since an upgrade (cluster/coding.h).
  *
  * In a replicated bucket the job is a rebalance pass of that bucket, and it ends when the bucket has its new redundancy. The leader
- * also begins and ends the conversion of buckets that have the erasure coding of earlier releases (docs/adr/0058-ec-properties.md).
+ * also begins and ends the conversion of buckets that have the erasure coding of earlier releases (docs/design/erasure-coding.md).
  *
  * It also ends that coding in a bucket whose erasure coding was switched off. Until then writes and deletes go on with slices, so that it
  * may be switched on again at any moment. Every owner first gets what only slices have, then reads all that it owns, and what proves bad is

@@ -1,5 +1,5 @@
 /* jobs/kinds/withdraw.h: takes this node out of service while it has a faulty disk that cannot be taken out alone
- * (docs/adr/0069-sick-disks.md). */
+ * (docs/design/disks.md). */
 #ifndef ORLOP_JOBS_KINDS_WITHDRAW_H
 #define ORLOP_JOBS_KINDS_WITHDRAW_H
 

@@ -1,4 +1,4 @@
-/* store/commit/commit.c: the commit thread of a mountpath (docs/adr/0003-commit-thread.md).
+/* store/commit/commit.c: the commit thread of a mountpath (docs/design/store.md).
  *
  * Changes wait in a bounded queue. The thread takes all that wait, decides each in order
  * (decide.c), writes them as one batch, synced when one of them is durable, and then completes

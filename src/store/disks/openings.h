@@ -1,5 +1,5 @@
 /* store/disks/openings.h (inside store): recognises older copies of disks, and disks that were mounted elsewhere.
- * docs/adr/0024-every-disk-knows.md. Caller holds store.lock, or is alone. */
+ * docs/design/disks.md. Caller holds store.lock, or is alone. */
 #ifndef ORLOP_STORE_DISKS_OPENINGS_H
 #define ORLOP_STORE_DISKS_OPENINGS_H
 

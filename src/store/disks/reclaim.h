@@ -1,5 +1,5 @@
 /* store/disks/reclaim.h (inside store): frees the space that deleted objects take in a disk's
- * database (docs/adr/0067-space.md). Threads: the disk's slow background thread. */
+ * database (docs/design/store.md). Threads: the disk's slow background thread. */
 #ifndef ORLOP_STORE_DISKS_RECLAIM_H
 #define ORLOP_STORE_DISKS_RECLAIM_H
 

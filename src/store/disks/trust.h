@@ -1,5 +1,5 @@
 /* store/disks/trust.h: whether this node's records may be incomplete although no disk is missing
- * (docs/adr/0065-sick-copies.md). Threads: workers. */
+ * (docs/design/redundancy.md). Threads: workers. */
 #ifndef ORLOP_STORE_DISKS_TRUST_H
 #define ORLOP_STORE_DISKS_TRUST_H
 

@@ -1,4 +1,4 @@
-/* store/mirror/mirror.h (inside store): further copies of an object on other mountpaths (docs/adr/0013-mirror.md).
+/* store/mirror/mirror.h (inside store): further copies of an object on other mountpaths (docs/design/disks.md).
  *
  * A copy is a record of the same key, stamp and metadata with `copy` set, and a content of its own. The object's own
  * record lies on the mountpath with the largest weight (its home), the copies on the next ones. A change is decided at

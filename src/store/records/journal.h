@@ -1,4 +1,4 @@
-/* store/records/journal.h (inside store): the log in front of the database of a mountpath (docs/adr/0010-own-journal.md).
+/* store/records/journal.h (inside store): the log in front of the database of a mountpath (docs/design/store.md).
  *
  * Records have numbers without gaps. One lies at a multiple of 4 KiB, so that a write that is cut short harms no older
  * one, and says up to which number everything was on stable storage when it was written: what is missing although a

@@ -1,5 +1,5 @@
 /* store/records/resident.h (inside records): a copy of all records of objects in a hash table, for
- * a disk that is read at random while memory is plenty. docs/adr/0037-resident-records.md
+ * a disk that is read at random while memory is plenty. docs/design/store.md
  *
  * The table is a snapshot and never changes. Who writes sets a bit for each key before the database
  * has the change, and a key whose bit is set is looked up in the database. So the table answers

@@ -1,6 +1,6 @@
 /* store/records/rocksdb.c: records.h on RocksDB's C interface (7.8 and 9.x). Nobody else includes it.
  *
- * A batch goes to our journal first (journal.h, docs/adr/0010-own-journal.md), then to RocksDB, whose own log is off. A
+ * A batch goes to our journal first (journal.h, docs/design/store.md), then to RocksDB, whose own log is off. A
  * thread has RocksDB write out its memtables whenever the journal takes another file, and notes in the family "default"
  * up to which record they hold everything; what is above that number is replayed at the next open. Replaying what is
  * held already does no harm: a key ends as its last record says.
@@ -99,7 +99,7 @@ static const char *const family_names[RECORDS_FAMILIES] = {
 };
 
 /* Debian builds RocksDB for processors without a CRC instruction: its table-driven CRC32C took a sixth of a small
- * write's time (docs/adr/0006-crc32c-of-rocksdb.md). The library calls its function through the dynamic symbol table,
+ * write's time (docs/design/store.md). The library calls its function through the dynamic symbol table,
  * so this one, of the same name, type and result, takes its place. A RocksDB without that symbol uses its own. */
 uint32_t records__crc32c_extend(uint32_t crc, const char *p, size_t n) __asm__("_ZN7rocksdb6crc32c6ExtendEjPKcm");
 uint32_t records__crc32c_extend(uint32_t crc, const char *p, size_t n)
