@@ -155,6 +155,7 @@ static struct err *find_state(struct cluster *c, const struct cluster_opts *o, s
         }
         cluster__places_follow(&c->places, f->local.mountpaths, f->local.mountpath_count);
         c->local.starts++;
+        atomic_store(&c->incarnation, c->local.starts);
         return cluster__local_write(&c->places, c->id.uuid, &c->local, &f->local);
 }
 

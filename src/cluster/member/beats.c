@@ -1,8 +1,8 @@
 /* cluster/member/beats.c: beats: how a member gets its lease, confirms epochs and learns the time; and the leader's answer.
  *
- * One thread sends a beat every half second, a voter's more often, and at once when an epoch can be confirmed. The lease
- * counts from the moment before it was sent. An epoch is confirmed when the watchers have seen it, the gate of the one before is empty, and
- * local.json says so: after a restart this target acts under no earlier one. */
+ * One thread sends a beat every half second, a voter's more often, and at once when an epoch has been confirmed. The lease
+ * counts from the moment before it was sent. The thread does no disk I/O, and takes no lock that is held during
+ * a sync, so a slow disk ends no lease. local_state.c does that work. */
 #define LOG_FOLDER "cluster"
 
 #include "base/log.h"
@@ -12,6 +12,7 @@
 #include "cluster/state/instance.h"
 #include "cluster/state/publish.h"
 #include "cluster/state/state.h"
+#include "cluster/unreachable.h"
 #include "os/clock.h"
 
 #include <stdio.h>
@@ -23,69 +24,12 @@
 #define BEAT_WAIT_NS NS_PER_SEC
 #define ONLY_BEATS "Orlop-Only-Beats" /* header: the connection carries nothing else; earlier releases share theirs */
 #define GOODBYE_WAIT_NS (NS_PER_SEC / 2)
-#define GATE_ALARM_NS (10 * NS_PER_SEC)
-#define RENEW_NS (60 * NS_PER_SEC)
-#define RENEW_EACH_NS (6 * NS_PER_SEC) /* of all members together: each writes the cluster's state */
 
 void cluster__beat_kick(struct many *m)
 {
         LOCK_SCOPE(&m->beat);
         m->kicked = true;
         cond_signal(&m->beat_now);
-}
-
-/* ---- the gate ---- */
-
-static uint64_t confirmed_on_disk(struct cluster *c)
-{
-        LOCK_SCOPE(&c->publish);
-        return c->local.confirmed;
-}
-
-void cluster__gate_follow(struct many *m)
-{
-        struct cluster *c = m->c;
-        uint64_t epoch = atomic_load(&c->published_epoch), confirmed = confirmed_on_disk(c);
-        LOCK_SCOPE(&m->beat); /* one mover */
-        if (epoch >= confirmed && cluster__gate_drained(&c->gate))
-                cluster__gate_move(&c->gate, epoch);
-}
-
-/* Confirms the newest epoch if nothing is at work under an older one. True: there is something new to tell. */
-static bool confirm(struct many *m, int64_t *waiting_since)
-{
-        struct cluster *c = m->c;
-        cluster__gate_follow(m);
-        uint64_t epoch = atomic_load(&c->gate.newest) >> 1;
-        bool behind = atomic_load(&c->published_epoch) > epoch;
-        if (epoch == 0 || (epoch <= atomic_load(&m->confirmed) && !behind)) {
-                *waiting_since = 0;
-                return false;
-        }
-        if (!cluster__gate_drained(&c->gate)) {
-                int64_t now = clock_mono_ns();
-                *waiting_since = *waiting_since ? *waiting_since : now;
-                if (now - *waiting_since > GATE_ALARM_NS) {
-                        log_warn("a write from before epoch %llu has been running for %lld s and delays that epoch",
-                                 (unsigned long long)epoch, (long long)((now - *waiting_since) / NS_PER_SEC));
-                        *waiting_since = now;
-                }
-                return false;
-        }
-        *waiting_since = 0;
-        if (epoch > confirmed_on_disk(c)) {
-                LOCK_SCOPE(&c->publish);
-                struct local l = c->local;
-                l.confirmed = epoch;
-                struct err *e = c->id.target[0] ? cluster__local_write(&c->places, c->id.uuid, &l, &c->state) : NULL;
-                if (e) {
-                        log_err(LOG_ERROR, LOG_FOLDER, e, "an epoch cannot be confirmed");
-                        return false;
-                }
-                c->local = l;
-        }
-        atomic_store(&m->confirmed, epoch);
-        return true;
 }
 
 /* ---- sending ---- */
@@ -157,7 +101,7 @@ static void lease_got(struct many *m, int64_t sent_ns, int64_t length_ns, uint64
                 cluster__clock_follow(m, time_ns);
         observe_stamp(m, observe);
         cluster__gate_open(&c->gate, open);
-        if (!atomic_load(&m->broken) && !atomic_load(&m->c->ending) && cluster__crash_is_recorded(c))
+        if (!atomic_load(&m->broken) && !atomic_load(&m->c->ending) && !cluster_has_unrecorded_crash(c))
                 cluster__gate_lease(&c->gate, cluster__lease_end(sent_ns, length_ns));
         if (m->lost_since_ns)
                 log_info("lease renewed after a gap of %lld ms", (long long)((clock_mono_ns() - m->lost_since_ns) / NS_PER_MS));
@@ -196,7 +140,7 @@ static json_t *beat_body(struct many *m, bool ends)
         jw_init(&w, &b, false);
         jw_object(&w, NULL);
         jw_u64s(&w, "confirmed", atomic_load(&m->confirmed));
-        jw_u64s(&w, "incarnation", m->c->local.starts);
+        jw_u64s(&w, "incarnation", self.m.incarnation);
         jw_u64s(&w, "stamp", largest_stamp(m));
         jw_u64s(&w, "authority", atomic_load(&m->authority));
         jw_bool(&w, "ends", ends);
@@ -345,18 +289,16 @@ bool cluster__said_before(const struct member *have, const struct member *self)
                strcmp(have->m.host, self->m.host) == 0 && strcmp(have->m.label, self->m.label) == 0 && memcmp(have->addr, self->addr, sizeof(self->addr)) == 0;
 }
 
-/* What a member says of itself, if the state has it otherwise: to be written down by the duties. While the state is being
- * synced, the comparison is left to them. */
+/* What a member says of itself, if the state has it otherwise: to be written down by the duties. */
 static void note_self(struct many *m, const struct member *self)
 {
         struct cluster *c = m->c;
-        if (mutex_trylock(&c->publish)) {
-                const struct member *have = cluster__state_member(&c->state, str_of(self->m.id));
-                bool same = !have || cluster__said_before(have, self);
-                mutex_unlock(&c->publish);
-                if (same)
-                        return;
-        }
+        mutex_lock(&c->pin);
+        const struct member *have = cluster__state_member(&c->state, str_of(self->m.id));
+        bool same = !have || cluster__said_before(have, self);
+        mutex_unlock(&c->pin);
+        if (same)
+                return;
         LOCK_SCOPE(&m->lease);
         for (unsigned i = 0; i < m->news_count; i++)
                 if (strcmp(m->news[i].m.id, self->m.id) == 0) {
@@ -382,7 +324,8 @@ static void beat_self(struct many *m)
         int64_t now = clock_mono_ns();
         cluster__many_self(m, &self);
         note_self(m, &self);
-        enum lease_answer a = answer(m, &self, self.m.incarnation, atomic_load(&m->confirmed), largest_stamp(m), NULL, &said);
+        uint64_t confirmed = atomic_load(&m->confirmed); /* first: the timestamp must cover the earlier epochs */
+        enum lease_answer a = answer(m, &self, self.m.incarnation, confirmed, largest_stamp(m), NULL, &said);
         note_authority(m, self.m.id, atomic_load(&m->authority));
         if (a == LEASE_GIVEN)
                 lease_got(m, now, said.lasts, said.open, 0, said.observe);
@@ -490,6 +433,8 @@ const struct rpc_route cluster__beat_routes[] = {
 static void send_beat(struct many *m)
 {
         struct rpc_peer peer;
+        if (cluster_state_hangs(m->c)) /* its metadata gets stale, and no epoch could open */
+                return;
         if (cluster__many_leads(m)) {
                 m->hint.port = 0;
                 beat_self(m);
@@ -529,40 +474,15 @@ void cluster__beat_now(struct many *m)
         send_beat(m);
 }
 
-/* Counts on as with a start: so the cluster knows that a copy of all disks, taken while this process
- * ran, is old (comeback.c). */
-static void count_on(struct many *m)
-{
-        struct cluster *c = m->c;
-        LOCK_SCOPE(&c->publish);
-        struct local l = c->local;
-        l.starts++;
-        struct err *e = cluster__local_write(&c->places, c->id.uuid, &l, &c->state);
-        if (!e)
-                c->local = l;
-        log_err(LOG_WARN, LOG_FOLDER, e, "cannot record the start count on the disks");
-}
-
-/* Tests can shorten or lengthen the interval. */
-static int64_t renew_ns(struct many *m)
-{
-#if ORLOP_FAULTS
-        uint64_t s;
-        const char *text = getenv("ORLOP_TEST_RENEW");
-        if (text && str_u64(str_of(text), &s) && s <= 1000000)
-                return (int64_t)s * NS_PER_SEC;
-#endif
-        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(m->c);
-        return MAX(RENEW_NS, snap->member_count * RENEW_EACH_NS);
-}
-
 static void beater_main(void *arg)
 {
         struct many *m = arg;
-        int64_t next = 0, waiting_since = 0, renew = clock_mono_ns() + renew_ns(m) / 10;
+        int64_t next = 0;
+        uint64_t reported = 0;
         while (!atomic_load(&m->c->ending)) {
-                bool news = confirm(m, &waiting_since);
-                cluster__authority_follow(m);
+                uint64_t confirmed = atomic_load(&m->confirmed);
+                bool news = confirmed != reported;
+                reported = confirmed;
                 int64_t now = clock_mono_ns();
                 if (news || now >= next || !cluster_has_lease(m->c, now)) {
                         send_beat(m);
@@ -573,14 +493,7 @@ static void beater_main(void *arg)
                         bool ends_soon = !cluster_has_lease(m->c, now + 2 * BEAT_NS);
                         next = now + (opens || ends_soon ? BEAT_OPENING_NS : m->engine ? BEAT_VOTER_NS : BEAT_NS);
                 }
-                if (now >= renew) {
-                        cluster__credentials_renew(m);
-                        if (m->c->id.target[0])
-                                count_on(m);
-                        renew = now + renew_ns(m);
-                }
-                int64_t wake = waiting_since ? now + 2 * NS_PER_MS :
-                               cluster_has_lease(m->c, clock_mono_ns()) ? next : now + NS_PER_SEC / 10;
+                int64_t wake = cluster_has_lease(m->c, clock_mono_ns()) ? next : now + NS_PER_SEC / 10;
                 LOCK_SCOPE(&m->beat);
                 while (!m->kicked && !atomic_load(&m->c->ending))
                         if (!cond_wait_until(&m->beat_now, &m->beat, wake))
@@ -591,6 +504,7 @@ static void beater_main(void *arg)
 
 struct err *cluster__beats_start(struct many *m)
 {
+        TRY(cluster__local_state_start(m));
         return thread_start(&m->beater, "cl-beat", THREAD_WORKER, beater_main, m);
 }
 
@@ -599,4 +513,5 @@ void cluster__beats_stop(struct many *m)
         cluster__beat_kick(m);
         thread_join(m->beater);
         m->beater = NULL;
+        task_stop(&m->local_state);
 }

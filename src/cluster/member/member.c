@@ -29,7 +29,7 @@ bool cluster__many_leads(const struct many *m)
 static const struct cluster_member *member_of_voter(struct cluster *c, const struct snapshot *s, uint64_t voter)
 {
         const struct cluster_member *found = NULL;
-        LOCK_SCOPE(&c->publish);
+        LOCK_SCOPE(&c->pin);
         for (unsigned i = 0; voter && i < c->state.member_count; i++)
                 if (c->state.members[i].voter_id == voter)
                         found = snapshot_member(s, str_of(c->state.members[i].m.id));
@@ -117,10 +117,10 @@ void cluster__many_self(const struct many *m, struct member *ret)
         ret->voter_id = id->voter_id;
         ret->feature_level = m->c->feature_level;
         memcpy(ret->addr, m->addr, sizeof(ret->addr));
-        LOCK_SCOPE(&m->c->publish);
+        LOCK_SCOPE(&m->c->pin);
         if (m->c->state.in_force && config_bool_at(m->c->state.in_force->c, CONFIG_O_PROXY_NON_ELECTABLE))
                 ret->m.voter = false;
-        ret->m.incarnation = m->c->local.starts;
+        ret->m.incarnation = atomic_load(&m->c->incarnation);
         ret->crash = m->c->state.feature_level >= FEATURE_LEVEL_7 ? atomic_load(&m->crash) : 0;
         if (m->c->state.feature_level >= LEVEL_LABELS) /* else whoever leads may be too old to read it */
                 memcpy(ret->m.label, m->label, sizeof(ret->m.label));
@@ -639,7 +639,7 @@ bool cluster_member_votes(struct cluster *c, const struct cluster_member *m)
                 return strcmp(m->id, c->id.member) == 0;
         unsigned n = c->many->engine ? engine_voters(c->many->engine, voters) : 0;
         uint64_t id = 0;
-        LOCK_SCOPE(&c->publish);
+        LOCK_SCOPE(&c->pin);
         const struct member *member = cluster__state_member(&c->state, str_of(m->id));
         if (member)
                 id = member->voter_id;

@@ -1,7 +1,7 @@
 /* cluster/member/member.h (inside cluster): what a process with a cluster port has besides: engine, feed, beats, duties.
  *
  * Threads: the publisher (publisher.c) turns what the engine or a watch has brought into snapshots; the beater (beats.c) asks
- * the leader for leases and confirms epochs; the duty thread (leader.c) does the leader's work while this process leads;
+ * the leader for leases; a task (local_state.c) confirms epochs; the duty thread (leader.c) does the leader's work while this process leads;
  * the watcher (follower.c) follows another process while no engine of ours does. Locks of this struct are leaves: taken
  * after those of struct cluster, and alone. */
 #ifndef ORLOP_CLUSTER_MEMBER_MEMBER_H
@@ -14,6 +14,7 @@
 #include "cluster/state/state.h"
 #include "net/pump.h"
 #include "net/rpc.h"
+#include "os/background.h"
 #include "os/pki.h"
 
 /* What the state directory, or the cluster that was joined, gave at the start. */
@@ -127,7 +128,12 @@ struct many {
         void *stamps_arg;
         int64_t lost_since_ns;         /* the beater's: for one line of log */
         _Atomic uint64_t authority;    /* version of the document "ca" that the credentials follow */
-        int64_t authority_again_ns;    /* the beater's: when it tries again to */
+        int64_t authority_again_ns;    /* local_state's: when it tries again to */
+
+        /* local_state.c */
+        struct task local_state;
+        int64_t renew_at_ns, draining_since_ns; /* owned by the task */
+        _Atomic int64_t storing_since_ns;       /* when the running step began, or 0 */
 
         /* clock.c */
         struct mutex clock;             /* of writers */
@@ -226,7 +232,7 @@ MUST_CHECK struct err *cluster__ca_sign(struct many *m, const char *csr, const c
 MUST_CHECK struct err *cluster__credentials_use(struct many *m);
 /* Asks the leader for a new certificate when two thirds of this one's life are over. */
 void cluster__credentials_renew(struct many *m);
-/* Does what the document "ca" says (authority.c), if that is new. The beater's. */
+/* Does what the document "ca" says (authority.c), if that is new. Only local_state.c calls it. */
 void cluster__authority_follow(struct many *m);
 /* A new key for signatures, if the newest is a day old; the two newest stay. *ret_changed tells. */
 MUST_CHECK struct err *cluster__keys_rotate(struct many *m, struct state *s, bool *ret_changed);
@@ -274,6 +280,8 @@ void cluster__beat_kick(struct many *m);
 void cluster__beat_now(struct many *m);
 /* After the last beat: tells the leader that this process ends, and acts no more. Waits half a second at most. */
 void cluster__beat_goodbye(struct many *m);
+/* Starts the task of local_state.c. */
+MUST_CHECK struct err *cluster__local_state_start(struct many *m);
 /* After a publication: moves the gate if it can. */
 void cluster__gate_follow(struct many *m);
 /* Starts the leader's duties, which begin when this process leads. */

@@ -166,6 +166,7 @@ static void take(struct many *m, const struct feed_item *i)
         cluster__gate_follow(m);
         cluster__watch_wake(m, NULL);
         cluster__duty_kick(m);
+        task_wake(&m->local_state);
         cluster__beat_kick(m);
 }
 

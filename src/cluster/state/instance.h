@@ -40,6 +40,7 @@ struct cluster {
         struct identity id;
         uint64_t feature_level; /* what this process understands */
         struct local local; /* guarded by publish */
+        _Atomic uint64_t incarnation; /* local.starts, for threads that must not wait for a disk */
         struct err *(*config_base)(void *arg, struct config *c);
         void *config_arg;
 
@@ -47,7 +48,7 @@ struct cluster {
         uint64_t bid_floor; /* guarded by change: ids that a failed command may have given */
 
         struct mutex publish;
-        struct state state;   /* guarded by publish */
+        struct state state;   /* replaced under both publish and pin; either lock allows reading it */
         struct docs table;    /* guarded by publish: all documents, as ordered */
         uint64_t index;       /* guarded by publish: of the last command in table */
         uint64_t appendable;  /* guarded by publish: bytes that may be appended to state.json (state_file.c) */

@@ -180,17 +180,18 @@ void cluster__publish(struct cluster *c, struct prepared *p)
 {
         mutex_assert_held(&c->publish);
         cluster__docs_fini(&c->table);
-        cluster__state_fini(&c->state);
+        struct state replaced = c->state;
         c->table = p->table;
-        c->state = p->state;
         c->index = p->index;
         struct snapshot *after = p->snapshot;
-        memset(p, 0, sizeof(*p));
         mutex_lock(&c->pin);
+        c->state = p->state;
         struct snapshot *before = c->current;
         c->current = after;
         atomic_store_explicit(&c->seq, after->seq, memory_order_release);
         mutex_unlock(&c->pin);
+        memset(p, 0, sizeof(*p));
+        cluster__state_fini(&replaced);
         cluster__views_drop(c);
         /* Only who holds `publish` replaces `after`, so it lives as long as we need it. */
         for (unsigned i = 0; before && i < c->watch_count; i++)

@@ -13,19 +13,24 @@
 #define PATIENCE_S 5u /* before each change; disks.c takes a disk out in less */
 #define JITTER_S 20u  /* two nodes that withdrew together and had to return must not do so again */
 #define TARGETS_LEFT 2u /* that a replicated write requires */
+#define RELAPSE_NS (600 * NS_PER_SEC) /* a fault so soon after a return doubles the next probation */
+#define PROBATION_FIRST_S 10u
+#define PROBATION_LONGEST_S 320u
 
 struct withdrawal {
         struct node *node;
         struct task task; /* owns the rest */
         bool out;
         unsigned waited_s, patience_s;
+        unsigned sound_s, probation_s; /* for how long the disks have worked, and must work */
+        int64_t recovered_ns;          /* when it last returned with working disks, or 0 */
 };
 
 static enum disk_fault worst_fault(struct node *n)
 {
-        enum disk_fault worst = store_disk_hangs(n->store) && cluster_delays_epoch(n->cluster)
-                                        ? DISK_HUNG
-                                        : DISK_SOUND;
+        bool hung = cluster_state_hangs(n->cluster) ||
+                    (store_disk_hangs(n->store) && cluster_delays_epoch(n->cluster));
+        enum disk_fault worst = hung ? DISK_HUNG : DISK_SOUND;
         for (unsigned i = 0; i < CLUSTER_MOUNTPATHS_MAX; i++) {
                 enum disk_fault fault = store_mountpath_fault(n->store, i);
                 if (fault > worst)
@@ -48,14 +53,29 @@ static bool is_better_out(struct node *n, enum disk_fault fault)
         return others >= TARGETS_LEFT && (fault == DISK_HUNG || flow_is_dispensable(n, s));
 }
 
+static unsigned next_probation_s(const struct withdrawal *w)
+{
+        if (w->recovered_ns == 0 || clock_mono_ns() - w->recovered_ns > RELAPSE_NS)
+                return 0;
+        return w->probation_s == 0 ? PROBATION_FIRST_S : MIN(2 * w->probation_s, PROBATION_LONGEST_S);
+}
+
 static struct err *look(void *arg)
 {
         struct withdrawal *w = arg;
         enum disk_fault fault = worst_fault(w->node);
-        bool out = fault != DISK_SOUND && is_better_out(w->node, fault);
+        w->sound_s = fault == DISK_SOUND ? w->sound_s + 1 : 0;
+        bool on_probation = w->out && w->sound_s <= w->probation_s;
+        bool out = (fault != DISK_SOUND || on_probation) && is_better_out(w->node, fault);
         w->waited_s = out != w->out ? w->waited_s + 1 : 0;
         bool changes = w->waited_s >= w->patience_s;
         if (changes) {
+                if (out)
+                        w->probation_s = next_probation_s(w);
+                else if (fault == DISK_SOUND)
+                        w->recovered_ns = clock_mono_ns();
+                if (out && w->probation_s > 0)
+                        log_warn("this node's disks have failed again: it stays out of service until they have worked for %u s", w->probation_s);
                 w->out = out;
                 w->waited_s = 0;
                 w->patience_s =
