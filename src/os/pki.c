@@ -439,7 +439,7 @@ struct err *pki_verify(const char *ca_cert_pem, const char *cert_pem)
                 e = os__ssl_err(ERR_INTERNAL, "verify certificate");
         } else {
                 X509_STORE_CTX_set0_trusted_stack(ctx, trusted);
-                X509_STORE_CTX_set_time(ctx, 0, (time_t)(clock_wall_ns() / NS_PER_SEC));
+                X509_STORE_CTX_set_flags(ctx, X509_V_FLAG_NO_CHECK_TIME);
                 if (X509_verify_cert(ctx) != 1)
                         e = err_new(ERR_ACCESS, "certificate: %s",
                                     X509_verify_cert_error_string(X509_STORE_CTX_get_error(ctx)));

@@ -36,7 +36,7 @@ struct pki_facts {
 MUST_CHECK struct err *pki_cert_facts(const char *cert_pem, struct pki_facts *ret);
 /* Appends what follows a prefix in one of the subject's units (OU). NOT_FOUND. */
 MUST_CHECK struct err *pki_subject_unit(const char *cert_pem, struct str prefix, struct buf *ret);
-/* Whether this certificate was signed by that authority, and is in force now. ACCESS if not. */
+/* Whether this certificate was signed by that authority, whatever its dates. ACCESS if not. */
 MUST_CHECK struct err *pki_verify(const char *ca_cert_pem, const char *cert_pem);
 
 /* Appends the sealed form of `plain` to b: "s1." and base64url of nonce, AES-256-GCM text and tag. One key may seal

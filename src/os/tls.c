@@ -449,7 +449,8 @@ struct err *tls_conn_new(struct tls_ctx *ctx, int fd, const char *host, struct t
         c->of_nodes = ctx->kind != KIND_PUBLIC;
         memcpy(c->pin, ctx->pin, sizeof(c->pin));
         if (c->ssl && c->of_nodes) {
-                X509_VERIFY_PARAM_set_time(SSL_get0_param(c->ssl), (time_t)(clock_wall_ns() / NS_PER_SEC));
+                /* Membership admits a node, so that no pause and no wrong clock locks it out. */
+                (void)X509_VERIFY_PARAM_set_flags(SSL_get0_param(c->ssl), X509_V_FLAG_NO_CHECK_TIME);
                 host = NULL;
         }
         if (!bio || SSL_set_app_data(c->ssl, c) != 1 ||

@@ -105,15 +105,15 @@ static void test_strangers(void **state)
         tls_ctx_free(server);
 }
 
-static void test_time(void **state)
+static void test_dates_are_ignored(void **state)
 {
         (void)state;
         assert_int_equal(server_result(&brief), TLS_OK);
         clock_set_offset_ns((int64_t)200 * NS_PER_SEC);
-        assert_int_equal(server_result(&brief), TLS_FAILED);
+        assert_int_equal(server_result(&brief), TLS_OK);
         assert_int_equal(server_result(&node_b), TLS_OK);
         clock_set_offset_ns((int64_t)-48 * HOUR * NS_PER_SEC); /* before all of them */
-        assert_int_equal(server_result(&node_b), TLS_FAILED);
+        assert_int_equal(server_result(&node_b), TLS_OK);
         clock_set_offset_ns(0);
 }
 
@@ -248,7 +248,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_both_know_each_other),
                 cmocka_unit_test(test_strangers),
-                cmocka_unit_test(test_time),
+                cmocka_unit_test(test_dates_are_ignored),
                 cmocka_unit_test(test_joiner),
                 cmocka_unit_test(test_joiner_is_not_fooled),
                 cmocka_unit_test(test_old_versions),

@@ -1,4 +1,4 @@
-"""Clocks that are wrong, and jump: nothing that was acknowledged later is hidden by something earlier. A day behind is the limit: certificates begin a day before they were made."""
+"""Clocks that are wrong, and jump: nothing that was acknowledged later is hidden by something earlier."""
 
 import contextlib
 import os

@@ -121,7 +121,7 @@ def _statuses(p, table):
 
 
 def callers(seed):
-    """Every call of the cluster port by: nobody, another cluster's node, an expired, not yet valid and self-signed certificate, a removed member; and a plain client on the public port."""
+    """Every call of the cluster port by: nobody, another cluster's node, a self-signed certificate, a removed member; and a plain client on the public port."""
     table = routes()
     with Cluster(1, 2, seed=seed) as c, Cluster(1, 0, seed=seed + 1) as other:
         m, gone = c.members[0], c.members[2]
@@ -140,8 +140,7 @@ def callers(seed):
         callers_ = {
             "nobody": (None, None),
             "another cluster": stranger,
-            "expired": certificate(c.root, "expired", k["ca"], k["ca_key"], name, now - 9000, now - 60),
-            "not yet valid": certificate(c.root, "early", k["ca"], k["ca_key"], name, now + 7200, now + 90000),
+            "removed member, expired": certificate(c.root, "old", k["ca"], k["ca_key"], f"/O={uuid}/CN={gone_id}", now - 9000, now - 60),
             "foreign authority, our names": certificate(c.root, "forged", ok["ca"], ok["ca_key"], name, now - 9000, now + 90000),
             "our authority, another cluster's name": certificate(c.root, "org", k["ca"], k["ca_key"], f"/O=other/CN={mine}", now - 9000, now + 90000),
             "our authority, unknown member": certificate(c.root, "cn", k["ca"], k["ca_key"], f"/O={uuid}/CN=nobodyxyz", now - 9000, now + 90000),
@@ -163,6 +162,11 @@ def callers(seed):
         good = _statuses(me, [r for r in table if r[0] == "GET" and r[1] in ("/cluster/index", "/cluster/watch")])
         assert set(good.values()) == {200}, good
         me.close()
+        # A member is admitted whatever the dates of its certificate.
+        for which, dates in ("expired", (now - 9000, now - 60)), ("early", (now + 7200, now + 90000)):
+            p = Peer(m, *certificate(c.root, which, k["ca"], k["ca_key"], name, *dates))
+            assert p.request("GET", "/cluster/index")[0] == 200, which
+            p.close()
         # A voter's stream is for that voter alone.
         t = peer(c, m, c.targets[0])
         status, text = t.request("GET", f"/cluster/raft?voter={identity(m)['voter']}&address=127.0.0.1:1", None, {"Upgrade": "orlop-raft", "Connection": "Upgrade"})

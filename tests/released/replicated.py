@@ -5,6 +5,7 @@ make() fills it and packs its directories; check() starts this version on them a
 from __future__ import annotations
 
 import json
+from collections.abc import Callable
 from typing import Any
 
 import five
@@ -16,6 +17,7 @@ REDUNDANCY = {"copies": "3", "slices": "3+2", "encrypted": "2+1"}
 # The first of two parts ends inside a stripe. Encrypted data does not compress, so it gets less.
 PARTS = {"copies": ((5 << 20) + 11, 300_000), "slices": ((5 << 20) + 11, 300_000),
          "encrypted": (70_000,)}
+OLDER = {"mid": 270_000, "gone": 100}
 TAGS = [{"Key": "kept", "Value": "yes"}]
 
 
@@ -30,7 +32,7 @@ def fill_bucket(c: Any, bucket: str) -> dict[str, Any]:
         rule = {"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "AES256"}}
         c.put_bucket_encryption(Bucket=bucket, ServerSideEncryptionConfiguration={"Rules": [rule]})
     older = {name: c.put_object(Bucket=bucket, Key=name, Body=content(name, size))["VersionId"]
-             for name, size in (("mid", 270_000), ("gone", 100))}
+             for name, size in OLDER.items()}
     c.delete_object(Bucket=bucket, Key="gone")
     for name, size in sizes_in(bucket).items():
         c.put_object(Bucket=bucket, Key=name, Body=content(bucket + name, size),
@@ -59,13 +61,14 @@ def make(store: str) -> None:
     five.make(store, fill)
 
 
-def compare_bucket(j: Judge, c: Any, bucket: str, know: dict[str, Any]) -> None:
-    five.compare_objects(j, c, bucket, sizes_in(bucket))
-    for name, size in (("mid", 270_000), ("gone", 100)):
+def compare_bucket(j: Judge, c: Any, bucket: str, know: dict[str, Any], sizes: dict[str, int],
+                   older: dict[str, int], parts: tuple[int, ...]) -> None:
+    five.compare_objects(j, c, bucket, sizes)
+    for name, size in older.items():
         j.same(f"the older version of {bucket}/{name}",
                read(c, bucket, name, VersionId=know["older"][name]), content(name, size))
     j.same(f"tags in {bucket}", c.get_object_tagging(Bucket=bucket, Key="mid")["TagSet"], TAGS)
-    whole = b"".join(content(f"parts{i}", size) for i, size in enumerate(PARTS[bucket], 1))
+    whole = b"".join(content(f"parts{i}", size) for i, size in enumerate(parts, 1))
     j.same(f"{bucket}/parts", read(c, bucket, "parts", IfMatch=know["etag"]), whole)
     j.same(f"the end of {bucket}/parts", read(c, bucket, "parts", Range="bytes=-400000"),
            whole[-400_000:])
@@ -73,7 +76,11 @@ def compare_bucket(j: Judge, c: Any, bucket: str, know: dict[str, Any]) -> None:
 
 def compare(j: Judge, c: Any, know: dict[str, Any]) -> None:
     for bucket in REDUNDANCY:
-        compare_bucket(j, c, bucket, know[bucket])
+        compare_bucket(j, c, bucket, know[bucket], sizes_in(bucket), OLDER, PARTS[bucket])
+    compare_rest(j, c, know)
+
+
+def compare_rest(j: Judge, c: Any, know: dict[str, Any]) -> None:
     j.same("a chunked object", read(c, "chunks", "chunked"), content("chunked", 700_000))
     j.same("a legal hold", outcome(c.delete_object, Bucket="locked", Key="h", VersionId=know["held"]),
            "AccessDenied")
@@ -82,7 +89,8 @@ def compare(j: Judge, c: Any, know: dict[str, Any]) -> None:
     j.same("what it does not permit", read(alice, "copies", "one"), "AccessDenied")
 
 
-def check(store: str) -> Judge:
+def check(store: str, compare: Callable[[Judge, Any, dict[str, Any]], None] = compare,
+          later_size: int = 270_000) -> Judge:
     """Compares the store as it is opened, after the upgrade is finished, and without one node."""
     know, j, c = five.unpack(store), Judge(), s3()
     with five.cluster(new=False) as nodes:
@@ -91,7 +99,7 @@ def check(store: str) -> Judge:
         for bucket in REDUNDANCY:
             five.complete(c, "later", *know[bucket]["later"], bucket)
             j.same(f"the resumed upload to {bucket}", read(c, bucket, "later"),
-                   content("later1", 270_000))
+                   content("later1", later_size))
         compare(j, c, know)
         orlop("restore", str(WORK / "backup"), "ais://slices=ais://restored")
         j.same("a backup", read(c, "restored", "mid"), content("slicesmid", SIZES["mid"]))

@@ -216,7 +216,7 @@ static struct err *renew(struct many *m)
         struct pki_facts facts;
         TRY(pki_cert_facts(m->cred.cert, &facts));
         int64_t now = clock_wall_ns() / NS_PER_SEC;
-        if (now < facts.not_before + (facts.not_after - facts.not_before) / 3 * 2)
+        if (now >= facts.not_before && now < facts.not_before + (facts.not_after - facts.not_before) / 3 * 2)
                 return NULL;
         AUTO_JSON json_t *doc = NULL;
         uint64_t index;
