@@ -23,7 +23,7 @@ def content_of(name):
 @pytest.fixture(scope="module")
 def cluster():
     root = scratch("orlop-python-")
-    with Cluster(proxies=1, targets=3, mountpaths=1, root=root) as c:
+    with Cluster(proxies=1, targets=3, mountpaths=1, root=root, copies=1) as c:
         yield c
     shutil.rmtree(root)
 

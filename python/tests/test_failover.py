@@ -26,7 +26,7 @@ CODED = {"enabled": True, "data_slices": 1, "parity_slices": 1}
 @pytest.fixture(scope="module")
 def cluster():
     root = scratch("orlop-python-")
-    with Cluster(proxies=0, targets=0, both=4, mountpaths=1, root=root) as c:
+    with Cluster(proxies=0, targets=0, both=4, mountpaths=1, root=root, copies=1) as c:
         yield c
     shutil.rmtree(root)
 

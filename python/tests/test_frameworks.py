@@ -318,6 +318,7 @@ def test_the_language_model_is_killed_and_loses_a_node(tmp_path, monkeypatch):
         texts.main()
         expected = Counter(tuple(window.tolist()) for window in example.corpus().read(seed=example.SEED))
         before = run(2, example.SAVE_EVERY + 3, die, -signal.SIGKILL)
+        victim.expect_exit(-signal.SIGKILL)
         after = run(3, 2, lambda rank: rank or os.kill(victim.pid, signal.SIGKILL), 0)
         victim.kill()
     kept = [steps[: example.SAVE_EVERY] for steps in before] + after

@@ -45,7 +45,7 @@ class Clients:
 
     def fill(self, folder: str, count: int, size: int) -> None:
         with ThreadPoolExecutor(4) as pool:
-            list(pool.map(lambda i: until("a PUT", lambda: self.put(f"{folder}/{i}", size)), range(count)))
+            list(pool.map(lambda i: until("a PUT", lambda: self.put(f"{folder}/{i}", size), despite=AssertionError), range(count)))
 
     def begin_upload(self, name: str) -> str:
         document = self.send("POST", f"{self.s3_path}{name}?uploads")[1].decode()

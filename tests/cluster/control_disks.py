@@ -16,6 +16,7 @@ from control_tools import (
     vote,
 )
 from lib import loopfs
+from lib.node import note_fault
 from lib.orlop import Cluster, Wire, skip, until
 from lib.values import Bytes
 
@@ -51,6 +52,7 @@ class Disks:
 
 def _fill(fs):
     """Takes the room to the last block."""
+    note_fault()
     path = fs.mnt / "ballast"
     s = os.statvfs(fs.mnt)
     fd = os.open(path, os.O_WRONLY | os.O_CREAT, 0o600)

@@ -12,6 +12,7 @@ import threading
 import time
 
 from lib.orlop import BINARY, StartFailed, Wire, until
+from lib.wire import Unavailable
 
 
 def framed(path):
@@ -63,7 +64,7 @@ class Peer:
     def json(self, method, path, body=None):
         status, data = self.request(method, path, None if body is None else json.dumps(body))
         if status != 200:
-            raise AssertionError(f"{method} {path}: {status} {data[:200]!r}")
+            raise (Unavailable if status in (421, 503) else AssertionError)(f"{method} {path}: {status} {data[:200]!r}")
         return json.loads(data)
 
 
@@ -106,7 +107,7 @@ def same_state(cluster, timeout=None):
         for m, v in zip(cluster.up(), views):
             different = sorted(k for k in set(v[1]) | set(views[0][1]) if v[1].get(k) != views[0][1].get(k))
             if different:
-                raise SystemExit(f"{m.name} differs from {cluster.up()[0].name} at index {v[0]}: {different[:5]}")
+                raise AssertionError(f"{m.name} differs from {cluster.up()[0].name} at index {v[0]}: {different[:5]}")
         return views[0]
     return until("one state on all members", same, timeout, 0.2)[1]
 

@@ -208,13 +208,13 @@ def new_authority(seed):
         stolen, gone = pem(c.targets[0], c.root), identity(away)["member"]
         away.kill()
         assert ask(True)["changing"]
-        until("the others to trust both", lambda: ask(False)["waits_for"] == [gone])
+        until("the others to trust both", lambda: ask(False)["waits_for"] == [gone], despite=AssertionError)
         assert all(followed(m, 2) for m in c.members if m is not away) and followed(away, 1)
         load.wait_ack(time.monotonic())
         c.proxies[1].kill()  # a restart meanwhile
         c.proxies[1].start()
         away.start()
-        until("the end of the change", lambda: not ask(False)["changing"])
+        until("the end of the change", lambda: not ask(False)["changing"], despite=AssertionError)
         until("all to trust the new one alone", lambda: all(followed(m, 1) for m in c.members))
         load.wait_ack(time.monotonic())
         load.end()

@@ -141,7 +141,7 @@ def download(x, b):
         def ended():
             report = json.loads(x.ask("GET", "/v1/download", {"id": job}))
             return not report["finished_time"].startswith("0001") and report
-        report = until("the download", ended)
+        report = until("the download", ended, despite=AssertionError)
         return not report["aborted"] and report["error_cnt"] == 0
     return Job(lambda: json.loads(x.ask("POST", "/v1/download", request))["id"], dict(OBJECTS), check, polled=True)
 
@@ -203,7 +203,7 @@ def summed(x, bucket, name, job):
         with x.wire() as w:
             status, _, body = w.expect(w.action("GET", f"/v1/buckets/{bucket}", name, {"uuid": job}), 200, 202)
         return status == 200 and json.loads(body)
-    return until(name, ask)
+    return until(name, ask, despite=AssertionError)
 
 
 @kind

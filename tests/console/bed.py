@@ -38,7 +38,7 @@ class Bed:
         (self.folder / "keys").write_text("ab" * 32 + "\n")
         (self.folder / "etl.json").write_text(json.dumps(etl_rules("tr", "false")))
         args = ["--loops", 1, "--s3-seal-keys", self.folder / "keys", "--etl", self.folder / "etl.json"]
-        self.cluster = Cluster(proxies=0, targets=0, both=3, copies=None, args=args, root=self.folder).start()
+        self.cluster = Cluster(proxies=0, targets=0, both=3, args=args, root=self.folder).start()
         self.cluster.rebalanced()
         self.url = self.cluster.members[0].node.url
         self.wire = Follower(self.cluster.members[0].port, 60)

@@ -90,7 +90,7 @@ def test_decommission(admin, bed):
 
 
 def test_outage(tabs):
-    with Cluster(proxies=0, targets=0, both=3, copies=None, args=["--loops", 1]) as cluster:
+    with Cluster(proxies=0, targets=0, both=3, args=["--loops", 1]) as cluster:
         cluster.rebalanced()
         first, *others = cluster.members
         orlop(first.node.url, "mb", "data")

@@ -172,7 +172,7 @@ class Bed:
                    "--endpoint-reconciler-type=none", "--authorization-mode=RBAC", f"--token-auth-file={self.dir}/tokens.csv",
                    "--service-account-issuer=https://kubernetes.default.svc", f"--service-account-key-file={key}",
                    f"--service-account-signing-key-file={key}", "--kubelet-preferred-address-types=InternalIP")
-        until("the API server", lambda: self.kubectl("get", "--raw", "/readyz") == "ok", 180)
+        until("the API server", lambda: self.kubectl("get", "--raw", "/readyz") == "ok", 180, despite=AssertionError)
         own = [f"--{x}kubeconfig={self.dir}/kubeconfig" for x in ("", "authentication-", "authorization-")]
         self.start("kube-controller-manager", *own, f"--service-account-private-key-file={key}", "--leader-elect=false",
                    f"--root-ca-file={self.dir}/certs/apiserver.crt")
@@ -241,11 +241,11 @@ disabled_plugins = [{off}]
             # Without cgroups kubelet crashes when it thinks that a pod is to be resized.
             "featureGates": {"InPlacePodVerticalScaling": False}})
         self.start("containerd", "-c", self.dir / "containerd.toml")
-        until("containerd", lambda: self.ctr("version"))
+        until("containerd", lambda: self.ctr("version"), despite=AssertionError)
         self.load(self.pause_image())
         self.start("kubelet", "--config", self.dir / "kubelet.json", "--kubeconfig", self.dir / "kubeconfig", "--root-dir",
                    self.dir / "kubelet", "--cert-dir", self.dir / "kubelet-certs", "--hostname-override", "bed", "--node-ip", NODE)
-        until("the node", lambda: " Ready " in self.kubectl("get", "nodes"), 180)
+        until("the node", lambda: " Ready " in self.kubectl("get", "nodes"), 180, despite=AssertionError)
 
     def ctr(self, *args: object) -> str:
         return self.run("ctr", "-a", self.dir / "containerd.sock", "-n", "k8s.io", *args)

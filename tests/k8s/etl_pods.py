@@ -71,7 +71,7 @@ def owners(bed: Bed) -> dict[str, str]:
 
 def remove(bed: Bed, store: Store) -> None:
     store.ask("DELETE", "/v1/etl/upper")
-    until("the end of its pods", lambda: not theirs(bed))
+    until("the end of its pods", lambda: not theirs(bed), despite=AssertionError)
 
 
 def try_them(bed: Bed, store: Store, nodes: list[str]) -> None:
@@ -88,19 +88,19 @@ def try_them(bed: Bed, store: Store, nodes: list[str]) -> None:
     assert len(logs) == len(nodes) and all("PUT /data/text-" in log for log in logs), logs
 
     bed.kubectl("delete", "pod", nodes[1], "--force", "--grace-period=0")
-    until("a new node's transformer", lambda: owners(bed)[nodes[1]] != before[nodes[1]])
-    until("its work", store.transforms)
+    until("a new node's transformer", lambda: owners(bed)[nodes[1]] != before[nodes[1]], despite=AssertionError)
+    until("its work", store.transforms, despite=AssertionError)
 
     def uids() -> set[str]:
         return {p["metadata"]["uid"] for p in theirs(bed)}
     drained = uids()
     bed.kubectl("drain", "bed", f"--pod-selector={THEIRS}")
     bed.kubectl("uncordon", "bed")
-    until("others", lambda: len(uids() - drained) == len(nodes))
-    until("their work", store.transforms)
+    until("others", lambda: len(uids() - drained) == len(nodes), despite=AssertionError)
+    until("their work", store.transforms, despite=AssertionError)
 
     assert store.request("GET", "/v1/objects/data/fatal?etl_name=upper")[0] == 400
-    until("its end everywhere", lambda: store.stage() == "Aborted" and not theirs(bed))
+    until("its end everywhere", lambda: store.stage() == "Aborted" and not theirs(bed), despite=AssertionError)
     job = json.loads(store.ask("GET", "/v1/etl"))[0]["xaction_id"]
     errors = store.ask("GET", f"/v1/etl/upper?uuid={job}").decode()
     assert "exit code 3" in errors and "PUT /data/fatal" in errors, errors

@@ -17,8 +17,9 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 from lib.network import Network, need_namespaces
-from lib.node import BINARY, PATIENCE, Late, Node, free_port, need_binary, scratch, until
-from lib.wire import Follower
+from lib.node import BINARY, PATIENCE, Node, free_port, need_binary, note_fault, scratch, until
+from lib.supervisor import Supervisor
+from lib.wire import Follower, Unavailable
 
 Map = dict[str, Any]  # the cluster's map, as the native API has it
 
@@ -61,6 +62,8 @@ class Member:
         prefix = ["ip", "netns", "exec", self.ns] if self.ns else []
         self.node = Node(self.dirs, self.port, args=self.args(*more), host=self.host, prefix=prefix,
                          binary=self.binary)
+        self.cluster.supervisor.watch(self.node, self.name)
+        note_fault()
         self.node.start(timeout or PATIENCE)
         return self
 
@@ -80,6 +83,11 @@ class Member:
         """SIGTERM; the exit status, or None when it had to be killed."""
         assert self.node
         return self.node.stop(timeout)
+
+    def expect_exit(self, status: int) -> None:
+        """The test ends this process in another way than kill() or stop(). A signal is negative."""
+        assert self.node
+        self.node.allowed_exits.add(status)
 
     def pause(self) -> None:
         assert self.node
@@ -103,7 +111,7 @@ class Member:
         with self.node.wire(timeout) as w:
             status, _, body = w.request("GET", path)
         if status != 200:
-            raise AssertionError(f"{self.name} {path}: {status} {body[:200]!r}")
+            raise (Unavailable if status == 503 else AssertionError)(f"{self.name} {path}: {status} {body[:200]!r}")
         return json.loads(body)
 
     def map(self) -> Map:
@@ -134,14 +142,14 @@ class Cluster:
     """proxies, targets: how many processes with one role; both: with two roles. The first member
     makes the cluster. mountpaths: of each target. args: options of every daemon, from its next
     start on. root: a directory that stays. netns: each daemon gets a network namespace of its own
-    on one bridge (root only), so that cut() can part them. copies: of new buckets. Most tests are
-    about where the one copy of an object is, so it is 1 here; None leaves the product's default.
+    on one bridge (root only), so that cut() can part them. copies: of new buckets, instead of the
+    product's default. supervisor.py describes which exits of the daemons fail the test.
     data: a directory for the mountpaths, for tests that require a real disk. The state directories
     stay in memory, because a node sends no heartbeats while its state disk stalls."""
 
     def __init__(self, proxies: int = 3, targets: int = 3, both: int = 0, mountpaths: int = 2,
                  netns: bool = False, args: Iterable[object] = (), seed: int | str | None = None,
-                 root: str | pathlib.Path | None = None, copies: int | None = 1, mtu: int = 1500,
+                 root: str | pathlib.Path | None = None, copies: int | None = None, mtu: int = 1500,
                  data: str | None = None):
         need_binary()
         self.rng, self.copies, self.mtu = random.Random(seed), copies, mtu
@@ -154,6 +162,7 @@ class Cluster:
         self.keep = root is not None
         self.root = pathlib.Path(root) if root else scratch("orlop-cluster-")
         self.data = data
+        self.supervisor = Supervisor()
         self.members: list[Member] = []
         for role, n in (("both", both), ("proxy", proxies), ("target", targets)):
             for _ in range(n):
@@ -202,6 +211,7 @@ class Cluster:
                 with concurrent.futures.ThreadPoolExecutor(8) as pool:
                     list(pool.map(lambda m: m.start("--join", token), rest))
             self.settle()
+            self.supervisor.expect_heartbeats()
         except BaseException:
             self.tell()
             self.close()
@@ -218,20 +228,26 @@ class Cluster:
         w.expect(reply, 200, 400, 401, 409)
 
     def close(self) -> None:
-        for m in self.members:
-            if m.alive():
-                with contextlib.suppress(OSError):
-                    m.go_on()
-            m.kill()
-        if self.network:
-            self.network.close()
-        if not self.keep:
-            shutil.rmtree(self.root, ignore_errors=True)
+        """Each running daemon must stop with 0, unless the test is failing already."""
+        failure = sys.exc_info()[1]
+        try:
+            if failure is None:
+                self.heal()
+                self.supervisor.stop_all()
+        finally:
+            self.supervisor.kill_all()
+            if self.network:
+                self.network.close()
+            if not self.keep:
+                shutil.rmtree(self.root, ignore_errors=True)
+        self.supervisor.check_exits()
+        if failure is None or isinstance(failure, Unavailable):
+            self.supervisor.check_heartbeats()
 
     def token(self, uses: int = 1, ttl_s: int = 3600) -> str:
         """A join token; asked for again when the primary was lost meanwhile."""
         value = {"ttl": ttl_s * 10**9, "uses": uses}
-        return until("a join token", lambda: self.admin("orlop-token", value, method="POST"))
+        return until("a join token", lambda: self.admin("orlop-token", value, method="POST"), despite=AssertionError)
 
     def join(self, role: str = "target") -> Member:
         """One more member, started and in the map."""
@@ -247,6 +263,7 @@ class Cluster:
     def cut(self, a: Member, b: Member, one_way: bool = False) -> None:
         """a and b no longer hear each other (one_way: b no longer hears a)."""
         assert self.network
+        note_fault()
         self.network.cut(a, b)
         if not one_way:
             self.network.cut(b, a)
@@ -265,7 +282,10 @@ class Cluster:
     # -- state
 
     def up(self) -> list[Member]:
-        return [m for m in self.members if m.alive()]
+        """The members that the test intends to be running."""
+        running = [m for m in self.members if m.alive()]
+        self.supervisor.check_exits()
+        return running
 
     def wire(self, member: Member | None = None, timeout: float = 20) -> Follower:
         if member is None:
@@ -326,8 +346,9 @@ class Cluster:
                 return votes >= min(len(live) - (len(live) % 2 == 0), 7)
         return False
 
-    def rebalanced(self, timeout: float | None = None) -> Cluster:
-        """Until no rebalance runs and nothing is left to move."""
+    def rebalanced(self, timeout: float | None = None, settles: bool = True) -> Cluster:
+        """Until no rebalance runs and, if all members are up, the placement has settled.
+        Pass settles=False where a skipped rebalance or an absent disk prevents that."""
         asked = json.dumps({"kind": "rebalance", "show_active": True})
 
         def idle() -> bool:
@@ -342,15 +363,12 @@ class Cluster:
             return idle()
 
         def none_is_due() -> bool:
+            self.supervisor.check_exits()
             with self.wire() as w:
-                status, _, body = w.request("GET", "/v1/orlop/cluster")
-            if status != 200:
-                return True
-            state = json.loads(body)
+                state = json.loads(w.expect(w.request("GET", "/v1/orlop/cluster"))[2])
             return state["settled"] or not all(m["up"] for m in state["members"])
-        # No job runs before the primary has started one, or in the 5 s before it repeats one.
-        with contextlib.suppress(Late):  # a skipped rebalance or an absent disk leaves the cluster unsettled
-            until("a settled placement", none_is_due, PATIENCE / 3, 0.2)
+        if settles:  # No job runs before the primary has started one, or in the 5 s before it repeats one.
+            until("a settled placement", none_is_due, max(timeout or 0, 2 * PATIENCE), 0.2)
         until("rebalance to end", quiet, timeout, 0.5)
         return self
 

@@ -23,7 +23,7 @@ import time
 from collections.abc import Callable, Iterable, Mapping
 from typing import IO, Any, NoReturn, TypeVar
 
-from lib.wire import Wire
+from lib.wire import Unavailable, Wire
 
 T = TypeVar("T")
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -31,7 +31,10 @@ BINARY = str(pathlib.Path(os.environ.get("ORLOPD", ROOT / "build/release/orlopd"
 # Sanitized daemons on busy machines are slow; only a hang reaches this.
 PATIENCE = float(os.environ.get("PATIENCE", "60"))
 READY = re.compile(r"ready (https?://\S+?)/?$")
+DECLARED_DOWN = "is down: it has stopped or sends no heartbeats"
+WITHDRAWS = re.compile(r"stopping \(signal|this node leaves service")
 
+faults: list[float] = []  # the times of note_fault()
 _running: set[Node] = set()
 _leftovers: list[pathlib.Path] = []
 _given = set(range(24600, 24680))  # the stored clusters of tests/released need these ports
@@ -55,6 +58,11 @@ def skip(reason: str) -> NoReturn:
     """Ends a test that this machine can not do."""
     print(f"skipped: {reason}")
     sys.exit(77)
+
+
+def note_fault() -> None:
+    """Tells the running clusters that the test injects a fault, so nodes may be declared down."""
+    faults.append(time.monotonic())
 
 
 def need_binary() -> None:
@@ -137,9 +145,12 @@ class Late(AssertionError):
 
 
 def until(what: str, condition: Callable[[], T | None], timeout: float | None = None,
-          every: float = 0.1) -> T:
-    """Waits for condition() to give something true, and returns it. Whatever it raises counts as
-    false: a node may be away."""
+          every: float = 0.1, despite: type[AssertionError] = Unavailable) -> T:
+    """Waits for condition() to give something true, and returns it.
+
+    A failed assertion is a wrong result and ends the wait. The status 503 and other exceptions,
+    such as a failed connection or a field that is still missing, count as false. To wait for a
+    refusal to end, pass despite=AssertionError."""
     timeout = timeout or PATIENCE
     end = time.monotonic() + timeout
     while True:
@@ -148,6 +159,8 @@ def until(what: str, condition: Callable[[], T | None], timeout: float | None = 
             if last := condition():
                 return last
         except Exception as e:
+            if isinstance(e, AssertionError) and not isinstance(e, despite):
+                raise
             last = e
         if time.monotonic() > end:
             raise Late(f"{what}: not within {timeout:.0f} s (last: {last!r})")
@@ -196,6 +209,9 @@ class Node:
         self.spawn, self.binary = spawn or self._spawn, binary
         self.proc: Any = None
         self.url = ""
+        self.allowed_exits = {0}  # until its next start
+        self.first_crash = ""
+        self.declared_down: list[tuple[float, str]] = []  # the time and the line of its log
         self.lines: collections.deque[str] = collections.deque(maxlen=100_000)
         self.reading = threading.Condition()  # held while output is between the pipe and `lines`
 
@@ -218,6 +234,8 @@ class Node:
                                 stderr=subprocess.PIPE, env=self.env)
 
     def start(self, timeout: float = PATIENCE) -> Node:
+        self.crash()
+        self.proc, self.allowed_exits = None, {0}
         self.lines.clear()
         self.url = ""
         options = [*os.environ.get("ORLOPD_ARGS", "").split(), *self.args, *self.dirs]
@@ -252,7 +270,12 @@ class Node:
                     if ready := READY.match(text):
                         self.url = ready[1]
                         heard.set()
+                    elif DECLARED_DOWN in text:
+                        self.declared_down.append((time.monotonic(), text))
+                    elif WITHDRAWS.search(text):
+                        note_fault()
                 self.reading.notify_all()
+        note_fault()
         heard.set()
 
     def _ended(self, status: int) -> int:
@@ -280,8 +303,16 @@ class Node:
     def alive(self) -> bool:
         return self.proc is not None and self.proc.poll() is None
 
+    def crash(self) -> str:
+        """Describes its first exit that the test did not intend. A refusal to start is StartFailed instead."""
+        status = self.proc.poll() if self.proc else None
+        if not self.first_crash and status is not None and status not in self.allowed_exits and (self.url or status < 0):
+            self.first_crash = f"exited with status {status}:\n{self.log()[-4000:]}"
+        return self.first_crash
+
     def pause(self) -> None:
         """Returns when all threads have stopped. They keep running until the one that gets the signal is scheduled."""
+        note_fault()
         os.kill(self.pid, signal.SIGSTOP)
         flags = os.WSTOPPED | os.WNOHANG | os.WNOWAIT
         until("the daemon to pause", lambda: not self.alive() or os.waitid(os.P_PID, self.pid, flags), every=0.005)
@@ -289,6 +320,7 @@ class Node:
     def kill(self) -> None:
         if self.proc is not None:
             if self.alive():
+                self.allowed_exits.add(-signal.SIGKILL)
                 self.proc.kill()
             self._ended(self.proc.wait())
 
@@ -299,6 +331,7 @@ class Node:
         try:
             return self._ended(self.proc.wait(timeout))
         except subprocess.TimeoutExpired:
+            self.first_crash = self.first_crash or f"did not stop within {timeout:.0f} s:\n{self.log()[-4000:]}"
             self.kill()
             return None
 

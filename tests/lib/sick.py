@@ -14,6 +14,7 @@ import subprocess
 from collections.abc import Iterator
 
 from lib import loopfs
+from lib.node import note_fault
 from lib.orlop import BINARY, PATIENCE, Cluster, Member, until
 
 
@@ -48,6 +49,7 @@ def set_usage(fs: loopfs.LoopFs, percent: float) -> None:
 @contextlib.contextmanager
 def full(fs: loopfs.LoopFs) -> Iterator[None]:
     """Another program takes all space that is free now, but not the reserve that the node then releases."""
+    note_fault()
     stat = os.statvfs(fs.mnt)
     with open(fs.mnt / "filler", "wb") as f, contextlib.suppress(OSError):
         os.posix_fallocate(f.fileno(), 0, stat.f_bfree * stat.f_frsize)
@@ -61,6 +63,7 @@ def full(fs: loopfs.LoopFs) -> Iterator[None]:
 def hung(fs: loopfs.LoopFs) -> Iterator[None]:
     """Every write blocks. A helper thaws the file system, also if this process is killed."""
     assert fs.mnt.is_mount()
+    note_fault()
     thaw = ["sh", "-c", 'read -r _; fsfreeze --unfreeze "$0"', str(fs.mnt)]
     with subprocess.Popen(thaw, stdin=subprocess.PIPE, start_new_session=True):
         loopfs.run("fsfreeze", "--freeze", str(fs.mnt))
@@ -73,10 +76,12 @@ def empty(disk: pathlib.Path) -> None:
         for entry in disk.iterdir():
             (shutil.rmtree if entry.is_dir() else os.unlink)(entry)
         return not any(disk.iterdir())
+    note_fault()
     until(f"{disk} to be empty", emptied)
 
 
 def flip(file: pathlib.Path, offset: int) -> None:
+    note_fault()
     with file.open("r+b") as f:
         os.pwrite(f.fileno(), bytes([os.pread(f.fileno(), 1, offset)[0] ^ 1]), offset)
 
@@ -168,4 +173,4 @@ def return_disks(c: Cluster, m: Member, replace: bool) -> None:
         return list(json.loads(w.expect(reply)[2])["available"])
 
     c.settle()
-    until(f"the disks of {m.name} to be in service", in_service, 2 * PATIENCE, 2)
+    until(f"the disks of {m.name} to be in service", in_service, 2 * PATIENCE, 2, despite=AssertionError)

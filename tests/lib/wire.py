@@ -17,6 +17,10 @@ Body = bytes | str | None
 JSON = {"Content-Type": "application/json"}
 
 
+class Unavailable(AssertionError):
+    """The status was 503. until() waits through it; anywhere else it fails the test."""
+
+
 def is_readable(sock: socket.socket) -> bool:
     """Unlike select(), this works with more than 1,024 open files."""
     poll = select.poll()
@@ -65,7 +69,7 @@ class Wire:
         """The reply, if its status is one of these (default: 200)."""
         status, _, body = reply
         if status not in (allowed or (200,)):
-            raise AssertionError(f"status {status}: {body[:300]!r}")
+            raise (Unavailable if status == 503 else AssertionError)(f"status {status}: {body[:300]!r}")
         return reply
 
     # -- buckets
@@ -78,10 +82,9 @@ class Wire:
 
     def bucket_props(self, bucket: str) -> dict[str, Any] | None:
         """The properties, or None when there is no such bucket."""
-        status, headers, _ = self.request("HEAD", f"/v1/buckets/{bucket}")
+        status, headers, _ = self.expect(self.request("HEAD", f"/v1/buckets/{bucket}"), 200, 404)
         if status == 404:
             return None
-        assert status == 200, f"HEAD bucket: {status}"
         props: dict[str, Any] = json.loads(headers["Ais-Bucket-Props"])
         return props
 

@@ -26,7 +26,7 @@ def try_pair(w: World, seed: str, first: str, second: str) -> Iterator[str]:
     if row is None:
         w.enable(b, second)
     else:
-        response = until(second, lambda: (r := b.enable(second)).status != UNAVAILABLE and r)
+        response = until(second, lambda: (r := b.enable(second)).status != UNAVAILABLE and r, despite=AssertionError)
         if response.status not in row.statuses:
             yield f"{response} instead of {row.statuses}"
         if settings() != before:

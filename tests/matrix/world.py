@@ -41,7 +41,7 @@ class World:
             reply = self.request(method, path, message, node)
             assert reply[0] < 300, f"{reply[0]} {reply[2][:300]!r}"
             return reply
-        return until(f"{method} {path} {message}", once, LONG, 0.5)[2]
+        return until(f"{method} {path} {message}", once, LONG, 0.5, despite=AssertionError)[2]
 
     def configure(self, **sections: Any) -> None:
         self.insist("PUT", "/v1/cluster", {"action": "set-config", "value": sections})
@@ -63,7 +63,7 @@ class World:
             idle = status == 404 or status == 200 and not any(json.loads(body).values())
             assert idle, f"{status} {body[:1000]!r}"
             return True
-        until(f"the end of {kind}", idle, LONG, 0.2)
+        until(f"the end of {kind}", idle, LONG, 0.2, despite=AssertionError)
 
     def wait_until_stable(self) -> None:
         def settled() -> bool:
@@ -71,7 +71,7 @@ class World:
                 assert state["settled"], state["earlier"]
             return True
         self.cluster.settle()
-        until("a complete rebalance", settled, LONG, 0.3)
+        until("a complete rebalance", settled, LONG, 0.3, despite=AssertionError)
         for kind in ("rebalance", "resilver"):
             self.wait_for_jobs(kind)
 
@@ -87,7 +87,7 @@ class World:
                 response = b.client.action("POST", "", "create-bck")
             assert response.status in (OK, 409), str(response)
             return True
-        until(f"bucket {b.client.bucket}", created)
+        until(f"bucket {b.client.bucket}", created, despite=AssertionError)
         self.wait_for_metadata()
 
     def enable(self, b: Bucket, feature: str) -> None:
@@ -97,7 +97,7 @@ class World:
             assert response.status == OK, str(response)
             return True
         if feature not in b.features:
-            until(f"{feature} in {b.client.bucket}", enabled, every=0.5)
+            until(f"{feature} in {b.client.bucket}", enabled, every=0.5, despite=AssertionError)
             self.wait_for_metadata()
 
 
@@ -116,7 +116,7 @@ def running(seed: str, own_fs: bool = False) -> Iterator[World]:
                  env={"ORLOP_ACCESS_KEY": "cloud-key", "ORLOP_SECRET_KEY": "cloud-secret"})
     # With the smallest memory cache, most reads show what the disks hold.
     sick.allow_rollbacks()
-    cluster = Cluster(0, 0, both=NODES, seed=seed, root=root / "cluster", copies=None,
+    cluster = Cluster(0, 0, both=NODES, seed=seed, root=root / "cluster",
                       args=["--s3-seal-keys", master_keys, "--cache-size", "4MiB"])
     victim = random.Random(seed).choice(cluster.members)
     victim.dirs.append(victim.dir / "mp2")  # with one disk missing, a mirror still has two

@@ -89,7 +89,7 @@ class Receiver(http.server.ThreadingHTTPServer):
             known = {s.id for s in spans} | {CALLER}
             assert spans and all(s.parent in known for s in spans) and complete(spans), [(s.node, s.name) for s in spans]
             return spans
-        return until("a whole trace", whole)
+        return until("a whole trace", whole, despite=AssertionError)
 
 
 def traced(flags="01"):

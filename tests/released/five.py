@@ -48,7 +48,7 @@ def orlop(*args: str, stdin: str | None = None) -> str:
                               input=stdin, capture_output=True, text=True, check=False)
         assert done.returncode == 0, done.stderr
         return done
-    return until(f"orlop {' '.join(args)}", once, every=0.5).stdout
+    return until(f"orlop {' '.join(args)}", once, every=0.5, despite=AssertionError).stdout
 
 
 def s3(access: str = ACCESS, secret: str = SECRET) -> Any:

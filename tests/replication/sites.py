@@ -57,7 +57,7 @@ def wait_current(port: int, bucket: str) -> None:
         row = state(port, bucket)
         assert row["state"] == "current", row
         return True
-    until(f"the replication of {bucket}", current, 3 * PATIENCE, 0.2)
+    until(f"the replication of {bucket}", current, 3 * PATIENCE, 0.2, despite=AssertionError)
 
 
 def s3(w: Wire, method: str, path: str, body: bytes | str | None = None, headers: dict[str, str] | None = None,

@@ -86,7 +86,6 @@ def cluster(options):
     with Cluster(2, 2, args=options) as c:
         c.rebalanced()
         yield c
-        assert all(m.alive() for m in c.members)
 
 
 @pytest.fixture(scope="session")

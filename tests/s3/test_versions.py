@@ -207,9 +207,10 @@ def test_lock_needs_versions(s3, bucket):
     assert refusal(s3.put_object, Bucket=bucket, Key="o", ObjectLockLegalHoldStatus="ON") == ("InvalidRequest", 400)
 
 
-def test_versions_move_with_their_name():
+@pytest.mark.parametrize("copies", [1, 3])
+def test_versions_move_with_their_name(copies):
     """A target joins: versions go where their names belong; meanwhile and afterwards all are read, written and ended."""
-    with Cluster(1, 1) as c:
+    with Cluster(1, 1, copies=copies) as c:
         s3 = client(f"http://127.0.0.1:{c.proxies[0].port}/s3")
         s3.create_bucket(Bucket="moves")
         s3.put_object(Bucket="moves", Key="n0", Body=b"null")
@@ -260,9 +261,10 @@ def test_versions_have_copies():
         assert read(s3, "mirrored", "n0") == b"last"
 
 
-def test_null_while_names_move():
+@pytest.mark.parametrize("copies", [1, 3])
+def test_null_while_names_move(copies):
     """The version called "null" is there once, also while the older one still lies where its name was before."""
-    with Cluster(1, 1) as c:
+    with Cluster(1, 1, copies=copies) as c:
         s3 = client(f"http://127.0.0.1:{c.proxies[0].port}/s3")
         s3.create_bucket(Bucket="moves")
         names = [f"n{i}" for i in range(48)]
