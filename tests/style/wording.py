@@ -37,7 +37,7 @@ FIXED = (
     "nobody is asked who he is", "the bucket is his",  # values of "why" in the audit log and in `orlop can --json`
     "the specified entity tag", "can not have more than one wildcard",  # Amazon's messages
 )
-ADR_TERMS = ("settled", "unsettled")  # states of a placement, which ADR 8 defines
+DESIGN_TERMS = ("settled", "unsettled")  # states of a placement, which docs/design/cluster.md defines
 PATTERNS = [(re.compile(rf"(?<![\w/.-])({old})(?![\w/-])", re.I), new) for old, new in INSTEAD.items()]
 C_TOKEN = re.compile(r"""/\*.*?\*/|//[^\n]*|'(?:\\.|[^'\\])*'|(?:_Static_assert|static_assert|mutex_init)\([^;]*;|((?:"(?:\\.|[^"\\\n])*"\s*)+)""", re.S)
 
@@ -66,7 +66,7 @@ def main() -> int:
             if any(fixed in text for fixed in FIXED):
                 continue
             for pattern, better in PATTERNS:
-                if (found := pattern.search(text)) and not (name.startswith("docs/adr/") and found[0] in ADR_TERMS):
+                if (found := pattern.search(text)) and not (name.startswith("docs/design/") and found[0] in DESIGN_TERMS):
                     findings += 1
                     print(f'wording: {name}:{number}: instead of "{found[0]}", write: {better}')
     print(f"wording: {findings} findings")
