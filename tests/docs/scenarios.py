@@ -78,7 +78,7 @@ SCENARIOS = {
         {"hf download": "tests/hub covers the real clients", "central:": "requires a second cluster", "disable-bend": "ends all downloads"}),
     "deploy/running-a-node": Scenario(
         "", "orlop config show | has 'out_of_space.*97'",
-        {"[options] DIR [DIR...]": "--config example.json", '"/data/': '"data'}),
+        {"[options] DIR [DIR...]": "--config example.json", '"/data/': '"data'}, {"orlop.local": "requires the wheels; python/tests/test_local.py covers it"}),
     "deploy/networking": Scenario(NODE, "orlop config show | has app.example"),
     "secure/users-and-keys": Scenario(
         NODE + """store data/a; echo correct horse >password
@@ -87,9 +87,9 @@ SCENARIOS = {
         {"root --admin": "root --admin --password-file password", "login root": "login root --password-file password",
          "orlop s3 key rotate": "key alice; orlop s3 key rotate", "ACCESS-KEY": "$AWS_ACCESS_KEY_ID",
          "aws --endpoint-url http://127.0.0.1:9000 sts": "key alice; aws sts", "aws --endpoint-url http://127.0.0.1:9000 iam": "key root; aws iam"}),
-    "secure/permissions": Scenario(NODE + ADMIN + "store hr/a; orlop role add interns --all rw --bucket hr=ro", "orlop cat ais://people/a"),
-    "secure/policies": Scenario(
-        NODE + ADMIN + "store home/a", "orlop can bob PUT ais://home/bob/x | has 'statement 1 of role home (Sid Files)'",
+    "secure/permissions": Scenario(
+        NODE + ADMIN + "store home/a hr/a; orlop role add interns --all rw --bucket hr=ro",
+        "orlop cat ais://people/a; orlop can bob PUT ais://home/bob/x | has 'statement 1 of role home (Sid Files)'",
         {"--tls true": "--tls true || [[ $? == 1 ]]"}, json="home.json"),
     "secure/tokens-and-certificates": Scenario(
         "", "orlop --token-file admin.token whoami | has root",
@@ -115,9 +115,10 @@ SCENARIOS = {
         {"TOKEN /data": "$(orlop cluster token) second",
          "orlop cluster decommission NODE": "orlop cluster rebalance status --wait; orlop cluster decommission "
          """$(orlop --json cluster nodes | jq -rs 'map(select(.url | test("0.2:")))[0].member')"""},
-        {"--discover": "requires DNS", "--cancel": "the node has left", "--lost": "`commands` runs it"}),
+        {"--discover": "requires DNS", "--cancel": "the node has left", "--lost": "`commands` runs it",
+         "placement set": "tests/cluster/weights covers it"}),
     "operate/quotas-and-rate-limits": Scenario(NODE + "store data/a; orlop user add alice --admin", "orlop quota ls | has user:alice"),
-    "operate/monitoring": Scenario(NODE, "orlop config show | has 'slow_requests.*500ms'"),
-    "operate/tracing": Scenario(
-        NODE + "store data/a", "orlop config show | has production", {"collector:4318": "127.0.0.1:8080", "BUCKET/OBJECT": "data/a"}),
+    "operate/monitoring": Scenario(
+        NODE + "store data/a", "orlop config show | has production; orlop config show | has 'slow_requests.*500ms'",
+        {"collector:4318": "127.0.0.1:8080", "BUCKET/OBJECT": "data/a"}),
 }
