@@ -5,8 +5,8 @@ import pathlib
 import re
 import subprocess
 import sys
-import time
 
+from lib import cases
 from lib.orlop import BINARY, until
 
 VERSIONING = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
@@ -66,10 +66,6 @@ def bytes_sent(c):
 
 
 def run_cases(description, *functions):
-    cases = {f.__name__: f for f in functions}
     if {"-h", "--help"} & set(sys.argv):
-        sys.exit(print(description, "Cases:", *cases))
-    for case in sys.argv[1:] or cases:
-        began = time.monotonic()
-        cases[case]()
-        print(f"{case}: ok, {time.monotonic() - began:.0f} s", flush=True)
+        sys.exit(print(description, "Cases:", *(f.__name__ for f in functions)))
+    cases.run(functions, sys.argv[1:])

@@ -11,15 +11,17 @@ import pathlib
 import random
 import shutil
 import signal
+import ssl
 import sys
 import time
 from collections.abc import Callable, Iterable
 from typing import Any
 
+from lib import tokens
 from lib.network import Network, need_namespaces
-from lib.node import BINARY, PATIENCE, Node, free_port, need_binary, note_fault, scratch, until
+from lib.node import BINARY, PATIENCE, Node, free_port, make_cert, need_binary, note_fault, scratch, until
 from lib.supervisor import Supervisor
-from lib.wire import Follower, Unavailable
+from lib.wire import Access, Follower, Unavailable
 
 Map = dict[str, Any]  # the cluster's map, as the native API has it
 
@@ -37,8 +39,7 @@ class Member:
             self.host, self.port = "127.0.0.1", cluster.base + 2 * number
             self.cluster_port = self.port + 1
         self.dir = cluster.root / self.name
-        data = pathlib.Path(cluster.data, self.name) if cluster.data else self.dir
-        disks = [data / f"mp{i}" for i in range(cluster.mountpaths)]
+        disks = [self.dir / f"mp{i}" for i in range(cluster.mountpaths)]
         self.dirs = [self.dir] if role == "proxy" else disks
         self.ns = f"orlop-{cluster.base}-{number}" if cluster.netns else ""
         self.node: Node | None = None
@@ -62,6 +63,7 @@ class Member:
         prefix = ["ip", "netns", "exec", self.ns] if self.ns else []
         self.node = Node(self.dirs, self.port, args=self.args(*more), host=self.host, prefix=prefix,
                          binary=self.binary)
+        self.node.access = self.cluster.access
         self.cluster.supervisor.watch(self.node, self.name)
         note_fault()
         self.node.start(timeout or PATIENCE)
@@ -103,7 +105,7 @@ class Member:
         return self.node.log() if self.node else ""
 
     def wire(self, timeout: float = 20) -> Follower:
-        return Follower(self.port, timeout, self.host)
+        return Follower(self.port, timeout, self.host, self.cluster.access)
 
     def ask(self, path: str, timeout: float = 5) -> Any:
         """The JSON of one GET at this member."""
@@ -144,13 +146,12 @@ class Cluster:
     start on. root: a directory that stays. netns: each daemon gets a network namespace of its own
     on one bridge (root only), so that cut() can part them. copies: of new buckets, instead of the
     product's default. supervisor.py describes which exits of the daemons fail the test.
-    data: a directory for the mountpaths, for tests that require a real disk. The state directories
-    stay in memory, because a node sends no heartbeats while its state disk stalls."""
+    secure: clients need TLS and a token; wire() has both."""
 
     def __init__(self, proxies: int = 3, targets: int = 3, both: int = 0, mountpaths: int = 2,
                  netns: bool = False, args: Iterable[object] = (), seed: int | str | None = None,
                  root: str | pathlib.Path | None = None, copies: int | None = None, mtu: int = 1500,
-                 data: str | None = None):
+                 secure: bool = False):
         need_binary()
         self.rng, self.copies, self.mtu = random.Random(seed), copies, mtu
         self.netns, self.mountpaths, self.args = netns, mountpaths, [str(a) for a in args]
@@ -161,12 +162,21 @@ class Cluster:
         self.network: Network | None = None
         self.keep = root is not None
         self.root = pathlib.Path(root) if root else scratch("orlop-cluster-")
-        self.data = data
+        self.access = self.secure() if secure else None
         self.supervisor = Supervisor()
         self.members: list[Member] = []
         for role, n in (("both", both), ("proxy", proxies), ("target", targets)):
             for _ in range(n):
                 self.add(role)
+
+    def secure(self) -> Access:
+        """Makes the daemons require TLS and tokens, and returns an administrator's access."""
+        cert, key = make_cert(self.root, ["127.0.0.1", *(f"10.77.{self.net}.{i}" for i in range(2, 22))])
+        secret = self.root / "token.key"
+        secret.touch(0o600)
+        secret.write_text(os.urandom(32).hex())
+        self.args += ["--tls-cert", str(cert), "--tls-key", str(key), "--token-key", str(secret)]
+        return Access(ssl.create_default_context(cafile=cert), tokens.token(secret.read_text(), "root", 7 * 86400, admin=True))
 
     def add(self, role: str) -> Member:
         """One more member, not started yet."""

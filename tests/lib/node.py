@@ -23,7 +23,8 @@ import time
 from collections.abc import Callable, Iterable, Mapping
 from typing import IO, Any, NoReturn, TypeVar
 
-from lib.wire import Unavailable, Wire
+from lib import results
+from lib.wire import Access, Unavailable, Wire
 
 T = TypeVar("T")
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -48,6 +49,12 @@ def _clean_up() -> None:
         shutil.rmtree(folder, ignore_errors=True)
 
 
+def _report_failure(kind: type[BaseException], error: BaseException, trace: Any) -> None:
+    sys.__excepthook__(kind, error, trace)
+    results.failed(error)
+
+
+sys.excepthook = _report_failure
 # A test that is stopped takes its daemons, mounts and directories with it.
 signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
 # The runner asks a test that hangs for the stacks of its threads.
@@ -56,7 +63,7 @@ faulthandler.register(signal.SIGUSR2, file=2)
 
 def skip(reason: str) -> NoReturn:
     """Ends a test that this machine can not do."""
-    print(f"skipped: {reason}")
+    results.skipped(reason)
     sys.exit(77)
 
 
@@ -182,6 +189,14 @@ class StartFailed(Exception):
         self.log = log
 
 
+class StartTimeout(StartFailed):
+    """The daemon ran, but did not become ready."""
+
+
+class SetupFailed(StartFailed):
+    """Another program has taken the daemon's port."""
+
+
 class Node:
     """One daemon.
 
@@ -207,6 +222,7 @@ class Node:
         self.env = {**os.environ, **(env or {})}
         self.args, self.prefix = list(args), list(prefix)
         self.spawn, self.binary = spawn or self._spawn, binary
+        self.access: Access | None = None
         self.proc: Any = None
         self.url = ""
         self.allowed_exits = {0}  # until its next start
@@ -249,10 +265,10 @@ class Node:
         # These are seconds in which the test ran itself: it may be made to stand still for longer.
         if not any(heard.wait(1) for _ in range(int(timeout))):
             self.kill()
-            raise StartFailed(None, self.log())
+            raise StartTimeout(None, self.log())
         if not self.url:
             status = self._ended(self.proc.wait())
-            raise StartFailed(status, self.log())
+            raise (SetupFailed if "Address already in use" in self.log() else StartFailed)(status, self.log())
         return self
 
     def _read(self, pipe: IO[bytes], heard: threading.Event) -> None:
@@ -281,6 +297,8 @@ class Node:
     def _ended(self, status: int) -> int:
         self.reader.join()
         _running.discard(self)
+        if status < 0 and status != -signal.SIGKILL:  # so that a crash is not retried as a broken connection
+            results.failed(ChildProcessError(f"a daemon was ended by signal {-status}"))
         return status
 
     def log(self) -> str:
@@ -342,4 +360,4 @@ class Node:
             shutil.rmtree(self.base, ignore_errors=True)
 
     def wire(self, timeout: float = 20) -> Wire:
-        return Wire(self.port, timeout, self.host)
+        return Wire(self.port, timeout, self.host, self.access)

@@ -6,15 +6,23 @@ import http.client
 import json
 import select
 import socket
+import ssl
 import time
 import urllib.parse
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, NamedTuple
 from urllib.parse import quote
 
 Reply = tuple[int, http.client.HTTPMessage, bytes]  # status, headers, body
 Body = bytes | str | None
 JSON = {"Content-Type": "application/json"}
+
+
+class Access(NamedTuple):
+    """What a client of a cluster with TLS and tokens needs."""
+
+    tls: ssl.SSLContext
+    token: str
 
 
 class Unavailable(AssertionError):
@@ -32,8 +40,12 @@ class Wire:
     """One kept connection. Any failure of it is an OSError or http.client.HTTPException; the next
     request connects again. Each call returns the reply whatever its status; expect() judges it."""
 
-    def __init__(self, port: int, timeout: float = 20, host: str = "127.0.0.1"):
-        self.conn = http.client.HTTPConnection(host, port, timeout=timeout)
+    access: Access | None = None
+
+    def __init__(self, port: int, timeout: float = 20, host: str = "127.0.0.1", access: Access | None = None):
+        self.access = access
+        self.conn = (http.client.HTTPSConnection(host, port, timeout=timeout, context=access.tls) if access
+                     else http.client.HTTPConnection(host, port, timeout=timeout))
 
     def __enter__(self) -> Wire:
         return self
@@ -48,6 +60,8 @@ class Wire:
                 headers: Mapping[str, str] | None = None) -> Reply:
         """A connection that was closed between two requests is opened again, as clients do. One
         that is closed after the request was sent is a failure."""
+        if self.access:
+            headers = {"Authorization": f"Bearer {self.access.token}", **(headers or {})}
         try:
             if self.conn.sock is not None and is_readable(self.conn.sock):
                 self.conn.close()
@@ -157,8 +171,8 @@ class Wire:
 class Follower(Wire):
     """A Wire that follows redirects as clients do, with one kept connection per address."""
 
-    def __init__(self, port: int, timeout: float = 20, host: str = "127.0.0.1"):
-        super().__init__(port, timeout, host)
+    def __init__(self, port: int, timeout: float = 20, host: str = "127.0.0.1", access: Access | None = None):
+        super().__init__(port, timeout, host, access)
         self.timeout = timeout
         self.others: dict[tuple[str | None, int | None], Wire] = {}
         self.redirects = 0
@@ -178,7 +192,7 @@ class Follower(Wire):
             self.redirects += 1
             url = urllib.parse.urlsplit(head["Location"])
             if (url.hostname, url.port) not in self.others:
-                other = Wire(url.port or 80, self.timeout, url.hostname or "")
+                other = Wire(url.port or 80, self.timeout, url.hostname or "", self.access)
                 self.others[url.hostname, url.port] = other
             target = url.path + ("?" + url.query if url.query else "")
             status, head, data = self.others[url.hostname, url.port].request(

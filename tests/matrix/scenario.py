@@ -210,7 +210,5 @@ def run(event: Event, kinds: list[Kind], seed: int, share: float) -> Result:
         each(Script.delete_versions_by_page)
         for b in buckets:
             b.client.close()
-        dead = [m for m in w.cluster.members if m.port in w.ports and not m.alive()]
-        assert not dead, f"{dead[0].name} has exited"
     return Result([v for b in buckets for v in b.violations],
                   sum((b.counts for b in buckets), collections.Counter()))

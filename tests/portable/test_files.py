@@ -29,8 +29,7 @@ exec unshare --mount sh -ec '
 def run(*command, **options):
     done = subprocess.run(command, capture_output=True, text=True, **options)
     if done.returncode == 77:
-        print(f"\n{done.stderr}")
-        pytest.skip()
+        pytest.skip(done.stderr)
     assert done.returncode == 0, done.stdout[-4000:] + done.stderr[-4000:]
     return done.stdout.strip()
 
@@ -38,8 +37,7 @@ def run(*command, **options):
 @pytest.fixture(scope="module")
 def old_system():
     if os.geteuid() != 0:
-        print("\nskipped: changing the root directory requires root")
-        pytest.skip()
+        pytest.skip("changing the root directory requires root")
     conda = pathlib.Path(run(ROOT / "tests/lib/conda", "glibc", f"sysroot_linux-{CONDA_ARCH}=2.28")).parent
     (archive,) = FILES.glob(f"*-linux-{ARCH}.tar.gz")
     with tempfile.TemporaryDirectory(prefix="orlop-old-") as name:

@@ -22,8 +22,7 @@ def orlop(*words, prefix=()):
 def after(commands):
     """A prefix that runs the shell commands first, in a mount namespace."""
     if os.geteuid() != 0 or not namespaces.available():
-        print("\nskipped: mounting requires root and namespaces")
-        pytest.skip()
+        pytest.skip("mounting requires root and namespaces")
     return ["unshare", "--mount", "sh", "-ec", f'{commands}; exec "$@"', "-"]
 
 

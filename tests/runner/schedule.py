@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 import os
 import pathlib
-import signal
+import shutil
 import subprocess
 import sys
 import time
@@ -15,7 +15,7 @@ from runner import verdict
 from runner.table import Script
 
 WATCH = pathlib.Path(__file__).with_name("watch.py")
-SKIPPED = 77
+SKIPPED, TIMED_OUT = 77, 124
 
 
 @dataclasses.dataclass
@@ -26,15 +26,20 @@ class Attempt:
     status: int
     wall: float
     cpu: float
-    unexpected_skips: list[str] = dataclasses.field(default_factory=list)  # only in CI
+    cases: list[tuple[str, str, str]]  # see verdict.read()
 
-    def text(self) -> str:
-        return self.log.read_text(errors="replace")
+    def __post_init__(self) -> None:
+        self.failures = [message for _, kind, message in self.cases if kind != "skipped"]
+        self.skips = sorted({message for _, kind, message in self.cases if kind == "skipped"})
+        if self.status == SKIPPED and not self.skips:
+            self.skips = self.lines()[-1:] or ["no reason was given"]
+        judged = os.environ.get("CI") == "true" and self.status in (0, SKIPPED)
+        self.unexpected_skips = [s for s in self.skips if judged and not verdict.is_expected(s)]
+        # A skip is a failed set-up: a loop device was busy, for example.
+        self.excuse = "it skipped" if self.unexpected_skips else verdict.excuse(self.failures)
 
-    def skips(self) -> list[str]:
-        if self.status not in (0, SKIPPED):
-            return []
-        return verdict.skips(self.text(), whole_script=self.status == SKIPPED)
+    def lines(self) -> list[str]:
+        return self.log.read_text(errors="replace").strip().splitlines()
 
 
 @dataclasses.dataclass
@@ -51,18 +56,8 @@ class Result:
         return {0: "ok", SKIPPED: "skip"}.get(status, "FAIL")
 
     @property
-    def wall(self) -> float:
-        return sum(a.wall for a in self.attempts)
-
-    @property
     def cpu(self) -> float:
         return sum(a.cpu for a in self.attempts)
-
-    def deserves_retry(self) -> bool:
-        if self.outcome != "FAIL" or len(self.attempts) > 1 or self.script.once:
-            return False
-        first = self.attempts[0]  # A skip can be transient too: a loop device was busy, for example.
-        return bool(first.unexpected_skips) or verdict.is_transient(first.text(), self.script.retry)
 
 
 def next_to_start(ready: list[Script], running: Collection[Script], cores: float) -> Script | None:
@@ -99,7 +94,12 @@ class Run:
         script = result.script
         command = [sys.executable, "-IS", str(WATCH), str(script.time_limit(self.long)),
                    *(["nice", "-n", "10"] if script.background else []), "bash", "-c", script.command]
-        env = {**os.environ, "FIRST_STATUS": str(result.attempts[0].status) if result.attempts else ""}
+        reports = self.log_of(script, ".reports").resolve()
+        shutil.rmtree(reports, ignore_errors=True)
+        reports.mkdir()
+        env = {**os.environ, "TEST_REPORTS": str(reports),
+               "PYTEST_ADDOPTS": os.environ.get("PYTEST_ADDOPTS", "") + " --junitxml=$TEST_REPORTS/pytest.xml",
+               "TEST_AGAIN": ",".join({name for a in result.attempts for name, _, _ in a.cases})}
         # A process group keeps Ctrl-C away from the script. A new session would too, but the
         # kernel's autogroups make `nice` ineffective between sessions.
         with self.log_of(script).open("wb") as log:
@@ -136,11 +136,9 @@ class Run:
         result, process, began = self.running.pop(pid)
         process.returncode = os.waitstatus_to_exitcode(status)
         attempt = Attempt(self.log_of(result.script), process.returncode, time.monotonic() - began,
-                          usage.ru_utime + usage.ru_stime)
-        if os.environ.get("CI") == "true":
-            attempt.unexpected_skips = [s for s in attempt.skips() if not verdict.is_expected(s)]
+                          usage.ru_utime + usage.ru_stime, list(verdict.read(self.log_of(result.script, ".reports"))))
         result.attempts.append(attempt)
-        if result.deserves_retry():
+        if result.outcome == "FAIL" and attempt.excuse and len(result.attempts) == 1 and attempt.status < TIMED_OUT:
             attempt.log = attempt.log.replace(self.log_of(result.script, ".first.log"))
             self.start(result)
         else:
@@ -155,6 +153,6 @@ class Run:
     def stop(self) -> None:
         """Stops the running scripts and waits until they have cleaned up."""
         for _, process, _ in self.running.values():
-            process.send_signal(signal.SIGTERM)
+            process.terminate()
         for _, process, _ in self.running.values():
             process.wait()

@@ -9,7 +9,7 @@ from collections.abc import Iterable
 
 MAIN_BUILD = "build-gcc"
 FORMER_NAMES = {"cluster-days": "cluster-losses"}
-FLAGS = ("background", "smoke", "long", "short", "retry", "once")
+FLAGS = ("background", "smoke", "long", "short")
 # A change to one of these can affect every script.
 SHARED = ("dev", "cmake", "CMakeLists.txt", "CMakePresets.json", "src/base", "src/os", "tests/lib",
           "tests/run", "tests/runner", "tests/steps.txt")
@@ -34,8 +34,7 @@ class Script:
     smoke: bool = False
     long: bool = False
     short: bool = False
-    retry: bool = False
-    once: bool = False
+    turn: tuple[int, int] = (0, 1)  # the remainder of the seed, and the divisor
 
     @property
     def step(self) -> str:
@@ -67,6 +66,8 @@ def _set_option(script: Script, option: str) -> None:
         script.locks = words
     elif key == "for" and value:
         script.covers = words
+    elif key == "turn" and (m := re.fullmatch(r"(\d)/(\d)", value)) and m[1] < m[2]:
+        script.turn = int(m[1]), int(m[2])
     else:
         raise ValueError(f"unknown option '{option}'")
 

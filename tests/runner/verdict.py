@@ -1,59 +1,49 @@
-"""Reads a script's log: may its failure be retried, and are its skips expected?"""
+"""Reads a script's JUnit reports: may its failure be retried, and are its skips expected?"""
 
 from __future__ import annotations
 
+import os
 import pathlib
 import re
 import subprocess
+from collections.abc import Iterator
+from xml.etree import ElementTree
 
 EXPECTED_SKIPS = pathlib.Path(__file__).parents[1] / "skips.txt"
-# A sanitizer report, a crash or a count of wrong results, anywhere in a log.
-WRONG = re.compile(
-    r"Sanitizer|runtime error: |^FAIL: killed by signal|the daemon ended with -?\d"
-    r"|(?<![\w.])[1-9]\d* (objects )?"
-    r"(violations?|lost|torn|wrong|missing|old|came back|left|differ|with a violation)\b", re.M)
-# A line that states one failure: from Python, pytest, cmocka or a script's own report.
-FAILURE = re.compile(
-    r"^(E +)?([\w.]*(Error|Exception|Late|Expired|Timeout|Failed|Disconnected)(:|$)|assert )"
-    r"|^\[  ERROR   \]|^ERROR: |^load: |\bFAIL(ED)?\b")
-# Such a line that only repeats a failure whose cause is on another line.
-REPEATED = re.compile(
-    r"CalledProcessError|^FAILED \S+::|^blackbox: FAILED|\[  FAILED  \]|FAILED TEST|tests FAILED"
-    r"|error: Failure!$")
-TRANSIENT = re.compile(
-    r"timed out|Timeout(Error|Expired|:)|not within \d|did not start \(status None|clock_mono_ns"
-    r"|Connection ?(Refused|Reset|Aborted|Closed|Error)|Broken ?Pipe|RemoteDisconnected"
-    r"|Address already in use|--- (test_wait_until|eventually)\(", re.I)
-# A failed cmocka test jumps past its clean-up. A real leak is reported again by the second try.
-LEAK_OF_FAILURE = re.compile(
-    r"(?<=FAILED TEST\(S\))[\s=\d]*ERROR: LeakSanitizer.*?^SUMMARY: [^\n]*leaked[^\n]*", re.M | re.S)
-UNAVAILABLE = re.compile(r"(?<!== )\b503\b|ServiceUnavailable|SlowDown")
+# The exceptions that a starved machine can cause. A server closes the connection of a stalled client.
+DELAYS = {"Late", "DeclaredDown", "StartTimeout", "TimeoutError", "TimeoutExpired", "ReadTimeout",
+          "ReadTimeoutError", "ConnectionResetError", "BrokenPipeError", "RemoteDisconnected"}
+STARVED_PERCENT = {"cpu": 80, "io": 50, "memory": 20}
 
 
-def is_transient(log: str, unavailable_too: bool) -> bool:
-    """Whether each failure in the log is a timeout or a failed connection."""
-    log = LEAK_OF_FAILURE.sub("", log)
-    if WRONG.search(log):
-        return False
-    lines = log.strip().splitlines()
-    failures = [line for line in lines if FAILURE.search(line) and not REPEATED.search(line)]
-    return bool(lines) and all(
-        TRANSIENT.search(line) or (unavailable_too and UNAVAILABLE.search(line))
-        for line in failures or lines[-1:])
+def read(reports: pathlib.Path) -> Iterator[tuple[str, str, str]]:
+    """The name, the JUnit element and the message of each case that did not pass."""
+    for file in sorted(reports.glob("*.xml")):
+        try:
+            for case in ElementTree.parse(file).iter("testcase"):
+                name = case.get("name", "")
+                for e in case.findall("*[@message]"):
+                    whole_module = e.get("message") == "collection skipped"
+                    yield name, e.tag, e.text or "" if whole_module else e.attrib["message"]
+                for part in re.findall(r"^\[  SKIPPED \] (\w+)$", case.findtext("system-out", ""), re.M):
+                    yield name, "skipped", f"{name} {part}"  # CTest knows only whole cmocka programs
+        except ElementTree.ParseError as error:
+            yield "", "error", f"{file}: {error}"
+
+
+def excuse(failures: list[str]) -> str:
+    """Why these failures earn a second try; empty if they do not."""
+    types = {re.sub(r'^failed on \w+ with "', "", f).partition(":")[0].rpartition(".")[2] for f in failures}
+    if types == {"SetupFailed"}:
+        return "its set-up failed"
+    for resource, limit in STARVED_PERCENT.items():
+        file = pathlib.Path(os.environ.get("TEST_PRESSURE", "/proc/pressure"), resource)
+        if types and types <= DELAYS and file.exists():
+            if (percent := max(map(float, re.findall(r"avg\d+=(\S+)", file.read_text())))) >= limit:
+                return f"processes waited for {resource} {percent:.0f}% of the time"
+    return ""
 
 
 def is_expected(reason: str) -> bool:
-    for line in EXPECTED_SKIPS.read_text().splitlines():
-        if line.strip() and not line.startswith("#"):
-            text, condition = (field.strip() for field in line.split("|", 1))
-            if text in reason and subprocess.run(["bash", "-c", condition]).returncode == 0:
-                return True
-    return False
-
-
-def skips(log: str, whole_script: bool) -> list[str]:
-    """The reasons for which the script, or parts of it, did not run."""
-    reasons = re.findall(r"^skipped: (.*)", log, re.M)
-    if whole_script and not reasons:
-        reasons = [log.strip().rpartition("\n")[2] or "no reason was given"]
-    return list(dict.fromkeys(reasons))
+    rows = [line.split("|", 1) for line in EXPECTED_SKIPS.read_text().splitlines() if line and line[0] != "#"]
+    return any(text.strip() in reason and subprocess.call(["bash", "-c", where]) == 0 for text, where in rows)

@@ -408,8 +408,7 @@ static void wait_equal(void)
                                b.status.applied_index == b.status.last_index && b.status.state_hash == a.status.state_hash;
                 clock_sleep_ns(50 * NS_PER_MS);
         }
-        if (!same)
-                fail_msg("timed out waiting for equal states");
+        assert_true(same);
 }
 
 static int by_size(const void *a, const void *b)
