@@ -25,4 +25,10 @@ jobs:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0 # The upgrade test builds the previous release.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - run: ./dev test ${{ matrix.part }}
+        env:
+          SEED: ${{ github.run_number }}

@@ -19,7 +19,17 @@ from typing import Any
 
 from lib import tokens
 from lib.network import Network, need_namespaces
-from lib.node import BINARY, PATIENCE, Node, free_port, make_cert, need_binary, note_fault, scratch, until
+from lib.node import (
+    BINARY,
+    PATIENCE,
+    Node,
+    free_port,
+    make_cert,
+    need_binary,
+    note_fault,
+    scratch,
+    until,
+)
 from lib.supervisor import Supervisor
 from lib.wire import Access, Follower, Unavailable
 

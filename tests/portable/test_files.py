@@ -13,7 +13,7 @@ import pytest
 
 from lib.orlop import ROOT
 
-FILES = ROOT / "build/package/out/portable"
+FILES = ROOT / os.environ.get("RELEASE_FILES", "build/package/out/portable")
 CPU = platform.machine()
 ARCH, CONDA_ARCH = {"x86_64": ("amd64", "64"), "aarch64": ("arm64", "aarch64")}[CPU]
 # Runs a program of the archive as `nobody`, with Linux 4.18's calls, in a root that has only glibc 2.28.
