@@ -26,7 +26,7 @@ static int busiest_disk(struct load_monitor *m, uint64_t period_ms)
                 struct disk_stats s = { .io_ms = 0 };
                 if (name[0] != '\0')
                         err_free(disk_stats(name, &s)); /* a disk without counters counts as idle */
-                int pct = busy_pct(&m->disk_ms[i], s.io_ms, period_ms);
+                int pct = disk_load_pct(&m->disks[i], &s, period_ms);
                 most = MAX(most, pct);
         }
         return most;

@@ -5,6 +5,7 @@
 #include "flow/flow.h"
 #include "net/server.h"
 #include "os/background.h"
+#include "os/disk_load.h"
 
 /* It starts as zeros. task_stop() ends it. */
 struct load_monitor {
@@ -14,7 +15,8 @@ struct load_monitor {
         unsigned max_connections;
         /* The previous sample: */
         int64_t at_ns; /* 0: there is none */
-        uint64_t cpu_ms, disk_ms[CLUSTER_MOUNTPATHS_MAX];
+        uint64_t cpu_ms;
+        struct disk_load disks[CLUSTER_MOUNTPATHS_MAX];
 };
 
 /* The node and the server must outlive the task. */

@@ -13,6 +13,7 @@
 #include "flow/layout/sweep.h"
 #include "flow/list/cursors.h"
 #include "flow/object/heat.h"
+#include "flow/object/kept_index.h"
 #include "flow/object/upload_sweep.h"
 #include "flow/object/write_ids.h"
 #include "flow/object/cloud.h"
@@ -31,6 +32,7 @@
 #include "flow/work.h"
 #include "os/clock.h"
 #include "os/sysinfo.h"
+#include "store/atime.h"
 #include "store/faults.h"
 #include "store/bucket_names.h"
 
@@ -420,6 +422,21 @@ static void follow_verification(struct node *n, const struct snapshot *after, co
                 "checksum.validate_warm_get of bucket %s", changed->bck.name);
 }
 
+static bool evicts(const struct bucket *b)
+{
+        return b != NULL && (b->props.lru.enabled || bck_is_remote(&b->bck));
+}
+
+static void follow_eviction(struct node *n, const struct snapshot *after, const struct bucket *changed)
+{
+        if (!evicts(changed))
+                return;
+        struct err *e = store_bucket_evicts(n->store, changed->bid, evicts(snapshot_bucket_by_id(after, changed->bid)));
+        if (e == NULL) /* the cached pieces of cloud objects */
+                e = store_bucket_evicts(n->store, FLOW_SHARD_BID, true);
+        log_err(LOG_ERROR, LOG_FOLDER, e, "access times of bucket %s", changed->bck.name);
+}
+
 static struct err *follow_bucket(void *arg, const struct bucket *old, const struct bucket *now)
 {
         const struct following *f = arg;
@@ -433,6 +450,8 @@ static struct err *follow_bucket(void *arg, const struct bucket *old, const stru
                 follow_redundancy(f->node, f->after, now->bid);
         follow_verification(f->node, f->after, old);
         follow_verification(f->node, f->after, now);
+        follow_eviction(f->node, f->after, old);
+        follow_eviction(f->node, f->after, now);
         return NULL;
 }
 

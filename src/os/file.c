@@ -60,19 +60,37 @@ bool file_is_warm(int fd, int64_t offset)
         return preadv2(fd, &v, 1, offset, RWF_NOWAIT) >= 0 || (errno != EAGAIN && !(errno == EOPNOTSUPP && missing_nowait()));
 }
 
-/* file_is_warm is second choice: newer kernels begin to read ahead when it finds nothing. */
-bool file_is_cached(int fd, int64_t n)
+/* Whether the page cache has or is reading all of a range; -1 without cachestat(2). */
+static int has_pages(int fd, int64_t offset, int64_t n)
 {
-        uint64_t range[2] = { 0, (uint64_t)n }, pages[5]; /* cachestat(2): the first are cached */
-        if (syscall(SYS_cachestat, fd, range, pages, 0) != 0)
-                return file_is_warm(fd, 0);
-        return pages[0] * (uint64_t)getpagesize() >= (uint64_t)n;
+        uint64_t range[2] = { (uint64_t)offset, (uint64_t)n }, counts[5]; /* the first: cached pages */
+        int64_t page = getpagesize(), pages = (offset + n + page - 1) / page - offset / page;
+
+        return syscall(SYS_cachestat, fd, range, counts, 0) != 0 ? -1 : counts[0] >= (uint64_t)pages;
 }
 
+/* file_is_warm is second choice: newer kernels begin to read ahead when it finds nothing. */
+bool file_is_cached(int fd, int64_t offset, int64_t n)
+{
+        int has = has_pages(fd, offset, n);
+
+        return has >= 0 ? has : file_is_warm(fd, offset) && file_is_warm(fd, offset + n / 2);
+}
+
+/* The kernel silently shortens the advice to the disk's largest request or its read-ahead setting. */
 void file_will_need(int fd, int64_t offset, int64_t n)
 {
-        if (n > 0)
-                (void)posix_fadvise(fd, offset, n, POSIX_FADV_WILLNEED);
+        enum { LARGE = 1 << 20, USUAL_LIMIT = 128 << 10 };
+
+        for (int64_t end = offset + n; offset < end;) {
+                int64_t length = MIN(end - offset, (int64_t)LARGE), stop = offset + length;
+
+                (void)posix_fadvise(fd, offset, length, POSIX_FADV_WILLNEED);
+                if (length > USUAL_LIMIT && has_pages(fd, offset, length) != 1)
+                        while ((offset += USUAL_LIMIT) < stop)
+                                (void)posix_fadvise(fd, offset, MIN(stop - offset, (int64_t)USUAL_LIMIT), POSIX_FADV_WILLNEED);
+                offset = stop;
+        }
 }
 
 struct err *file_pread_full(int fd, void *p, size_t n, int64_t offset)

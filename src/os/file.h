@@ -25,8 +25,8 @@ MUST_CHECK struct err *file_open(int dirfd, const char *path, int flags, mode_t 
 MUST_CHECK struct err *file_open_dir(int dirfd, const char *path, int *ret_fd);
 /* Whether reading this byte would not wait for a disk. File systems that can not tell are taken for fast ones. */
 bool file_is_warm(int fd, int64_t offset);
-/* Whether the page cache has all of the first n bytes. Before Linux 6.5 the first one tells. */
-bool file_is_cached(int fd, int64_t n);
+/* Whether the page cache has a range or is reading it. Before Linux 6.5, two pages stand for the range. */
+bool file_is_cached(int fd, int64_t offset, int64_t n);
 /* Has the kernel read what it lacks of a range from the disk. Does not wait. */
 void file_will_need(int fd, int64_t offset, int64_t n);
 /* Reads exactly n bytes at offset; fewer in the file is ERR_CORRUPT. */

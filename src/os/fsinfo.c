@@ -146,7 +146,11 @@ struct err *fs_usage(int fd, struct fs_usage *ret)
         find_mount(buf_str(&mounts), st.st_dev, (struct str){ path, n > 0 ? (size_t)n : 0 }, &u);
         if (u.type[0] == '\0')
                 (void)str_copy(u.type, sizeof(u.type), str_of(type_by_magic((uint64_t)s.f_type)));
-        find_disk(st.st_dev, u.disk, sizeof(u.disk));
+        /* The device number of btrfs is not that of a block device. */
+        struct stat source;
+        bool by_source = major(st.st_dev) == 0 && str_starts(str_of(u.source), STR("/dev/")) && stat(u.source, &source) == 0 &&
+                         S_ISBLK(source.st_mode);
+        find_disk(by_source ? source.st_rdev : st.st_dev, u.disk, sizeof(u.disk));
         *ret = u;
         return NULL;
 }
@@ -168,10 +172,24 @@ static uint64_t next_number(struct str *rest)
         return v;
 }
 
+/* Whether `name` is a path of an NVMe namespace, as nvme0c2n1 is of nvme0n1. */
+static bool is_path_of(struct str name, const char *disk)
+{
+        struct str subsystem = str_cut(&name, 'c');
+
+        while (name.n > 0 && name.p[0] >= '0' && name.p[0] <= '9')
+                name = str_skip(name, 1);
+        return name.n > 0 && str_starts(subsystem, STR("nvme")) && str_starts(str_of(disk), subsystem) &&
+               str_eq(str_skip(str_of(disk), subsystem.n), name);
+}
+
+/* With NVMe multipath, older kernels count only at the paths. */
 struct err *disk_stats(const char *disk, struct disk_stats *ret)
 {
         AUTO_BUF struct buf b = BUF_INIT;
+        struct disk_stats own = { .reads = 0 }, paths = own;
         struct str text;
+        bool found = false;
 
         TRY(file_read_all(AT_FDCWD, "/proc/diskstats", PROC_FILE_MAX, &b));
         text = buf_str(&b);
@@ -182,14 +200,24 @@ struct err *disk_stats(const char *disk, struct disk_stats *ret)
                 (void)next_number(&line);
                 (void)next_number(&line);
                 line = str_trim(line);
-                if (!str_eq(str_cut(&line, ' '), str_of(disk)))
+                struct str name = str_cut(&line, ' ');
+                struct disk_stats *s = str_eq(name, str_of(disk)) ? &own : is_path_of(name, disk) ? &paths : NULL;
+                if (!s)
                         continue;
+                found = true;
                 for (unsigned i = 0; i < ARRAY_LEN(f); i++)
                         f[i] = next_number(&line);
                 /* reads, merged, sectors, ms, writes, merged, sectors, ms, in flight, ms; a sector is 512 bytes here */
-                *ret = (struct disk_stats){ .reads = f[0], .read_bytes = f[2] * 512, .read_ms = f[3], .writes = f[4],
-                                            .written_bytes = f[6] * 512, .write_ms = f[7], .io_ms = f[9] };
-                return NULL;
+                s->reads += f[0];
+                s->read_bytes += f[2] * 512;
+                s->read_ms += f[3];
+                s->writes += f[4];
+                s->written_bytes += f[6] * 512;
+                s->write_ms += f[7];
+                s->io_ms = MAX(s->io_ms, f[9]);
         }
-        return err_new(ERR_NOT_FOUND, "disk %s", disk);
+        if (!found)
+                return err_new(ERR_NOT_FOUND, "disk %s", disk);
+        *ret = own.reads + own.writes > 0 ? own : paths;
+        return NULL;
 }

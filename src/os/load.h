@@ -12,7 +12,7 @@ struct load {
         int cpu; /* this process's use of the CPUs that it may use; other processes do not count */
         int memory;                        /* not available without swapping */
         int connections;                   /* of their share of the descriptors */
-        int disk;                          /* utilization of the busiest disk */
+        int disk;                          /* of the busiest disk: see disk_load.h */
         int disk_low, disk_high, disk_max; /* ascending watermarks */
 };
 

@@ -17,14 +17,11 @@
 #include "os/guard.h"
 #include "store/engine.h"
 
-
-#define CONTENT_GROUP (1u << 20) /* bytes per bit of what is verified */
-
 /* One content file of a content. */
 struct content_slot {
         struct content_id id;
         uint64_t offset, size; /* within the object */
-        uint64_t group;        /* number of its first group */
+        uint64_t block;        /* the number of its first block in `verified` */
         _Atomic(struct content_file *) file; /* opened when first needed, under content.lock; closed with the content */
         struct content *content;
         struct file_guard guard; /* attached while the file is open */
@@ -45,14 +42,14 @@ struct content {
         unsigned nslots;
         struct content_slot *slots;
         struct content_slot *current; /* content_is_streamed(): the one open slot beside the first; under lock */
-        struct mutex lock; /* opening and verifying */
+        struct mutex lock; /* for opening files, and for changes of what is verified */
         struct content **spares; /* the same content of other mountpaths, by index, once one was needed; under lock */
         bool is_spare;           /* it is one of those */
         bool may_mend;           /* read for others, with no lock held: what no copy has may be made anew */
         bool may_pass;           /* its one file is opened as passing, if it is cold */
-        uint64_t ngroups;
-        _Atomic uint64_t *verified;       /* a bit per group */
-        _Atomic uint64_t verified_groups; /* how many are set */
+        uint64_t nblocks;
+        _Atomic uint64_t *verified;       /* a bit per block */
+        _Atomic uint64_t verified_blocks; /* how many are set */
         _Atomic int64_t unchanged_ns;     /* monotonic: until when content__changed() does not look again */
         _Atomic int64_t verified_ns;      /* monotonic: when the first of them was verified */
         _Atomic int64_t atime_ns;

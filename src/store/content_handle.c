@@ -2,7 +2,7 @@
  * of them has been verified.
  *
  * Files are opened when they are first needed (an object of 10,000 chunks costs one descriptor at first) and verified
- * by groups of 1 MiB; a group counts as verified until the expiry, counted from the first, and only while it stays in
+ * block by block; a block counts as verified until the expiry, counted from the first, and only while it stays in
  * the page cache (os/guard.h). Bytes in memory were
  * verified when they were read and do not expire. A content that proves corrupt leaves the cache.
  *
@@ -10,16 +10,17 @@
  * The first file stays open, because a delete does not wait for its readers (readers.h). */
 #include "base/hash.h"
 #include "store/cache.h"
-#include "store/commit/commit.h"
 #include "store/disks/health.h"
 #include "store/disks/trash.h"
 #include "store/engine.h"
 #include "store/find.h"
 #include "store/mirror/mirror.h"
+#include "store/read_ahead.h"
 #include "store/readers.h"
 
 #include <stdio.h>
 
+#define VERIFY_RUN 16u /* blocks that are read and then published together */
 #define FILES_SHARE 8u /* one content keeps at most this part of all data files open */
 
 static int64_t expiry_ns(const struct content *c)
@@ -45,11 +46,11 @@ static struct err *make_slots(struct content *c, const struct record *r)
                 c->slots[i].id = chunk.id;
                 c->slots[i].offset = offset;
                 c->slots[i].size = chunk.size;
-                c->slots[i].group = c->ngroups;
+                c->slots[i].block = c->nblocks;
                 offset += chunk.size;
-                c->ngroups += (chunk.size + CONTENT_GROUP - 1) / CONTENT_GROUP;
+                c->nblocks += (chunk.size + CONTENT_BLOCK - 1) / CONTENT_BLOCK;
         }
-        c->verified = calloc((c->ngroups + 63) / 64 + 1, sizeof *c->verified);
+        c->verified = calloc((c->nblocks + 63) / 64 + 1, sizeof *c->verified);
         return c->verified ? NULL : err_static(ERR_NO_MEMORY);
 }
 
@@ -106,7 +107,7 @@ struct err *content__new(struct store *s, struct mountpath *mp, const struct obj
         if (s->o.render)
                 s->o.render(&c->key, &c->meta, &c->rendered);
         c->cost = sizeof *c + key->name.n + r->custom.n + r->chunks.n + c->rendered.cap + (c->mem ? small.n : 0) +
-                  c->nslots * sizeof *c->slots + c->ngroups / 8 + r->size / CONTENT_BLOCK * 4 * (c->nslots > 0);
+                  c->nslots * sizeof *c->slots + c->nblocks / 8 + r->size / CONTENT_BLOCK * 4 * (c->nslots > 0);
         readers_enter(&s->readers, c);
         *ret = c;
         return NULL;
@@ -192,7 +193,7 @@ static bool expired(const struct content *c)
         return clock_mono_coarse_ns() - atomic_load_explicit(&c->verified_ns, memory_order_relaxed) > expiry_ns(c);
 }
 
-static bool group_verified(const struct content *c, uint64_t g)
+static bool block_verified(const struct content *c, uint64_t g)
 {
         return atomic_load_explicit(&c->verified[g / 64], memory_order_acquire) >> g % 64 & 1;
 }
@@ -200,8 +201,8 @@ static bool group_verified(const struct content *c, uint64_t g)
 static bool slot_is_verified(struct file_guard *guard, uint64_t offset, uint64_t n)
 {
         const struct content_slot *s = CONTAINER_OF(guard, struct content_slot, guard);
-        for (uint64_t g = offset / CONTENT_GROUP; g * CONTENT_GROUP < offset + n; g++)
-                if (!group_verified(s->content, s->group + g))
+        for (uint64_t g = offset / CONTENT_BLOCK; g * CONTENT_BLOCK < offset + n; g++)
+                if (!block_verified(s->content, s->block + g))
                         return false;
         return true;
 }
@@ -212,20 +213,42 @@ static bool slot_is_trusted(struct file_guard *guard, uint64_t offset, uint64_t 
         return !store__verifies(c->store, c->key.bid) && slot_is_verified(guard, offset, n);
 }
 
-static void forget_groups(struct content *c, uint64_t word, uint64_t bits)
+static void forget_blocks(struct content *c, uint64_t word, uint64_t bits)
 {
         bits &= atomic_fetch_and(&c->verified[word], ~bits);
-        atomic_fetch_sub(&c->verified_groups, (uint64_t)__builtin_popcountll(bits));
+        atomic_fetch_sub(&c->verified_blocks, (uint64_t)__builtin_popcountll(bits));
 }
 
-/* Revokes the verification of the groups in this range that have left the page cache since. */
+static uint64_t blocks_until(uint64_t offset)
+{
+        return (offset + CONTENT_BLOCK - 1) / CONTENT_BLOCK;
+}
+
+/* The bytes of the slot's blocks from `first` to before `end`. */
+static uint64_t bytes_of(const struct content_slot *s, uint64_t first, uint64_t end)
+{
+        return MIN(end * CONTENT_BLOCK, s->size) - first * CONTENT_BLOCK;
+}
+
+/* Passes over the slot's blocks that are verified, or that are not, and returns the next, or `end`. */
+static uint64_t skip_blocks(const struct content_slot *s, bool verified, uint64_t block, uint64_t end)
+{
+        while (block < end && block_verified(s->content, s->block + block) == verified)
+                block++;
+        return block;
+}
+
+/* Revokes the verification of the blocks in this range that have left the page cache since. */
 static void forget_evicted(struct content_slot *s, uint64_t offset, uint64_t n)
 {
-        struct content *c = s->content;
-        for (uint64_t g = offset / CONTENT_GROUP; g * CONTENT_GROUP < MIN(offset + n, s->size); g++) {
-                uint64_t start = g * CONTENT_GROUP, bit = s->group + g;
-                if (group_verified(c, bit) && guard_was_evicted(&s->guard, start, MIN(CONTENT_GROUP, s->size - start)))
-                        forget_groups(c, bit / 64, UINT64_C(1) << bit % 64);
+        uint64_t end = blocks_until(MIN(offset + n, s->size));
+        for (uint64_t b = offset / CONTENT_BLOCK; (b = skip_blocks(s, false, b, end)) < end;) {
+                uint64_t run_end = skip_blocks(s, true, b + 1, end);
+                if (!guard_was_evicted(&s->guard, b * CONTENT_BLOCK, bytes_of(s, b, run_end)))
+                        b = run_end;
+                for (; b < run_end; b++)
+                        if (guard_was_evicted(&s->guard, b * CONTENT_BLOCK, bytes_of(s, b, b + 1)))
+                                forget_blocks(s->content, (s->block + b) / 64, UINT64_C(1) << (s->block + b) % 64);
         }
 }
 
@@ -269,7 +292,7 @@ bool content__changed(struct content *c)
 
 bool content__ready(const struct content *c)
 {
-        return c->mem || (atomic_load_explicit(&c->verified_groups, memory_order_acquire) == c->ngroups && !expired(c) &&
+        return c->mem || (atomic_load_explicit(&c->verified_blocks, memory_order_acquire) == c->nblocks && !expired(c) &&
                           !c->record.layout && !content_is_streamed(c));
 }
 
@@ -293,7 +316,7 @@ bool content_range_ready(const struct content *c, uint64_t offset, uint64_t leng
                 return true;
         if (expired(c) || c->record.layout || content_is_streamed(c))
                 return false;
-        if (atomic_load_explicit(&c->verified_groups, memory_order_acquire) == c->ngroups)
+        if (atomic_load_explicit(&c->verified_blocks, memory_order_acquire) == c->nblocks)
                 return true;
         for (unsigned i = slot_at(c, offset); i < c->nslots && c->slots[i].offset < offset + length; i++) {
                 struct content_slot *s = &c->slots[i];
@@ -305,31 +328,16 @@ bool content_range_ready(const struct content *c, uint64_t offset, uint64_t leng
         return true;
 }
 
-void content_will_need(struct content *c, uint64_t offset, uint64_t length)
-{
-        if (content_is_streamed(c))
-                return;
-        for (unsigned i = slot_at(c, offset); i < c->nslots && c->slots[i].offset < offset + length; i++) {
-                struct content_slot *s = &c->slots[i];
-                struct content_file *f = atomic_load(&s->file);
-                uint64_t from = MAX(offset, s->offset), to = MIN(offset + length, s->offset + s->size);
-                if (!f)
-                        continue;
-                forget_evicted(s, from - s->offset, to - from);
-                if (!file_is_warm(content_file_fd(f), (int64_t)(from - s->offset)))
-                        file_will_need(content_file_fd(f), (int64_t)(from - s->offset), (int64_t)(to - from));
-        }
-}
-
 struct err *content__open_slot(struct content *c, struct content_slot *s, struct content_file **ret)
 {
         struct store *st = c->store;
+        /* The first footer is awaited, so that a failed disk shows while the reader can still choose another holder. */
+        enum content_opening how = s != c->slots ? CONTENT_DEFERRED : c->may_pass ? CONTENT_PASSING : CONTENT_CHECKED;
         struct err *e = NULL;
         if (atomic_fetch_add(&st->content_files, 1) >= st->content_files_max)
                 e = err_new(ERR_BUSY, "%u data files are already open", st->content_files_max);
         if (!e)
-                e = c->may_pass ? content_file_open_passing(c->mp->contents, s->id, s->size, ret) :
-                                  content_file_open(c->mp->contents, s->id, s->size, ret);
+                e = content_file_open_as(c->mp->contents, s->id, s->size, how, ret);
         if (!e) {
                 s->guard = (struct file_guard){ .fd = content_file_fd(*ret), .size = s->size,
                                                 .is_verified = slot_is_trusted, .read = slot_read };
@@ -364,39 +372,87 @@ static struct err *open_slot_locked(struct content *c, struct content_slot *s, s
         return NULL;
 }
 
-/* Forgets what was verified too long ago. */
-static void expire_locked(struct content *c)
+/* Not for a streamed content, whose files can be closed once the lock is released. */
+static struct err *open_slot(struct content_slot *s, struct content_file **ret)
 {
-        if (!expired(c))
-                return;
-        for (uint64_t i = 0; i * 64 < c->ngroups; i++)
-                forget_groups(c, i, UINT64_MAX);
-        atomic_store(&c->verified_ns, clock_mono_coarse_ns());
+        *ret = atomic_load(&s->file);
+        if (*ret)
+                return NULL;
+        LOCK_SCOPE(&s->content->lock);
+        return open_slot_locked(s->content, s, ret);
 }
 
-static struct err *verify_locked(struct content *c, uint64_t offset, uint64_t length, bool for_reader)
+void content_will_need(struct content *c, uint64_t offset, uint64_t length)
 {
-        expire_locked(c);
+        if (content_is_streamed(c))
+                return;
         for (unsigned i = slot_at(c, offset); i < c->nslots && c->slots[i].offset < offset + length; i++) {
                 struct content_slot *s = &c->slots[i];
                 struct content_file *f;
-                TRY(open_slot_locked(c, s, &f));
-                uint64_t from = MAX(offset, s->offset) - s->offset,
-                         to = MIN(offset + length, s->offset + s->size) - s->offset;
-                /* Otherwise watch_locked() would revoke groups that this loop has skipped. */
-                if (for_reader)
-                        forget_evicted(s, from, to - from);
-                for (uint64_t g = from / CONTENT_GROUP; g * CONTENT_GROUP < to; g++) {
-                        if (group_verified(c, s->group + g))
-                                continue;
-                        uint64_t start = g * CONTENT_GROUP, n = MIN(CONTENT_GROUP, s->size - start);
-                        TRY(content_file_verify(f, start, n));
-                        if (for_reader)
-                                watch_locked(s, start, n);
-                        atomic_fetch_add(&c->store->stat_verify_bytes, n);
-                        atomic_fetch_or(&c->verified[(s->group + g) / 64], UINT64_C(1) << (s->group + g) % 64);
-                        atomic_fetch_add(&c->verified_groups, 1);
-                }
+                uint64_t from = MAX(offset, s->offset), to = MIN(offset + length, s->offset + s->size);
+                AUTO_ERR struct err *e = open_slot(s, &f);
+                if (e) /* the read reports it */
+                        return;
+                forget_evicted(s, from - s->offset, to - from);
+                content_file_will_need(f, from - s->offset, to - from);
+        }
+}
+
+/* Reads and verifies bytes of one file. With p null, it only verifies them. */
+static struct err *read_slot(struct content *c, struct content_slot *s, uint64_t offset, char *p, size_t n)
+{
+        struct content_file *f;
+        bool streamed = content_is_streamed(c);
+        if (streamed)
+                mutex_lock(&c->lock);
+        struct err *e = streamed ? open_slot_locked(c, s, &f) : open_slot(s, &f);
+        if (!e)
+                e = p ? content_file_read(f, offset, p, n) : content_file_verify(f, offset, n);
+        if (streamed)
+                mutex_unlock(&c->lock);
+        return e;
+}
+
+/* Forgets what was verified too long ago. */
+static void expire(struct content *c)
+{
+        LOCK_SCOPE(&c->lock);
+        if (!expired(c))
+                return;
+        for (uint64_t i = 0; i * 64 < c->nblocks; i++)
+                forget_blocks(c, i, UINT64_MAX);
+        atomic_store(&c->verified_ns, clock_mono_coarse_ns());
+}
+
+/* Another reader may have verified the same blocks meanwhile. */
+static void publish_verified(struct content_slot *s, uint64_t first, uint64_t end, bool for_reader)
+{
+        struct content *c = s->content;
+        LOCK_SCOPE(&c->lock);
+        if (for_reader)
+                watch_locked(s, first * CONTENT_BLOCK, bytes_of(s, first, end));
+        for (uint64_t b = s->block + first; b < s->block + end; b++)
+                if (!(atomic_fetch_or(&c->verified[b / 64], UINT64_C(1) << b % 64) >> b % 64 & 1))
+                        atomic_fetch_add(&c->verified_blocks, 1);
+}
+
+/* Verifies the slot's part of the range from `offset` to the end of `ahead`. */
+static struct err *verify_slot(struct content_slot *s, uint64_t offset, struct read_ahead *ahead, bool for_reader)
+{
+        struct content *c = s->content;
+        uint64_t from = MAX(offset, s->offset) - s->offset, to = MIN(ahead->end - s->offset, s->size), end = blocks_until(to);
+        TRY(read_slot(c, s, 0, NULL, 0)); /* opens the file */
+        /* Otherwise watch_locked() would revoke blocks that this loop has skipped. */
+        if (for_reader && !content_is_streamed(c))
+                forget_evicted(s, from, to - from);
+        for (uint64_t b = from / CONTENT_BLOCK; (b = skip_blocks(s, true, b, end)) < end;) {
+                uint64_t run_end = skip_blocks(s, false, b + 1, MIN(end, b + VERIFY_RUN)), n = bytes_of(s, b, run_end);
+                if (for_reader) /* a scrub must not fill the disk's queue */
+                        content_read_ahead(c, ahead, s->offset + b * CONTENT_BLOCK);
+                TRY(read_slot(c, s, b * CONTENT_BLOCK, NULL, (size_t)n));
+                atomic_fetch_add(&c->store->stat_verify_bytes, n);
+                publish_verified(s, b, run_end, for_reader);
+                b = run_end;
         }
         return NULL;
 }
@@ -432,10 +488,11 @@ static struct err *verify(struct content *c, uint64_t offset, uint64_t length, b
 {
         if (content_range_ready(c, offset, length))
                 return NULL;
-        mutex_lock(&c->lock);
-        struct err *e = verify_locked(c, offset, length, for_reader);
-        mutex_unlock(&c->lock);
-        return judge(c, e);
+        struct read_ahead ahead = { .end = offset + length };
+        expire(c);
+        for (unsigned i = slot_at(c, offset); i < c->nslots && c->slots[i].offset < ahead.end; i++)
+                TRY(judge(c, verify_slot(&c->slots[i], offset, &ahead, for_reader)));
+        return NULL;
 }
 
 struct err *content__verify(struct content *c, uint64_t offset, uint64_t length)
@@ -498,18 +555,6 @@ struct err *content_parts(struct content *c, uint64_t offset, uint64_t length, s
         *ret = q.parts;
         *ret_n = q.nparts;
         return NULL;
-}
-
-static struct err *read_slot(struct content *c, struct content_slot *s, uint64_t offset, char *p, size_t n)
-{
-        struct content_file *f = content_is_streamed(c) ? NULL : atomic_load(&s->file);
-        if (!f) {
-                LOCK_SCOPE(&c->lock);
-                TRY(open_slot_locked(c, s, &f));
-                if (content_is_streamed(c))
-                        return content_file_read(f, offset, p, n);
-        }
-        return content_file_read(f, offset, p, n);
 }
 
 static struct err *read_slots(struct content *c, uint64_t offset, char *p, size_t n)
@@ -609,60 +654,4 @@ bool content_pass(struct content *c, char *to)
         atomic_fetch_add(&c->store->stat_verify_bytes, c->record.size);
         atomic_fetch_add(&c->store->stat_passed, 1);
         return true;
-}
-
-/* ---- the time of the last read ---- */
-
-#define ATIME_LAZY_NS (10 * 60 * NS_PER_SEC) /* differences below it are not worth a write */
-
-struct atime_op {
-        struct commit_op op;
-        struct obj_cond cond;
-        char name[];
-};
-
-static void atime_done(struct commit_op *op)
-{
-        err_free(op->err); /* A lost time of access harms nobody. */
-        free(CONTAINER_OF(op, struct atime_op, op));
-}
-
-/* Where the record lies that counts: a copy may have been read. Null: the set is being changed. */
-static struct mountpath *home_of(const struct content *c)
-{
-        if (!c->record.copy)
-                return c->mp;
-        struct mp_set *set = store__set_try_enter(c->store);
-        struct mountpath *mp = set ? store__set_choose(set, c->digest) : NULL;
-        if (set)
-                store__set_leave(set);
-        return mp;
-}
-
-void content__save_atime(struct content *c)
-{
-        int64_t atime = atomic_load_explicit(&c->atime_ns, memory_order_relaxed);
-        if (atime - c->record.atime_ns < ATIME_LAZY_NS)
-                return;
-        struct mountpath *mp = home_of(c);
-        if (!mp || atomic_load(&mp->state) != MOUNTPATH_ACTIVE)
-                return;
-        struct atime_op *a = calloc(1, sizeof *a + c->key.name.n);
-        if (!a)
-                return;
-        memcpy(a->name, c->key.name.p, c->key.name.n);
-        a->cond = (struct obj_cond){ .kind = COND_STAMP, .stamp = c->record.stamp };
-        a->op = (struct commit_op){ .kind = COMMIT_ATIME,
-                                    .fast = true,
-                                    .key = { c->key.bid, { a->name, c->key.name.n } },
-                                    .cond = &a->cond,
-                                    .atime_ns = atime,
-                                    .done = atime_done };
-        bool taken = mountpath_enter(mp);
-        if (taken) {
-                taken = store__commit_async(mp, &a->op);
-                mountpath_leave(mp);
-        }
-        if (!taken)
-                free(a);
 }

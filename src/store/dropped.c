@@ -1,5 +1,6 @@
 /* store/dropped.c: lists of buckets: those that were dropped, which nobody reads or writes any
  * more, and those of which other nodes have enough. */
+#include "store/atime.h"
 #include "store/engine.h"
 #include "store/faults.h"
 #include "store/names.h"
@@ -95,20 +96,32 @@ struct err *store_bucket_verifies(struct store *s, uint64_t bid, bool verifies)
         return set_listed(s, &s->verifying, &s->nverifying, bid, verifies);
 }
 
-bool store__verifies(struct store *s, uint64_t bid)
+struct err *store_bucket_evicts(struct store *s, uint64_t bid, bool evicts)
 {
-        if (!atomic_load(&s->nverifying))
+        return set_listed(s, &s->evicting, &s->nevicting, bid, evicts);
+}
+
+static bool is_listed(struct store *s, uint64_t *const *list, _Atomic unsigned *count, uint64_t bid)
+{
+        if (!atomic_load(count))
                 return false;
         LOCK_SCOPE(&s->drop_lock);
-        return bsearch(&bid, s->verifying, atomic_load(&s->nverifying), sizeof bid, by_id) != NULL;
+        return bsearch(&bid, *list, atomic_load(count), sizeof bid, by_id) != NULL;
+}
+
+bool store__verifies(struct store *s, uint64_t bid)
+{
+        return is_listed(s, &s->verifying, &s->nverifying, bid);
+}
+
+bool store__evicts(struct store *s, uint64_t bid)
+{
+        return is_listed(s, &s->evicting, &s->nevicting, bid);
 }
 
 bool store__is_replicated(struct store *s, uint64_t bid)
 {
-        if (!atomic_load(&s->nreplicated))
-                return false;
-        LOCK_SCOPE(&s->drop_lock);
-        return bsearch(&bid, s->replicated, atomic_load(&s->nreplicated), sizeof bid, by_id) != NULL;
+        return is_listed(s, &s->replicated, &s->nreplicated, bid);
 }
 
 bool store__is_elsewhere(struct store *s, uint64_t bid)

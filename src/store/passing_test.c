@@ -6,6 +6,7 @@
 #include "os/bulk.h"
 #include "os/clock.h"
 #include "os/fault.h"
+#include "store/atime.h"
 #include "store/content/content_priv.h"
 #include "store/test_store.h"
 
@@ -212,18 +213,50 @@ static void test_time_of_the_read(void **state)
         assert_true(m.atime_ns >= now);
 }
 
-/* A group that has left the page cache is verified again together with the rest of the range.
+/* Reads an object that was last read an hour ago, and returns whether that changed its record. */
+static bool read_is_recorded(uint64_t stamp)
+{
+        int64_t before = clock_wall_ns() - 3600 * NS_PER_SEC;
+        struct put_attrs attrs = { .given = true, .stamp = { stamp, 3 }, .atime_ns = before };
+        struct obj_key key = test_key("o");
+        struct put_result r;
+        struct obj_meta m;
+        AUTO_ARENA struct arena a;
+        arena_init(&a, 1024, 0);
+        assert_ok(test_put_attrs(t.s, "o", (struct str){ data, 100000 }, &attrs, &r));
+        struct content *c = open_it();
+        content_touch(c);
+        content_unref(c);
+        cache_drop_all(t.s->cache);
+        assert_ok(test_put(t.s, "later", STR("x"))); /* commits are applied in order */
+        assert_ok(store_head(t.s, &key, &a, &m));
+        assert_true(store_latest_read_ns(t.s, key.bid, m.atime_ns) > before + 3500 * NS_PER_SEC);
+        return m.atime_ns != before;
+}
+
+static void test_reads_write_only_for_eviction(void **state)
+{
+        uint64_t bid = test_key("o").bid;
+        (void)state;
+        assert_int_equal(store_latest_read_ns(t.s, bid, 1), 1);
+        assert_false(read_is_recorded(5));
+        assert_int_equal(store_latest_read_ns(t.s, bid, 1), 1 + 86400 * NS_PER_SEC);
+        assert_ok(store_bucket_evicts(t.s, bid, true));
+        assert_true(read_is_recorded(6));
+}
+
+/* A block that has left the page cache is verified again together with the rest of the range.
  * Otherwise the range would not be ready, and the caller would read all of it a second time. */
 static void test_verify_after_eviction(void **state)
 {
-        static char large[2 * CONTENT_GROUP];
+        static char large[2 * CONTENT_BLOCK];
         (void)state;
         (void)guard_setup();
         assert_ok(test_put(t.s, "o", (struct str){ large, sizeof(large) }));
         struct content *c = open_it();
-        assert_ok(content_verify(c, 0, CONTENT_GROUP));
+        assert_ok(content_verify(c, 0, CONTENT_BLOCK));
         if (c->slots[0].guard.map != NULL) /* older kernels cannot watch pages */
-                assert_int_equal(madvise(c->slots[0].guard.map, CONTENT_GROUP, MADV_DONTNEED), 0);
+                assert_int_equal(madvise(c->slots[0].guard.map, CONTENT_BLOCK, MADV_DONTNEED), 0);
         assert_ok(content_verify(c, 0, sizeof(large)));
         assert_true(content_range_ready(c, 0, sizeof(large)));
         content_unref(c);
@@ -239,6 +272,7 @@ int main(void)
                 cmocka_unit_test_setup_teardown(test_refused, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_replaced_meanwhile, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_time_of_the_read, setup, teardown),
+                cmocka_unit_test_setup_teardown(test_reads_write_only_for_eviction, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_verify_after_eviction, setup, teardown),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -11,8 +11,6 @@
 enum {
         STEP = 64 * 1024,        /* of a generated body */
         HELD = 1024 * 1024,      /* by an unpacking reader, about */
-        COPIED_MAX = 128 * 1024, /* a plain member up to this may be copied if its range of the file was not verified lately: that reads 1 MiB; */
-        VERIFY_EACH = 8,         /* every eighth has it verified all the same, so that what is read often soon leaves as a range */
 };
 
 struct err *api__archive_query(struct api_req *r, struct api_archive_query *ret, bool *ret_any)
@@ -61,19 +59,8 @@ static struct err *one_next(void *arg, struct buf *out, bool *ret_end)
 /* Takes the shard's object on success. */
 static struct err *send_plain(struct api_req *r, struct flow_shard *s, const struct archive_member *m)
 {
-        struct content *c = s->object.content;
         if (m->offset > s->source.size || m->size > s->source.size - m->offset)
                 return err_new(ERR_INTERNAL, "index of another archive");
-        if (c != NULL && m->size > 0 && m->size <= COPIED_MAX && r->rq->id % VERIFY_EACH != 0 && !content_range_ready(c, m->offset, m->size)) {
-                char *p = arena_alloc(r->arena, (size_t)m->size);
-                if (p == NULL)
-                        return err_static(ERR_NO_MEMORY);
-                TRY(api__reserve_held(r, (size_t)m->size));
-                TRY(content_read(c, m->offset, p, (size_t)m->size));
-                content_touch(c);
-                http_resp_mem(r->rs, (struct str){ p, (size_t)m->size }, NULL, NULL);
-                return NULL;
-        }
         TRY(flow_object_select(&s->object, m->offset, m->size));
         return api__object_send(r, &s->object, m->offset, m->size);
 }

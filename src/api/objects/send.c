@@ -8,6 +8,7 @@
 #include "meta/hub.h"
 #include "os/bulk.h"
 #include "os/file.h"
+#include "store/read_ahead.h"
 
 struct err *api__object_body(struct http_req *rq, struct http_resp *rs, struct content *c,
                              uint64_t offset, uint64_t length)
@@ -48,6 +49,7 @@ void api__object_status(struct http_resp *rs, bool partial, uint64_t offset, uin
 struct reading {
         struct flow_object object;
         uint64_t at, end;
+        struct read_ahead ahead;
         struct body_part part;
         struct buf piece;
 };
@@ -59,6 +61,8 @@ static struct err *read_next(void *arg, struct buf *out, bool *ret_end)
         char *p = buf_reserve(out, n);
         if (p == NULL)
                 return err_static(ERR_NO_MEMORY);
+        if (v->object.content != NULL)
+                content_read_ahead(v->object.content, &v->ahead, v->at);
         TRY(flow_object_next(&v->object, v->at, p, n, &n));
         out->n += n;
         v->at += n;
@@ -69,7 +73,7 @@ static struct err *read_next(void *arg, struct buf *out, bool *ret_end)
 #define VERIFY_STEP ((uint64_t)4 << 20)
 
 /* Verifies the next bytes of a stored object, which its later readers then need not do. fd -1: they must be read. */
-static struct body_part verified_part(const struct reading *v)
+static struct body_part verified_part(struct reading *v)
 {
         AUTO_ARENA struct arena a;
         struct content *c = v->object.content;
@@ -77,6 +81,7 @@ static struct body_part verified_part(const struct reading *v)
         const struct content_part *parts = NULL;
         unsigned count = 0;
         arena_init(&a, 256, 0);
+        content_read_ahead(c, &v->ahead, v->at);
         AUTO_ERR struct err *e = content_is_streamed(c) ? NULL : content_verify(c, v->at, n);
         if (e == NULL && content_range_ready(c, v->at, n))
                 e = content_parts(c, v->at, n, &a, &parts, &count);
@@ -124,7 +129,7 @@ static struct err *send_pieces(struct api_req *r, const struct flow_object *o, u
         struct reading *v = arena_new(r->arena, struct reading);
         if (v == NULL)
                 return err_static(ERR_NO_MEMORY);
-        *v = (struct reading){ .object = *o, .at = offset, .end = offset + length, .piece = BUF_INIT };
+        *v = (struct reading){ .object = *o, .at = offset, .end = offset + length, .ahead.end = offset + length, .piece = BUF_INIT };
         /* Many machines read the same large files of a hub, so verifying them once pays. */
         if (flow_object_reader(o).ops->file != NULL || (o->content != NULL && r->bucket != NULL && bck_is_hub(&r->bucket->bck)))
                 http_resp_parts(r->rs, follow_next, (int64_t)length, read_release, v);

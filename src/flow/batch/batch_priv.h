@@ -6,6 +6,7 @@
 #include "flow/batch/code.h"
 #include "flow/shard/shard.h"
 #include "net/rpc.h"
+#include "store/read_ahead.h"
 
 /* What another target sends: the contents of some of the items, in their order. */
 struct batch_stream {
@@ -34,6 +35,8 @@ struct batch_entry {
         bool passing;                /* it waits for a window */
         char *mem;                   /* the whole content, in the window */
         uint64_t offset, size;       /* the range that was asked for */
+        struct read_ahead ahead;     /* of local data; its end is 0 until the disk was asked */
+        uint32_t requested;          /* bytes that were read ahead before it was due */
         struct stamp stamp;
         uint64_t digest;             /* of the object, once its owner was asked */
         enum batch_offer offer;      /* made to the owner */
@@ -52,7 +55,8 @@ struct flow_batch {
         unsigned held;                 /* contents that are open, and the memory of those that have it */
         size_t held_bytes;
         unsigned offers;               /* made so far */
-        unsigned copied;               /* small ranges of files that had not been verified */
+        uint64_t requested;            /* the sum of the entries' `requested` */
+        unsigned unrequested;          /* no earlier entry waits for its read-ahead */
         struct arena scratch;          /* until what was taken has left */
         struct batch_shard {           /* shards that stay open because members will be unpacked from them */
                 struct flow_shard *open;

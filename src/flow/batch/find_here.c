@@ -1,5 +1,5 @@
 /* flow/batch/find_here.c: finds the items that lie here, one after the other. When that has to wait for a disk, some
- * workers go ahead and bring small objects into memory: a disk does many reads at a time in hardly more time than one. */
+ * workers go ahead and read the records and inodes of later items: a disk does many reads at a time in hardly more time than one. */
 #include "flow/batch/batch_priv.h"
 #include "os/helpers.h"
 #include "os/sysinfo.h"
@@ -41,11 +41,10 @@ void flow__batch_find_here(struct flow_batch *b, const struct snapshot *s, unsig
                 if (b->entries[i].state != BATCH_UNKNOWN || !is_here(b, s, i))
                         continue;
                 flow__batch_find(b, s, i);
-                if (helpers != NULL || ++found % LOOK_EACH != 0 || i + 2 * HELPERS > b->count || !b->node->store ||
-                    !sysinfo_read_disk(&mark))
+                if (helpers != NULL || found++ % LOOK_EACH != 0 || !b->node->store || !sysinfo_read_disk(&mark))
                         continue;
                 ahead.next = i + 1;
-                helpers = helpers_start(b->node->pool, POOL_DATA, HELPERS, go_ahead, &ahead); /* without them it takes longer */
+                helpers = helpers_start(b->node->pool, POOL_DATA, MIN(HELPERS, (b->count - i - 1) / 2), go_ahead, &ahead); /* without them it takes longer */
         }
         ahead.next = b->count;
         helpers_join(helpers);

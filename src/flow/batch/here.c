@@ -15,8 +15,7 @@
 #define HOLD_MAX 1024u
 #define HOLD_BYTES ((size_t)16 << 20)
 #define VERIFY_STEP ((uint64_t)4 << 20)
-#define COPY_MAX ((uint64_t)128 * 1024)
-#define VERIFY_EACH 8u /* of the small ranges that are copied one has all around it verified, so that what is read often soon needs it no more */
+#define REQUESTED_MAX ((uint64_t)32 << 20) /* read ahead for the items that are not due yet */
 #define JOIN_MAX ((uint64_t)32 * 1024)
 
 /* The content that has the object's stored bytes, if it is on this node. */
@@ -30,19 +29,37 @@ static size_t bytes_held(const struct flow_object *o)
         return stored_content(o) ? content_mem(stored_content(o)).n : 0;
 }
 
+/* Starts the disk reads of an item. Ciphertext is at almost the same offsets as its plaintext. */
+static void request(struct flow_batch *b, struct batch_entry *x)
+{
+        struct content *c = stored_content(&(struct flow_object){ .content = x->content, .reader = x->reader });
+        if (!c || x->passing || x->mem || x->ahead.end > 0 || b->requested >= REQUESTED_MAX)
+                return;
+        x->ahead.end = x->offset + x->size;
+        x->requested = (uint32_t)MIN(x->size, READ_AHEAD_WINDOW);
+        b->requested += x->requested;
+        content_read_ahead(c, &x->ahead, x->offset);
+}
+
+/* The item that is due makes room for later ones. */
+static void request_more(struct flow_batch *b)
+{
+        b->requested -= b->entries[b->cur].requested;
+        b->entries[b->cur].requested = 0;
+        for (b->unrequested = MAX(b->unrequested, b->cur + 1); b->unrequested < b->count && b->requested < REQUESTED_MAX; b->unrequested++)
+                request(b, &b->entries[b->unrequested]);
+}
+
 void flow__batch_adopt(struct flow_batch *b, unsigned i, const struct flow_object *o)
 {
         struct batch_entry *x = &b->entries[i];
         if (o->content && b->items[i].member.n == 0)
                 flow__batch_window_expect(b, x, o->content);
-        if (o->content && !x->passing)
-                content_will_need(o->content, x->offset, x->size);
-        if (flow_object_decrypts(o) && stored_content(o)) /* the ciphertext is at almost the same offsets */
-                content_will_need(stored_content(o), x->offset, x->size);
         b->held++;
         b->held_bytes += bytes_held(o);
         x->content = o->content;
         x->reader = o->reader;
+        request(b, x);
 }
 
 void flow__batch_release(struct flow_batch *b, struct batch_entry *x)
@@ -127,21 +144,6 @@ struct err *flow__batch_reopen(struct flow_batch *b, unsigned i)
         return NULL;
 }
 
-/* Little out of a large object is copied when it was not verified lately: to send it by reference, far more around it would
- * be read. */
-static struct err *take_copy(struct content *c, uint64_t at, uint64_t n, struct flow_parts *to, uint64_t *ret_n)
-{
-        n = MIN(n, FLOW_PARTS_ROOM - to->used);
-        char *p = flow_parts_reserve(to, n);
-        if (!p)
-                return err_static(ERR_NO_MEMORY);
-        TRY(content_read(c, at, p, n));
-        flow_parts_commit(to, n);
-        to->read += n;
-        *ret_n = n;
-        return NULL;
-}
-
 /* Little out of a verified file is read rather than sent by reference: in memory it leaves together with its neighbours, where the file would need
  * system calls of its own. */
 static struct err *take_joined(const struct content_part *parts, unsigned count, struct flow_parts *to, uint64_t *ret_n)
@@ -169,11 +171,10 @@ static struct err *take_files(struct flow_batch *b, struct content *c, uint64_t 
 {
         const struct content_part *parts;
         unsigned count;
-        if (content_is_streamed(c))
-                return take_copy(c, at, n, to, ret_n);
         if (!content_range_ready(c, at, n)) {
-                if (n <= COPY_MAX && n < content_meta(c)->size / 2 && ++b->copied % VERIFY_EACH != 0)
-                        return take_copy(c, at, n, to, ret_n);
+                struct read_ahead *ahead = &b->entries[b->cur].ahead;
+                ahead->end = at + n;
+                content_read_ahead(c, ahead, at);
                 n = MIN(n, VERIFY_STEP);
                 to->read += n;
         }
@@ -230,6 +231,7 @@ struct err *flow__batch_take_here(struct flow_batch *b, struct flow_parts *to, u
                 return flow__batch_unpack(b, to, ret_n);
         if (!x->content && !x->reader.ops)
                 TRY(flow__batch_reopen(b, b->cur));
+        request_more(b);
         struct flow_object away = { .reader = x->reader };
         if (!x->content && b->at == 0)
                 TRY(flow_object_select(&away, at, n));
@@ -242,6 +244,8 @@ struct err *flow__batch_take_here(struct flow_batch *b, struct flow_parts *to, u
         if (b->cur + 1 == b->window.end)
                 to->must_leave = true; /* so that the window is free for the next ones */
         const char *mem = x->mem ? x->mem : content_mem(x->content).p;
+        if (!mem && content_is_streamed(x->content))
+                return take_read(&(struct flow_object){ .content = x->content }, at, n, to, ret_n);
         if (!mem)
                 return take_files(b, x->content, at, n, to, ret_n);
         to->list[to->n++] = (struct body_part){ -1, 0, (int64_t)n, mem + at };

@@ -13,6 +13,7 @@
 #include "flow/own/damage.h"
 #include "flow/own/pins.h"
 #include "os/clock.h"
+#include "store/read_ahead.h"
 
 #define AHEAD_AFTER ((uint64_t)256 << 10) /* of sequential reads; a stream that is not read to its end costs its connection */
 #define AHEAD_MAX ((uint64_t)64 << 20)
@@ -24,6 +25,7 @@ struct input {
         bool failed; /* at the place that a survey gave, so it is not tried again */
         struct rpc_peer peer;
         struct content *content;
+        struct read_ahead ahead;   /* of `content` */
         struct http_reply *stream; /* has the slice's bytes from `at` to `end` */
         uint64_t at, end;
 };
@@ -139,6 +141,12 @@ static struct err *try_slice(struct slice_reader *r, unsigned slice, uint64_t fr
 {
         struct input *in = &r->in[slice];
         TRY(attach(r, slice, from, length));
+        if (in->where == HERE) {
+                uint64_t end = MAX(slice_end(r, slice), from + length);
+                if (end != in->ahead.end)
+                        in->ahead = (struct read_ahead){ .end = end };
+                content_read_ahead(in->content, &in->ahead, from);
+        }
         if (p == NULL)
                 return NULL;
         return in->where == HERE ? content_read(in->content, from, p, length) : receive(in, p, length);

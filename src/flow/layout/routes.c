@@ -10,6 +10,7 @@
 #include "flow/replica/receive.h"
 #include "flow/replica/routes.h"
 #include "flow/replica/sync.h"
+#include "store/read_ahead.h"
 
 #define SEND_STEP ((uint64_t)256 * 1024)
 
@@ -101,7 +102,8 @@ static struct err *do_store(struct rpc_req *rq)
 
 struct sending {
         struct node *node;
-        uint64_t bid, at, end;
+        uint64_t bid, at;
+        struct read_ahead ahead;
         struct layout_ref ref;
         struct content *content;
 };
@@ -116,14 +118,15 @@ static struct err *note_damage(const struct sending *x, struct err *e)
 static struct err *send_next(void *arg, struct buf *out, bool *ret_end)
 {
         struct sending *x = arg;
-        size_t n = (size_t)MIN(SEND_STEP, x->end - x->at);
+        size_t n = (size_t)MIN(SEND_STEP, x->ahead.end - x->at);
         char *p = buf_reserve(out, n);
         if (p == NULL)
                 return err_static(ERR_NO_MEMORY);
+        content_read_ahead(x->content, &x->ahead, x->at);
         TRY(note_damage(x, content_read(x->content, x->at, p, n)));
         out->n += n;
         x->at += n;
-        *ret_end = x->at == x->end;
+        *ret_end = x->at == x->ahead.end;
         return NULL;
 }
 
@@ -150,7 +153,7 @@ static struct err *do_send(struct rpc_req *rq)
                 send_end(x);
                 return err_new(ERR_RANGE, "the range is outside the slice");
         }
-        x->end = x->at + length;
+        x->ahead = (struct read_ahead){ .end = x->at + length };
         stat_sent(&x->node->stats, length);
         stat_activity(&x->node->stats, x->bid, ACTIVITY_EC_RESP, 1, length);
         http_resp_gen(rq->resp, send_next, (int64_t)length, send_end, x);

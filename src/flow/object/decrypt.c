@@ -2,10 +2,17 @@
 #include "flow/object/decrypt.h"
 
 #include "os/guard.h"
-#include "os/random.h"
+#include "store/read_ahead.h"
 
-#define VERIFY_EACH                                                                                \
-        4u /* reads; verifying a range reads up to 1 MiB around it, which a single pass would not gain back */
+#define RUN_MIN ((uint64_t)512 << 10) /* of reads in order, after which the rest is read ahead */
+
+struct plain_reader {
+        struct flow_object stored;
+        struct decryptor *decryptor;
+        struct read_ahead ahead; /* of local data */
+        uint64_t run, next;      /* reads in order began at `run`, and have reached `next` */
+        char custom[]; /* a batch keeps the reader longer than the arena of its open */
+};
 
 static struct err *read_verified(struct content *c, uint64_t offset, char *p, size_t n)
 {
@@ -19,26 +26,36 @@ static struct err *read_verified(struct content *c, uint64_t offset, char *p, si
         return NULL;
 }
 
-/* Segments straddle the store's checksum blocks, so content_read() reads and checks up to twice as much. A local file that
- * is read often is therefore verified once, as for sendfile, and then read directly. */
-static struct err *read_stored(void *object, uint64_t offset, void *p, size_t n)
+static void begin_run(struct plain_reader *r, uint64_t offset, uint64_t length)
 {
-        const struct flow_object *o = object;
+        r->run = r->next = offset;
+        r->ahead = (struct read_ahead){ .end = offset + length };
+}
+
+/* Segments straddle the store's checksum blocks, so content_read() reads and checks up to twice as much. A local file is
+ * therefore verified once, as for sendfile, and then read directly. */
+static struct err *read_stored(void *reader, uint64_t offset, void *p, size_t n)
+{
+        struct plain_reader *r = reader;
+        const struct flow_object *o = &r->stored;
         struct content *c = o->content;
         if (c == NULL || content_mem(c).p != NULL)
                 return flow_object_read(o, offset, p, n);
-        if (!content_range_ready(c, offset, n) && random_u64() % VERIFY_EACH == 0)
+        if (content_is_streamed(c))
+                return content_read(c, offset, p, n);
+        if (offset != r->next)
+                begin_run(r, offset, n);
+        r->next = offset + n;
+        if (r->next > r->ahead.end) /* a job reads in order without selecting a range */
+                r->ahead.end = offset - r->run >= RUN_MIN ? MAX(content_meta(c)->size, r->next) : r->next;
+        if (!content_range_ready(c, offset, n)) {
+                content_read_ahead(c, &r->ahead, offset);
                 TRY(content_verify(c, offset, n));
+        }
         AUTO_ERR struct err *e = content_range_ready(c, offset, n) ? read_verified(c, offset, p, n)
                                                                    : err_static(ERR_CORRUPT);
         return e != NULL ? content_read(c, offset, p, n) : NULL;
 }
-
-struct plain_reader {
-        struct flow_object stored;
-        struct decryptor *decryptor;
-        char custom[]; /* a batch keeps the reader longer than the arena of its open */
-};
 
 static struct err *read_plain(void *reader, uint64_t offset, void *p, size_t n)
 {
@@ -49,11 +66,12 @@ static struct err *read_plain(void *reader, uint64_t offset, void *p, size_t n)
 static struct err *select_plain(struct flow_object *o, uint64_t offset, uint64_t length)
 {
         struct plain_reader *p = o->reader.arg;
-        if (length <= S3_SEAL_SEGMENT || p->stored.content != NULL)
+        if (length <= S3_SEAL_SEGMENT)
                 return NULL;
         TRY(flow_decryptor_select(p->decryptor, offset, length, &offset, &length));
         if (offset > p->stored.meta.size || length > p->stored.meta.size - offset)
                 return err_new(ERR_CORRUPT, "the encrypted object is shorter than its parts");
+        begin_run(p, offset, length);
         return flow_object_select(&p->stored, offset, length);
 }
 
@@ -82,9 +100,10 @@ struct err *flow_object_decrypt_with(struct flow_object *o, const struct data_ke
         if (p == NULL)
                 return err_static(ERR_NO_MEMORY);
         p->stored = *o;
+        begin_run(p, 0, 0);
         p->stored.meta.custom.p = memcpy(p->custom, o->meta.custom.p, o->meta.custom.n);
         struct obj_meta meta = flow_plain_meta(&o->meta);
-        struct ciphertext from = { .read = read_stored, .arg = &p->stored, .size = meta.size };
+        struct ciphertext from = { .read = read_stored, .arg = p, .size = meta.size };
         if (key->parts)
                 from.parts = store_custom_get(p->stored.meta.custom, STR(CUSTOM_PARTS));
         struct err *e = flow_decryptor_new(key->bytes, &from, &p->decryptor);

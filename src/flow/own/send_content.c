@@ -1,25 +1,28 @@
 /* flow/own/send_content.c: local object data as the response to a call of another node.
  * That node may store the data, so an earlier verification is never trusted. */
 #include "flow/own/ask.h"
+#include "store/read_ahead.h"
 
 #define GEN_STEP (256u * 1024u)
 
 struct reading {
         struct content *c;
-        uint64_t at, end;
+        uint64_t at;
+        struct read_ahead ahead;
 };
 
 static struct err *read_next(void *arg, struct buf *out, bool *ret_end)
 {
         struct reading *r = arg;
-        size_t n = (size_t)MIN((uint64_t)GEN_STEP, r->end - r->at);
+        size_t n = (size_t)MIN((uint64_t)GEN_STEP, r->ahead.end - r->at);
         char *p = buf_reserve(out, n);
         if (p == NULL)
                 return err_static(ERR_NO_MEMORY);
+        content_read_ahead(r->c, &r->ahead, r->at);
         TRY(content_read(r->c, r->at, p, n));
         out->n += n;
         r->at += n;
-        *ret_end = r->at == r->end;
+        *ret_end = r->at == r->ahead.end;
         return NULL;
 }
 
@@ -46,7 +49,7 @@ struct err *flow__send_content(struct rpc_req *rq, struct content *c, uint64_t o
         struct reading *r = arena_new(rq->http->arena, struct reading);
         if (r == NULL)
                 return err_static(ERR_NO_MEMORY);
-        *r = (struct reading){ c, offset, offset + length };
+        *r = (struct reading){ c, offset, { .end = offset + length } };
         http_resp_gen(rq->resp, read_next, (int64_t)length, read_release, r);
         return NULL;
 }

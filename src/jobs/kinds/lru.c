@@ -22,6 +22,7 @@
 #include "meta/evictable.h"
 #include "os/clock.h"
 #include "os/thread.h"
+#include "store/atime.h"
 
 #define MOUNTPATHS_MAX 64
 #define YIELD_EVERY_NS (5 * NS_PER_SEC)
@@ -125,7 +126,7 @@ static struct err *look_at(struct job *j, const struct bucket *b, struct str nam
                 return NULL;
         }
         TRY(e);
-        *ret_age = l->now_ns - ret->atime_ns;
+        *ret_age = l->now_ns - store_latest_read_ns(job_node(j)->store, b->bid, ret->atime_ns);
         if (*ret_age >= (l->min_idle_ns ? *l->min_idle_ns : b->props.lru.dont_evict_time_ns) && ret->mountpath < MOUNTPATHS_MAX &&
             !flow_hub_retains(job_node(j), b, name, *ret_age))
                 *ret_disk = &l->disks[l->disk_of[ret->mountpath]];

@@ -21,10 +21,11 @@ MUST_CHECK struct err *content_dir_open(int orlop_fd, struct content_dir **ret);
 void content_dir_close(struct content_dir *d);
 /* A cleaning ends with CANCELLED soon after *stop became true. Borrowed until the close. */
 void content_dir_stop_by(struct content_dir *d, const _Atomic bool *stop);
-/* Replacements for file_open() and file_pread_full(). `arg` must outlive all open files. */
+/* Replacements for file_open(), file_pread_full() and file_will_need(). `arg` must outlive all open files. */
 struct content_io {
         struct err *(*open)(void *arg, int dirfd, const char *path, int *ret_fd);
         struct err *(*pread)(void *arg, int fd, void *p, size_t n, int64_t offset);
+        void (*will_need)(void *arg, int fd, int64_t offset, int64_t n);
         void *arg;
 };
 /* Has content_file_open() and the reads of its files use them. Call it before the first open. */
@@ -71,10 +72,17 @@ struct content_file; /* a finished content file, open */
 /* Opens it, reads and checks its footer. `size` must be what the record says: else CORRUPT. NOT_FOUND. */
 MUST_CHECK struct err *content_file_open(struct content_dir *d, struct content_id id, uint64_t size,
                                          struct content_file **ret);
-/* As content_file_open; but of a file up to 256 KiB that the page cache lacks nothing is read yet:
- * it is passing, until something is read of it in the ordinary way. */
-MUST_CHECK struct err *content_file_open_passing(struct content_dir *d, struct content_id id,
-                                                 uint64_t size, struct content_file **ret);
+/* What an open does about a footer that is not in the page cache. */
+enum content_opening {
+        CONTENT_CHECKED,  /* it waits for the footer */
+        CONTENT_PASSING,  /* the same, but nothing is read of a file up to 256 KiB: see content_file_pass() */
+        CONTENT_DEFERRED, /* it starts to read the footer, and the first read of data checks it */
+};
+/* As content_file_open(), which uses CONTENT_CHECKED. */
+MUST_CHECK struct err *content_file_open_as(struct content_dir *d, struct content_id id, uint64_t size,
+                                            enum content_opening how, struct content_file **ret);
+/* Starts to read the blocks of a range, all at once, and does not wait for them. */
+void content_file_will_need(struct content_file *f, uint64_t offset, uint64_t length);
 /* As content_file_open with the size that the footer tells: for fsck, when the record is lost. */
 MUST_CHECK struct err *content_file_open_any(struct content_dir *d, struct content_id id, struct content_file **ret);
 /* Closes it. Null is fine. */

@@ -1,5 +1,5 @@
 /* Reading finished content files, block by block, each checked against the footer, which is read
- * and checked once: at open, or, of a passing file, when it is needed.
+ * and checked once: at open, or when it is first needed (enum content_opening).
  *
  * A wrong checksum is ERR_CORRUPT with the file and block in its text; a file that ends early
  * counts as corrupt too, an error of the disk is ERR_IO. Nothing is tried again. Any number of
@@ -36,6 +36,24 @@ void content_dir_read_by(struct content_dir *d, struct content_io io)
 static struct err *read_at(const struct content_file *f, void *p, size_t n, int64_t offset)
 {
         return f->io.pread ? f->io.pread(f->io.arg, f->fd, p, n, offset) : file_pread_full(f->fd, p, n, offset);
+}
+
+static void start_reading(const struct content_file *f, uint64_t offset, uint64_t n)
+{
+        if (f->io.will_need)
+                f->io.will_need(f->io.arg, f->fd, (int64_t)offset, (int64_t)n);
+        else
+                file_will_need(f->fd, (int64_t)offset, (int64_t)n);
+}
+
+void content_file_will_need(struct content_file *f, uint64_t offset, uint64_t length)
+{
+        uint64_t from = offset - offset % CONTENT_BLOCK, to = content__blocks(offset + length) * CONTENT_BLOCK;
+
+        if (to >= f->size)
+                to = f->size + (atomic_load(&f->footer) ? 0 : f->footer_n);
+        if (length > 0 && !file_is_cached(f->fd, (int64_t)from, (int64_t)(to - from)))
+                start_reading(f, from, to - from);
 }
 
 static struct err *in_its_file(const struct content_file *f, struct err *e)
@@ -85,8 +103,6 @@ static struct err *read_footer(struct content_file *f)
 
         if (!p)
                 return err_static(ERR_NO_MEMORY);
-        if (f->size <= READ_WHOLE)
-                file_will_need(f->fd, 0, (int64_t)(f->size + f->footer_n));
         TRY(read_at(f, p, f->footer_n, (int64_t)f->size));
         TRY(check_footer(f, p));
         if (atomic_compare_exchange_strong(&f->footer, &none, p))
@@ -99,7 +115,7 @@ static struct err *need_footer(struct content_file *f)
         return atomic_load(&f->footer) ? NULL : in_its_file(f, read_footer(f));
 }
 
-static struct err *open_file(struct content_file *f, bool may_pass)
+static struct err *open_file(struct content_file *f, enum content_opening how)
 {
         char path[CONTENT_PATH];
 
@@ -107,13 +123,17 @@ static struct err *open_file(struct content_file *f, bool may_pass)
         TRY(f->io.open ? f->io.open(f->io.arg, f->dir->content_fd, path, &f->fd)
                        : file_open(f->dir->content_fd, path, O_RDONLY, 0, &f->fd));
         TRY(measure_footer(f));
-        if (may_pass && f->size <= READ_WHOLE && !file_is_cached(f->fd, (int64_t)f->size))
+        uint64_t from = f->size <= READ_WHOLE ? 0 : f->size, n = f->size + f->footer_n - from;
+        if (file_is_cached(f->fd, (int64_t)from, (int64_t)n))
+                return read_footer(f);
+        if (how == CONTENT_PASSING && f->size <= READ_WHOLE)
                 return NULL;
-        return read_footer(f);
+        start_reading(f, from, n);
+        return how == CONTENT_DEFERRED ? NULL : read_footer(f);
 }
 
-static struct err *new_file(struct content_dir *d, struct content_id id, uint64_t size,
-                            bool may_pass, struct content_file **ret)
+struct err *content_file_open_as(struct content_dir *d, struct content_id id, uint64_t size,
+                                 enum content_opening how, struct content_file **ret)
 {
         struct content_file *f = calloc(1, sizeof(*f));
         struct err *e;
@@ -121,7 +141,7 @@ static struct err *new_file(struct content_dir *d, struct content_id id, uint64_
         if (!f)
                 return err_static(ERR_NO_MEMORY);
         *f = (struct content_file){ .dir = d, .io = d->io, .id = id, .fd = -1, .size = size };
-        e = in_its_file(f, open_file(f, may_pass));
+        e = in_its_file(f, open_file(f, how));
         if (e)
                 content_file_close(f);
         else
@@ -131,13 +151,7 @@ static struct err *new_file(struct content_dir *d, struct content_id id, uint64_
 
 struct err *content_file_open(struct content_dir *d, struct content_id id, uint64_t size, struct content_file **ret)
 {
-        return new_file(d, id, size, false, ret);
-}
-
-struct err *content_file_open_passing(struct content_dir *d, struct content_id id, uint64_t size,
-                                      struct content_file **ret)
-{
-        return new_file(d, id, size, true, ret);
+        return content_file_open_as(d, id, size, CONTENT_CHECKED, ret);
 }
 
 struct err *content_file_open_any(struct content_dir *d, struct content_id id, struct content_file **ret)

@@ -12,7 +12,7 @@
 struct read {
         struct disk_call base;
         int dirfd, fd;
-        int64_t offset;
+        int64_t offset, length;
         struct content_id id;
         struct err *(*read_self)(struct content_file *f, struct buf *b);
         enum records_family family;
@@ -99,9 +99,29 @@ static struct err *read_file(void *mp, int fd, void *p, size_t n, int64_t offset
         return file_pread_full(fd, to, n, offset);
 }
 
+static struct err *perform_will_need(void *call)
+{
+        struct read *r = call;
+        file_will_need(r->fd, r->offset, r->length);
+        return NULL;
+}
+
+/* Starting reads can wait too: for the file's extents, or for room in the disk's queue. */
+static void will_need(void *mp, int fd, int64_t offset, int64_t n)
+{
+        if (!disk_hands_over(mp)) {
+                file_will_need(fd, offset, n);
+                return;
+        }
+        struct read r = { .fd = fcntl(fd, F_DUPFD_CLOEXEC, 0), .offset = offset, .length = n };
+        if (r.fd >= 0)
+                err_free(run(mp, perform_will_need, STR_NONE, &r)); /* the read reports a hang */
+        cleanup_fd(&r.fd);
+}
+
 void disk_guard_files(struct mountpath *mp)
 {
-        content_dir_read_by(mp->contents, (struct content_io){ open_file, read_file, mp });
+        content_dir_read_by(mp->contents, (struct content_io){ open_file, read_file, will_need, mp });
 }
 
 static struct err *perform_self(void *call)

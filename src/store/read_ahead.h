@@ -1,0 +1,21 @@
+/* store/read_ahead.h: a reader announces its range, and the disk reads its blocks all at once.
+ *
+ * The blocks go into the page cache, so a reader that stalls holds no memory and no thread.
+ * Threads: workers. */
+#ifndef ORLOP_STORE_READ_AHEAD_H
+#define ORLOP_STORE_READ_AHEAD_H
+
+#include "store/store.h"
+
+#define READ_AHEAD_WINDOW ((uint64_t)8 << 20)
+
+/* Belongs to one reader, which sets `end` and starts with `requested` at 0. */
+struct read_ahead {
+        uint64_t end;       /* the reader will read in order up to here */
+        uint64_t requested; /* the disk was asked for the bytes before this offset */
+};
+
+/* The reader is at `offset`. Starts the reads of the next window, and does not wait for them. */
+void content_read_ahead(struct content *c, struct read_ahead *a, uint64_t offset);
+
+#endif
