@@ -697,8 +697,7 @@ static void stop(struct service *v)
         if (v->jobs != NULL)
                 jobs_free(v->jobs);
         ending_step("background work of completed requests");
-        if (v->pool != NULL)
-                pool_free(v->pool);
+        pool_stop(v->pool); /* background tasks still use it for their calls to other nodes */
         if (v->node.store != NULL) /* the store's last commits must not wake a server that is gone */
                 store_set_batch_hook(v->node.store, NULL, NULL);
         if (v->server != NULL)
@@ -717,6 +716,7 @@ static void stop(struct service *v)
         backend_helper_stop(v->helper);
         cluster_port_free(v->port);
         api_free(v->api);
+        pool_free(v->pool);
         flow_master_keys_free(v->node.master_keys);
         tls_ctx_free(v->tls);
         ending_done();

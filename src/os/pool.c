@@ -324,7 +324,10 @@ bool pool_submit(struct pool *pool, enum pool_class cls, struct pool_task *t)
         bool queued;
 
         mutex_lock(&p->lock);
-        ASSERT(!p->closing);
+        if (p->closing) {
+                mutex_unlock(&p->lock);
+                return false;
+        }
         if (p->stats.running[cls] >= p->limits.max_running[cls]) {
                 queued = enqueue_locked(p, cls, t);
                 mutex_unlock(&p->lock);
@@ -354,14 +357,20 @@ static void drain(struct group *p)
         mutex_unlock(&p->lock);
         if (p->has_left)
                 (void)pthread_join(p->left, NULL);
+        p->has_left = false;
+}
+
+void pool_stop(struct pool *pool)
+{
+        for (unsigned i = pool ? pool->n : 0; i-- > 0;) /* the first one last: tasks of the others submit to it */
+                drain(&pool->groups[i]);
 }
 
 void pool_free(struct pool *pool)
 {
         if (!pool)
                 return;
-        for (unsigned i = pool->n; i-- > 0;) /* the first one last: tasks of the others submit to it */
-                drain(&pool->groups[i]);
+        pool_stop(pool);
         for (unsigned i = 0; i < pool->n; i++) {
                 cond_fini(&pool->groups[i].ended);
                 mutex_fini(&pool->groups[i].lock);

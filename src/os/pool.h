@@ -32,6 +32,8 @@ MUST_CHECK struct err *pool_new(const struct pool_limits *limits, struct pool **
 MUST_CHECK struct err *pool_new_groups(const struct pool_limits *limits, unsigned n, struct pool **ret);
 /* Waits for running and queued tasks, ends all threads. */
 void pool_free(struct pool *p);
+/* Waits for the tasks, as pool_free() does. Other threads may still use the pool: it refuses their tasks. Null is fine. */
+void pool_stop(struct pool *p);
 /* Hands over a task. False when the class's queue is full: nothing was taken. */
 bool pool_submit(struct pool *p, enum pool_class cls, struct pool_task *t) MUST_CHECK;
 struct pool_stats {
