@@ -239,7 +239,7 @@ const struct api_route api_routes_own[] = {
         { HTTP_POST, "orlop", "restore-state", NEED_ENVELOPE | NEED_PRIMARY, 0, restore_state, DOES_NO_DATA },
         { HTTP_POST, "orlop", "cancel-decommission", NEED_ENVELOPE | NEED_PRIMARY, 0, api__decommission_cancel,
           DOES_NO_DATA },
-        { HTTP_POST, "orlop", "finish-upgrade", NEED_ENVELOPE | NEED_PRIMARY, 0, api__upgrade_finish,
+        { HTTP_POST, "orlop", "finish-upgrade", NEED_ENVELOPE, 0, api__upgrade_finish,
           DOES_NO_DATA },
         { HTTP_POST, "orlop", "weigh-disks", NEED_ENVELOPE, 0, api__weigh_disks, DOES_NO_DATA },
         { HTTP_POST, "orlop", "set-quota", NEED_ENVELOPE | NEED_PRIMARY, 0, api__quota_set, DOES_NO_DATA },

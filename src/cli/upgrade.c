@@ -4,8 +4,22 @@
 #include "cli/hosts.h"
 #include "cli/priv.h"
 
-static void print_status(const struct cli *c, const json_t *status)
+/* A node of an earlier release compares only with its own level. */
+static void correct_status(json_t *status)
 {
+        const json_t *members = json_object_get(status, "members");
+        for (size_t i = 0; i < json_array_size(members); i++) {
+                uint64_t level = cli__number(json_array_get(members, i), "feature_level");
+                if (level <= cli__number(status, "supported_level"))
+                        continue;
+                json_object_set_new(status, "supported_level", json_integer((json_int_t)level));
+                json_object_set_new(status, "finished", json_false());
+        }
+}
+
+static void print_status(const struct cli *c, json_t *status)
+{
+        correct_status(status);
         const json_t *members = json_object_get(status, "members");
         uint64_t supported = cli__number(status, "supported_level");
         bool finished = json_is_true(json_object_get(status, "finished"));
@@ -55,5 +69,5 @@ int cli__run_upgrade_finish(struct cli *c, const struct cli_args *a)
         if (e != NULL)
                 return cli__fail_err(err_wrap(e, "the server's response to finish-upgrade"));
         print_status(c, status);
-        return CLI_OK;
+        return json_is_true(json_object_get(status, "finished")) ? CLI_OK : CLI_FAILED;
 }

@@ -238,5 +238,7 @@ struct err *file_lock(int fd)
         CALL(r, "flock", false, NULL, flock(fd, LOCK_EX | LOCK_NB));
         if (r == 0)
                 return NULL;
+        if (errno == ENOSYS || errno == EOPNOTSUPP || errno == ENOLCK)
+                return err_sys(errno, "the file system does not support flock (on Lustre, mount it with flock or localflock)");
         return errno == EWOULDBLOCK ? err_static(ERR_IN_USE) : err_sys(errno, "lock");
 }

@@ -36,7 +36,19 @@ struct err *api__upgrade_get(struct api_req *r)
 
 struct err *api__upgrade_finish(struct api_req *r)
 {
-        TRY(cluster_upgrade_finish(r->node->cluster));
+        struct cluster *c = r->node->cluster;
+        const struct cluster_member *primary = cluster_leader(r->snap);
+        bool relayed = false;
+        /* A primary of an earlier release would report that the upgrade to its own level is finished. */
+        if (primary != NULL && cluster_member_level(c, primary) < cluster_newest_level())
+                return err_new(ERR_CONFLICT, "cannot finish the upgrade: node %s supports feature level %u, not %u; upgrade that node first",
+                               primary->id, cluster_member_level(c, primary), cluster_newest_level());
+        TRY(api__relay_primary(r, &relayed));
+        if (relayed)
+                return NULL;
+        struct err *e = cluster_upgrade_finish(c);
+        if (e != NULL)
+                return e->code == ERR_NOT_PRIMARY ? api__relay_again(r, e) : e;
         api__buckets_spread(r);
         return api__upgrade_get(r);
 }

@@ -2,6 +2,7 @@
 #include "api/s3/ops.h"
 
 #include "api/s3/outside.h"
+#include "api/s3/write.h"
 #include "cluster/document.h"
 
 #include "api/s3/request.h"
@@ -104,5 +105,5 @@ struct err *s3_handle(struct s3_req *q)
         /* Another request has changed the bucket's configuration since the handler read it. */
         for (unsigned tries = 0; s3_ops[q->t.op].where == S3_AT_LEADER && cluster_doc_retry(q->r->node->cluster, &tries, &e);)
                 e = fn(q);
-        return e;
+        return err_code(e) == ERR_PRECONDITION ? s3_write_conflict(q, e) : e;
 }

@@ -89,6 +89,8 @@ static void fault_of(struct s3_req *q, const struct err *e)
         if (by_cloud || e->code == ERR_ACCESS || e->code == ERR_NOT_IMPLEMENTED ||
             (s3_code_status(code) < 500 && !clients_compare(code)))
                 s3_fault_set(&q->fault, code, "%s", text);
+        else if (code == S3_SERVICE_UNAVAILABLE)
+                s3_fault_set(&q->fault, code, "%s: %s", s3_code_text(code), text);
         else
                 s3_fault_set(&q->fault, code, NULL);
         if (s3_code_status(code) >= 500 && code != S3_NOT_IMPLEMENTED)

@@ -154,13 +154,18 @@ static struct err *pass_piece(void *arg, const void *p, size_t n)
         return http_reply_is_here(a->call) ? err_static(ERR_UNAVAILABLE) : NULL;
 }
 
-/* The call of q failed; takes e. A peer that has nothing of a content has done nothing (IO):
- * may_repeat(). */
+static bool is_read(const struct s3_req *q)
+{
+        return q->r->rq->method == HTTP_GET || q->r->rq->method == HTTP_HEAD;
+}
+
+/* The call of q failed; takes e. IO: it can be repeated, because it is a read or the peer has none
+ * of its body. */
 static struct err *judge_call(const struct s3_req *q, struct err *e, const struct rpc_peer *peer)
 {
         if (err_code(e) != ERR_CLOSED && err_code(e) != ERR_TIMEOUT)
                 return e;
-        if (q->body.rules.length != 0 && q->body.got == 0)
+        if (is_read(q) || (q->body.rules.length != 0 && q->body.got == 0))
                 return err_recode(e, ERR_IO, "%s does not respond", peer->id);
         return err_recode(e, ERR_UNAVAILABLE, "%s has disconnected", peer->id);
 }

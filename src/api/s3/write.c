@@ -39,6 +39,21 @@ struct err *s3_write_condition(struct s3_req *q, struct obj_cond *ret)
         return NULL;
 }
 
+struct err *s3_write_conflict(struct s3_req *q, struct err *e)
+{
+        struct str match = s3_header(q, "if-match");
+        struct obj_meta m;
+        char etag[80];
+        bool writes = q->t.op == S3_OP_PUT_OBJECT || q->t.op == S3_OP_COPY_OBJECT || q->t.op == S3_OP_COMPLETE_UPLOAD;
+        if (err_code(e) != ERR_PRECONDITION || q->fault.code != S3_OK || !writes || match.n == 0)
+                return e;
+        AUTO_ERR struct err *unknown = flow_head_for_change(q->r->node, q->r->bucket, q->r->object, q->r->arena, &m);
+        if (unknown != NULL || !s3_names_etag(match, str_of(s3_etag(&m, etag))))
+                return e;
+        err_free(e);
+        return s3_refuse(q, S3_CONDITIONAL_REQUEST_CONFLICT, "The object was changed during the request, but still has this ETag. Repeat the request.");
+}
+
 /* ---- put ---- */
 
 struct err *s3_put_write(void *put, const void *p, size_t n)
@@ -93,7 +108,7 @@ static struct err *put_taken(struct s3_req *q, void *arg, struct err *e)
         }
         e = flow_put_commit(p->put, q->r->arena, &m, &noop);
         if (e != NULL)
-                return p->committed != NULL ? p->committed(q, e) : e;
+                return p->committed != NULL ? p->committed(q, e) : s3_write_conflict(q, e);
         if (p->committed != NULL)
                 TRY(p->committed(q, NULL));
         api__count_done(q->r, q->t.appends ? API_OP_APPEND : API_OP_PUT, q->body.got);

@@ -6,6 +6,8 @@
 
 /* What If-Match and If-None-Match ask of a write. PreconditionFailed, NoSuchKey. */
 MUST_CHECK struct err *s3_write_condition(struct s3_req *q, struct obj_cond *ret);
+/* Takes the result of a write. Its condition also fails after a change of tags or ACL, which keeps the ETag: that is 409, not 412. */
+MUST_CHECK struct err *s3_write_conflict(struct s3_req *q, struct err *e);
 /* Takes bytes of a content: a sink_fn over a struct flow_put. */
 struct err *s3_put_write(void *put, const void *p, size_t n);
 /* Takes the outcome of a commit, and returns that of the request. It cannot turn an error into success. */
