@@ -1,8 +1,9 @@
-/* api/s3/delete.c: deleting an object or a version, and many at once.
+/* api/s3/delete.c: deleting an object or a version.
  *
  * A delete that names no version puts a delete marker where the bucket keeps versions; one that
  * names a version ends it for good. */
-#include "api/request/ask.h"
+#include "api/s3/delete.h"
+
 #include "api/request/count.h"
 #include "api/request/request.h"
 #include "api/s3/ask.h"
@@ -112,7 +113,7 @@ static struct err *delete_named(struct s3_req *q, struct s3_deletion *d)
         return drop_version(q, d);
 }
 
-static struct err *delete_here(struct s3_req *q, struct s3_deletion *d)
+struct err *s3_delete_here(struct s3_req *q, struct s3_deletion *d)
 {
         struct err *e = d->version.p != NULL ? delete_named(q, d) : delete_current(q, d);
         if (e == NULL)
@@ -131,84 +132,11 @@ struct err *s3__delete_object(struct s3_req *q)
                                  .bypass = s3_lock_bypass(q),
                                  .modified = s3_header(q, "x-amz-if-match-last-modified-time"),
                                  .size = s3_header(q, "x-amz-if-match-size") };
-        TRY(delete_here(q, &d));
+        TRY(s3_delete_here(q, &d));
         if (d.marker)
                 http_resp_head_raw(q->r->rs, STR("x-amz-delete-marker: true\r\n"));
         if (d.id[0] != '\0')
                 http_resp_header(q->r->rs, "x-amz-version-id", str_of(d.id));
         s3_reply_empty(q, 204);
         return NULL;
-}
-
-/* The code and text of a failure that is told within the document. */
-static void tell_failure(struct s3_req *q, struct buf *b, const struct s3_delete_key *k,
-                         struct err *e)
-{
-        char text[256];
-        enum s3_code code = q->fault.code != S3_OK ? q->fault.code : s3_code_of(e->code);
-        err_text(e, text, sizeof(text));
-        s3_write_delete_error(b, k->key, k->version_id, code,
-                              q->fault.code != S3_OK ? str_of(s3_code_text(code)) : str_of(text));
-        q->fault.code = S3_OK;
-        err_free(e);
-}
-
-struct deleting {
-        struct s3_req *q;
-        struct s3_deletion *d;
-};
-
-static struct err *delete_at_owner(void *arg, bool *ret_again)
-{
-        struct deleting *a = arg;
-        const struct snapshot *s = a->q->r->snap;
-        const struct cluster_node *n =
-                snapshot_owner_of(s, snapshot_digest(a->q->r->bucket, a->d->key));
-        const struct cluster_member *m = n != NULL ? snapshot_member(s, str_of(n->member)) : NULL;
-        struct err *e = err_static(ERR_NOT_OWNER);
-        if (m != NULL)
-                e = api__is_own(a->q->r, n) ? delete_here(a->q, a->d)
-                                            : s3_ask_delete(a->q, m, a->d);
-        *ret_again = err_code(e) == ERR_NOT_OWNER;
-        return e;
-}
-
-static struct err *delete_one(struct s3_req *q, struct s3_deletion *d)
-{
-        if (d->key.n > OBJECT_NAME_MAX) /* there is no such object */
-                return NULL;
-        TRY(s3_authorize_delete(q, d->key, d->version));
-        struct deleting a = { q, d };
-        return api__do_at(q->r, delete_at_owner, &a, "the object's owner does not respond");
-}
-
-struct err *s3__delete_objects(struct s3_req *q)
-{
-        AUTO_BUF struct buf b = BUF_INIT;
-        struct s3_delete list;
-        struct str text;
-        if (!q->body.rules.has_md5 && q->body.rules.cksum == S3_CKSUM_NONE &&
-            !q->body.rules.unproven)
-                return s3_refuse(q, S3_INVALID_REQUEST,
-                                 "Missing required header for this request: Content-MD5 OR "
-                                 "x-amz-checksum-*");
-        TRY(s3_read_all(q, S3_READ_DELETE_MAX, &text));
-        TRY(s3_judge(q, s3_read_delete(q->r->arena, text, &list, &q->fault)));
-        s3_write_delete_begin(&b);
-        for (unsigned i = 0; i < list.n; i++) {
-                const struct s3_delete_key *k = &list.keys[i];
-                struct s3_deletion d = { .key = k->key,
-                                         .version = k->version_id,
-                                         .match = k->etag,
-                                         .modified = k->modified,
-                                         .size = k->size,
-                                         .bypass = s3_lock_bypass(q) };
-                struct err *e = delete_one(q, &d);
-                if (e != NULL)
-                        tell_failure(q, &b, k, e);
-                else if (!list.quiet)
-                        s3_write_deleted(&b, k->key, k->version_id, d.marker, str_of(d.id));
-        }
-        s3_write_delete_end(&b);
-        return s3_reply_xml(q, &b);
 }
