@@ -182,13 +182,15 @@ static struct err *check_redundancy(struct api_req *r, const struct change *c)
 static struct err *check_space(struct api_req *r, const struct change *c)
 {
         const struct placement *p = &r->snap->placement;
-        if (c->action != DECOMMISSION_NODE || c->args.skip_rebalance)
+        if ((c->action != DECOMMISSION_NODE && c->action != START_MAINTENANCE) || c->args.skip_rebalance)
                 return NULL;
         bool *gone = arena_zalloc(r->arena, p->n + 1);
         if (gone == NULL)
                 return err_static(ERR_NO_MEMORY);
         for (unsigned i = 0; i < p->n; i++)
                 gone[i] = takes_target(c, p->ids[i]);
+        if (memchr(gone, true, p->n) == NULL || memchr(gone, false, p->n) == NULL) /* nothing moves */
+                return NULL;
         return capacity_check_leave(r->node, r->snap, gone);
 }
 
