@@ -44,7 +44,7 @@ void flow__batch_find_here(struct flow_batch *b, const struct snapshot *s, unsig
                 if (helpers != NULL || found++ % LOOK_EACH != 0 || !b->node->store || !sysinfo_read_disk(&mark))
                         continue;
                 ahead.next = i + 1;
-                helpers = helpers_start(b->node->pool, POOL_DATA, MIN(HELPERS, (b->count - i - 1) / 2), go_ahead, &ahead); /* without them it takes longer */
+                helpers = helpers_start(b->node->pool, POOL_DATA, MIN(HELPERS, (b->count - i) / 2), go_ahead, &ahead); /* without them it takes longer */
         }
         ahead.next = b->count;
         helpers_join(helpers);
