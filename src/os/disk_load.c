@@ -21,16 +21,18 @@ int disk_load_pct(struct disk_load *d, const struct disk_stats *now, uint64_t pe
 {
         const struct disk_stats was = d->previous;
         d->previous = *now;
-        bool wrapped = now->io_ms < was.io_ms || now->read_ms < was.read_ms || now->write_ms < was.write_ms ||
-                       now->reads < was.reads || now->writes < was.writes;
+        bool wrapped = now->io_ms < was.io_ms || now->read_ms < was.read_ms ||
+                       now->write_ms < was.write_ms || now->reads < was.reads ||
+                       now->writes < was.writes;
         if (period_ms == 0 || was.io_ms == 0 || wrapped)
                 return 0;
         uint64_t busy = MIN(100 * (now->io_ms - was.io_ms) / period_ms, UINT64_C(100));
         uint64_t read_ms = now->read_ms - was.read_ms, write_ms = now->write_ms - was.write_ms;
         if (read_ms + write_ms == 0) /* no request has ended, or the driver does not time them */
                 return (int)busy;
-        uint64_t needed_us =
-                unqueued_us(&d->best_read_us, now->reads - was.reads, now->read_bytes - was.read_bytes, read_ms) +
-                unqueued_us(&d->best_write_us, now->writes - was.writes, now->written_bytes - was.written_bytes, write_ms);
+        uint64_t needed_us = unqueued_us(&d->best_read_us, now->reads - was.reads,
+                                         now->read_bytes - was.read_bytes, read_ms) +
+                             unqueued_us(&d->best_write_us, now->writes - was.writes,
+                                         now->written_bytes - was.written_bytes, write_ms);
         return (int)MIN(busy, 100 - needed_us / (10 * (read_ms + write_ms)));
 }

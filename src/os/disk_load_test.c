@@ -44,6 +44,7 @@ static void test_rotating_disk(void **state)
 
 int main(void)
 {
-        const struct CMUnitTest tests[] = { cmocka_unit_test(test_parallel_disk), cmocka_unit_test(test_rotating_disk) };
+        const struct CMUnitTest tests[] = { cmocka_unit_test(test_parallel_disk),
+                                            cmocka_unit_test(test_rotating_disk) };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

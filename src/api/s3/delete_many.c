@@ -11,7 +11,8 @@
 #include "os/helpers.h"
 #include "s3/write.h"
 
-#define HELPERS_MAX 32u /* for all requests of a node together, so that other work keeps its workers */
+#define HELPERS_MAX                                                                                \
+        32u /* for all requests of a node together, so that other work keeps its workers */
 #define KEYS_PER_HELPER 4u
 
 static atomic_uint helpers_in_use;
@@ -67,9 +68,11 @@ static struct err *delete_entry(const struct s3_req *original, struct entry *x)
         q->r = &r;
         r.snap = cluster_pin(r.node->cluster);
         r.bucket = snapshot_bucket_by_id(r.snap, original->r->bucket->bid);
-        struct err *e = r.bucket != NULL && !bck_is_removed(&r.bucket->bck)
-                                ? api__do_at(&r, delete_at_owner, &(struct deleting){ q, &x->deletion }, "the object's owner does not respond")
-                                : err_new(ERR_BUCKET_NOT_FOUND, "the bucket was deleted");
+        struct err *e =
+                r.bucket != NULL && !bck_is_removed(&r.bucket->bck)
+                        ? api__do_at(&r, delete_at_owner, &(struct deleting){ q, &x->deletion },
+                                     "the object's owner does not respond")
+                        : err_new(ERR_BUCKET_NOT_FOUND, "the bucket was deleted");
         x->refusal = q->fault.code;
         cluster_unpin(r.snap);
         return e;
@@ -94,7 +97,8 @@ static void delete_all(struct bulk *b)
         do
                 n = MIN(b->count / KEYS_PER_HELPER, HELPERS_MAX - used);
         while (!atomic_compare_exchange_weak(&helpers_in_use, &used, used + n));
-        struct helpers *helpers = helpers_start(b->q->r->node->pool, POOL_DATA, n, delete_entries, b);
+        struct helpers *helpers =
+                helpers_start(b->q->r->node->pool, POOL_DATA, n, delete_entries, b);
         delete_entries(b);
         helpers_join(helpers);
         atomic_fetch_sub(&helpers_in_use, n);
@@ -103,8 +107,12 @@ static void delete_all(struct bulk *b)
 static void add_entry(struct s3_req *q, struct bulk *b, const struct s3_delete_key *k)
 {
         struct entry *x = &b->entries[b->count];
-        x->deletion = (struct s3_deletion){ .key = k->key, .version = k->version_id, .match = k->etag,
-                                            .modified = k->modified, .size = k->size, .bypass = s3_lock_bypass(q) };
+        x->deletion = (struct s3_deletion){ .key = k->key,
+                                            .version = k->version_id,
+                                            .match = k->etag,
+                                            .modified = k->modified,
+                                            .size = k->size,
+                                            .bypass = s3_lock_bypass(q) };
         if (k->key.n <= OBJECT_NAME_MAX) /* otherwise there is no such object */
                 x->err = s3_authorize_delete(q, k->key, k->version_id);
         x->refusal = q->fault.code;
@@ -121,9 +129,11 @@ static void write_result(struct buf *out, struct entry *x, bool quiet)
         const struct s3_deletion *d = &x->deletion;
         char text[256];
         if (x->err != NULL && x->refusal != S3_OK)
-                s3_write_delete_error(out, d->key, d->version, x->refusal, str_of(s3_code_text(x->refusal)));
+                s3_write_delete_error(out, d->key, d->version, x->refusal,
+                                      str_of(s3_code_text(x->refusal)));
         else if (x->err != NULL)
-                s3_write_delete_error(out, d->key, d->version, s3_code_of(x->err->code), str_of(err_text(x->err, text, sizeof(text))));
+                s3_write_delete_error(out, d->key, d->version, s3_code_of(x->err->code),
+                                      str_of(err_text(x->err, text, sizeof(text))));
         else if (!quiet)
                 s3_write_deleted(out, d->key, d->version, d->marker, str_of(d->id));
         err_free(x->err);
@@ -141,7 +151,9 @@ struct err *s3__delete_objects(struct s3_req *q)
                                  "x-amz-checksum-*");
         TRY(s3_read_all(q, S3_READ_DELETE_MAX, &text));
         TRY(s3_judge(q, s3_read_delete(q->r->arena, text, &list, &q->fault)));
-        struct bulk all = { .q = q, .entries = arena_zalloc(q->r->arena, ((size_t)list.n + 1) * sizeof(struct entry)) };
+        struct bulk all = { .q = q,
+                            .entries = arena_zalloc(q->r->arena,
+                                                    ((size_t)list.n + 1) * sizeof(struct entry)) };
         if (all.entries == NULL)
                 return err_static(ERR_NO_MEMORY);
         for (unsigned i = 0; i < list.n; i++)

@@ -50,8 +50,10 @@ static bool confirm(struct many *m, int64_t *waiting_since)
                 int64_t now = clock_mono_ns();
                 *waiting_since = *waiting_since ? *waiting_since : now;
                 if (now - *waiting_since > GATE_ALARM_NS) {
-                        log_warn("a write from before epoch %llu has been running for %lld s and delays that epoch",
-                                 (unsigned long long)epoch, (long long)((now - *waiting_since) / NS_PER_SEC));
+                        log_warn("a write from before epoch %llu has been running for %lld s and "
+                                 "delays that epoch",
+                                 (unsigned long long)epoch,
+                                 (long long)((now - *waiting_since) / NS_PER_SEC));
                         *waiting_since = now;
                 }
                 return false;
@@ -61,7 +63,9 @@ static bool confirm(struct many *m, int64_t *waiting_since)
                 LOCK_SCOPE(&c->publish);
                 struct local l = c->local;
                 l.confirmed = epoch;
-                struct err *e = c->id.target[0] ? cluster__local_write(&c->places, c->id.uuid, &l, &c->state) : NULL;
+                struct err *e = c->id.target[0] ? cluster__local_write(&c->places, c->id.uuid, &l,
+                                                                       &c->state)
+                                                : NULL;
                 if (e) {
                         log_err(LOG_ERROR, LOG_FOLDER, e, "an epoch cannot be confirmed");
                         return false;

@@ -11,7 +11,7 @@ struct plain_reader {
         struct decryptor *decryptor;
         struct read_ahead ahead; /* of local data */
         uint64_t run, next;      /* reads in order began at `run`, and have reached `next` */
-        char custom[]; /* a batch keeps the reader longer than the arena of its open */
+        char custom[];           /* a batch keeps the reader longer than the arena of its open */
 };
 
 static struct err *read_verified(struct content *c, uint64_t offset, char *p, size_t n)
@@ -47,7 +47,8 @@ static struct err *read_stored(void *reader, uint64_t offset, void *p, size_t n)
                 begin_run(r, offset, n);
         r->next = offset + n;
         if (r->next > r->ahead.end) /* a job reads in order without selecting a range */
-                r->ahead.end = offset - r->run >= RUN_MIN ? MAX(content_meta(c)->size, r->next) : r->next;
+                r->ahead.end =
+                        offset - r->run >= RUN_MIN ? MAX(content_meta(c)->size, r->next) : r->next;
         if (!content_range_ready(c, offset, n)) {
                 content_read_ahead(c, &r->ahead, offset);
                 TRY(content_verify(c, offset, n));

@@ -13,7 +13,8 @@
 #define PATIENCE_S 5u /* before each change; disks.c takes a disk out in less */
 #define JITTER_S 20u  /* two nodes that withdrew together and had to return must not do so again */
 #define TARGETS_LEFT 2u /* that a replicated write requires */
-#define RELAPSE_NS (600 * NS_PER_SEC) /* a fault so soon after a return doubles the next probation */
+#define RELAPSE_NS                                                                                 \
+        (600 * NS_PER_SEC) /* a fault so soon after a return doubles the next probation */
 #define PROBATION_FIRST_S 10u
 #define PROBATION_LONGEST_S 320u
 
@@ -57,7 +58,8 @@ static unsigned next_probation_s(const struct withdrawal *w)
 {
         if (w->recovered_ns == 0 || clock_mono_ns() - w->recovered_ns > RELAPSE_NS)
                 return 0;
-        return w->probation_s == 0 ? PROBATION_FIRST_S : MIN(2 * w->probation_s, PROBATION_LONGEST_S);
+        return w->probation_s == 0 ? PROBATION_FIRST_S
+                                   : MIN(2 * w->probation_s, PROBATION_LONGEST_S);
 }
 
 static struct err *look(void *arg)
@@ -75,7 +77,9 @@ static struct err *look(void *arg)
                 else if (fault == DISK_SOUND)
                         w->recovered_ns = clock_mono_ns();
                 if (out && w->probation_s > 0)
-                        log_warn("this node's disks have failed again: it stays out of service until they have worked for %u s", w->probation_s);
+                        log_warn("this node's disks have failed again: it stays out of service "
+                                 "until they have worked for %u s",
+                                 w->probation_s);
                 w->out = out;
                 w->waited_s = 0;
                 w->patience_s =

@@ -121,7 +121,8 @@ static void will_need(void *mp, int fd, int64_t offset, int64_t n)
 
 void disk_guard_files(struct mountpath *mp)
 {
-        content_dir_read_by(mp->contents, (struct content_io){ open_file, read_file, will_need, mp });
+        content_dir_read_by(mp->contents,
+                            (struct content_io){ open_file, read_file, will_need, mp });
 }
 
 static struct err *perform_self(void *call)
