@@ -12,6 +12,7 @@
 #include "orlop_version.h"
 #include "os/background.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/machine.h"
 #include "os/sock.h"
 
@@ -144,6 +145,8 @@ static struct err *own_facts(struct api *a, struct arena *arena, json_t **ret)
                                                     failure.n > 0 ? failure.p : "", failure.n, "tasks")) != 0)
                 return err_static(ERR_NO_MEMORY);
         json_object_set_new(facts, "unused_settings", unused_settings(s));
+        json_object_set_new(facts, "date_ns", json_integer(date_now_ns()));
+        json_object_set_new(facts, "earliest_date_ns", json_integer(date_earliest_ns()));
         task_each(add_task, json_object_get(facts, "tasks"));
         if (a->node->store != NULL)
                 TRY(add_mountpaths(a->node->store, facts));

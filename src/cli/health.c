@@ -97,6 +97,22 @@ static void print_repair(const json_t *repair)
         putchar('\n');
 }
 
+static void print_oldest_scrub(const json_t *nodes)
+{
+        const char *path, *oldest = NULL, *node = "";
+        json_int_t most = 86400 - 1;
+        json_t *age;
+        for (size_t i = 0; i < json_array_size(nodes); i++)
+                json_object_foreach(json_object_get(json_object_get(json_array_get(nodes, i), "time"), "scrub_age_seconds"), path, age)
+                        if (json_integer_value(age) > most) {
+                                most = json_integer_value(age);
+                                oldest = path;
+                                node = cli__field(json_array_get(nodes, i), "id");
+                        }
+        if (oldest != NULL)
+                printf("oldest scrub: %.1f days ago, mountpath %s of node %s\n", (double)most / 86400, oldest, node);
+}
+
 static void print_report(const struct cli *c, const json_t *report, const char *without)
 {
         const json_t *nodes = json_object_get(report, "nodes"), *repair = json_object_get(report, "repair");
@@ -108,11 +124,13 @@ static void print_report(const struct cli *c, const json_t *report, const char *
         printf("%s: %zu of %zu nodes are up\n", json_is_true(json_object_get(report, "healthy")) ? "HEALTHY" : "NOT HEALTHY", up,
                json_array_size(nodes));
         print_lines(c, "problem", json_object_get(report, "problems"));
+        print_lines(c, "warning", json_object_get(report, "warnings"));
         if (json_array_size(json_object_get(report, "buckets")) > 0)
                 print_buckets(json_object_get(report, "buckets"));
         if (json_array_size(json_object_get(report, "replication")) > 0)
                 cli__print_replication(json_object_get(report, "replication"));
         print_names(report, NAMES_SHOWN);
+        print_oldest_scrub(nodes);
         if (without == NULL)
                 print_repair(repair);
         print_lines(c, "blocked", json_object_get(repair, "blockers"));

@@ -12,6 +12,7 @@
 #include "cluster/state/state.h"
 #include "cluster/unknown.h"
 #include "os/clock.h"
+#include "os/date.h"
 
 static struct err *bucket_missing(const struct bck *bck)
 {
@@ -109,7 +110,7 @@ static struct err *bucket_create(struct cluster *c, const struct bck *bck, const
         struct state *s = &ch.next;
         if (cluster__buckets_get(&s->buckets, bck))
                 return bucket_exists(bck, ERR_BUCKET_EXISTS);
-        struct bucket b = { .bck = *bck, .origin = *bck, .created_ns = clock_wall_ns() };
+        struct bucket b = { .bck = *bck, .origin = *bck, .created_ns = date_now_ns() };
         if (props)
                 b.props = *props;
         else

@@ -6,6 +6,7 @@
 #include "meta/config_auth.h"
 #include "meta/config_level.h"
 #include "os/clock.h"
+#include "os/date.h"
 
 /* An edited and checked copy of `from`. */
 static struct err *config_edited(const struct shared_config *from, struct err *(*fn)(void *arg, struct config *config),
@@ -49,7 +50,7 @@ static struct err *config_replace(struct change *ch, struct shared_config *next)
         struct state *s = &ch->next;
         TRY(cluster__state_config_take(s, next));
         s->config_version++;
-        TRY(cluster__state_config_stamp(s, clock_wall_ns()));
+        TRY(cluster__state_config_stamp(s, date_now_ns()));
         return cluster__change_commit(ch);
 }
 

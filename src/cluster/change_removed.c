@@ -7,6 +7,7 @@
 #include "cluster/document.h"
 #include "cluster/state/change_frame.h"
 #include "os/clock.h"
+#include "os/date.h"
 
 #define DOCS "removed/"
 
@@ -86,7 +87,7 @@ struct err *cluster_bucket_keep(struct cluster *c, const struct bck *bck,
 {
         AUTO_CHANGE struct change ch = { .c = NULL };
         AUTO_BUF struct buf b = BUF_INIT;
-        struct cluster_removed r = { .bck = *bck, .at_ns = clock_wall_ns(), .by = *by };
+        struct cluster_removed r = { .bck = *bck, .at_ns = date_latest_ns(), .by = *by };
         struct bck aside = *bck;
         char key[40], text[192];
         TRY(cluster__change_begin(c, &ch));

@@ -13,6 +13,7 @@
 #include "cluster/state/instance.h"
 #include "cluster/state/redundancy.h"
 #include "os/clock.h"
+#include "os/date.h"
 
 #define UNKNOWN "unknown/"
 #define SKIPPED "skipped/"
@@ -58,9 +59,7 @@ struct err *cluster_unknown_report(struct cluster *c, uint64_t bid, bool *ret_ke
 
 static struct err *add_bucket(struct state *s, uint64_t bid)
 {
-        struct bucket b = { .bck.provider = PROVIDER_AIS,
-                            .bid = bid,
-                            .created_ns = clock_wall_ns() };
+        struct bucket b = { .bck.provider = PROVIDER_AIS, .bid = bid, .created_ns = date_now_ns() };
         uint64_t number = bid & ~BID_AIS;
         do
                 snprintf(b.bck.name, sizeof(b.bck.name), "adopted-%" PRIu64, number++);

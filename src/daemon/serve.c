@@ -14,8 +14,10 @@
 #include <unistd.h>
 
 #include "api/api.h"
+#include "api/expired.h"
 #include "backend/helper.h"
 #include "base/log.h"
+#include "cluster/date.h"
 #include "daemon/ais_disks.h"
 #include "daemon/cluster_port.h"
 #include "daemon/ending.h"
@@ -63,6 +65,7 @@ struct service {
         struct jobs *jobs;
         struct withdrawal *withdrawal;
         struct load_monitor load;
+        struct expired_sweep expired;
         struct api *api;
         struct http_server *server;
         struct cluster_port *port; /* null: a cluster of one */
@@ -383,7 +386,7 @@ static struct err *open_cluster(struct service *v)
         TRY_WRAP(e, "state in %s", o.state_dir);
         TRY(left_end(&v->left, o.state_dir));
         cluster_watch(v->node.cluster, on_change, v);
-        return NULL;
+        return cluster_date_start(v->node.cluster);
 }
 
 /* Tells the cluster's state which mountpaths this node has, if that has changed since the last start. */
@@ -667,6 +670,7 @@ static struct err *start(struct service *v, struct settings *s)
         if (v->port != NULL && v->node.store != NULL)
                 TRY(jobs_withdrawal_start(&v->node, &v->withdrawal));
         TRY(api_provision(v->api));
+        TRY(expired_sweep_start(&v->expired, v->node.cluster));
         TRY(load_monitor_start(&v->load, &v->node, v->server, v->shares.connections));
         return http_server_start(v->server);
 }
@@ -689,6 +693,8 @@ static void stop(struct service *v)
                 log_err(LOG_WARN, LOG_FOLDER, rested_note(v->node.cluster, v->home), "this node will stay in maintenance");
         if (v->api != NULL)
                 api_stop(v->api);
+        task_stop(&v->expired.task);
+        cluster_date_stop();
         if (v->node.cluster != NULL)
                 cluster_stop(v->node.cluster);
         cluster_port_stop(v->port);

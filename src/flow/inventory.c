@@ -5,6 +5,7 @@
 
 #include "flow/crypt/plaintext.h"
 #include "os/clock.h"
+#include "os/date.h"
 
 #define MAGIC UINT64_C(0x31564e495f4c524f) /* "ORL_INV1" */
 #define BLOCK ((size_t)64 * 1024)
@@ -177,7 +178,7 @@ struct err *flow_inventory_make(struct node *n, const struct bucket *of, const s
         AUTO_ARENA struct arena a;
         struct obj_meta stored;
         bool noop;
-        int64_t began = clock_wall_ns();
+        int64_t began = date_now_ns();
         arena_init(&a, 1024, 0);
         TRY(flow_put_begin(n, in, str_of(flow_inventory_object(&of->bck, object)), &how, &put));
         struct err *e = write_all(n, of, &k, put);

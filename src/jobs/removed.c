@@ -10,6 +10,7 @@
 #include "cluster/unknown.h"
 #include "os/background.h"
 #include "os/clock.h"
+#include "os/date.h"
 
 #define LOOK_NS NS_PER_SEC
 #define FREED_NS (10 * NS_PER_SEC) /* for the space of a bucket to come back */
@@ -57,7 +58,7 @@ static struct err *end_some(struct removed_care *c, const struct cluster_removed
                         snprintf(why, sizeof(why), "a disk of %s is full", list[i].full);
                 else if (i + KEPT_MAX < n)
                         snprintf(why, sizeof(why), "there are %u newer ones", KEPT_MAX);
-                else if (clock_wall_ns() - list[i].at_ns >= keep)
+                else if (keep == 0 || date_earliest_ns() - list[i].at_ns >= keep)
                         snprintf(why, sizeof(why), "it was retained for %s (space.keep_removed)",
                                  str_duration_text(keep, time));
                 else

@@ -18,6 +18,7 @@
 
 #include "base/log.h"
 #include "net/priv.h"
+#include "os/date.h"
 
 #define CHUNK_HEAD 10u               /* "0001f3a0\r\n": room kept before a generated piece */
 #define TLS_JOIN ((size_t)16 * 1024) /* head and body up to this leave as one record */
@@ -78,7 +79,7 @@ static struct str date_line(void)
         static _Thread_local char line[48];
         static _Thread_local size_t n;
         static _Thread_local int64_t second = -1;
-        int64_t now = clock_wall_ns(), s = now / NS_PER_SEC;
+        int64_t now = date_now_ns(), s = now / NS_PER_SEC;
         if (s != second) {
                 char date[32];
                 n = (size_t)snprintf(line, sizeof(line), "Date: %s\r\n", clock_http_date(now, date));

@@ -13,6 +13,7 @@
 #include <openssl/x509v3.h>
 
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/random.h"
 
 #define DAY ((int64_t)24 * 3600)
@@ -255,7 +256,7 @@ struct err *pki_ca_new(const char *name, char **ret_cert_pem, char **ret_key_pem
 {
         AUTO(pkey) EVP_PKEY *key = NULL;
         AUTO(x509) X509 *x = NULL;
-        int64_t now = clock_wall_ns() / NS_PER_SEC;
+        int64_t now = date_now_ns() / NS_PER_SEC;
         char *cert = NULL, *secret = NULL;
         struct err *e;
 
@@ -336,7 +337,7 @@ static struct err *sign_node(X509 *ca, EVP_PKEY *ca_key, EVP_PKEY *key, const ch
                              int64_t not_after, char **ret_cert_pem)
 {
         AUTO(x509) X509 *x = X509_new();
-        int64_t now = clock_wall_ns() / NS_PER_SEC;
+        int64_t now = date_now_ns() / NS_PER_SEC;
 
         if (!x || X509_set_version(x, X509_VERSION_3) != 1 || !set_serial(x) ||
             !set_validity(x, now - DAY, not_after) || !name_add(X509_get_subject_name(x), "O", org) ||
@@ -361,7 +362,7 @@ struct err *pki_sign(const char *ca_cert_pem, const char *ca_key_pem, const char
 
         TRY(check_name(id));
         TRY(check_name(org));
-        if (not_after <= clock_wall_ns() / NS_PER_SEC)
+        if (not_after <= date_now_ns() / NS_PER_SEC)
                 return err_new(ERR_INVALID, "certificate would already have expired");
         TRY_WRAP(os__cert_read(ca_cert_pem, &ca), "authority");
         TRY_WRAP(os__key_read(ca_key_pem, &ca_key), "authority");

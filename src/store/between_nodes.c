@@ -3,6 +3,7 @@
  *
  * All decisions are the commit thread's (commit/decide_given.c). A purge walks the records as a resilver does; it removes a
  * tombstone only where no older copy can be left on a mountpath, else the next resilver would find that one alive. */
+#include "os/date.h"
 #include "store/change.h"
 #include "store/commit/commit.h"
 #include "store/disks/outdated.h"
@@ -132,7 +133,7 @@ struct err *store_put_tombstone(struct store *s, const struct obj_key *key, stru
 
 struct err *store_copy_tombstone(struct store *s, const struct obj_key *key, const struct obj_meta *m, uint64_t epoch)
 {
-        int64_t now = clock_wall_ns();
+        int64_t now = date_latest_ns();
         struct record t = {
                 .tombstone = true, .marker = m->marker, .stamp = m->stamp, .epoch = epoch, .mtime_ns = now, .atime_ns = now
         };

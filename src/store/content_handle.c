@@ -9,6 +9,7 @@
  * A content with very many files is streamed: it closes each one when it opens another, and reads only under its lock.
  * The first file stays open, because a delete does not wait for its readers (readers.h). */
 #include "base/hash.h"
+#include "os/date.h"
 #include "store/cache.h"
 #include "store/disks/health.h"
 #include "store/disks/trash.h"
@@ -185,7 +186,7 @@ struct str content_mem(const struct content *c)
 
 void content_touch(struct content *c)
 {
-        atomic_store_explicit(&c->atime_ns, clock_wall_ns(), memory_order_relaxed);
+        atomic_store_explicit(&c->atime_ns, date_latest_ns(), memory_order_relaxed);
 }
 
 static bool expired(const struct content *c)

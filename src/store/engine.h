@@ -69,6 +69,7 @@ struct mountpath {
         _Atomic int state;      /* enum mountpath_state; FAILED: reads go on, writes are refused */
         _Atomic unsigned users; /* scans, puts in progress, background: close waits for them */
         _Atomic uint64_t unrepaired; /* see mountpath_info */
+        _Atomic int64_t scrubbed_ns; /* the date of the last whole scrub; 0: not read yet */
         _Atomic bool closing;   /* disabled: closed when the last user leaves */
         _Atomic bool open;
         _Atomic int64_t uncleaned_ns; /* wall clock of the opening whose cleaning is to come; 0: none */

@@ -7,6 +7,7 @@
  *
  * The set of mountpaths may change while bytes arrive. The mountpath is chosen again at commit, since all writes of a
  * key must pass one commit thread at a time; if it is another one, the file is copied. */
+#include "os/date.h"
 #include "store/commit/commit.h"
 #include "store/commit/staged.h"
 #include "store/describe.h"
@@ -238,7 +239,7 @@ static struct err *check_attrs(const struct put_attrs *a)
  * knows. */
 static void describe(const struct put *p, const struct put_attrs *a, struct content_id id, bool copy, struct buf *b)
 {
-        int64_t now = clock_wall_ns();
+        int64_t now = date_latest_ns();
         struct record r = { .copy = copy,
                             .stamp = a->given ? a->stamp : store__stamp_next(p->store),
                             .version = a->given ? a->version : a->versioned ? 1 : 0,

@@ -9,6 +9,7 @@
 #include "store/disks/reads.h"
 #include "store/engine.h"
 #include "store/find.h"
+#include "store/records/gaps.h"
 
 #define SKIP_MAX 8 /* older versions of a name that are walked over; beyond them it seeks */
 
@@ -23,6 +24,7 @@ struct scan {
         bool all;  /* tombstones, moved and delete markers too */
         bool versions; /* older versions too, and delete markers */
         unsigned skipped; /* older versions in a row */
+        uint64_t tombstones; /* that were left out */
         bool node; /* goes on to the next bucket */
         bool mixed;      /* a lone copy counts as the object; else lone copies are ignored */
         unsigned copies; /* of the record that comes next */
@@ -338,6 +340,7 @@ bool store_scan_next(struct scan *sc, bool full, struct str *ret_name, struct ob
                         sc->handed = src;
                         return true;
                 }
+                sc->tombstones += !record_kept(&sc->record);
                 advance(sc, src);
         }
 }
@@ -351,6 +354,7 @@ void store_scan_seek(struct scan *sc, struct str name)
 struct err *store_scan_close(struct scan *sc)
 {
         struct err *e = sc->error;
+        gaps_count(sc->tombstones);
         for (unsigned i = 0; i < sc->n; i++) {
                 disk_iter_free(sc->sources[i].it);
                 mountpath_leave(sc->sources[i].mp);

@@ -3,8 +3,9 @@
  * Each mountpath's records are walked in order, by a thread of its own; contents are read from the disk and compared with their checksums. An
  * object that has copies is put in order at home: a missing copy is made, a bad one rewritten. What is bad and has no other
  * copy is said to the log and counted; it stays, and goes on to answer with an error. When a pass over all has ended each
- * mountpath remembers when. */
+ * mountpath remembers when. The scheduled scrub also saves its position on each mountpath. */
 #include "os/crew.h"
+#include "os/date.h"
 #include "store/bucket_names.h"
 #include "store/commit/commit.h"
 #include "store/describe.h"
@@ -12,11 +13,18 @@
 #include "store/mirror/mirror.h"
 
 #include "store/mirror/move.h"
+#include "store/upkeep.h"
+
+#define DATE_ROW STR("scrubbed")
+#define POSITION_ROW STR("scrub-position") /* the unrepaired objects so far (8 bytes), and the next key */
+#define KEY_END STR("\xff\xff\xff\xff\xff\xff\xff\xff\xff") /* sorts after every record's key */
+#define SAVE_NS (30 * NS_PER_SEC)
 
 /* What the walks of all mountpaths share. */
 struct pass {
         struct store *store;
         uint64_t bid; /* 0: all buckets */
+        bool scheduled;
         bool (*go_on)(void *arg, const struct scrub_report *so_far);
         void *arg;
         unsigned nmp;
@@ -33,6 +41,8 @@ struct scrub {
         struct pass *pass;
         struct scrub_report report; /* what the pass does not know yet */
         uint64_t unrepaired;
+        int64_t saved_ns; /* clock_mono */
+        bool interrupted; /* between two objects */
 };
 
 static struct err *repair(struct scrub *w, struct mp_set *set, struct mountpath *mp, const struct obj_key *key,
@@ -106,6 +116,7 @@ static struct err *report(struct scrub *w)
         p->report.repaired += w->report.repaired;
         w->report = (struct scrub_report){ .objects = 0 };
         p->stopped = p->stopped || atomic_load(&w->store->stopping) || (p->go_on && !p->go_on(p->arg, &p->report));
+        w->interrupted = p->stopped;
         return p->stopped ? err_new(ERR_CANCELLED, "scrub after %llu objects", (unsigned long long)p->report.objects) : NULL;
 }
 
@@ -120,6 +131,63 @@ static bool is_leaving(struct store *s, const struct mountpath *mp)
         return leaving;
 }
 
+/* ---- dates and positions ---- */
+
+static struct err *put_rows(struct mountpath *mp, struct commit_row *rows, unsigned n)
+{
+        if (!mountpath_enter(mp))
+                return NULL;
+        struct err *e = atomic_load(&mp->state) == MOUNTPATH_ACTIVE ? store__commit_rows(mp, rows, n, true) : NULL;
+        mountpath_leave(mp);
+        return e;
+}
+
+/* Appends the row's value, if there is one. */
+static struct err *get_row(struct mountpath *mp, struct str key, struct buf *ret)
+{
+        struct records_value v = { STR_NONE, NULL };
+        if (!mountpath_enter(mp))
+                return NULL;
+        struct err *e = records_get(mp->records, RECORDS_META, key, &v);
+        buf_adds(ret, v.data);
+        records_value_release(&v);
+        mountpath_leave(mp);
+        return e && err_code(e) != ERR_NOT_FOUND ? e : buf_err(ret);
+}
+
+static struct err *note_scrubbed(struct mountpath *mp)
+{
+        int64_t now = date_now_ns();
+        struct commit_row rows[] = { { RECORDS_META, DATE_ROW, { (char *)&now, sizeof now }, false }, { RECORDS_META, POSITION_ROW, STR_NONE, true } };
+        TRY(put_rows(mp, rows, ARRAY_LEN(rows)));
+        atomic_store(&mp->scrubbed_ns, now);
+        return NULL;
+}
+
+static bool is_due(const struct mountpath *mp)
+{
+        int64_t last = atomic_load(&mp->scrubbed_ns);
+        return last != 0 && atomic_load(&mp->state) == MOUNTPATH_ACTIVE && !date_is_within(last, STORE_SCRUB_EVERY_NS);
+}
+
+/* A failure only repeats some work. */
+static void save_position(struct scrub *w, struct mountpath *mp, struct str next)
+{
+        AUTO_BUF struct buf b = BUF_INIT;
+        buf_add_u64(&b, w->unrepaired);
+        buf_adds(&b, next);
+        struct commit_row row = { RECORDS_META, POSITION_ROW, buf_str(&b), false };
+        log_err(LOG_WARN, LOG_FOLDER, b.bad ? buf_err(&b) : put_rows(mp, &row, 1), "%s: save the position of the scrub", mp->path);
+        w->saved_ns = clock_mono_ns();
+}
+
+static struct str key_of_position(const struct buf *row)
+{
+        return row->n > sizeof(uint64_t) ? str_skip(buf_str(row), sizeof(uint64_t)) : STR_NONE;
+}
+
+/* ---- walks ---- */
+
 static struct err *walk(struct scrub *w, struct mountpath *mp, struct str from, struct str to)
 {
         struct records_iter *it;
@@ -128,11 +196,16 @@ static struct err *walk(struct scrub *w, struct mountpath *mp, struct str from, 
         struct err *e = records_iter_new(mp->records, RECORDS_OBJECTS, from, to, true, &it);
         if (!e) {
                 for (records_iter_seek(it, STR_NONE); !e && records_iter_valid(it) && !is_leaving(w->store, mp); records_iter_next(it)) {
+                        if (w->pass->scheduled && clock_mono_ns() - w->saved_ns > SAVE_NS)
+                                save_position(w, mp, records_iter_key(it));
                         e = visit(w, mp, records_iter_key(it), records_iter_value(it));
                         if (!e)
                                 e = report(w);
                 }
-                e = err_first(e, records_iter_error(it));
+                struct err *unread = records_iter_error(it);
+                if (w->pass->scheduled && !unread && (!e || w->interrupted))
+                        save_position(w, mp, records_iter_valid(it) ? records_iter_key(it) : KEY_END);
+                e = err_first(e, unread);
                 records_iter_free(it);
         }
         mountpath_leave(mp);
@@ -160,9 +233,19 @@ static struct err *note_unrepaired(struct mountpath *mp, uint64_t count)
 
 static struct err *walk_mountpath(struct pass *p, struct mountpath *mp)
 {
-        struct scrub w = { .store = p->store, .pass = p };
+        struct scrub w = { .store = p->store, .pass = p, .saved_ns = clock_mono_ns() };
+        AUTO_BUF struct buf position = BUF_INIT;
+        if (p->scheduled && !is_due(mp))
+                return NULL;
+        if (p->scheduled)
+                TRY(get_row(mp, POSITION_ROW, &position));
+        if (position.n > sizeof(uint64_t)) {
+                struct buf_reader r = buf_reader_of(buf_str(&position));
+                w.unrepaired = buf_get_u64(&r);
+                log_info("%s: the interrupted scrub continues", mp->path);
+        }
         if (!p->bid) {
-                TRY(walk(&w, mp, STR_NONE, STR_NONE));
+                TRY(walk(&w, mp, key_of_position(&position), STR_NONE));
                 return note_unrepaired(mp, w.unrepaired);
         }
         TRY(walk_bucket(&w, mp, p->bid));
@@ -183,33 +266,43 @@ static void walk_mountpaths(void *arg)
         }
 }
 
-static struct err *remember(struct store *s, int64_t now)
+static struct err *run(struct pass *p, struct scrub_report *ret)
 {
-        struct commit_row row = { RECORDS_META, STR("scrubbed"), { (char *)&now, sizeof now }, false };
-        for (unsigned i = 0; i < atomic_load(&s->nmp); i++) {
-                if (!mountpath_enter(s->mp[i]))
-                        continue;
-                struct err *e = atomic_load(&s->mp[i]->state) == MOUNTPATH_ACTIVE ?
-                                        store__commit_rows(s->mp[i], &row, 1, true) :
-                                        NULL;
-                mountpath_leave(s->mp[i]);
-                TRY(e);
-        }
-        return NULL;
+        ASSERT_MAY_BLOCK();
+        p->nmp = atomic_load(&p->store->nmp);
+        mutex_init(&p->lock, "scrub", RANK_ANY);
+        crew_run("scrub", MAX(p->nmp, 1u), walk_mountpaths, p);
+        mutex_fini(&p->lock);
+        *ret = p->report;
+        return p->err;
 }
 
 struct err *store_scrub(struct store *s, uint64_t bid, bool (*go_on)(void *arg, const struct scrub_report *so_far),
                         void *arg, struct scrub_report *ret)
 {
-        ASSERT_MAY_BLOCK();
-        struct pass p = { .store = s, .bid = bid, .go_on = go_on, .arg = arg, .nmp = atomic_load(&s->nmp) };
-        mutex_init(&p.lock, "scrub", RANK_ANY);
-        crew_run("scrub", MAX(p.nmp, 1u), walk_mountpaths, &p);
-        mutex_fini(&p.lock);
-        TRY(p.err);
-        if (!bid)
-                TRY(remember(s, clock_wall_ns()));
-        *ret = p.report;
+        struct pass p = { .store = s, .bid = bid, .go_on = go_on, .arg = arg };
+        TRY(run(&p, ret));
+        for (unsigned i = 0; !bid && i < p.nmp; i++)
+                TRY(note_scrubbed(s->mp[i]));
+        return NULL;
+}
+
+struct err *store_scrub_continue(struct store *s, bool (*go_on)(void *arg, const struct scrub_report *so_far), void *arg,
+                                 struct scrub_report *ret)
+{
+        struct pass p = { .store = s, .scheduled = true, .go_on = go_on, .arg = arg };
+        return run(&p, ret);
+}
+
+struct err *store_scrub_complete(struct store *s)
+{
+        for (unsigned i = 0; i < atomic_load(&s->nmp); i++) {
+                AUTO_BUF struct buf position = BUF_INIT;
+                if (is_due(s->mp[i]))
+                        TRY(get_row(s->mp[i], POSITION_ROW, &position));
+                if (str_eq(key_of_position(&position), KEY_END))
+                        TRY(note_scrubbed(s->mp[i]));
+        }
         return NULL;
 }
 
@@ -228,26 +321,31 @@ void store_set_mend(struct store *s, store_mend_fn *fn, void *arg)
         s->mend = fn;
 }
 
-struct err *store_scrubbed(struct store *s, int64_t *ret_ns)
+static struct err *load_date(struct mountpath *mp)
 {
-        int64_t oldest = INT64_MAX, ns;
-        for (unsigned i = 0; i < atomic_load(&s->nmp); i++) {
-                AUTO_RECORDS_VALUE struct records_value v = { STR_NONE, NULL };
-                if (!mountpath_enter(s->mp[i]))
-                        continue;
-                struct err *e = records_get(s->mp[i]->records, RECORDS_META, STR("scrubbed"), &v);
-                if (!e && v.data.n == sizeof ns) {
-                        memcpy(&ns, v.data.p, sizeof ns);
-                        oldest = MIN(oldest, ns);
-                }
-                mountpath_leave(s->mp[i]);
-                if (err_code(e) != ERR_NOT_FOUND)
-                        TRY(e);
-        }
-        if (oldest == INT64_MAX) { /* what is new was written just now */
-                oldest = clock_wall_ns();
-                TRY(remember(s, oldest));
-        }
-        *ret_ns = oldest;
+        AUTO_BUF struct buf row = BUF_INIT;
+        int64_t ns;
+        TRY(get_row(mp, DATE_ROW, &row));
+        if (row.n != sizeof ns) /* what is new was written just now */
+                return note_scrubbed(mp);
+        memcpy(&ns, row.p, sizeof ns);
+        atomic_store(&mp->scrubbed_ns, MAX(ns, (int64_t)1));
         return NULL;
+}
+
+struct err *store_scrub_is_due(struct store *s, bool *ret)
+{
+        *ret = false;
+        for (unsigned i = 0; i < atomic_load(&s->nmp); i++) {
+                if (atomic_load(&s->mp[i]->state) == MOUNTPATH_ACTIVE)
+                        TRY(load_date(s->mp[i]));
+                *ret = *ret || is_due(s->mp[i]);
+        }
+        return NULL;
+}
+
+int64_t store_scrub_age_ns(struct store *s, unsigned index)
+{
+        int64_t last = atomic_load(&s->mp[index]->scrubbed_ns);
+        return last != 0 ? MAX(date_now_ns() - last, (int64_t)0) : 0;
 }

@@ -47,12 +47,12 @@ def _shim(root):
 
 @contextlib.contextmanager
 def one_with_clock(ns, root=None):
-    """A cluster of one node, and its clock, which begins with this shift."""
+    """A cluster of one node, and its clock, which begins with this shift. The node believes its jumps."""
     c = Cluster(0, 0, both=1, mountpaths=2, root=root)
     clock = Clock(c, c.members[0])
     clock.set(ns)
-    saved = {k: os.environ.get(k) for k in ("LD_PRELOAD", "CLOCKSHIM")}
-    os.environ.update(LD_PRELOAD=str(_shim(c.root)), CLOCKSHIM=str(clock.path))
+    saved = {k: os.environ.get(k) for k in ("LD_PRELOAD", "CLOCKSHIM", "ORLOP_TEST_JUMP_DAYS")}
+    os.environ.update(LD_PRELOAD=str(_shim(c.root)), CLOCKSHIM=str(clock.path), ORLOP_TEST_JUMP_DAYS="1")
     try:
         c.start()
     finally:

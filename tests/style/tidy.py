@@ -13,6 +13,9 @@ RULES = [
     ("sockets are opened in os alone", re.compile(r"\bsocket\s*\(AF_"), {"os"}),
     ("wall clock only through os/clock.h", re.compile(r"\b(clock_gettime|gettimeofday|time)\s*\((NULL|CLOCK|&)"), {"os", "base"}),
 ]
+# A node works by the cluster's date (os/date.h). The exceptions read the clock for the vote, or compare it with the times of files.
+DATED = {"store", "backend", "cluster", "flow", "etl", "jobs", "api", "auth", "s3"}
+OWN_CLOCK = re.compile(r"cluster/member/date\.c|store/(cleanup|content/dir|disks/mountpath|disks/anew)\.c|_(test|fuzz)\.c|/test_")
 # A return before arena_init() would free what was never there.
 ARENA = re.compile(r"AUTO_ARENA struct arena (\w+);(?:(?!arena_init\(&\1\b)[^}])*?\b(TRY\w*|return|goto)\b", re.S)
 STRAYS = re.compile(r"/work/|/root/|pypi\.org|crates\.io|proxy\.golang|deb\.debian\.org|registry\.npmjs|\bTODO\b(?!\(#\d+\))")
@@ -47,6 +50,8 @@ def main():
             for what, pattern, fine in RULES:
                 if pattern.search(line) and p.parts[1] not in fine and not p.name.endswith(("_test.c", "_fuzz.c")):
                     complain(p, n, what)
+            if "clock_wall_ns" in line and p.parts[1] in DATED and not OWN_CLOCK.search(name):
+                complain(p, n, "one machine's clock can be wrong: use os/date.h")
             if "\t" in line:
                 complain(p, n, "tab")
             if len(line) > 180:

@@ -18,6 +18,7 @@
 #include "base/log.h"
 #include "jobs/kinds/kinds.h"
 #include "os/clock.h"
+#include "os/date.h"
 
 #define LOG_TEXT_MAX (16 * 1024 * 1024)
 #define LOG_ARCHIVE_MAX (128 * 1024 * 1024)
@@ -216,7 +217,7 @@ static struct err *get_certificate(struct api_req *r)
         jw_cstr(&w, "signature-algorithm", c.signature_algorithm);
         jw_strf(&w, "valid", "from %s to %s", clock_rfc3339(c.not_before * NS_PER_SEC, from),
                 clock_rfc3339(c.not_after * NS_PER_SEC, to));
-        int64_t left_s = c.not_after - clock_wall_ns() / NS_PER_SEC;
+        int64_t left_s = c.not_after - date_now_ns() / NS_PER_SEC;
         if (left_s <= 0)
                 jw_cstr(&w, "error", "tls-cert-expired");
         else if (tls_server_stale(r->api->tls))

@@ -18,6 +18,7 @@
 #include "cluster/document.h"
 #include "flow/object/direct.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/file.h"
 
 #define LOOK_NS (500 * NS_PER_MS)
@@ -130,7 +131,7 @@ static struct err *is_active(struct store *store, const struct bucket *b, const 
 {
         AUTO_ARENA struct arena a;
         const struct obj_key key = { b->bid, u->name };
-        int64_t since = clock_wall_ns() - UPLOAD_IDLE_NS;
+        int64_t since = date_earliest_ns() - UPLOAD_IDLE_NS;
         struct upload_part *parts;
         unsigned n = 0;
         arena_init(&a, 0, 0);
@@ -154,7 +155,7 @@ struct err *api__leave_uploads(struct api *a, const struct snapshot *s, unsigned
                 arena_init(&arena, 0, 0);
                 if (bck_is_removed(&snapshot_bucket_at(s, i)->bck))
                         continue;
-                TRY(store_count_appends(a->node->store, snapshot_bucket_at(s, i)->bid, clock_wall_ns() - UPLOAD_IDLE_NS, &appends));
+                TRY(store_count_appends(a->node->store, snapshot_bucket_at(s, i)->bid, date_earliest_ns() - UPLOAD_IDLE_NS, &appends));
                 count += appends;
                 TRY(store_uploads(a->node->store, snapshot_bucket_at(s, i)->bid, &arena, &uploads, &n));
                 for (unsigned k = 0; k < n; k++) {

@@ -14,11 +14,15 @@
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "api/state.h"
+#include "cluster/date.h"
 #include "flow/own/limits.h"
 #include "flow/site/sites.h"
+#include "jobs/kinds/lifecycle.h"
 #include "jobs/removed.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/trace.h"
+#include "store/upkeep.h"
 
 /* Counters of one bucket, and its name. */
 struct labelled {
@@ -265,7 +269,7 @@ static void own_head(struct buf *b, const char *name, const char *type, const ch
 }
 
 /* Room on the file systems of the mountpaths, and which of these serve. */
-static void mountpaths(struct buf *b, const struct mountpath_info *list, unsigned n)
+static void mountpaths(struct buf *b, struct store *store, const struct mountpath_info *list, unsigned n)
 {
         static const struct {
                 const char *name, *help;
@@ -273,13 +277,15 @@ static void mountpaths(struct buf *b, const struct mountpath_info *list, unsigne
                        { "mountpath_used_bytes", "Used bytes of the mountpath's file system, including other programs' files" },
                        { "mountpath_available_bytes", "Available bytes of the mountpath's file system" },
                        { "mountpath_active", "1 if the mountpath is in service" },
-                       { "mountpath_hangs_seconds", "How long the mountpath's disk has not responded" } };
+                       { "mountpath_hangs_seconds", "How long the mountpath's disk has not responded" },
+                       { "mountpath_scrub_age_seconds", "Time since the last whole scrub of the mountpath" } };
 
         for (size_t k = 0; k < ARRAY_LEN(gauges); k++) {
                 own_head(b, gauges[k].name, "gauge", gauges[k].help);
                 for (unsigned i = 0; i < n; i++) {
                         const uint64_t values[] = { list[i].fs.total, list[i].fs.used, list[i].fs.avail, list[i].state == MOUNTPATH_ACTIVE,
-                                                    (uint64_t)(list[i].hangs_ns / NS_PER_SEC) };
+                                                    (uint64_t)(list[i].hangs_ns / NS_PER_SEC),
+                                                    (uint64_t)(store_scrub_age_ns(store, list[i].index) / NS_PER_SEC) };
 
                         buf_printf(b, "orlop_%s{mountpath=\"", gauges[k].name);
                         label_text(b, str_of(list[i].path));
@@ -309,7 +315,7 @@ static struct err *disks(struct out *o)
                                    (long)values[k]);
                 }
         }
-        mountpaths(o->b, mps, n);
+        mountpaths(o->b, o->r->node->store, mps, n);
         return NULL;
 }
 
@@ -346,7 +352,7 @@ static void write_events(struct api *a, struct buf *b)
                 delivered += atomic_load(&a->webhooks[i].delivered);
                 dropped += atomic_load(&a->webhooks[i].dropped);
                 if (failing != 0)
-                        lag_s = MAX(lag_s, (uint64_t)(MAX(clock_wall_ns() - failing, 0) / NS_PER_SEC));
+                        lag_s = MAX(lag_s, (uint64_t)(MAX(date_now_ns() - failing, 0) / NS_PER_SEC));
         }
         own(b, "events_delivered_total", "counter", "Bucket notifications that a webhook accepted", delivered);
         own(b, "events_dropped_total", "counter", "Bucket notifications dropped because they were a day old or the backlog was full", dropped);
@@ -391,6 +397,9 @@ static void own_metrics(struct api_req *r, struct buf *b)
         own(b, "store_passed_total", "counter", "Object reads that bypassed the page cache", ss.passed);
         own(b, "store_commits_total", "counter", "Changes committed to the metadata database", ss.commits);
         own(b, "store_commit_batches_total", "counter", "Commit batches; the changes in a batch share one sync", ss.batches);
+        own(b, "store_skipped_records_total", "counter", "Deleted records that listings and other scans have stepped over", store_skipped_records());
+        own(b, "lifecycle_age_seconds", "gauge", "Time since this target applied all lifecycle rules, at most since its start; 0 without rules",
+            (uint64_t)(jobs_lifecycle_age_ns() / NS_PER_SEC));
         own(b, "store_io_errors_total", "counter", "Disk I/O errors", ss.io_errors);
         own(b, "store_corrupt_total", "counter", "Corrupt object data found", ss.corrupt);
         own(b, "store_verified_bytes_total", "counter", "Bytes verified against their checksums", ss.verify_bytes);
@@ -513,6 +522,10 @@ static void cluster_metrics(struct api_req *r, struct buf *b)
         unsigned down = 0;
 
         certificates(r, b);
+        const struct cluster_date_status date = cluster_date_status();
+        own(b, "clock_skew_seconds", "gauge", "Difference between this machine's clock and the cluster's date, in either direction",
+            (uint64_t)llabs(date.skew_ns / NS_PER_SEC));
+        own(b, "clock_deletions_held", "gauge", "1 while deletions by date are held back because the date is not confirmed", date.guessed || date.jump_ns != 0);
         for (unsigned i = 0; i < s->member_count; i++)
                 down += !s->members[i].up && !((s->members[i].proxy_flags | s->members[i].target_flags) & NODE_MAINTENANCE);
         own(b, "cluster_members_down", "gauge", "Nodes that are down and not in maintenance", down);

@@ -10,6 +10,7 @@
 #include <stdio.h>
 
 #include "api/admin/leave.h"
+#include "api/admin/report_time.h"
 #include "api/admin/unused_uploads.h"
 #include "api/request/access.h"
 #include "api/request/capacity.h"
@@ -419,6 +420,9 @@ struct err *report_build(struct api *a, const struct snapshot *s, const struct r
         AUTO_JSON json_t *down_shares = detailed ? report_gather_down(a, s) : NULL;
         r.down_shares = down_shares;
         add_nodes(&r);
+        AUTO_JSON json_t *warnings = json_array();
+        for (size_t i = 0; i < json_array_size(nodes); i++)
+                report_time_judge(json_array_get(shares, i), json_array_get(nodes, i), problems, warnings);
         AUTO_JSON json_t *majority = o->lost != NULL ? add_majority(&r) : NULL;
         if (detailed)
                 report_domains(a->node->cluster, s, notes);
@@ -435,6 +439,8 @@ struct err *report_build(struct api *a, const struct snapshot *s, const struct r
                          "repair", repair_of(&r));
         if (*ret != NULL)
                 json_object_set_new(*ret, "serving", json_boolean(r.serving));
+        if (*ret != NULL)
+                json_object_set(*ret, "warnings", warnings);
         if (*ret != NULL && majority != NULL)
                 json_object_set(*ret, "majority", majority);
         if (*ret != NULL && replication != NULL)

@@ -3,6 +3,7 @@
 
 #include "api/admin/leave.h"
 #include "api/admin/report.h"
+#include "api/admin/report_time.h"
 #include "api/request/capacity.h"
 #include "api/state.h"
 #include "cluster/unreachable.h"
@@ -12,6 +13,7 @@
 #include "jobs/kinds/kinds.h"
 #include "orlop_version.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "store/faults.h"
 #include "store/space.h"
 
@@ -74,7 +76,7 @@ static struct err *add_rebalance(struct api *a, const struct snapshot *s, const 
         if (n == 0 || newest->epoch != s->placement.epoch)
                 return NULL;
         bool running = newest->end_ns == 0 && !newest->aborted;
-        double seconds = (double)MAX(clock_wall_ns() - newest->start_ns, NS_PER_SEC) / NS_PER_SEC;
+        double seconds = (double)MAX(date_now_ns() - newest->start_ns, NS_PER_SEC) / NS_PER_SEC;
         double rate = running ? (double)MAX(newest->objects, newest->out_objects) / seconds : 0;
         const char *error = newest->err[0] != '\0' ? newest->err : newest->abort_err;
         /* A report without a scan requires no administrator, so it names no bucket. */
@@ -164,6 +166,7 @@ struct err *report_share(struct api *a, const struct report_options *o, json_t *
         unsigned uploads = 0;
         if (share == NULL)
                 return err_static(ERR_NO_MEMORY);
+        TRY(report_time_share(a, share));
         if (cluster_log_is_lost(a->node->cluster))
                 json_object_set_new(share, "raft_log_lost", json_true());
         if (a->node->store != NULL && s->target != NULL) {

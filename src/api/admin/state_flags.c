@@ -4,6 +4,7 @@
 #include "api/admin/wire_json.h"
 #include "api/request/request.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/sysinfo.h"
 
 uint64_t api__state_flags_of(const struct state_seen *s)
@@ -57,7 +58,7 @@ static enum state_job newest(struct api_req *r, const char *kind)
 static int64_t certificate_left(struct api_req *r)
 {
         const int64_t ends[] = { r->api->tls ? tls_ctx_ends_s(r->api->tls) : 0, cluster_certificate_ends_s(r->node->cluster) };
-        int64_t now = clock_wall_ns() / NS_PER_SEC, left = INT64_MAX;
+        int64_t now = date_now_ns() / NS_PER_SEC, left = INT64_MAX;
 
         for (size_t i = 0; i < ARRAY_LEN(ends); i++)
                 if (ends[i] != 0)

@@ -5,6 +5,7 @@
 #include "api/authn/authn.h"
 #include "api/request/tokens.h"
 #include "api/users/external.h"
+#include "os/date.h"
 
 struct explanation {
         struct api_req *r;
@@ -40,7 +41,7 @@ static void explain_times(struct explanation *x, const json_t *claims)
                            : json_object_get(claims, "nbf") != NULL ? "nbf"
                                                                     : "iat";
         double ahead_s =
-                json_number_value(json_object_get(claims, name)) - (double)clock_wall_ns() / 1e9;
+                json_number_value(json_object_get(claims, name)) - (double)date_now_ns() / 1e9;
         hint(x, json_sprintf("its claim %s is %.0f seconds %s this node's time", name,
                              ahead_s < 0 ? -ahead_s : ahead_s, ahead_s < 0 ? "before" : "after"));
 }

@@ -5,6 +5,7 @@
 #include "api/request/tokens.h"
 #include "api/users/external.h"
 #include "cluster/document.h"
+#include "os/date.h"
 
 #define ISSUERS_MAX 64u
 
@@ -67,7 +68,7 @@ static struct err *apply(struct api_req *r, json_t *doc)
 struct err *authn_issuer_add(struct api_req *r)
 {
         AUTO_JSON json_t *all = NULL,
-                         *doc = json_pack("{s:I}", "created", (json_int_t)clock_wall_ns());
+                         *doc = json_pack("{s:I}", "created", (json_int_t)date_now_ns());
         struct cluster *c = r->node->cluster;
         struct str name = r->items[2];
         bool exists;

@@ -13,6 +13,7 @@
 #include "api/users/credentials.h"
 #include "base/log.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/password.h"
 
 #define AT_ONCE 2u
@@ -129,7 +130,7 @@ static struct err *read_life(struct api_req *r, int64_t *ret)
 struct err *authn_make_token(struct api_req *r, struct str name, const json_t *user, int64_t life_ns, struct buf *ret)
 {
         AUTO_JSON json_t *claims = json_pack("{s:s, s:s%}", "iss", r->api->authn_url, "sub", name.p, name.n);
-        int64_t now_s = clock_wall_ns() / NS_PER_SEC;
+        int64_t now_s = date_now_ns() / NS_PER_SEC;
         if (user != NULL)
                 credentials_bind(claims, user);
         else

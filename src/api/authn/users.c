@@ -8,6 +8,7 @@
 #include "api/users/external.h"
 #include "api/users/s3_keys.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/password.h"
 
 #define PROTECTED "admin" /* wire: this user stays, and stays an administrator */
@@ -199,7 +200,7 @@ static struct err *make_user(struct token_keys *k, struct cluster *c, struct str
                 password_unusable(text);
         if (!users_any(c, USERS_KEY))
                 TRY(authn_make_key(k, c));
-        json_t *user = json_pack("{s:s, s:I, s:O, s:O*}", "password", text, "since", (json_int_t)(clock_wall_ns() / NS_PER_SEC), "roles", own,
+        json_t *user = json_pack("{s:s, s:I, s:O, s:O*}", "password", text, "since", (json_int_t)(date_now_ns() / NS_PER_SEC), "roles", own,
                                  "policy", policy);
         struct err *e = users_swap(c, USERS_USER, name, NULL, user);
         json_decref(user);
@@ -299,7 +300,7 @@ struct err *authn_user_set(struct api_req *r)
         if (password.n > 0) {
                 TRY(password_hash(password, text));
                 json_object_set_new(user, "password", json_string(text));
-                json_object_set_new(user, "since", json_integer(clock_wall_ns() / NS_PER_SEC));
+                json_object_set_new(user, "since", json_integer(date_now_ns() / NS_PER_SEC));
         }
         json_t *policy = json_object_get(r->env.doc, "policy");
         if (json_is_null(policy)) {

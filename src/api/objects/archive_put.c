@@ -13,6 +13,7 @@
 #include "flow/shard/shard.h"
 #include "flow/shard/spool.h"
 #include "os/clock.h"
+#include "os/date.h"
 
 enum { STEP = 256 * 1024, TRIES = 8 };
 
@@ -33,7 +34,7 @@ static struct err *take(void *arg, const void *p, size_t n)
 
 static struct err *begin_member(const struct member_put *m, struct flow_shard_write *w)
 {
-        return archive_writer_member(flow_shard_writer(w), m->path, m->size, 0644, clock_wall_ns() / NS_PER_SEC);
+        return archive_writer_member(flow_shard_writer(w), m->path, m->size, 0644, date_now_ns() / NS_PER_SEC);
 }
 
 static struct err *copy_spool(struct member_put *m, struct flow_shard_write *w)

@@ -7,6 +7,7 @@
 #include "flow/object/retention.h"
 #include "flow/object/versions.h"
 #include "os/clock.h"
+#include "os/date.h"
 
 /* A native right requires all of its rows. Rights without a row come from roles only. */
 static const struct row {
@@ -355,7 +356,7 @@ static bool is_default_retention(const struct bucket *b, struct str retention)
 {
         AUTO_BUF struct buf pairs = BUF_INIT;
         int64_t until, default_until;
-        if (!lock_default_pairs(&b->props, STR_NONE, clock_wall_ns(), &pairs))
+        if (!lock_default_pairs(&b->props, STR_NONE, date_latest_ns(), &pairs))
                 return false;
         struct str usual = store_custom_get(buf_str(&pairs), STR(LOCK_RETENTION));
         struct str mode = str_cut(&retention, ' '), usual_mode = str_cut(&usual, ' ');

@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "meta/name.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/logfile.h"
 
 #define FILE_MOST ((uint64_t)64 << 20)
@@ -303,7 +304,7 @@ static int64_t wall_at_zero(void)
         unsigned tries = 0;
         do {
                 before_ns = clock_mono_ns();
-                wall_ns = clock_wall_ns();
+                wall_ns = date_now_ns();
         } while (clock_mono_ns() > before_ns + 10 * NS_PER_US && ++tries < 10);
         return wall_ns - before_ns;
 }

@@ -6,6 +6,7 @@
 #include "flow/object/tags.h"
 #include "flow/object/version_id.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "s3/when.h"
 
 #define AUDIT_MAX ((size_t)256 * 1024) /* bytes of the effects in one line */
@@ -49,7 +50,7 @@ struct err *effects_set(struct api_req *r, enum s3_condition key, struct str val
 /* A day that has begun counts, so that no limit can be exceeded by hours. */
 struct str effects_retention_days(struct arena *a, int64_t until_ns)
 {
-        int64_t day_ns = S3_DAY_S * NS_PER_SEC, from_ns = clock_wall_ns() + CLOCK_SKEW_NS;
+        int64_t day_ns = S3_DAY_S * NS_PER_SEC, from_ns = date_now_ns() + CLOCK_SKEW_NS;
         return str_printf(a, "%ld",
                           until_ns > from_ns ? (long)((until_ns - from_ns) / day_ns) + 1 : 0);
 }

@@ -10,6 +10,7 @@
 #include "flow/object/version_id.h"
 #include "meta/hub.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "s3/policy_aliases.h"
 
 #define RULES "s3b/" /* api/s3/rules.h: the document, by the bucket's id */
@@ -237,7 +238,7 @@ struct err *policies_decide(struct api_req *r, const struct policies_question *q
                 .restricted = read->policy != NULL && (g->blocks & S3_RESTRICT_POLICY) != 0 && s3_policy_is_public(read->policy),
         };
         struct asking a = { .q = q, .r = r };
-        struct auth_context context = { .now_ns = any_policy ? clock_wall_ns() : 0,
+        struct auth_context context = { .now_ns = any_policy ? date_now_ns() : 0,
                                         .value = value,
                                         .arg = &a };
         if (any_policy)

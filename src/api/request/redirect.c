@@ -16,6 +16,7 @@
 #include "flow/flow.h"
 #include "flow/object/heat.h"
 #include "os/clock.h"
+#include "os/date.h"
 
 #define SENDER_WAIT_NS (2 * NS_PER_SEC) /* for the state that the sender of a request knew */
 #define KEY_POLL_NS (20 * NS_PER_MS)
@@ -107,7 +108,7 @@ static void add_query(const struct snapshot *s, const struct redirect *d, struct
                 buf_addc(url, '&');
         }
         buf_printf(url, "pid=%s&utm=%s", api__own_id(s),
-                   str_base36((uint64_t)clock_wall_ns(), utm));
+                   str_base36((uint64_t)date_now_ns(), utm));
         if (d->may != 0)
                 buf_printf(url, "&may=%s", str_base36(d->may, may));
         if (d->may != 0 && d->user.n > 0) {
@@ -273,7 +274,7 @@ static struct err *rewrite(struct api_req *r, struct redirect *d)
                         list[n++] = r->params[i];
         list[n++] = (struct api_param){ STR("pid"), str_of(api__own_id(r->snap)) };
         list[n++] = (struct api_param){ STR("utm"),
-                                        str_arena(r->arena, str_of(str_base36((uint64_t)clock_wall_ns(), utm))) };
+                                        str_arena(r->arena, str_of(str_base36((uint64_t)date_now_ns(), utm))) };
         if (d->may != 0)
                 list[n++] = (struct api_param){ STR("may"), str_of(str_base36(d->may, may)) };
         if (d->may != 0 && d->user.n > 0)

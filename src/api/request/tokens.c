@@ -24,6 +24,7 @@
 #include "api/route.h"
 #include "api/state.h"
 #include "api/users/credentials.h"
+#include "api/users/docs.h"
 #include "api/users/s3_keys.h"
 #include "api/users/sessions.h"
 #include "api/users/token_keys.h"
@@ -35,6 +36,7 @@
 #include "base/text.h"
 #include "cluster/buckets.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/file.h"
 #include "os/lane.h"
 #include "os/secret.h"
@@ -45,7 +47,6 @@
 #define SMALL_GRANT ((size_t)32 << 10) /* bytes; such a grant is always remembered */
 #define LARGE_GRANTS_MAX ((size_t)32 << 20) /* bytes of all larger ones that are */
 #define REVOKED_MAX 10000u
-#define REVOKED_DOC "revoked/"
 #define REVOKED_KEYS_DOC REVOKED_DOC "keys:" /* outlives the token, as its temporary keys can */
 
 struct known {
@@ -278,7 +279,7 @@ static size_t large_bytes(const struct auth_grant *g)
 static bool take_known(struct tokens *t, struct mutex *lock, const struct known *k, const unsigned char id[static DIGEST_MAX], uint64_t seq,
                        struct known *ret)
 {
-        int64_t now_s = clock_wall_ns() / NS_PER_SEC;
+        int64_t now_s = date_now_ns() / NS_PER_SEC;
         LOCK_SCOPE(lock);
         if (k->grant == NULL || k->seq != seq || k->generation != atomic_load(&t->generation) || memcmp(k->id, id, sizeof(k->id)) != 0 ||
             now_s >= k->grant->expires_s + AUTH_LEEWAY_S)
@@ -384,7 +385,7 @@ static bool is_of_other_key(enum auth_fault f)
 static enum auth_fault check_configured(const struct api_req *r, const struct rules *rules,
                                         struct str token, struct auth_grant **ret)
 {
-        int64_t now_s = clock_wall_ns() / NS_PER_SEC;
+        int64_t now_s = date_now_ns() / NS_PER_SEC;
         enum auth_fault f = AUTH_METHOD;
         if (rules == NULL)
                 return f;
@@ -410,7 +411,7 @@ struct err *api__tokens_probe_issuer(struct tokens *t, const json_t *issuer)
 
 static enum auth_fault check_own(const struct api_req *r, struct str token, struct auth_grant **ret)
 {
-        return token_keys_check(r->api->token_keys, r->node->cluster, token, clock_wall_ns() / NS_PER_SEC, ret);
+        return token_keys_check(r->api->token_keys, r->node->cluster, token, date_now_ns() / NS_PER_SEC, ret);
 }
 
 /* The cluster's own tokens are good whatever else is configured. */
@@ -725,7 +726,7 @@ static struct err *prune(void *arg, struct str key, struct str body)
 /* Drops what has expired. CONFLICT: there is no room for n more. */
 static struct err *make_room(struct api_req *r, size_t n)
 {
-        struct pruning p = { .r = r, .now_s = clock_wall_ns() / NS_PER_SEC };
+        struct pruning p = { .r = r, .now_s = date_earliest_ns() / NS_PER_SEC };
         TRY(cluster_doc_each(r->node->cluster, STR(REVOKED_DOC), prune, &p));
         return p.left + n <= REVOKED_MAX ? NULL :
                err_new(ERR_CONFLICT, "more than %u revoked tokens have not expired yet: change the key instead",
@@ -755,7 +756,7 @@ static struct err *revoke(struct api_req *r, const struct rules *rules, struct s
         auth_grant_unref(g);
         TRY(put_revocation(r, doc_of(r->arena, token), expires_s));
         return with_keys ? put_revocation(r, api__token_keys_doc(r->arena, token),
-                                          clock_wall_ns() / NS_PER_SEC + SESSION_MOST_S)
+                                          date_latest_ns() / NS_PER_SEC + SESSION_MOST_S)
                          : NULL;
 }
 

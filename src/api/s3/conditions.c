@@ -8,6 +8,7 @@
 #include "api/s3/lock.h"
 #include "api/s3/outside.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "s3/when.h"
 
 static bool one(unsigned i, struct str v, struct str *ret)
@@ -113,7 +114,7 @@ bool s3_condition_value(void *arg, enum s3_condition c, struct str tag, unsigned
         case S3_C_SIGNATURE_AGE:
                 return one(i,
                            q->signed_s != 0
-                                   ? number(q, clock_wall_ns() / NS_PER_MS - q->signed_s * 1000)
+                                   ? number(q, date_now_ns() / NS_PER_MS - q->signed_s * 1000)
                                    : STR_NONE,
                            ret);
         case S3_C_LOCK_DAYS:

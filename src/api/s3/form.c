@@ -7,6 +7,7 @@
 #include "api/s3/outside.h"
 #include "api/s3/request.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "s3/post.h"
 #include "s3/write.h"
 
@@ -46,7 +47,7 @@ static struct err *judge_maker(struct s3_req *q, const struct s3_sig_rules *rule
                 err_free(e);
                 return s3_refuse(q, S3_INVALID_POLICY_DOCUMENT, "Invalid Policy: it is not base64");
         }
-        TRY(s3_judge(q, s3_post_policy(text, q->form, q->t.bucket, clock_wall_ns(), &limits, &q->fault)));
+        TRY(s3_judge(q, s3_post_policy(text, q->form, q->t.bucket, date_now_ns(), &limits, &q->fault)));
         q->form->min = limits.min;
         q->form->max = limits.max;
         return NULL;

@@ -36,6 +36,7 @@
 #include "meta/features.h"
 #include "net/server.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/trace.h"
 #include "s3/post.h"
 #include "s3/read.h"
@@ -95,7 +96,7 @@ static void finding_fini(struct finding *f)
 static bool find_session(struct finding *f, struct str access)
 {
         struct api_req *r = f->q->r;
-        f->refused = session_open(r->api->token_keys, r->node->cluster, f->session, access, clock_wall_ns() / NS_PER_SEC, f->secret, &f->description);
+        f->refused = session_open(r->api->token_keys, r->node->cluster, f->session, access, date_now_ns() / NS_PER_SEC, f->secret, &f->description);
         f->key.secret = str_of(f->secret);
         f->key.user = str_arena(r->arena, json_str(json_object_get(f->description, "sub")));
         return f->refused == NULL;
@@ -176,7 +177,7 @@ static struct err *identify(struct s3_req *q, struct s3_sig *sig, bool *ret_unpr
 {
         struct api *a = q->r->api;
         __attribute__((cleanup(finding_fini))) struct finding f = { .q = q };
-        struct s3_sig_rules rules = { .now_s = clock_wall_ns() / NS_PER_SEC, .find = find_key, .arg = &f, .keys = api__s3_keys_cache(a->s3_keys),
+        struct s3_sig_rules rules = { .now_s = date_now_ns() / NS_PER_SEC, .find = find_key, .arg = &f, .keys = api__s3_keys_cache(a->s3_keys),
                                       .v2 = !a->s3_no_v2, .session = &f.session };
         *sig = (struct s3_sig){ .payload = S3_PAYLOAD_UNSIGNED };
         *ret_unproven = false;
@@ -231,7 +232,7 @@ static struct err *run_sts(struct s3_req *q)
         TRY(s3_sts_read(q, &ask));
         if (ask.web)
                 return s3_sts_answer(q, &ask);
-        const struct s3_sig_rules rules = { .now_s = clock_wall_ns() / NS_PER_SEC, .find = find_key, .arg = &f, .session = &f.session,
+        const struct s3_sig_rules rules = { .now_s = date_now_ns() / NS_PER_SEC, .find = find_key, .arg = &f, .session = &f.session,
                                             .service = ask.iam ? "iam" : "sts", .body_sha256 = str_of(ask.sha256) };
         const struct s3_sig_request rq = { .method = h->method_text, .path = h->path, .query = h->query, .headers = h->headers,
                                            .nheaders = h->nheaders, .mount = q->where->mount };

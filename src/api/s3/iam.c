@@ -14,6 +14,7 @@
 #include "api/s3/sts_xml.h"
 #include "api/users/s3_keys.h"
 #include "cluster/document.h"
+#include "os/date.h"
 #include "os/random.h"
 
 #define IAM_VERSION "2010-05-08"
@@ -193,7 +194,7 @@ static struct err *get_user(struct call *c)
 
 static struct err *create_user(struct call *c)
 {
-        AUTO_JSON json_t *user = json_pack("{s:I}", "since", (json_int_t)(clock_wall_ns() / NS_PER_SEC));
+        AUTO_JSON json_t *user = json_pack("{s:I}", "since", (json_int_t)(date_now_ns() / NS_PER_SEC));
         TRY(authn_make_user(c->q->r->api->token_keys, c->cluster, user_name(c), STR_NONE, NULL));
         return write_one(c, "User", write_user, user_name(c), user);
 }
@@ -242,7 +243,7 @@ static struct err *create_access_key(struct call *c)
         if (key == NULL)
                 return err_static(ERR_NO_MEMORY);
         TRY(native(c, api__s3_key_add, user_name(c), json_incref(key)));
-        json_object_set_new(key, "created", json_integer(clock_wall_ns()));
+        json_object_set_new(key, "created", json_integer(date_now_ns()));
         return write_one(c, "AccessKey", write_key, str_of(access), key);
 }
 

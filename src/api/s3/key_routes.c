@@ -30,6 +30,7 @@
 #include "base/log.h"
 #include "cluster/document.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/random.h"
 #include "s3/sig.h"
 
@@ -203,7 +204,7 @@ static struct err *put_key(struct api_req *r, struct str user, const struct want
         TRY(users_get(c, USERS_S3KEY, w->access, &his));
         if (str_eq(have, key) || his != NULL)
                 return err_new(ERR_CONFLICT, "access key " STR_FMT " exists", STR_ARG(w->access));
-        int64_t now = clock_wall_ns();
+        int64_t now = date_now_ns();
         AUTO_JSON json_t *about =
                 json_pack("{s:s%, s:I, s:O*, s:O*}", "user", user.p, user.n, "created",
                           (json_int_t)now, "policy", w->policy, "external", w->external);
@@ -278,8 +279,10 @@ static struct err *check_count(struct api_req *r, unsigned most)
         if (r->grant == NULL || by_admin(r))
                 return NULL;
         TRY(users_all(r->node->cluster, USERS_S3KEY, &keys));
-        json_object_foreach (keys, access, key)
-                n += is_own(r, key);
+        json_object_foreach (keys, access, key) {
+                json_int_t expires = json_integer_value(json_object_get(key, "expires"));
+                n += is_own(r, key) && (expires == 0 || expires > date_now_ns());
+        }
         return n < most ? NULL
                         : err_new(ERR_INVALID,
                                   "a user can create at most %u access keys: delete one first",
@@ -326,7 +329,7 @@ static struct err *create(struct api_req *r, struct str user, struct wanted w)
         jw_str(&j, "access_key", w.access);
         jw_str(&j, "secret_key", w.secret);
         if (w.life_ns != 0)
-                jw_int(&j, "expires", clock_wall_ns() + w.life_ns);
+                jw_int(&j, "expires", date_now_ns() + w.life_ns);
         if (!bound && users_any(r->node->cluster, USERS_USER))
                 jw_strf(&j, "warning",
                         "there is no user " STR_FMT
@@ -396,7 +399,7 @@ static struct err *rotate(struct api_req *r)
                         "this key has been rotated already: rotate the key that replaced it");
         TRY(check_count(r, OWN_KEYS_MAX + 1));
         int64_t expires = json_integer_value(json_object_get(old.doc, "expires")),
-                end = clock_wall_ns() + grace_ns;
+                end = date_now_ns() + grace_ns;
         const struct wanted w = { .policy = json_object_get(old.doc, "policy"),
                                   .life_ns = expires != 0
                                                      ? expires - json_integer_value(json_object_get(

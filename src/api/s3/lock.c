@@ -6,6 +6,7 @@
 #include "api/s3/request.h"
 #include "flow/object/retention.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "s3/when.h"
 
 struct err *s3_lock_required(struct s3_req *q)
@@ -47,7 +48,7 @@ bool s3_lock_bypass(const struct s3_req *q)
 
 struct err *s3_lock_allows_end(struct s3_req *q, const struct obj_meta *m, bool bypass)
 {
-        if (!lock_holds(&q->r->bucket->props, m->custom, clock_wall_ns(), bypass))
+        if (!lock_holds(&q->r->bucket->props, m->custom, date_earliest_ns(), bypass))
                 return NULL;
         return s3_refuse(q, S3_ACCESS_DENIED, "Access Denied because object protected by object lock.");
 }
@@ -67,7 +68,7 @@ struct err *s3_lock_pairs(struct s3_req *q, struct buf *pairs)
         if (mode.p != NULL) {
                 if (!s3_lock_mode_parse(mode, &r.mode))
                         return s3_refuse(q, S3_INVALID_ARGUMENT, "Unknown wormMode directive");
-                if (!s3_when_iso(until, &r.until_ns) || r.until_ns <= clock_wall_ns())
+                if (!s3_when_iso(until, &r.until_ns) || r.until_ns <= date_now_ns())
                         return s3_refuse(q, S3_INVALID_ARGUMENT, "The retain until date must be in the future!");
                 s3_add_retention(pairs, &r);
         }

@@ -7,6 +7,7 @@
 #include "api/s3/request.h"
 #include "flow/object/retention.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "s3/write.h"
 
 struct err *s3__get_object_lock(struct s3_req *q)
@@ -61,7 +62,7 @@ struct err *s3__put_object_lock(struct s3_req *q)
 static struct err *may_retain(struct s3_req *q, const struct obj_meta *m, void *arg)
 {
         const struct s3_retention *new = arg, old = s3_retention_of(m);
-        if (old.mode == S3_LOCK_NONE || old.until_ns <= clock_wall_ns() ||
+        if (old.mode == S3_LOCK_NONE || old.until_ns <= date_earliest_ns() ||
             (old.mode == S3_LOCK_GOVERNANCE && s3_lock_bypass(q)))
                 return NULL;
         bool longer = new->until_ns >= old.until_ns &&new->mode == old.mode;
@@ -90,7 +91,7 @@ struct err *s3__put_retention(struct s3_req *q)
         TRY(s3_read_all(q, S3_READ_MAX, &text));
         TRY(s3_lock_required(q));
         TRY(s3_judge(q, s3_read_retention(q->r->arena, text, &r, &q->fault)));
-        if (r.mode != S3_LOCK_NONE && r.until_ns <= clock_wall_ns())
+        if (r.mode != S3_LOCK_NONE && r.until_ns <= date_now_ns())
                 return s3_refuse(q, S3_INVALID_ARGUMENT,
                                  "The retain until date must be in the future!");
         s3_add_retention(&pairs, &r);

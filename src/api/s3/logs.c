@@ -11,6 +11,7 @@
 #include "net/rpc.h"
 #include "os/background.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/random.h"
 #include "s3/log.h"
 #include "s3/when.h"
@@ -131,7 +132,7 @@ void s3_log(struct s3_req *q)
                 .version = s3_param(q, S3_P_VERSION_ID),
                 .host = rq->head->host,
                 .op = q->t.op,
-                .when_ns = clock_wall_ns(),
+                .when_ns = date_now_ns(),
                 .sent = rs->kind == BODY_MEM ? (int64_t)rs->mem.n : rs->length,
                 .took_ms = (clock_mono_ns() - rq->start_ns) / NS_PER_MS,
                 .status = rs->status,
@@ -213,7 +214,7 @@ static struct err *store(struct s3_logs *l, const struct batch *b)
         AUTO_ARENA struct arena a;
         arena_init(&a, 4096, 1 << 20);
         struct str key = s3_log_name(&a, str_of(b->prefix), b->by_day,
-                                     b->day_ns > 0 ? b->day_ns : clock_wall_ns(), random_u64());
+                                     b->day_ns > 0 ? b->day_ns : date_now_ns(), random_u64());
         if (to == NULL || bck_is_removed(&to->bck) || key.p == NULL)
                 return err_new(ERR_BUCKET_NOT_FOUND, "there is no bucket %s", b->bucket);
         const struct cluster_node *owner = snapshot_owner_of(snap, snapshot_digest(to, key));

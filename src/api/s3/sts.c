@@ -12,6 +12,7 @@
 #include "auth/token.h"
 #include "base/digest.h"
 #include "os/clock.h"
+#include "os/date.h"
 
 #define FORM_MAX ((size_t)64 * 1024)
 #define LIFE_S 3600
@@ -302,7 +303,7 @@ static struct err *reply_session(struct s3_req *q, const struct s3_sts *ask, con
 struct err *s3_sts_answer(struct s3_req *q, const struct s3_sts *ask)
 {
         AUTO_JSON json_t *description = json_object();
-        int64_t expires_s = clock_wall_ns() / NS_PER_SEC + ask->life_s;
+        int64_t expires_s = date_now_ns() / NS_PER_SEC + ask->life_s;
         if (is(ask, "GetCallerIdentity"))
                 return reply_identity(q, ask);
         if (!ask->web && !ask->by_user)

@@ -20,6 +20,7 @@
 #include "api/s3/write.h"
 #include "flow/crypt/plaintext.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "s3/write.h"
 
 #define PART_LEAST ((uint64_t)5 << 20) /* bytes of each but the last */
@@ -247,7 +248,7 @@ struct err *s3__upload_part_copy(struct s3_req *q)
         struct err *e = part_from(q, &s, md5, cksum);
         s3__source_close(&s);
         TRY(e);
-        s3_write_copy(&b, true, str_of(md5), clock_wall_ns(), s.cksum.kind, str_of(cksum));
+        s3_write_copy(&b, true, str_of(md5), date_now_ns(), s.cksum.kind, str_of(cksum));
         return s3_reply_xml(q, &b);
 }
 

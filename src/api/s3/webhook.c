@@ -11,6 +11,7 @@
 #include "cluster/notifications.h"
 #include "net/http_client.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/secret.h"
 #include "s3/event.h"
 
@@ -162,7 +163,7 @@ static struct err *send_event(struct webhook *h, int64_t when_ns, struct str mes
 {
         if (task_is_stopping(&h->task))
                 return err_static(ERR_CANCELLED);
-        if (clock_wall_ns() - when_ns > AGE_MAX_NS) {
+        if (date_earliest_ns() - when_ns > AGE_MAX_NS) {
                 count_dropped(h, err_new(ERR_TIMEOUT, "an event is a day old"));
                 return NULL;
         }

@@ -8,6 +8,7 @@
 #include "api/users/external.h"
 #include "base/log.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/thread.h"
 #include "os/tls.h"
 
@@ -109,7 +110,7 @@ static struct err *make(struct certificates *k, uint64_t seq, const struct http_
                         json_t *claims, char *rights, struct str *ret)
 {
         AUTO_BUF struct buf bearer = BUF_INIT;
-        int64_t now_s = clock_wall_ns() / NS_PER_SEC;
+        int64_t now_s = date_now_ns() / NS_PER_SEC;
         struct known fresh = { .seq = seq, .expires_s = MIN(now_s + LIFE_S, rq->client->ends_s), .rights = rights };
         memcpy(fresh.digest, rq->client->digest, sizeof(fresh.digest));
         json_object_set_new(claims, "iat", json_integer(now_s));
@@ -130,7 +131,7 @@ static struct err *find_or_make(struct certificates *k, uint64_t seq, const stru
                                 struct token_keys *keys, struct str *ret)
 {
         AUTO_JSON json_t *claims = NULL;
-        int64_t now_s = clock_wall_ns() / NS_PER_SEC;
+        int64_t now_s = date_now_ns() / NS_PER_SEC;
         if (now_s >= rq->client->ends_s)
                 return err_new(ERR_UNAUTHORIZED, "the client certificate has expired: %s", rq->client->name);
         *ret = find(k, seq, NULL, now_s, rq);
@@ -156,7 +157,7 @@ static void give(struct http_req *rq, struct str bearer)
 void certificates_recall(struct certificates *k, uint64_t seq, struct http_req *rq)
 {
         if (rq->client != NULL && !says_by_itself(rq))
-                give(rq, find(k, seq, NULL, clock_wall_ns() / NS_PER_SEC, rq));
+                give(rq, find(k, seq, NULL, date_now_ns() / NS_PER_SEC, rq));
 }
 
 void certificates_identify(struct certificates *k, uint64_t seq, struct http_req *rq, struct cluster *c, struct token_keys *keys)

@@ -6,6 +6,7 @@
 #include "base/digest.h"
 #include "cluster/document.h"
 #include "os/clock.h"
+#include "os/date.h"
 
 #define FOREVER_S (INT64_MAX / 4)
 #define STAMP_BYTES 12
@@ -40,7 +41,7 @@ struct err *credentials_bind_key(struct cluster *c, json_t *description, struct 
 bool users_key_unusable(const json_t *doc)
 {
         json_int_t expires = json_integer_value(json_object_get(doc, "expires"));
-        return (expires != 0 && clock_wall_ns() >= expires) ||
+        return (expires != 0 && date_now_ns() >= expires) ||
                json_object_get(doc, "disabled") != NULL;
 }
 

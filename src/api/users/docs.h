@@ -6,6 +6,7 @@
 #include "base/json.h"
 #include "cluster/control.h"
 
+#define REVOKED_DOC "revoked/" /* of tokens; the body is when the revocation ends, in Unix seconds */
 #define USERS_S3KEY_DOC "authn/s3key:"
 
 enum users_kind {

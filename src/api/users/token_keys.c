@@ -7,6 +7,7 @@
 #include "api/users/credentials.h"
 #include "base/log.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/key_pair.h"
 #include "os/thread.h"
 
@@ -262,7 +263,9 @@ struct err *token_keys_make(struct token_keys *k, struct cluster *c)
         TRY(users_all(c, USERS_KEY, &keys));
         TRY(key_pair_make(&pem));
         TRY(key_pair_public(&a, buf_str(&pem), &public));
-        json_t *doc = json_pack("{s:s%, s:I}", "key", pem.p, pem.n, "created", (json_int_t)clock_wall_ns());
+        /* It must become the newest key, even if a wrong clock dated the previous one. */
+        int64_t previous = json_integer_value(json_object_get(json_object_get(keys, extreme(keys, true)), "created"));
+        json_t *doc = json_pack("{s:s%, s:I}", "key", pem.p, pem.n, "created", (json_int_t)MAX(date_now_ns(), previous + 1));
         struct err *e = seal_doc(k, public.id, doc);
         if (e == NULL)
                 e = users_put(c, USERS_KEY, str_of(public.id), doc);

@@ -9,6 +9,7 @@
 
 #include "backend/s3_call.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/random.h"
 
 #define SIGNED_MAX BACKEND_S3_HEADERS_MAX
@@ -182,7 +183,7 @@ static struct err *sign(const struct cloud_call *c, const struct place *p, struc
                                    .keys = c->be->aws->keys };
         struct s3_sig_request rq = { .method = str_of(c->method), .path = p->path, .query = p->query, .headers = h,
                                      .nheaders = n };
-        return s3_sig_authorize(&s, &rq, digest, clock_wall_ns() / NS_PER_SEC, a, head, NULL);
+        return s3_sig_authorize(&s, &rq, digest, date_now_ns() / NS_PER_SEC, a, head, NULL);
 }
 
 /* What a refusal says of itself. */

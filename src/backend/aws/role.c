@@ -5,6 +5,7 @@
 #include "backend/aws/aws.h"
 
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/file.h"
 #include "os/secret.h"
 #include "s3/when.h"
@@ -39,7 +40,7 @@ struct err *aws_pack_keys_until(struct str key, struct str secret, struct str to
         int64_t ends_ns;
         if (!s3_when_iso(ends, &ends_ns))
                 return err_new(ERR_MALFORMED, "the response has no valid Expiration");
-        *ret_seconds = (ends_ns - clock_wall_ns()) / NS_PER_SEC;
+        *ret_seconds = (ends_ns - date_now_ns()) / NS_PER_SEC;
         return aws_pack_keys(key, secret, token, ret_text);
 }
 
@@ -135,7 +136,7 @@ static struct err *sign(struct aws_fetch *q, const struct profile *source, struc
         if (source->session_token.n > 0)
                 buf_printf(head, "x-amz-security-token: " STR_FMT "\r\n", STR_ARG(source->session_token));
         cksum_of(CKSUM_SHA256, rq->body.p, rq->body.n, hex);
-        return s3_sig_authorize(&s, &signed_is, str_of(hex), clock_wall_ns() / NS_PER_SEC, &q->arena, head, NULL);
+        return s3_sig_authorize(&s, &signed_is, str_of(hex), date_now_ns() / NS_PER_SEC, &q->arena, head, NULL);
 }
 
 static struct err *read_keys(struct aws_fetch *q, struct str text, struct buf *ret_text, int64_t *ret_seconds)

@@ -5,6 +5,7 @@
 
 #include "base/digest.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/file.h"
 #include "s3/when.h"
 
@@ -22,7 +23,7 @@ static struct str endpoint_of(struct aws_fetch *q, struct str given, const char 
 static bool expires_within(const json_t *doc, const char *member, int64_t ns)
 {
         int64_t ends_ns;
-        return s3_when_iso(json_str(json_object_get(doc, member)), &ends_ns) && ends_ns < clock_wall_ns() + ns;
+        return s3_when_iso(json_str(json_object_get(doc, member)), &ends_ns) && ends_ns < date_now_ns() + ns;
 }
 
 static struct err *write_cache(const char *path, const json_t *doc)
@@ -59,7 +60,7 @@ static struct err *renew(struct aws_fetch *q, const char *path, json_t *cache)
         if (!json_is_string(json_object_get(doc, "accessToken")) || seconds <= 0 || seconds > INT32_MAX)
                 return err_new(ERR_MALFORMED, "the response has no access token");
         if (json_object_set(cache, "accessToken", json_object_get(doc, "accessToken")) != 0 ||
-            json_object_set_new(cache, "expiresAt", json_string(s3_when_iso_text(clock_wall_ns() + seconds * NS_PER_SEC, when))) != 0 ||
+            json_object_set_new(cache, "expiresAt", json_string(s3_when_iso_text(date_now_ns() + seconds * NS_PER_SEC, when))) != 0 ||
             (json_is_string(json_object_get(doc, "refreshToken")) && json_object_set(cache, "refreshToken", json_object_get(doc, "refreshToken")) != 0))
                 return err_static(ERR_NO_MEMORY);
         log_err(LOG_WARN, LOG_FOLDER, write_cache(path, cache), "cannot save the renewed SSO token in %s", path);
@@ -110,7 +111,7 @@ struct err *aws_sso_keys(struct aws_fetch *q, struct buf *ret_text, int64_t *ret
                                                          STR_ARG(base), STR_ARG(account), STR_ARG(role)), &rq, &text));
         err_free(json_parse(buf_str(&text), FILE_MAX, &doc)); /* aws_pack_keys() reports the missing keys */
         const json_t *keys = json_object_get(doc, "roleCredentials");
-        *ret_seconds = json_integer_value(json_object_get(keys, "expiration")) / 1000 - clock_wall_ns() / NS_PER_SEC;
+        *ret_seconds = json_integer_value(json_object_get(keys, "expiration")) / 1000 - date_now_ns() / NS_PER_SEC;
         return aws_pack_keys(json_str(json_object_get(keys, "accessKeyId")), json_str(json_object_get(keys, "secretAccessKey")),
                              json_str(json_object_get(keys, "sessionToken")), ret_text);
 }

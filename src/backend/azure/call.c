@@ -2,6 +2,7 @@
 #include "backend/azure/azure.h"
 
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/file.h"
 #include "os/secret.h"
 
@@ -101,7 +102,7 @@ static struct err *send_once(const struct cloud_call *c, void *arg, struct arena
         struct str token;
         char date[32];
         (void)arg;
-        h[1] = (struct http_header){ STR("x-ms-date"), str_of(clock_http_date(clock_wall_ns(), date)) };
+        h[1] = (struct http_header){ STR("x-ms-date"), str_of(clock_http_date(date_now_ns(), date)) };
         ASSERT(c->nheaders + 2 <= ARRAY_LEN(h));
         if (c->nheaders > 0)
                 memcpy(h + 2, c->headers, c->nheaders * sizeof(h[0]));

@@ -37,11 +37,11 @@ static struct err *wait_turn(struct token *t, bool *ret_mine)
 {
         LOCK_SCOPE(&t->lock);
         unsigned failures = t->failures;
-        while (t->asking && clock_wall_ns() >= t->ends_ns && t->failures == failures)
+        while (t->asking && clock_mono_ns() >= t->ends_ns && t->failures == failures)
                 cond_wait(&t->changed, &t->lock);
-        if (t->failures != failures && clock_wall_ns() >= t->ends_ns)
+        if (t->failures != failures && clock_mono_ns() >= t->ends_ns)
                 return err_new(t->last_code, "%s", t->last_text);
-        *ret_mine = !t->asking && clock_wall_ns() + EARLY_NS >= t->ends_ns;
+        *ret_mine = !t->asking && clock_mono_ns() + EARLY_NS >= t->ends_ns;
         t->asking |= *ret_mine;
         return NULL;
 }
@@ -49,7 +49,7 @@ static struct err *wait_turn(struct token *t, bool *ret_mine)
 static struct err *renew(struct token *t, token_fetch_fn *fetch, void *arg)
 {
         struct buf text = BUF_INIT;
-        int64_t seconds = 0, now = clock_wall_ns();
+        int64_t seconds = 0, now = clock_mono_ns();
         struct err *e = fetch(arg, &text, &seconds);
         if (err_code(e) == ERR_NOT_FOUND) /* a missing file must not look like a missing object */
                 e = err_recode(e, ERR_FORBIDDEN, "no credentials");
@@ -93,13 +93,13 @@ bool token_refused(struct token *t, struct str text)
         if (!str_eq(buf_str(&t->text), text))
                 return true; /* there is another one already */
         t->ends_ns = 0;
-        return clock_wall_ns() - t->had_ns > FRESH_NS;
+        return clock_mono_ns() - t->had_ns > FRESH_NS;
 }
 
 bool token_doubted(struct token *t, struct str text)
 {
         mutex_lock(&t->lock);
-        bool fresh = str_eq(buf_str(&t->text), text) && clock_wall_ns() - t->had_ns <= FRESH_NS;
+        bool fresh = str_eq(buf_str(&t->text), text) && clock_mono_ns() - t->had_ns <= FRESH_NS;
         mutex_unlock(&t->lock);
         return !fresh && token_refused(t, text);
 }

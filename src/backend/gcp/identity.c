@@ -6,6 +6,7 @@
 #include "backend/gcp/gcp.h"
 
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/file.h"
 #include "os/signing_key.h"
 #include "s3/when.h"
@@ -89,7 +90,7 @@ static struct err *form_of(struct backends *be, const json_t *c, bool trusted, s
         struct str type = gcp_member(c, "type"), text = STR("");
         *ret_url = backend__first(gcp_member(c, "token_uri"), STR(TOKEN_URL));
         if (str_eq(type, STR("service_account"))) {
-                TRY(gcp_assertion(c, scope, clock_wall_ns() / NS_PER_SEC, a, &text));
+                TRY(gcp_assertion(c, scope, date_now_ns() / NS_PER_SEC, a, &text));
                 add_field(form, "grant_type", STR("urn:ietf:params:oauth:grant-type:jwt-bearer"));
                 add_field(form, "assertion", text);
         } else if (str_eq(type, STR("authorized_user"))) {
@@ -170,7 +171,7 @@ static struct err *impersonate(struct backends *be, struct str url, json_t *dele
         explicit_bzero(text->p, text->n);
         buf_clear(text);
         buf_adds(text, token);
-        *seconds = (ends_ns - clock_wall_ns()) / NS_PER_SEC;
+        *seconds = (ends_ns - date_now_ns()) / NS_PER_SEC;
         return buf_err(text);
 }
 

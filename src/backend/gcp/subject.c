@@ -3,6 +3,7 @@
 #include "backend/gcp/gcp.h"
 
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/file.h"
 #include "os/secret.h"
 #include "s3/sig.h"
@@ -103,7 +104,7 @@ static struct err *signed_request(struct backends *be, const json_t *credentials
         struct s3_sig_request rq = { .method = STR("POST"), .path = str_cut(&target, '?'), .headers = h, .nheaders = session.n > 0 ? 3 : 2 };
         rq.query = target;
         cksum_of(CKSUM_SHA256, "", 0, nothing);
-        TRY(s3_sig_authorize(&signer, &rq, str_of(nothing), clock_wall_ns() / NS_PER_SEC, a, &lines, NULL));
+        TRY(s3_sig_authorize(&signer, &rq, str_of(nothing), date_now_ns() / NS_PER_SEC, a, &lines, NULL));
         jw_init(&w, &text, false);
         jw_object(&w, NULL);
         jw_str(&w, "url", url);

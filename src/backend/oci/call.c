@@ -3,6 +3,7 @@
 #include "backend/oci/oci.h"
 
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/signing_key.h"
 
 struct str oci_path(const struct bucket *b, const char *kind, struct str name, struct arena *a)
@@ -58,7 +59,7 @@ static struct err *write_head(const struct cloud_call *c, const struct oci_who *
         unsigned char sum[32];
         char hex[CKSUM_HEX_MAX], date[32];
         struct oci_request rq = { .method = str_of(c->method), .host = backend__host(a, &t->at) };
-        rq.date = str_of(clock_http_date(clock_wall_ns(), date));
+        rq.date = str_of(clock_http_date(date_now_ns(), date));
         rq.target = t->query.n == 0 ? t->path : str_printf(a, STR_FMT "?" STR_FMT, STR_ARG(t->path), STR_ARG(t->query));
         buf_printf(head, "Date: " STR_FMT "\r\n", STR_ARG(rq.date));
         for (unsigned i = 0; i < c->nheaders; i++)

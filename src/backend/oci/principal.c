@@ -6,6 +6,7 @@
 #include "backend/oci/oci.h"
 
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/file.h"
 #include "os/pki.h"
 #include "os/signing_key.h"
@@ -66,7 +67,7 @@ static struct err *keep(struct str token, struct str region, struct str pem, str
         struct str tenancy = json_str(json_object_get(claims, "res_tenant"));
         if (tenancy.p == NULL)
                 tenancy = json_str(json_object_get(claims, "tenant"));
-        *ret_seconds = json_integer_value(json_object_get(claims, "exp")) - clock_wall_ns() / NS_PER_SEC;
+        *ret_seconds = json_integer_value(json_object_get(claims, "exp")) - date_now_ns() / NS_PER_SEC;
         buf_printf(ret_text, "ST$" STR_FMT "\n" STR_FMT "\n" STR_FMT "\n" STR_FMT, STR_ARG(token), STR_ARG(tenancy), STR_ARG(region), STR_ARG(pem));
         return buf_err(ret_text);
 }
@@ -140,7 +141,7 @@ static struct err *sign(const struct machine *m, struct http_client_request *rq,
         char hex[CKSUM_HEX_MAX], date[32];
         struct str key_id;
         struct oci_request what = { .method = STR("POST"), .target = rq->target, .type = STR("application/json"),
-                                    .date = str_of(clock_http_date(clock_wall_ns(), date)) };
+                                    .date = str_of(clock_http_date(date_now_ns(), date)) };
         cksum_of(CKSUM_SHA256, rq->body.p, rq->body.n, hex);
         ASSERT(str_from_hex(str_of(hex), sum, sizeof(sum)));
         what.sha256 = str_base64(a, sum, sizeof(sum));

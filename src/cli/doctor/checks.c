@@ -167,10 +167,19 @@ static void check_limits(struct doctor *d, const json_t *machine)
                            "with %s of memory, the cache and the worker pools are reduced", cli__bytes(memory, text));
 }
 
+/* A node's clock can be wrong, so this is the cluster's date. While that is in doubt, this machine's clock decides. */
+static int64_t date_at(const json_t *machine)
+{
+        if (json_object_get(machine, "date_ns") == NULL)
+                return (int64_t)cli__number(machine, "time_ns");
+        int64_t least = MAX(clock_wall_ns(), (int64_t)cli__number(machine, "earliest_date_ns"));
+        return MIN(least, (int64_t)cli__number(machine, "date_ns"));
+}
+
 static void check_certificate(struct doctor *d, const json_t *machine, const char *of, const char *advice)
 {
         int64_t ends = (int64_t)cli__number(json_object_get(machine, "certificates"), of);
-        int64_t left = ends - (int64_t)cli__number(machine, "time_ns") / NS_PER_SEC;
+        int64_t left = ends - date_at(machine) / NS_PER_SEC;
         char when[32];
         if (ends != 0 && left < (int64_t)CERTIFICATE_DAYS * DAY_S)
                 doctor_say(d, left <= 0 ? DOCTOR_ERROR : DOCTOR_WARNING, "certificate", advice, "the certificate for %s %s at %s", of,
@@ -233,7 +242,7 @@ void doctor_check_machine(struct doctor *d, const json_t *machine)
         if (is_true(machine, "clock_adrift"))
                 doctor_say(d, DOCTOR_WARNING, "clock", "Run a time service such as systemd-timesyncd or chrony.", "the clock is not synchronized");
         check_certificate(d, machine, "clients", "Install a new certificate, then run `orlop tls load`.");
-        check_certificate(d, machine, "nodes", "It should have been renewed automatically. Look for the reason with `orlop log`.");
+        check_certificate(d, machine, "nodes", "The node works regardless, and renews it within minutes. If it does not, see `orlop log`.");
         if (is_true(json_object_get(machine, "certificates"), "reload_failed"))
                 doctor_say(d, DOCTOR_ERROR, "certificate", "Repair the files of --tls-cert and --tls-key, then run `orlop tls load`.",
                            "the certificate files cannot be loaded, so the next start will fail");
@@ -267,7 +276,7 @@ static void check_clocks(struct doctor *d, const struct doctor_cluster *c, const
                 d->node = id_at(nodes, i);
                 if (machine_at(nodes, i) != NULL && off > SKEW_WARNING_NS)
                         doctor_say(d, off > SKEW_ERROR_NS ? DOCTOR_ERROR : DOCTOR_WARNING, "clock",
-                                   "Run a time service on all machines. Tokens, signatures, retention and lifecycle rules depend on the time.",
+                                   "Check `timedatectl` on both machines, and run a time service such as chrony. The node needs no restart.",
                                    "the clock is at least %s %s that of the machine where this command runs", cli__elapsed(off, text),
                                    now > c->answered_ns ? "ahead of" : "behind");
         }
@@ -370,6 +379,10 @@ static void check_health(struct doctor *d, const json_t *health)
         for (size_t i = 0; i < json_array_size(problems); i++)
                 doctor_say(d, DOCTOR_ERROR, "health", "`orlop health` has the details and the next steps.", STR_FMT,
                            STR_ARG(json_str(json_array_get(problems, i))));
+        const json_t *warnings = json_object_get(health, "warnings");
+        for (size_t i = 0; i < json_array_size(warnings); i++)
+                doctor_say(d, DOCTOR_WARNING, "upkeep", "`orlop health --json` has the figures for each node.", STR_FMT,
+                           STR_ARG(json_str(json_array_get(warnings, i))));
         for (size_t i = 0; i < json_array_size(nodes); i++)
                 targets += is_target(nodes, i);
         for (size_t i = 0; i < json_array_size(buckets); i++) {

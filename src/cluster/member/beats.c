@@ -7,6 +7,7 @@
 
 #include "base/log.h"
 #include "cluster/member/crash.h"
+#include "cluster/member/date.h"
 #include "cluster/member/member.h"
 #include "cluster/state/files.h"
 #include "cluster/state/instance.h"
@@ -230,6 +231,7 @@ static struct err *beat_once(struct many *m, const struct rpc_peer *peer)
         m->hint = *peer;
         cluster__watch_primary(m, peer);
         mark_take(m, a.term, a.mark);
+        cluster__date_hear(out, sent);
         if (str_eq(a.lease, STR("given"))) {
                 lease_got(m, sent, a.lasts, a.open, a.time, a.observe);
                 return NULL;
@@ -402,6 +404,7 @@ static struct err *take_beat(struct rpc_req *rq)
                 snprintf(text, sizeof(text), "%llu", (unsigned long long)numbers[i].value);
                 json_object_set_new(out, numbers[i].key, json_string(text));
         }
+        cluster__date_tell(out);
         return rpc_reply_json(rq, out);
 }
 

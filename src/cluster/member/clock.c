@@ -1,15 +1,19 @@
-/* cluster/member/clock.c: the cluster's time: what the leader told last, and the monotonic clock since. The leader's own begins
- * at its wall clock, or at the ceiling in the state if that is later: no leader before it has told a later time. From
- * there it goes at half the pace until it meets the wall clock again, so that changes of leaders do not add up. Wall
- * clocks are looked at when leadership begins and never again, so that their jumps order nothing. */
+/* cluster/member/clock.c: the logical clock, which orders versions: what the primary told last, and the monotonic clock since.
+ * The primary's begins at the cluster's date (date.h), or at the ceiling in the state if that is later: no earlier primary has told
+ * a later time. While it is ahead of the date it runs at half speed. No single machine's wall clock moves it. */
+#include <stdlib.h>
+
+#include "cluster/member/date.h"
 #include "cluster/member/member.h"
 #include "os/clock.h"
+
+#define ADRIFT_NS (3 * NS_PER_SEC)
 
 void cluster__clock_lead(struct many *m, int64_t ceiling_ns)
 {
         LOCK_SCOPE(&m->clock);
         m->clock_version++;
-        int64_t wall_ns = clock_wall_ns();
+        int64_t wall_ns = cluster__date_steady_ns();
         m->wall_ns = wall_ns;
         m->base_ns = MAX(wall_ns, ceiling_ns);
         m->base_mono_ns = clock_mono_ns();
@@ -54,4 +58,19 @@ int64_t cluster__clock_now(struct many *m)
         LOCK_SCOPE(&m->clock);
         (void)try_now(m, &now);
         return now;
+}
+
+int64_t cluster__clock_steer(struct many *m)
+{
+        LOCK_SCOPE(&m->clock);
+        int64_t date_ns = cluster__date_steady_ns(), mono_ns = clock_mono_ns(), now;
+        (void)try_now(m, &now);
+        if (date_ns == 0 || llabs(m->wall_ns + (mono_ns - m->base_mono_ns) - date_ns) < ADRIFT_NS)
+                return MAX(now, date_ns);
+        m->clock_version++;
+        m->wall_ns = date_ns;
+        m->base_ns = now;
+        m->base_mono_ns = mono_ns;
+        m->clock_version++;
+        return MAX(now, date_ns);
 }

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "cluster/state/redundancy.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/random.h"
 
 void cluster_note_crash(struct cluster *c)
@@ -57,7 +58,7 @@ static struct err *end_epoch(struct state *s, struct member *x)
         if (e != NULL)
                 x->m.up = true;
         else
-                x->m.down_ns = clock_wall_ns();
+                x->m.down_ns = date_now_ns();
         return e;
 }
 

@@ -10,6 +10,7 @@
 #include "cluster/state/publish.h"
 #include "cluster/state/state.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/random.h"
 #include "os/tls.h"
 
@@ -101,7 +102,7 @@ struct err *cluster__credentials_found(const struct identity *id, struct credent
         if (!e)
                 e = pki_request_new(id->member, &c.key, &csr);
         if (!e)
-                e = pki_sign(c.ca, c.ca_key, csr, id->member, id->uuid, clock_wall_ns() / NS_PER_SEC + CERT_LIFE_S,
+                e = pki_sign(c.ca, c.ca_key, csr, id->member, id->uuid, date_now_ns() / NS_PER_SEC + CERT_LIFE_S,
                              &c.cert);
         free(csr);
         if (e) {
@@ -138,7 +139,7 @@ struct err *cluster__ca_sign(struct many *m, const char *csr, const char *member
         const char *signer = json_string_value(json_object_get(doc, "certificate"));
         TRY(pki_unseal(m->cred.voter_key, json_str(json_object_get(doc, "key")), &key));
         struct err *e = pki_sign(signer ? signer : "", buf_cstr(&key), csr, member, m->c->id.uuid,
-                                 clock_wall_ns() / NS_PER_SEC + CERT_LIFE_S, ret_cert);
+                                 date_now_ns() / NS_PER_SEC + CERT_LIFE_S, ret_cert);
         if (key.p)
                 memset(key.p, 0, key.n);
         return e;
@@ -215,7 +216,7 @@ static struct err *renew(struct many *m)
 {
         struct pki_facts facts;
         TRY(pki_cert_facts(m->cred.cert, &facts));
-        int64_t now = clock_wall_ns() / NS_PER_SEC;
+        int64_t now = date_now_ns() / NS_PER_SEC;
         if (now >= facts.not_before && now < facts.not_before + (facts.not_after - facts.not_before) / 3 * 2)
                 return NULL;
         AUTO_JSON json_t *doc = NULL;

@@ -8,12 +8,14 @@
 
 #include "base/hash.h"
 #include "base/log.h"
+#include "cluster/date.h"
 #include "cluster/member/join.h"
 #include "cluster/state/change_frame.h"
 #include "cluster/state/instance.h"
 #include "cluster/state/state.h"
 #include "cluster/state/weights.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/random.h"
 
 #include <stdio.h>
@@ -59,7 +61,7 @@ struct err *cluster_token_new(struct cluster *c, int64_t ttl_ns, unsigned uses, 
         jw_init(&w, &doc, false);
         jw_object(&w, NULL);
         jw_str(&w, "key", buf_str(&sealed));
-        jw_i64s(&w, "expires", cluster_time_ns(c) + ttl_ns);
+        jw_i64s(&w, "expires", date_now_ns() + ttl_ns);
         jw_int(&w, "uses", uses);
         jw_object_end(&w);
         TRY(buf_err(&doc));
@@ -82,6 +84,31 @@ static struct err *token_decode(const json_t *j, struct token_doc *ret)
                 JSON_FIELD(struct token_doc, "uses", JSON_F_INT, uses),
         };
         return json_decode(j, fields, ARRAY_LEN(fields), true, "token", ret);
+}
+
+struct token_sweep {
+        struct cluster *c;
+        int64_t before_ns;
+};
+
+static struct err *sweep_token(void *arg, struct str key, struct str body)
+{
+        const struct token_sweep *s = arg;
+        AUTO_JSON json_t *j = NULL;
+        AUTO_CHANGE struct change ch = { .c = NULL };
+        struct token_doc d = { .uses = 0 };
+        TRY(json_parse(body, DOC_BODY_MAX, &j));
+        TRY(token_decode(j, &d));
+        if (d.expires >= s->before_ns)
+                return NULL;
+        TRY(cluster__change_begin(s->c, &ch));
+        TRY(cluster__docs_put(&ch.next.docs, key, STR_NONE, 0));
+        return cluster__change_commit(&ch);
+}
+
+struct err *cluster_join_tokens_sweep(struct cluster *c, int64_t before_ns)
+{
+        return cluster_doc_each(c, STR("join/"), sweep_token, &(struct token_sweep){ c, before_ns });
 }
 
 static struct err *proof_check(const unsigned char key[static TOKEN_KEY_BYTES], struct str nonce, struct str request,
@@ -125,7 +152,7 @@ static struct err *token_use(struct many *m, struct state *s, struct str id, str
         if (!str_from_hex(buf_str(&plain), k, sizeof(k)))
                 return err_new(ERR_MALFORMED, "join token");
         TRY(proof_check(k, nonce, request, proof));
-        if (cluster_time_ns(m->c) > d.expires)
+        if (date_now_ns() > d.expires)
                 return err_new(ERR_FORBIDDEN, "the join token has expired");
         if (d.uses <= 1)
                 return cluster__docs_put(&s->docs, str_of(key), STR_NONE, 0);

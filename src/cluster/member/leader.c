@@ -7,6 +7,7 @@
 
 #include "base/log.h"
 #include "cluster/member/crash.h"
+#include "cluster/member/date.h"
 #include "cluster/member/member.h"
 #include "cluster/member/membership.h"
 #include "cluster/rules/voters.h"
@@ -16,6 +17,7 @@
 #include "cluster/state/publish.h"
 #include "cluster/state/state.h"
 #include "os/clock.h"
+#include "os/date.h"
 
 #include <stdio.h>
 
@@ -176,6 +178,7 @@ static struct err *take_over(struct many *m)
         struct engine_status st;
         engine_status(m->engine, &st);
         TRY(cluster__wait_index(c, cluster__fed_index(m), clock_mono_ns() + 5 * NS_PER_SEC));
+        cluster__date_ensure();
         AUTO_CHANGE struct change ch = { .c = NULL };
         TRY(cluster__change_begin_duty(c, &ch));
         struct state *s = &ch.next;
@@ -209,7 +212,7 @@ static struct err *take_over(struct many *m)
                 s->generation++;
         if (other || !config_str_at(s->config->c, CONFIG_O_PROXY_PRIMARY_URL)[0]) {
                 s->config_version++;
-                TRY(cluster__state_config_stamp(s, clock_wall_ns()));
+                TRY(cluster__state_config_stamp(s, date_now_ns()));
         }
         TRY(cluster__change_commit(&ch));
         if (recovered) {
@@ -486,10 +489,10 @@ static struct err *keep_time_and_keys(struct many *m, struct slow *w)
         AUTO_CHANGE struct change ch = { .c = NULL };
         TRY(cluster__change_begin(m->c, &ch));
         struct state *s = &ch.next;
-        int64_t now = clock_mono_ns(), ceiling = ceiling_of(s);
-        bool key = false, raise = ceiling - cluster__clock_now(m) < CEILING_AHEAD_NS / 2, settle = false;
+        int64_t now = clock_mono_ns(), ceiling = ceiling_of(s), time = cluster__clock_steer(m);
+        bool key = false, raise = ceiling - time < CEILING_AHEAD_NS / 2, settle = false;
         if (raise)
-                TRY(set_ceiling(s, cluster__clock_now(m) + CEILING_AHEAD_NS));
+                TRY(set_ceiling(s, time + CEILING_AHEAD_NS));
         TRY(cluster__keys_rotate(m, s, &key));
         bool unsettled = s->epochs.earlier_count > 0;
         for (unsigned i = 0; i < s->member_count; i++)

@@ -9,6 +9,7 @@
 #include "cluster/state/state.h"
 
 #include "base/log.h"
+#include "cluster/member/date.h"
 #include "cluster/raft/mark.h"
 #include "os/clock.h"
 #include "os/file.h"
@@ -661,7 +662,7 @@ bool cluster_is_ending(struct cluster *c)
 
 int64_t cluster_time_ns(struct cluster *c)
 {
-        int64_t now = c->many ? cluster__clock_now(c->many) : clock_wall_ns(), last = atomic_load(&c->last_time_ns);
+        int64_t now = c->many ? cluster__clock_now(c->many) : cluster__date_steady_ns(), last = atomic_load(&c->last_time_ns);
         while (last < now)
                 if (atomic_compare_exchange_weak(&c->last_time_ns, &last, now))
                         return now;

@@ -332,6 +332,8 @@ extern const struct rpc_route cluster__heir_routes[];
 
 /* The leader's clock begins: not before the ceiling that the state has. */
 void cluster__clock_lead(struct many *m, int64_t ceiling_ns);
+/* At the primary: follows a corrected date. Returns the time that the ceiling must allow. */
+int64_t cluster__clock_steer(struct many *m);
 /* The ceiling in the state is this now. */
 void cluster__clock_ceiling(struct many *m, int64_t ceiling_ns);
 /* The leader said so just now. */

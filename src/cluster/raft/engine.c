@@ -10,6 +10,7 @@
 
 #include "cluster/raft/fresh.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/file.h"
 
 #define RETRY_NS (50 * NS_PER_MS)  /* between tries of a change of voters */
@@ -185,7 +186,7 @@ struct err *engine_propose_once(struct engine *e, uint64_t client, uint64_t sequ
 
         if (!c)
                 return err_static(ERR_NO_MEMORY);
-        struct err *err = doc_command_encode(&c->command, client, sequence, (uint64_t)clock_wall_ns(), atomic_load(&e->large), docs, n);
+        struct err *err = doc_command_encode(&c->command, client, sequence, (uint64_t)date_now_ns(), atomic_load(&e->large), docs, n);
         if (err) {
                 call_unref_locked(c); /* nobody else knows it yet */
                 return err;

@@ -2,6 +2,7 @@
 #include "cluster/state/files.h"
 #include "cluster/state/state.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/random.h"
 
 #include <stdio.h>
@@ -21,7 +22,7 @@ struct err *cluster__identity_new(const struct cluster_opts *o, const char *uuid
 {
         struct identity id;
         memset(&id, 0, sizeof(id));
-        id.created_ns = clock_wall_ns();
+        id.created_ns = date_now_ns();
         id.voter_id = random_u64() >> 1 | 1;
         char node[9], uuid[10];
         random_id(node, 8);

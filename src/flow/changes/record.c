@@ -20,6 +20,7 @@
 #include "flow/work.h"
 #include "meta/weights.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/fault.h"
 
 #define LOG_COPIES 3u
@@ -304,7 +305,7 @@ struct err *flow__change_begin(struct node *n, const struct bucket *b, struct st
         TRY(check_writable(s, b));
         arena_init(&ret->arena, 4096, 0);
         ret->change = (struct object_change){ .kind = kind, .cause = flow_cause(), .bid = b->bid, .name = name,
-                                              .bucket = str_arena(&ret->arena, str_of(b->bck.name)), .when_ns = clock_wall_ns(),
+                                              .bucket = str_arena(&ret->arena, str_of(b->bck.name)), .when_ns = date_latest_ns(),
                                               .versioned = bucket_versions(&b->props) != VERSIONS_OFF, .version = version };
         if (via == VIA_REPLICATION)
                 ret->change.cause.via = VIA_PLAIN;
@@ -390,7 +391,7 @@ static void finish(struct flow_change *c, const struct err *e, bool made)
         unsigned subscribed = c->n - c->replicated;
         const struct change_subscriber *by = atomic_load(&c->node->work->subscriber);
         bool uncertain = err_code(e) == ERR_UNAVAILABLE || err_code(e) == ERR_IO || err_code(e) == ERR_TIMEOUT;
-        c->change.when_ns = clock_wall_ns();
+        c->change.when_ns = date_latest_ns();
         pass_point("flow.change.committed");
         for (unsigned i = 0; i < subscribed && !uncertain; i++) {
                 const struct change_entry outcome = { false, c->intents[i], c->to[i].detail, c->change };

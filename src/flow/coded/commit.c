@@ -15,6 +15,7 @@
 #include "flow/own/source.h"
 #include "flow/work.h"
 #include "os/clock.h"
+#include "os/date.h"
 
 /* ---- decisions ---- */
 
@@ -99,7 +100,7 @@ static struct err *merge_custom(struct change *c, struct str add, bool merge, bo
 
 static struct err *decide_put(struct change *c, const struct put_attrs *a, uint64_t size)
 {
-        int64_t now = clock_wall_ns();
+        int64_t now = date_latest_ns();
         TRY(merge_custom(c, a->custom, a->custom_mode == CUSTOM_MERGE, false));
         c->record = (struct parcel){ .bid = c->key.bid, .name = c->key.name, .no_content = true };
         c->record.meta = (struct obj_meta){ .stamp = next_stamp(c),

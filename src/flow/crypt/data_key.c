@@ -11,6 +11,7 @@
 #include "flow/crypt/missing_key.h"
 #include "flow/work.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/pki.h"
 #include "os/random.h"
 
@@ -79,7 +80,7 @@ static struct err *write_named(struct node *n, struct str name, struct buf *b)
         jw_init(&j, b, false);
         jw_object(&j, NULL);
         jw_str(&j, "sealed", buf_str(&wrapped));
-        jw_int(&j, "created", clock_wall_ns());
+        jw_int(&j, "created", date_now_ns());
         jw_object_end(&j);
         return buf_err(b);
 }

@@ -10,7 +10,9 @@
 #include "flow/object/cloud_copy.h"
 #include "flow/own/claim.h"
 #include "os/backoff.h"
+#include "os/date.h"
 
+#define AHEAD_MAX_NS (900 * NS_PER_SEC) /* a later date was written by a wrong clock */
 #define FORMAT 1u
 #define HEADER_BYTES 9u
 #define TOKEN_HEADER "Orlop-Hub-Token"
@@ -188,7 +190,7 @@ static struct err *fetch(struct node *n, const struct bucket *b, const struct hu
         buf_adds(&body, ask->seed);
         if (body.n == 0)
                 TRY(backend_hub_get(n->backends, b, &rq, &body));
-        struct err *e = hub__document_new(rq.kind, clock_wall_ns(), &body, ret);
+        struct err *e = hub__document_new(rq.kind, date_now_ns(), &body, ret);
         return err_code(e) == ERR_MALFORMED ? err_recode(e, ERR_UNAVAILABLE, "the response is not valid for the hub's API") : e;
 }
 
@@ -234,7 +236,7 @@ static struct err *get_claimed(struct node *n, const struct bucket *b, struct st
         TRY(load(n, b, name, ask->request.kind, &d));
         if (d == NULL && ask->offline)
                 return err_new(ERR_NOT_FOUND, STR_FMT " is not cached", STR_ARG(ask->request.repo));
-        if (d == NULL || (d->checked_ns < since_ns && !ask->offline))
+        if (d == NULL || ((d->checked_ns < since_ns || d->checked_ns > date_now_ns() + AHEAD_MAX_NS) && !ask->offline))
                 TRY(revalidate(n, b, name, ask, &d));
         hub__remember(n, b, name, d);
         *ret = d;
@@ -244,7 +246,7 @@ static struct err *get_claimed(struct node *n, const struct bucket *b, struct st
 
 static struct err *get_owned(struct node *n, const struct bucket *b, struct str name, const struct hub_ask *ask, struct hub_document **ret)
 {
-        int64_t since = clock_wall_ns() - ask->max_age_ns;
+        int64_t since = date_now_ns() - ask->max_age_ns;
         struct flow_claim claim;
         TRY(flow__check_owner(n, b, name));
         TRY(flow__claim(n, b->bid | BID_CLOUD, name, clock_mono_ns() + CLAIM_WAIT_NS, &claim));
@@ -310,7 +312,7 @@ struct err *hub__document(struct node *n, const struct bucket *b, const struct h
         struct str name = name_of(&ask->request, &a);
         if (name.p == NULL)
                 return err_static(ERR_NO_MEMORY);
-        AUTO_DOCUMENT struct hub_document *known = hub__recall(n, b, name, clock_wall_ns() - ask->max_age_ns);
+        AUTO_DOCUMENT struct hub_document *known = hub__recall(n, b, name, date_now_ns() - ask->max_age_ns);
         if (known != NULL && (known->code == ERR_NONE || !ask->offline)) {
                 struct hub_document *taken = known;
                 known = NULL;

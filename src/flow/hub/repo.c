@@ -2,6 +2,7 @@
 #include "flow/hub/priv.h"
 
 #include "meta/validation.h"
+#include "os/date.h"
 
 #define CLOCK_SKEW_NS (2 * NS_PER_SEC)
 #define PAGE_FILES 1000u /* the hub lists so many in one response */
@@ -40,7 +41,7 @@ static struct err *check(struct hub_repo *r, struct str repo, struct str token, 
 {
         AUTO_DOCUMENT struct hub_document *d = NULL;
         struct hub_ask ask = ask_for(r, HUB_KIND_ACCESS, repo, STR(""));
-        int64_t since = clock_wall_ns() - option(r->node, CONFIG_O_HUB_REVALIDATE);
+        int64_t since = date_now_ns() - option(r->node, CONFIG_O_HUB_REVALIDATE);
         ask.request.token = token;
         ask.request.brief = brief;
         TRY(hub__document(r->node, r->bucket, &ask, &d));
@@ -164,7 +165,7 @@ static struct err *select_revision(struct hub_repo *r, struct str revision)
 
 struct err *flow_hub_select(struct hub_repo *r, struct str revision)
 {
-        int64_t due = clock_wall_ns() - option(r->node, CONFIG_O_HUB_REVALIDATE) - CLOCK_SKEW_NS;
+        int64_t due = date_now_ns() - option(r->node, CONFIG_O_HUB_REVALIDATE) - CLOCK_SKEW_NS;
         char commit[HUB_COMMIT_LENGTH + 1];
         TRY(select_revision(r, revision));
         bool without_hub = r->refusal != ERR_NONE || (!r->caller.offline && r->revision->checked_ns < due);

@@ -24,6 +24,7 @@
 #include "flow/own/claim.h"
 #include "flow/work.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/file.h"
 #include "os/pool.h"
 #include "os/sysinfo.h"
@@ -196,7 +197,7 @@ static struct err *is_here(struct flow_arrival *v, bool *ret)
 static struct err *describe(struct flow_arrival *v, const struct backend_object *o)
 {
         bool told = o->cksum.n > 0;
-        v->meta = (struct obj_meta){ .size = o->size, .mtime_ns = o->mtime_ns, .atime_ns = clock_wall_ns(), .custom = str_arena(&v->arena, o->custom),
+        v->meta = (struct obj_meta){ .size = o->size, .mtime_ns = o->mtime_ns, .atime_ns = date_latest_ns(), .custom = str_arena(&v->arena, o->custom),
                                      .cksum_type = told ? o->cksum_type : CKSUM_NONE, .cksum = str_arena(&v->arena, told ? o->cksum : STR("")) };
         return v->meta.custom.p != NULL && v->meta.cksum.p != NULL ? NULL : err_static(ERR_NO_MEMORY);
 }

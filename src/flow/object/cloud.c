@@ -23,6 +23,7 @@
 #include "meta/features.h"
 #include "meta/validation.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "s3/read.h"
 #include "s3/when.h"
 #include "store/slices.h"
@@ -180,7 +181,7 @@ static struct err *commit_both(struct node *n, const struct bucket *b, struct st
         if (b->props.features & FEATURE_DISABLE_COLD_GET) /* nobody could read it */
                 return err_recode(e, ERR_UNAVAILABLE, "the object was written to the cloud, but could not be cached");
         log_err(LOG_INFO, "flow", e, "%s/" STR_FMT " was written to the cloud, but is not cached", b->bck.name, STR_ARG(name));
-        int64_t now = clock_wall_ns();
+        int64_t now = date_now_ns();
         w->result = (struct put_result){ .stamp = store_clock_next(n->store), .mtime_ns = o.mtime_ns != 0 ? o.mtime_ns : now, .atime_ns = now };
         return NULL;
 }

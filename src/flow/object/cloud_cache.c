@@ -10,6 +10,7 @@
 #include "meta/evictable.h"
 #include "meta/hub.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "store/space.h"
 
 #define BELOW_HIGH_PCT 2 /* a full cache must not raise the alarms of space.highwm */
@@ -144,14 +145,14 @@ void flow__cache_hit(struct node *n, const struct bucket *b, struct str name,
                      const struct obj_meta *m)
 {
         int64_t limit = b->props.lru.dont_evict_time_ns;
-        if (!flow_is_cache(b) || clock_wall_ns() - m->atime_ns < limit)
+        if (!flow_is_cache(b) || date_latest_ns() - m->atime_ns < limit)
                 return;
         AUTO_ARENA struct arena a;
         struct flow_cache_use *use = use_of(n, b);
         struct obj_meta now; /* `m` lacks the reads since the object was loaded into memory */
         arena_init(&a, 1024, 0);
         AUTO_ERR struct err *e = store_head(n->store, &(struct obj_key){ b->bid, name }, &a, &now);
-        int64_t idle = e == NULL ? clock_wall_ns() - now.atime_ns : 0;
+        int64_t idle = e == NULL ? date_latest_ns() - now.atime_ns : 0;
         if (idle < limit)
                 return;
         atomic_fetch_add(&use->idle_hits, 1);

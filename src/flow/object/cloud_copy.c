@@ -12,6 +12,7 @@
 #include "meta/hub.h"
 #include "net/http_client.h"
 #include "os/clock.h"
+#include "os/date.h"
 
 #define TRIES 4u
 
@@ -123,7 +124,7 @@ static struct err *outrank_unseen(struct flow_txn *t)
                                 .meta = { .tombstone = true,
                                           .unconfirmed = true,
                                           .stamp = store_clock_next(store),
-                                          .mtime_ns = clock_wall_ns(),
+                                          .mtime_ns = date_latest_ns(),
                                           .epoch = epoch,
                                           .revision_epoch = epoch } };
         row.meta.born = row.meta.stamp.hlc;

@@ -6,6 +6,7 @@
 #include "cluster/document.h"
 #include "net/http_client.h"
 #include "os/clock.h"
+#include "os/date.h"
 
 #define CLOCK_SKEW_NS (60 * NS_PER_SEC)
 
@@ -121,7 +122,7 @@ struct err *flow__check_cloud_since(struct node *n, const struct bucket *b, stru
                 return data != NULL ? check_undeleted(n, b->bid, cond->since, a) : NULL;
         }
         TRY(e);
-        int64_t start_ns = clock_wall_ns() - (cluster_time_ns(n->cluster) - (int64_t)cond->since);
+        int64_t start_ns = date_now_ns() - (cluster_time_ns(n->cluster) - (int64_t)cond->since);
         if (there.mtime_ns != 0 && there.mtime_ns < start_ns - CLOCK_SKEW_NS)
                 return NULL;
         if (there.mtime_ns > start_ns + CLOCK_SKEW_NS && cond->kind != COND_NOT_CKSUM)

@@ -14,6 +14,7 @@
 #include "meta/features.h"
 #include "meta/hub.h"
 #include "os/clock.h"
+#include "os/date.h"
 
 /* ---- the attributes ---- */
 
@@ -65,7 +66,7 @@ static struct err *apply_settings(struct flow_write *w, const struct bucket *b)
         attrs.rewrites = o->rewrites;
         attrs.cond = o->cond;
         attrs.custom =
-                is_new && lock_default_pairs(&b->props, o->custom, clock_wall_ns(), &c->locked)
+                is_new && lock_default_pairs(&b->props, o->custom, date_latest_ns(), &c->locked)
                         ? buf_str(&c->locked)
                         : o->custom;
         attrs.custom_mode = o->custom_replace ? CUSTOM_REPLACE : CUSTOM_MERGE;

@@ -12,6 +12,7 @@
 #include "flow/object/write.h"
 #include "flow/own/cause.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "s3/grants.h"
 #include "s3/read.h"
 
@@ -67,7 +68,7 @@ static struct err *fit(struct arena *a, const struct bucket *from, const struct 
                        struct flow_copy_loss *loss)
 {
         if (loss != NULL && to->props.object_lock[0] == '\0')
-                loss->lock = lock_holds(&from->props, *custom, clock_wall_ns(), false);
+                loss->lock = lock_holds(&from->props, *custom, date_earliest_ns(), false);
         /* A lock in a bucket without Object Lock would take effect later, without anybody having been allowed to set it.
          * A cloud keeps it only to refuse the copy. */
         bool refuses = loss == NULL && bck_is_remote(&to->bck);

@@ -14,6 +14,7 @@
 #include "flow/work.h"
 #include "os/clock.h"
 #include "os/crew.h"
+#include "os/date.h"
 #include "store/space.h"
 
 #define SWEEP_EVERY_NS (60 * NS_PER_SEC)
@@ -118,7 +119,7 @@ static int64_t day_ns(const struct node *n)
 static int64_t abandoned_before(const struct node *n)
 {
         bool just_started = clock_mono_ns() - n->work->started_ns < day_ns(n) / 24;
-        return just_started ? 0 : clock_wall_ns() - APPEND_IDLE_DAYS * day_ns(n);
+        return just_started ? 0 : date_earliest_ns() - APPEND_IDLE_DAYS * day_ns(n);
 }
 
 static void note_newest(void *arg, const struct flow_list_entry *e)

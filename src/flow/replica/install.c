@@ -14,6 +14,7 @@
 #include "flow/replica/stage.h"
 #include "os/bulk.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "store/faults.h"
 #include "store/space.h"
 
@@ -96,7 +97,7 @@ static struct err *fetch(struct installing *in, const struct parcel *row, const 
 static struct err *stage_small(const struct installing *in, const struct parcel *head, struct staged **ret)
 {
         bool repair = head->meta.revision_epoch < in->epoch ||
-                      (flow__is_doubtful(in->node) && clock_wall_ns() - head->meta.mtime_ns > WRITE_AGE_MAX_NS);
+                      (flow__is_doubtful(in->node) && date_now_ns() - head->meta.mtime_ns > WRITE_AGE_MAX_NS);
         if (repair)
                 TRY(store_admit(in->node->store, &(struct obj_key){ head->bid, head->name }, head->meta.size));
         return store_stage_small(in->state->small, ret);

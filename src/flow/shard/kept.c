@@ -4,6 +4,7 @@
 #include "flow/own/begin.h"
 #include "flow/shard/cache.h"
 #include "os/clock.h"
+#include "os/date.h"
 
 static struct err *index_here(struct node *n, const struct bucket *b, struct str name, struct archive_index **ret)
 {
@@ -86,7 +87,7 @@ static bool is_wanted(struct node *n, const struct snapshot *s, struct str key_n
         struct obj_meta now;
         char of[32];
         if (str_starts(key_name, STR(FLOW_SPOOL))) /* one that is in use is younger */
-                return clock_wall_ns() - m->mtime_ns < SPOOL_AGE_NS;
+                return date_is_within(m->mtime_ns, SPOOL_AGE_NS);
         if (str_starts(key_name, STR(FLOW_PIECE_PREFIX))) /* only flow_pieces_sweep() removes cached pieces */
                 return true;
         if (!str_hex64((struct str){ key_name.p, MIN(key_name.n, (size_t)16) }, &shard.bid) || snapshot_bucket_by_id(s, shard.bid) == NULL)

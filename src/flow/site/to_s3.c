@@ -15,6 +15,7 @@
 #include "flow/site/transfer.h"
 #include "os/bulk.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "s3/target.h"
 #include "s3/when.h"
 
@@ -88,7 +89,7 @@ static struct err *add_retention(struct copying *c, struct str until)
         struct str mode = str_cut(&until, ' ');
         int64_t until_ns;
         char date[25];
-        if (!str_i64(until, &until_ns) || until_ns <= clock_wall_ns())
+        if (!str_i64(until, &until_ns) || until_ns <= date_now_ns())
                 return NULL;
         TRY(add_header(c, STR("x-amz-object-lock-mode"), mode));
         return add_header(c, STR("x-amz-object-lock-retain-until-date"), str_arena(&c->arena, str_of(s3_when_iso_text(until_ns, date))));

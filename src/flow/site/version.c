@@ -18,6 +18,7 @@
 #include "flow/replica/txn.h"
 #include "os/bulk.h"
 #include "os/clock.h"
+#include "os/date.h"
 
 #define AHEAD_MAX_NS (900 * NS_PER_SEC) /* as much as S3 lets clocks differ */
 #define LIST_MAX ((size_t)64 << 20)     /* bytes about the versions of one name */
@@ -147,7 +148,7 @@ bool flow_weakens_lock(struct str pairs, struct str next)
         if (str_eq(store_custom_get(pairs, STR(LOCK_HOLD)), STR("ON")) &&
             !str_eq(store_custom_get(next, STR(LOCK_HOLD)), STR("ON")))
                 return true;
-        return str_i64(until, &until_ns) && until_ns > clock_wall_ns() &&
+        return str_i64(until, &until_ns) && until_ns > date_earliest_ns() &&
                (!str_i64(then, &then_ns) || then_ns < until_ns ||
                 compliance_until(next) < compliance_until(pairs));
 }
@@ -156,7 +157,7 @@ bool flow_weakens_lock(struct str pairs, struct str next)
 static struct err *check_compliance(const struct obj_meta *m, struct str next)
 {
         int64_t until = compliance_until(m->custom);
-        if (until > clock_wall_ns() && compliance_until(next) < until)
+        if (until > date_earliest_ns() && compliance_until(next) < until)
                 return err_new(ERR_FORBIDDEN, "a version is locked in compliance mode, which cannot be shortened or removed");
         return NULL;
 }

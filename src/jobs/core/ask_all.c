@@ -15,6 +15,7 @@
 #include "jobs/core/outcome.h"
 #include "jobs/core/snap_json.h"
 #include "os/clock.h"
+#include "os/date.h"
 
 #define ASK_TIMEOUT_NS (4 * NS_PER_SEC)
 #define PATIENCE_NS (8 * NS_PER_SEC) /* longer than a target takes to leave the map */
@@ -258,7 +259,7 @@ static struct err *stop_one(void *arg, struct job_doc *d)
         if (d->state != JOB_DOC_RUNNING || !jobs__matches(&s, st->q, st->kind))
                 return NULL;
         d->state = JOB_DOC_STOPPING;
-        d->changed_ns = clock_wall_ns();
+        d->changed_ns = date_now_ns();
         snprintf(d->abort_err, sizeof(d->abort_err), "%s[%s] aborted: %s", s.kind->name, s.id, st->why);
         return jobs__doc_put(st->js, d);
 }

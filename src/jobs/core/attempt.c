@@ -11,6 +11,7 @@
 #include "jobs/core/supervisor.h"
 #include "os/clock.h"
 #include "os/crew.h"
+#include "os/date.h"
 
 #define POLL_NS (50 * NS_PER_MS)
 #define SYNC_NS (2 * NS_PER_SEC)
@@ -112,7 +113,7 @@ static uint64_t start_time(struct job *j, const struct job_plan *p)
                 return p->since;
         if (!p->kind->work->stores || job__change(p) == JOB_CHANGE_ENDS)
                 return INT64_MAX;
-        return (uint64_t)(cluster_time_ns(job_node(j)->cluster) - (clock_wall_ns() - p->start_ns));
+        return (uint64_t)(cluster_time_ns(job_node(j)->cluster) - (date_now_ns() - p->start_ns));
 }
 
 static bool started_before_this_process(struct job *j)

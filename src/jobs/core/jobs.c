@@ -15,6 +15,7 @@
 #include "jobs/core/launch.h"
 #include "jobs/core/supervisor.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/random.h"
 
 #define HISTORY_KEEP 1024
@@ -88,7 +89,7 @@ static void prune_locked(struct jobs *js, int64_t now_ns)
                 pos = pos->prev;
                 if (j->snap.end_ns == 0)
                         continue;
-                if (js->finished <= HISTORY_MAX && now_ns - j->snap.end_ns < HISTORY_AGE_NS)
+                if (js->finished <= HISTORY_MAX && llabs(now_ns - j->snap.end_ns) < HISTORY_AGE_NS)
                         break;
                 list_remove(&j->link);
                 js->finished--;
@@ -156,7 +157,7 @@ static void job_end(struct job *j, struct err *e)
 
         mutex_lock(&js->lock);
         js->held -= j->held;
-        j->snap.end_ns = MAX(clock_wall_ns(), j->snap.start_ns + 1);
+        j->snap.end_ns = MAX(date_now_ns(), j->snap.start_ns + 1);
         if (e && !j->obsolete && !(j->snap.aborted && err_code(e) == ERR_CANCELLED)) {
                 snprintf(j->snap.err, sizeof(j->snap.err), "%s", text);
                 if (!j->snap.aborted)
@@ -193,7 +194,7 @@ static struct err *make_job(struct jobs *js, const struct job_spec *spec, struct
         j->snap.bck = spec->bck;
         j->snap.src = spec->src;
         j->snap.dst = spec->dst;
-        j->snap.start_ns = clock_wall_ns();
+        j->snap.start_ns = date_now_ns();
         j->snap.workers = spec->workers;
         j->held = spec->held;
         if (spec->message.n > 0)
@@ -247,7 +248,7 @@ static struct err *admit_locked(struct jobs *js, const struct job_spec *spec, st
         js->states[kind - js->kinds->kinds].started++;
         js->running++;
         js->held += j->held;
-        prune_locked(js, clock_wall_ns());
+        prune_locked(js, date_now_ns());
         return NULL;
 }
 
@@ -302,7 +303,7 @@ struct err *jobs__note_done(struct jobs *js, const struct job_spec *spec, char r
         struct job *j;
 
         TRY(make_job(js, spec, &j));
-        j->snap.end_ns = MAX(clock_wall_ns(), j->snap.start_ns + 1);
+        j->snap.end_ns = MAX(date_now_ns(), j->snap.start_ns + 1);
         memcpy(ret_id, j->snap.id, sizeof(j->snap.id));
         mutex_lock(&js->lock);
         if (spec->id && jobs__find_locked(js, spec->id)) {
@@ -314,7 +315,7 @@ struct err *jobs__note_done(struct jobs *js, const struct job_spec *spec, char r
         js->finished++;
         if (j->snap.kind->trait == JOB_DEMAND && !j->snap.kind->work->part)
                 limit_records_locked(js, j->snap.kind);
-        prune_locked(js, clock_wall_ns());
+        prune_locked(js, date_now_ns());
         mutex_unlock(&js->lock);
         return NULL;
 }

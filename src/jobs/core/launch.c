@@ -25,6 +25,7 @@
 #include "jobs/core/names.h"
 #include "jobs/core/snap_json.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/random.h"
 
 #define ID_LEN 10 /* wire: 9 to 11 characters */
@@ -214,7 +215,7 @@ static struct err *start_documented(struct jobs *js, struct start *s, bool large
 
         if (!s->plan->kind->work->part) { /* its work is done already */
                 doc.state = JOB_DOC_ENDED;
-                doc.changed_ns = clock_wall_ns();
+                doc.changed_ns = date_now_ns();
         }
         if (!large)
                 TRY(jobs__doc_put(js, &doc));
@@ -275,7 +276,7 @@ struct err *jobs__launch(struct jobs *js, struct job_plan *plan, char ret_id[sta
 
                 plan->epoch = snapshot_owners_epoch(snap);
         }
-        plan->start_ns = clock_wall_ns();
+        plan->start_ns = date_now_ns();
         memcpy(id, plan->id, sizeof(id));
         if (js->peers) {
                 e = launch_all(js, plan);
@@ -329,7 +330,7 @@ struct err *jobs__start_here(struct jobs *js, const struct snapshot *snap, const
 
         TRY(job__plan_new(jobs__kind(js, kind), &p));
         random_id(p->id, ID_LEN);
-        p->start_ns = clock_wall_ns();
+        p->start_ns = date_now_ns();
         str_copy(p->node, sizeof(p->node), str_of(snap->target->id));
         str_copy(p->ctlmsg, sizeof(p->ctlmsg), str_of(why));
         return jobs__start_part(js, p, false);

@@ -28,7 +28,7 @@ MUST_CHECK struct err *jobs__start_part(struct jobs *js, struct job_plan *plan, 
 /* Starts a job of this node alone, without a document. why: its message. */
 MUST_CHECK struct err *jobs__start_here(struct jobs *js, const struct snapshot *snap,
                                         const char *kind, const char *why);
-/* Whether a job of this kind runs here, or ended within this time. */
+/* Whether a job of this kind runs here, or ended within this time. Jobs for one bucket do not count. */
 MUST_CHECK struct err *jobs__ran_within(struct jobs *js, const char *kind, int64_t within_ns,
                                         bool *ret);
 /* Records a job whose work the caller has done already: it appears as finished. Never refuses for a

@@ -6,6 +6,7 @@
 #include "jobs/core/launch.h"
 
 #include "os/clock.h"
+#include "os/date.h"
 
 static struct job *find_locked(struct jobs *js, const struct job_kind *kind, const struct bck *bck, int64_t now)
 {
@@ -32,7 +33,7 @@ struct err *jobs_demand(struct jobs *js, const char *kind, const char *id_prefix
 {
         const struct job_kind *k = jobs__kind(js, kind);
         struct job_spec spec = { .kind = kind, .bck = *bck, .id_prefix = id_prefix };
-        int64_t now = clock_wall_ns();
+        int64_t now = date_now_ns();
 
         ASSERT(k->trait == JOB_DEMAND);
         mutex_lock(&js->lock);

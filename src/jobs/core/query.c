@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "jobs/core/launch.h"
 #include "os/clock.h"
+#include "os/date.h"
 
 static bool named(const struct bck *b)
 {
@@ -39,7 +40,7 @@ struct err *jobs__excludes(const struct job_snap *running, const struct job_kind
 static bool lingers(const struct job_snap *s)
 {
         return s->kind->trait == JOB_DEMAND && s->end_ns != 0 && !s->aborted &&
-               clock_wall_ns() - s->end_ns < JOBS_LINGER_NS;
+               date_is_within(s->end_ns, JOBS_LINGER_NS);
 }
 
 static uint64_t received_of(const struct job *j, const _Atomic uint64_t *now, uint64_t until)
@@ -192,7 +193,9 @@ struct err *jobs__ran_within(struct jobs *js, const char *kind, int64_t within_n
 
         arena_init(&a, 16 * 1024, 0);
         TRY(jobs_query(js, &q, &a, &snaps, &n));
-        *ret = n > 0 && (snaps[0].end_ns == 0 || clock_wall_ns() - snaps[0].end_ns < within_ns);
+        *ret = false;
+        for (unsigned i = 0; i < n && !*ret; i++)
+                *ret = !named(&snaps[i].bck) && (snaps[i].end_ns == 0 || date_is_within(snaps[i].end_ns, within_ns));
         return NULL;
 }
 

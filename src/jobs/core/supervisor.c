@@ -18,6 +18,7 @@
 #include "jobs/core/name_docs.h"
 #include "jobs/core/running.h"
 #include "os/clock.h"
+#include "os/date.h"
 
 #define LOOK_NS NS_PER_SEC
 #define TARGETS_MAX 4096
@@ -241,7 +242,7 @@ static void set_stopped(const struct look *l, struct job_doc *d, const struct jo
         const struct job_plan *p = d->plan;
 
         d->state = JOB_DOC_STOPPING;
-        d->changed_ns = clock_wall_ns();
+        d->changed_ns = date_now_ns();
         if (why) {
                 snprintf(d->err, sizeof(d->err), "%s", why->err);
                 snprintf(d->abort_err, sizeof(d->abort_err), "%s[%s] aborted on target %s: %.128s", p->kind->name,
@@ -261,7 +262,7 @@ static void set_stopped(const struct look *l, struct job_doc *d, const struct jo
 static void set_ended(struct job_doc *d, const struct job_part_end *ends, unsigned n)
 {
         d->state = JOB_DOC_ENDED;
-        d->changed_ns = clock_wall_ns();
+        d->changed_ns = date_now_ns();
         for (unsigned i = 0; i < n && d->err[0] == '\0'; i++) /* what did not end the job: the first is shown */
                 if (!ends[i].failed)
                         snprintf(d->err, sizeof(d->err), "%s", ends[i].err);
@@ -293,7 +294,7 @@ static struct err *step_whole(struct look *l, struct job_doc *d)
         v.ntargets = targets_of(l, p, targets);
         v.targets = targets;
         v.nends = ends_of(l->js->peers, p->id, ends, most);
-        v.since_ns = clock_wall_ns() - d->changed_ns;
+        v.since_ns = llabs(date_now_ns() - d->changed_ns);
         v.superseded = job__plan_moves_all(p) && strcmp(p->id, l->newest_rebalance) != 0;
         v.gone = p->node[0] != '\0' && !snapshot_member(l->snap, str_of(p->node));
         v.moved = p->node[0] == '\0' && p->epoch != v.epoch_now;

@@ -3,6 +3,7 @@
 #include "jobs/download/download.h"
 
 #include "os/clock.h"
+#include "os/date.h"
 
 #define PAST_MAX 4096u /* objects that are told of by name once they are over */
 
@@ -65,7 +66,7 @@ void download__info_add(struct download_info *i, size_t n)
 void download__begin(struct download_info *i, unsigned t, struct str name)
 {
         LOCK_SCOPE(&i->lock);
-        i->current[t] = (struct current){ .name = name, .total = -1, .begin_ns = clock_wall_ns() };
+        i->current[t] = (struct current){ .name = name, .total = -1, .begin_ns = date_now_ns() };
 }
 
 void download__progress(struct download_info *i, unsigned t, int64_t done, int64_t total)
@@ -87,7 +88,7 @@ void download__end(struct download_info *i, unsigned t, enum download_outcome o,
         struct past *p = &i->past[i->npast++ % PAST_MAX];
         past_clear(p);
         *p = (struct past){ .name = str_dup(c->name), .why = why ? str_dup(str_of(err_text(why, text, sizeof(text)))) : NULL,
-                            .size = c->done, .begin_ns = c->begin_ns, .end_ns = clock_wall_ns() };
+                            .size = c->done, .begin_ns = c->begin_ns, .end_ns = date_now_ns() };
         c->name = STR_NONE;
         i->finished += o != DOWNLOAD_FAILED;
         i->skipped += o == DOWNLOAD_SKIPPED;

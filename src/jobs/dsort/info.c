@@ -3,6 +3,7 @@
 
 #include "jobs/kinds/kinds.h"
 #include "os/clock.h"
+#include "os/date.h"
 
 #define WARNINGS_MAX 100
 
@@ -46,7 +47,7 @@ void dsort__warn(void *dsort, const char *text)
 void dsort__phase(struct dsort *d, enum dsort_phase p, bool end)
 {
         LOCK_SCOPE(&d->info->lock);
-        *(end ? &d->info->end_ns[p] : &d->info->begin_ns[p]) = clock_wall_ns();
+        *(end ? &d->info->end_ns[p] : &d->info->begin_ns[p]) = date_now_ns();
 }
 
 /* ---- the report ---- */
@@ -55,7 +56,7 @@ static int64_t elapsed(const struct dsort_info *i, enum dsort_phase p)
 {
         if (i->begin_ns[p] == 0)
                 return 0;
-        return (i->end_ns[p] ? i->end_ns[p] : clock_wall_ns()) - i->begin_ns[p];
+        return (i->end_ns[p] ? i->end_ns[p] : date_now_ns()) - i->begin_ns[p];
 }
 
 /* Opens the object. A phase that an abort has cut short is not running, and not finished. */

@@ -8,6 +8,7 @@
 #include "jobs/core/walk.h"
 #include "meta/hub.h"
 #include "os/clock.h"
+#include "os/date.h"
 
 static struct err *remove_if_empty(struct job *j, const struct bucket *b, struct str name,
                                    int64_t before_ns)
@@ -48,7 +49,7 @@ static struct err *clean_bucket(struct job *j, uint64_t bid)
         TRY(job__bucket(j, bid, &s, &b));
         if (bck_is_system(&b->bck) || bck_is_hub(&b->bck)) /* a model needs its empty files */
                 return NULL;
-        int64_t before_ns = clock_wall_ns() - config_int(s->config, "space.dont_cleanup_time");
+        int64_t before_ns = date_earliest_ns() - config_int(s->config, "space.dont_cleanup_time");
         TRY(job__each(j, &(struct job_walk){ .bid = bid,
                                              .fn = visit,
                                              .arg = &before_ns,

@@ -4,11 +4,14 @@
  * A walk over the records of each bucket with rules, older versions included, in order: the current version of a name
  * comes first, then the older ones, the newest first. So one version back and a count are all that judging needs
  * (s3/lifecycle.h). Each end is on the condition that the record is still the one that was judged, and what an object lock
- * protects stays. Begins by itself four times a day.
+ * protects stays. Begins by itself four times a day. Buckets take turns, a page each.
  *
  * A repair may be waiting for the space that expiry frees, so no bucket's rebalance holds up the walk. A job that a client waits for
  * then reads the cluster's listing. Otherwise, in a replicated bucket the walk
  * judges the names whose latest revision is here. It is repeated until it has seen all names. */
+#include "jobs/kinds/lifecycle.h"
+
+#include "base/list.h"
 #include "cluster/buckets.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/own/cause.h"
@@ -20,10 +23,12 @@
 #include "flow/object/versions.h"
 #include "jobs/core/launch.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "s3/lifecycle.h"
 
 #define PAGE_RECORDS 1000u
 #define SETTLE_POLL_NS (NS_PER_SEC / 5)
+#define DATE_WAIT_NS (10 * NS_PER_SEC)
 
 /* A version that is judged when the next record is known. */
 struct seen {
@@ -48,7 +53,22 @@ struct life {
         struct stamp head; /* of the name of `last` */
         bool is_latest;    /* that revision was checked */
         bool may_list;
+        struct list link;  /* in pass.walks */
+        struct buf after;  /* the last key of the previous page */
+        bool failed;
+        bool extra;        /* it began during the pass, because the bucket was due again */
 };
+/* One walk of each bucket. */
+struct pass {
+        struct job *job;
+        const struct job_plan *plan;
+        struct list walks; /* those that have more pages */
+        unsigned left;     /* of them, without the extra ones */
+        uint64_t moving;   /* a bucket that has to be walked again, or 0 */
+        bool failed;
+};
+
+static _Atomic int64_t applied_ns; /* clock_mono, for jobs_lifecycle_age_ns(); 0: there are no rules */
 
 static int64_t day_ns_of(const struct node *n)
 {
@@ -85,13 +105,14 @@ static struct err *expire(struct life *l, const struct seen *s)
 
 static struct err *end_version(struct life *l, const struct seen *s)
 {
-        if (lock_holds(&l->bucket->props, buf_str(&s->custom), clock_wall_ns(), false))
+        if (lock_holds(&l->bucket->props, buf_str(&s->custom), date_earliest_ns(), false))
                 return NULL;
         return flow_drop_version(job_node(l->job), l->bucket, object_name_of(seen_key(s)), obj_version_id(&s->meta), &s->meta.stamp);
 }
 
 static void note_error(struct life *l, struct err *e)
 {
+        l->failed = true;
         if (l->moving) /* the next walk tries again */
                 err_free(e);
         else
@@ -298,60 +319,141 @@ static struct err *abort_uploads(struct life *l)
         return NULL;
 }
 
-static struct err *run_bucket(struct life *l)
+/* Rules and date are read for each page, because a walk can last longer than they do. */
+static struct err *advance(struct life *l, bool *ret_more)
 {
-        AUTO_BUF struct buf after = BUF_INIT;
-        bool more = true;
+        arena_fini(&l->arena);
+        arena_init(&l->arena, 4096, 0);
+        l->rules = (struct s3_life){ .n = 0 };
+        l->now_ns = date_earliest_ns();
         TRY(read_rules(l));
-        while (more && l->rules.n > 0)
-                TRY(page(l, &after, &more));
-        return l->rules.n > 0 ? abort_uploads(l) : NULL;
+        if (l->rules.n == 0)
+                return NULL;
+        TRY(page(l, &l->after, ret_more));
+        return *ret_more ? NULL : abort_uploads(l);
 }
 
-/* Sets *ret_moving to a bucket that has to be walked again, if there is one. */
-static struct err *run_buckets(struct job *j, const struct job_plan *p, uint64_t *ret_moving)
+static void end_walk(struct pass *p, struct life *l)
 {
-        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(job_node(j)->cluster);
+        p->left -= !l->extra;
+        p->failed |= l->failed;
+        if (l->moving)
+                p->moving = l->bid;
+        list_remove(&l->link);
+        buf_fini(&l->after);
+        buf_fini(&l->last.custom);
+        arena_fini(&l->arena);
+        free(l);
+}
+
+/* One page. The walk then goes to the end of the queue, or is freed. */
+static struct err *take_turn(struct pass *p, struct life *l)
+{
+        bool more = false;
+        struct err *e = advance(l, &more);
+        if (err_code(e) == ERR_CANCELLED)
+                return e;
+        if (e == NULL && more) {
+                list_remove(&l->link);
+                list_append(&p->walks, &l->link);
+                return NULL;
+        }
+        if (err_code(e) == ERR_BUCKET_NOT_FOUND)
+                err_free(e);
+        else if (e != NULL)
+                note_error(l, e);
+        end_walk(p, l);
+        return NULL;
+}
+
+static bool is_walking(struct pass *p, uint64_t bid)
+{
+        LIST_FOREACH(pos, &p->walks)
+                if (LIST_ENTRY(pos, struct life, link)->bid == bid)
+                        return true;
+        return false;
+}
+
+static struct err *begin_walks(struct pass *p, bool extra)
+{
+        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(job_node(p->job)->cluster);
         for (size_t i = 0; i < snap->bucket_count; i++) {
                 const struct bucket *b = snapshot_bucket_at(snap, i);
-                if (!b->props.lifecycle || bck_is_removed(&b->bck) || (p->bid != 0 && p->bid != b->bid))
+                if (!b->props.lifecycle || bck_is_removed(&b->bck) || (p->plan->bid != 0 && p->plan->bid != b->bid) ||
+                    (extra && is_walking(p, b->bid)))
                         continue;
-                struct life l = { .job = j,
-                                  .bid = b->bid,
-                                  .may_list = p->resumes,
-                                  .now_ns = clock_wall_ns(),
-                                  .day_ns = day_ns_of(job_node(j)) };
-                arena_init(&l.arena, 4096, 0);
-                struct err *e = run_bucket(&l);
-                buf_fini(&l.last.custom);
-                arena_fini(&l.arena);
-                if (err_code(e) == ERR_CANCELLED)
-                        return e;
-                if (err_code(e) == ERR_BUCKET_NOT_FOUND)
-                        err_free(e);
-                else if (e != NULL)
-                        note_error(&l, e);
-                if (l.moving)
-                        *ret_moving = l.bid;
+                struct life *l = malloc(sizeof(*l));
+                if (l == NULL)
+                        return err_static(ERR_NO_MEMORY);
+                *l = (struct life){ .job = p->job, .bid = b->bid, .may_list = p->plan->resumes, .day_ns = day_ns_of(job_node(p->job)), .extra = extra };
+                list_append(&p->walks, &l->link);
+                p->left += !extra;
+                TRY(take_turn(p, l));
+        }
+        return NULL;
+}
+
+/* While a large bucket is being walked, the others start again whenever they are due. */
+static struct err *run_pass(struct pass *p)
+{
+        int64_t begun_ns = clock_mono_ns();
+        list_init(&p->walks);
+        struct err *e = begin_walks(p, false);
+        while (e == NULL && !list_empty(&p->walks)) {
+                e = take_turn(p, LIST_ENTRY(p->walks.next, struct life, link));
+                if (e == NULL && p->left > 0 && clock_mono_ns() - begun_ns > day_ns_of(job_node(p->job)) / 4) {
+                        e = begin_walks(p, true);
+                        begun_ns = clock_mono_ns();
+                }
+        }
+        while (!list_empty(&p->walks))
+                end_walk(p, LIST_ENTRY(p->walks.next, struct life, link));
+        ASSERT(p->left == 0);
+        return e;
+}
+
+static struct err *await_date(struct job *j)
+{
+        for (int64_t end = clock_mono_ns() + DATE_WAIT_NS; date_earliest_ns() == 0;) {
+                if (clock_mono_ns() > end)
+                        return err_new(ERR_CONFLICT, "no majority of the voters agrees on the date: see \"orlop health\"");
+                if (!job__sleep(j, SETTLE_POLL_NS))
+                        return job__cancelled();
         }
         return NULL;
 }
 
 static struct err *lifecycle(struct job *j, void *plan)
 {
+        TRY(await_date(j));
         for (;;) {
-                uint64_t moving = 0;
-                TRY(run_buckets(j, plan, &moving));
-                if (moving == 0)
+                struct pass p = { .job = j, .plan = plan };
+                TRY(run_pass(&p));
+                if (p.moving == 0 && !p.failed && p.plan->bid == 0)
+                        applied_ns = clock_mono_ns();
+                if (p.moving == 0)
                         return NULL;
-                TRY(wait_settled(j, moving));
+                TRY(wait_settled(j, p.moving));
         }
+}
+
+int64_t jobs_lifecycle_age_ns(void)
+{
+        int64_t since = applied_ns;
+        return since != 0 ? clock_mono_ns() - since : 0;
+}
+
+bool jobs_lifecycle_is_overdue(const struct node *n)
+{
+        return jobs_lifecycle_age_ns() > day_ns_of(n);
 }
 
 static struct err *look(struct jobs *js, const struct snapshot *snap)
 {
-        bool recent;
-        if (!snapshot_any_lifecycle(snap))
+        bool recent, any = snapshot_any_lifecycle(snap);
+        if (!any || applied_ns == 0)
+                applied_ns = any ? clock_mono_ns() : 0;
+        if (!any || date_earliest_ns() == 0)
                 return NULL;
         TRY(jobs__ran_within(js, "lifecycle", day_ns_of(jobs__node(js)) / 4, &recent));
         if (recent)

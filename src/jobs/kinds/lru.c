@@ -21,6 +21,7 @@
 #include "jobs/core/walk.h"
 #include "meta/evictable.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/thread.h"
 #include "store/atime.h"
 
@@ -39,7 +40,7 @@ static const struct json_field fields[] = {
 
 struct lru {
         struct wishes wishes;
-        int64_t now_ns;
+        int64_t earliest_ns, latest_ns; /* os/date.h */
         const int64_t *min_idle_ns; /* replaces the bucket's dont_evict_time; may be null */
         bool by_size;               /* objects count as for a quota */
         unsigned disk_of[MOUNTPATHS_MAX]; /* by index of the mountpath */
@@ -126,7 +127,8 @@ static struct err *look_at(struct job *j, const struct bucket *b, struct str nam
                 return NULL;
         }
         TRY(e);
-        *ret_age = l->now_ns - store_latest_read_ns(job_node(j)->store, b->bid, ret->atime_ns);
+        /* A cached object can be fetched again, so doubts about the date do not let a cache fill the disk. */
+        *ret_age = (flow_is_cache(b) ? l->latest_ns : l->earliest_ns) - store_latest_read_ns(job_node(j)->store, b->bid, ret->atime_ns);
         if (*ret_age >= (l->min_idle_ns ? *l->min_idle_ns : b->props.lru.dont_evict_time_ns) && ret->mountpath < MOUNTPATHS_MAX &&
             !flow_hub_retains(job_node(j), b, name, *ret_age))
                 *ret_disk = &l->disks[l->disk_of[ret->mountpath]];
@@ -251,7 +253,7 @@ static bool piece_goes(void *arg, const struct bucket *b, struct str name, const
         struct lru_disk *d = &l->disks[l->disk_of[piece->mountpath]];
         bool orphan = !b || !flow_keeps_pieces(b);
 
-        if (!orphan && (d->want == 0 || !is_wanted(l, b) || l->now_ns - piece->atime_ns < b->props.lru.dont_evict_time_ns))
+        if (!orphan && (d->want == 0 || !is_wanted(l, b) || l->latest_ns - piece->atime_ns < b->props.lru.dont_evict_time_ns))
                 return false;
         d->want -= MIN(d->want, piece->size);
         return true;
@@ -386,7 +388,7 @@ static struct err *shrink_caches(struct job *j, struct lru *l)
 static struct err *lru(struct job *j, void *plan)
 {
         AUTO_JSON json_t *doc = NULL;
-        struct lru l = { .now_ns = clock_wall_ns() };
+        struct lru l = { .earliest_ns = date_earliest_ns(), .latest_ns = date_latest_ns() };
         struct err *e;
 
         TRY(job__plan_args(plan, fields, ARRAY_LEN(fields), &l.wishes, &doc));

@@ -15,6 +15,7 @@
 #include "jobs/core/launch.h"
 #include "jobs/kinds/kinds.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "store/names.h"
 #include "store/slices.h"
 
@@ -29,7 +30,7 @@ static struct err *make_plan(struct jobs *js, const struct snapshot *snap, unsig
         TRY(job__plan_new(jobs__kind(js, "rebalance"), &p));
         job_rebalance_id(snap->placement.epoch, run, p->id);
         p->epoch = snap->placement.epoch;
-        p->start_ns = clock_wall_ns();
+        p->start_ns = date_now_ns();
         snprintf(p->ctlmsg, sizeof(p->ctlmsg), "epoch %llu, %s", (unsigned long long)p->epoch, why);
         *ret = p;
         return NULL;
@@ -77,7 +78,7 @@ static struct err *due_run(struct jobs *js, const struct snapshot *snap, unsigne
         if (!snapshot_is_moving(snap))
                 return NULL;
         TRY(jobs__doc_each(js, true, find_last, &last));
-        if (last.again && last.run < RUNS_ALONE && clock_wall_ns() - last.changed_ns > AGAIN_NS)
+        if (last.again && last.run < RUNS_ALONE && !date_is_within(last.changed_ns, AGAIN_NS))
                 *ret_run = last.run + 1;
         return NULL;
 }
@@ -109,7 +110,7 @@ static struct err *start_due(struct jobs *js, const struct snapshot *snap, char 
 
 struct err *jobs_rebalance_skip(struct jobs *js, uint64_t next_epoch, bool off)
 {
-        AUTO_JOB_DOC struct job_doc d = { .state = JOB_DOC_ENDED, .changed_ns = clock_wall_ns() };
+        AUTO_JOB_DOC struct job_doc d = { .state = JOB_DOC_ENDED, .changed_ns = date_now_ns() };
         char id[40];
 
         if (!jobs__has_peers(js))

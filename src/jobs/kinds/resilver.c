@@ -13,6 +13,7 @@
 #include "jobs/core/job.h"
 #include "jobs/core/launch.h"
 #include "os/clock.h"
+#include "os/date.h"
 #include "os/random.h"
 
 #define ID_LEN 10
@@ -37,7 +38,7 @@ static struct err *stop_running(struct jobs *js, const struct snapshot *snap)
         arena_init(&a, 16 * 1024, 0);
         TRY(jobs_query(js, &q, &a, &snaps, &n));
         for (unsigned i = 0; i < n; i++) {
-                struct job_doc d = { .state = JOB_DOC_ENDED, .changed_ns = clock_wall_ns() };
+                struct job_doc d = { .state = JOB_DOC_ENDED, .changed_ns = date_now_ns() };
                 struct job_query one = { .id = str_of(snaps[i].id) };
 
                 TRY(jobs_abort(js, &one, "the mountpaths have changed"));
@@ -64,7 +65,7 @@ struct err *jobs_resilver_of_change(struct jobs *js, const char *why)
         TRY(stop_running(js, snap));
         TRY(job__plan_new(jobs__kind(js, "resilver"), &p));
         random_id(p->id, ID_LEN);
-        p->start_ns = clock_wall_ns();
+        p->start_ns = date_now_ns();
         p->epoch = snap->placement.epoch;
         str_copy(p->node, sizeof(p->node), str_of(snap->target->id));
         snprintf(p->ctlmsg, sizeof(p->ctlmsg), "%s", why);

@@ -8,8 +8,9 @@
 #include "jobs/core/job.h"
 #include "jobs/core/launch.h"
 #include "os/clock.h"
+#include "store/upkeep.h"
 
-#define EVERY_NS (7 * 24 * 60 * 60 * NS_PER_SEC)
+#define SCHEDULED "once a week" /* the job's message */
 #define REST_MAX_NS (200 * NS_PER_MS) /* so that an abort is heard */
 
 struct scrub {
@@ -53,9 +54,37 @@ static struct err *note_finding(struct job *j, struct err *e, enum err_code find
         return NULL;
 }
 
+static struct err *findings(struct scrub_report r)
+{
+        if (r.bad)
+                log_warn("scrub: %llu of %llu objects were corrupt, %llu were repaired", (unsigned long long)r.bad,
+                         (unsigned long long)r.objects, (unsigned long long)r.repaired);
+        if (r.bad == r.repaired)
+                return NULL;
+        return err_new(ERR_CORRUPT, "%llu objects are corrupt and have no other copy: see the log",
+                       (unsigned long long)(r.bad - r.repaired));
+}
+
+/* It stays due until the comparison with the other nodes has run too. */
+static struct err *scheduled_scrub(struct job *j)
+{
+        struct scrub s = { .told.job = j, .since = clock_mono_ns(), .requests = requests(job_node(j)) };
+        struct scrub_report r;
+
+        TRY(store_scrub_continue(job_node(j)->store, go_on, &s, &r));
+        TRY(note_finding(j, findings(r), ERR_CORRUPT));
+        struct err *e = note_finding(j, flow_replica_repair(job_node(j), 0, go_on_comparing, j), ERR_UNAVAILABLE);
+        if (err_code(e) == ERR_CANCELLED || cluster_is_ending(job_node(j)->cluster))
+                return e;
+        return err_first(e, store_scrub_complete(job_node(j)->store));
+}
+
 static struct err *scrub(struct job *j, void *plan)
 {
-        uint64_t bid = ((const struct job_plan *)plan)->bid;
+        const struct job_plan *p = plan;
+        uint64_t bid = p->bid;
+        if (strcmp(p->ctlmsg, SCHEDULED) == 0)
+                return scheduled_scrub(j);
         TRY(note_finding(j, job__scrub_bucket(j, bid), ERR_CORRUPT));
         return note_finding(j, flow_replica_repair(job_node(j), bid, go_on_comparing, j), ERR_UNAVAILABLE);
 }
@@ -73,31 +102,16 @@ struct err *job__scrub_bucket(struct job *j, uint64_t bid)
         r.objects += slices.objects;
         r.bad += slices.bad;
         r.repaired += slices.repaired;
-        if (r.bad)
-                log_warn("scrub: %llu of %llu objects were corrupt, %llu were repaired", (unsigned long long)r.bad,
-                         (unsigned long long)r.objects, (unsigned long long)r.repaired);
-        if (r.bad == r.repaired)
-                return NULL;
-        return err_new(ERR_CORRUPT, "%llu objects are corrupt and have no other copy: see the log",
-                       (unsigned long long)(r.bad - r.repaired));
+        return findings(r);
 }
 
 static struct err *look(struct jobs *js, const struct snapshot *snap)
 {
-        struct job_query q = { .kind = STR("scrub"), .only_running = true };
-        AUTO_ARENA struct arena a;
-        struct job_snap *snaps;
-        int64_t last;
-        unsigned n;
+        bool due, running;
 
-        arena_init(&a, 16 * 1024, 0);
-        TRY(store_scrubbed(jobs__node(js)->store, &last));
-        if (clock_wall_ns() - last < EVERY_NS)
-                return NULL;
-        TRY(jobs_query(js, &q, &a, &snaps, &n));
-        if (n > 0)
-                return NULL;
-        return jobs__start_here(js, snap, "scrub", "once a week");
+        TRY(store_scrub_is_due(jobs__node(js)->store, &due));
+        TRY(jobs__ran_within(js, "scrub", 0, &running));
+        return due && !running ? jobs__start_here(js, snap, "scrub", SCHEDULED) : NULL;
 }
 
 const struct job_work job_work_scrub = {

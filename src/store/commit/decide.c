@@ -3,6 +3,7 @@
  * batch knows of a key, and how it changes it, is in batch_key.c.
  *
  * A decision that fails leaves the batch as it was: all that can fail comes before the first addition to it. */
+#include "os/date.h"
 #include "store/commit/commit.h"
 #include "store/commit/commit_priv.h"
 #include "store/engine.h"
@@ -131,7 +132,7 @@ static struct err *decide_put(struct committer *c, struct commit_op *op)
         const char *chunks = arena_dup(&c->arena, op->chunks.p ? op->chunks.p : "", op->chunks.n);
         if (!chunks)
                 return err_static(ERR_NO_MEMORY);
-        int64_t now = clock_wall_ns();
+        int64_t now = date_latest_ns();
         struct record r = { .stamp = a->given ? a->stamp : entry_stamp(c, en),
                             .epoch = a->given ? a->epoch : epoch_of(c),
                             .version = a->given || (dated && a->version) ? a->version : a->versioned ? old_version + !same : 0,
@@ -209,7 +210,7 @@ static struct err *decide_delete(struct committer *c, struct commit_op *op)
                 TRY(decide_cond(en, op->set, op->cond));
         uint64_t old_version = found ? en->record.version : 0;
         struct stamp stamp = entry_stamp(c, en);
-        int64_t now = clock_wall_ns();
+        int64_t now = date_latest_ns();
         decide_bury(c, op, en, stamp, now);
         decide_report(op, &(struct record){ .stamp = stamp, .mtime_ns = now }, old_version, false, found);
         op->happened = true;
@@ -292,7 +293,7 @@ static struct err *decide_rename(struct committer *c, struct commit_op *op)
         r.born = 0;
         entry_set(c, to, &r, small);
         decide_content_moved(from);
-        decide_bury(c, op, from, entry_stamp(c, from), clock_wall_ns());
+        decide_bury(c, op, from, entry_stamp(c, from), date_latest_ns());
         decide_report(op, &r, r.version, false, replaced);
         op->happened = true;
         return NULL;

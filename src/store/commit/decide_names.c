@@ -3,6 +3,7 @@
  * At the owner, an ordinary change is decided as in any bucket and then gives the head of its name a
  * new revision. At the other holders, COMMIT_REPLACE writes the resulting rows as they are. As in
  * decide.c, everything that can fail comes before the first addition to the batch. */
+#include "os/date.h"
 #include "store/commit/commit.h"
 #include "store/commit/commit_priv.h"
 #include "store/commit/staged.h"
@@ -52,7 +53,7 @@ void decide_revision_end(struct committer *c, struct commit_op *op, const struct
         struct entry *head = v->head;
         struct record r = head->record;
         if (!head->present) { /* other holders need a tombstone even where this node does not */
-                int64_t now = clock_wall_ns();
+                int64_t now = date_latest_ns();
                 r = (struct record){ .tombstone = true, .stamp = entry_stamp(c, head),
                                      .mtime_ns = now, .atime_ns = now };
         } else if (stamp_cmp(r.stamp, change->before.stamp) == 0) { /* only an older version changed */
@@ -189,7 +190,7 @@ struct err *decide_replace(struct committer *c, struct commit_op *op)
                         entry_observe(c, p->record.stamp);
                         entry_set(c, p->entry, &p->record, p->small);
                 } else if (entry_kept(p->entry)) {
-                        decide_bury(c, op, p->entry, entry_stamp(c, p->entry), clock_wall_ns());
+                        decide_bury(c, op, p->entry, entry_stamp(c, p->entry), date_latest_ns());
                 }
         }
         if (!record_kept(&all[0].record))

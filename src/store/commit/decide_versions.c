@@ -12,6 +12,7 @@
  * the current version here when its successor arrives. Of the
  * version called "null" there is one: where it ended, also before the bucket kept versions, the tombstone says so, and no
  * older copy of it comes back. */
+#include "os/date.h"
 #include "store/commit/commit.h"
 #include "store/commit/commit_priv.h"
 #include "store/engine.h"
@@ -231,9 +232,9 @@ void decide_keep_apply(struct committer *c, struct commit_op *op, struct entry *
                 decide_content_moved(en);
         }
         if (k->unnamed)
-                decide_bury(c, op, k->unnamed, entry_stamp(c, k->unnamed), clock_wall_ns());
+                decide_bury(c, op, k->unnamed, entry_stamp(c, k->unnamed), date_latest_ns());
         if (k->trace)
-                decide_bury_as(c, op, k->trace, k->ended ? en->record.stamp : entry_stamp(c, en), clock_wall_ns(), k->ended);
+                decide_bury_as(c, op, k->trace, k->ended ? en->record.stamp : entry_stamp(c, en), date_latest_ns(), k->ended);
 }
 
 /* ---- copies ---- */
@@ -316,7 +317,7 @@ static struct err *drop_current(struct committer *c, struct commit_op *op, struc
                 TRY(decide_small_of(c, next, &small));
         if (decide_leaves_traces(c, op))
                 TRY(older_of(c, op, en, &trace));
-        int64_t now = clock_wall_ns();
+        int64_t now = date_latest_ns();
         if (trace)
                 decide_bury_as(c, op, trace, entry_stamp(c, en), now, !en->record.has_id);
         if (!next) {
@@ -363,7 +364,7 @@ struct err *decide_drop(struct committer *c, struct commit_op *op)
         if (current)
                 TRY(drop_current(c, op, en));
         else
-                decide_bury_as(c, op, gone, entry_stamp(c, gone), clock_wall_ns(), !gone->record.has_id);
+                decide_bury_as(c, op, gone, entry_stamp(c, gone), date_latest_ns(), !gone->record.has_id);
         decide_report(op, &was, was.version, false, true);
         op->happened = true;
         return NULL;

@@ -5,6 +5,7 @@
 #include "store/disks/reclaim.h"
 
 #include "store/disks/reserve.h"
+#include "store/records/gaps.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define STEP_BYTES (1024 * MIB)
@@ -64,6 +65,23 @@ static void remove_keys(struct reclaim *r, struct mountpath *mp, enum space_stat
         r->compacted = true;
 }
 
+/* Compacts the deleted keys that slow down listings, in at most a fiftieth of the time. */
+static void close_gap(struct reclaim *r, struct mountpath *mp)
+{
+        AUTO_BUF struct buf from = BUF_INIT, to = BUF_INIT;
+        struct gaps *gaps = records_gaps(mp->records);
+        int64_t began = clock_mono_ns();
+        if (gaps == NULL || began < r->gap_due_ns || !gaps_take(gaps, &from, &to))
+                return;
+        uint64_t tables = records_space(mp->records, RECORDS_OBJECTS).tables;
+        if (MIN(tables, COMPACTION_BYTES) + records_unflushed(mp->records) >= free_bytes(mp))
+                return;
+        AUTO_ERR struct err *e = records_sync(mp->records);
+        if (e == NULL)
+                records_compact(mp->records, RECORDS_OBJECTS, buf_str(&from), buf_str(&to));
+        r->gap_due_ns = began + 50 * (clock_mono_ns() - began);
+}
+
 bool reclaim_step(struct reclaim *r, struct mountpath *mp, enum space_state state)
 {
         bool starved = atomic_load(&mp->starved);
@@ -71,6 +89,8 @@ bool reclaim_step(struct reclaim *r, struct mountpath *mp, enum space_state stat
                 return false;
         state = starved ? SPACE_OUT : state;
         remove_keys(r, mp, state);
+        if (state != SPACE_OUT)
+                close_gap(r, mp);
         struct records_space small = records_space(mp->records, RECORDS_SMALL);
         if (r->to_rewrite == 0 && small.garbage >= threshold(state, small.blobs))
                 r->to_rewrite = small.blobs;

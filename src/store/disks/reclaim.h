@@ -9,6 +9,7 @@
 struct reclaim {
         bool compacted;      /* since the start, so mountpath.dead_bytes counts all deletes */
         uint64_t to_rewrite; /* bytes of blob files that the current round has not reached yet */
+        int64_t gap_due_ns;  /* clock_mono: no range of deleted keys is compacted before then */
 };
 /* Does one step, if it is worth its cost. Returns whether another one should follow soon. */
 bool reclaim_step(struct reclaim *r, struct mountpath *mp, enum space_state state);

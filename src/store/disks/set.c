@@ -5,6 +5,7 @@
  * waits until the count is zero: one of both sees the other (sequential consistency). Sets are freed at the end of the
  * store: they are small and change when a person says so. */
 #include "meta/placement.h"
+#include "os/date.h"
 #include "store/engine.h"
 
 struct mp_set *store__set_try_enter(struct store *s)
@@ -60,7 +61,7 @@ void store__set_publish(struct store *s, struct mp_set *set)
         set->older = s->sets;
         s->sets = set;
         if (atomic_exchange(&s->losses, set->losses) != set->losses)
-                atomic_store(&s->losses_ns, clock_wall_ns());
+                atomic_store(&s->losses_ns, date_latest_ns());
         atomic_store(&s->relies_on_tombstones, set->relies_on_tombstones);
         atomic_store(&s->may_return, set->nunopened > 0);
         atomic_store(&s->set, set);
@@ -87,7 +88,7 @@ void mountpath_leave(struct mountpath *mp)
 
 struct stamp store__stamp_next(struct store *s)
 {
-        int64_t time = s->o.clock.now_ns ? s->o.clock.now_ns(s->o.clock.arg) : clock_wall_ns();
+        int64_t time = s->o.clock.now_ns ? s->o.clock.now_ns(s->o.clock.arg) : date_latest_ns();
         uint64_t now = (uint64_t)MAX(time, (int64_t)0), last = atomic_load_explicit(&s->hlc, memory_order_relaxed), next;
         do
                 next = MAX(now, last + 1);

@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "os/fault.h"
 #include "os/thread.h"
+#include "store/records/gaps.h"
 
 #define LEVELS 16
 
@@ -457,6 +458,12 @@ void records_keep_twice(struct records *r)
 void records_tend(struct records *r)
 {
         (void)r;
+}
+
+struct gaps *records_gaps(struct records *r)
+{
+        (void)r;
+        return NULL;
 }
 
 void records_rest(struct records *r)

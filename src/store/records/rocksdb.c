@@ -32,6 +32,7 @@
 #include "os/random.h"
 #include "os/thread.h"
 #include "store/records/blobs.h"
+#include "store/records/gaps.h"
 #include "store/records/journal.h"
 #include "store/records/manifest.h"
 #include "store/records/resident.h"
@@ -58,6 +59,7 @@ struct records {
         rocksdb_readoptions_t *read, *read_cached;
         rocksdb_writeoptions_t *write;
         struct resident resident;
+        struct gaps gaps;
         size_t resident_bytes; /* as the env knows them */
         bool gap;        /* see records_repair() */
         bool twice;      /* records_keep_twice() */
@@ -89,6 +91,12 @@ struct records_iter {
         bool guard_failed;
         rocksdb_readoptions_t *read;
         char *lower, *upper; /* RocksDB keeps pointers to the bounds */
+        size_t lower_n, upper_n;
+        /* For gaps.h, since the last seek. RocksDB counts per thread, and an iterator can change its thread. */
+        struct buf sought;
+        uint64_t found, skipped;
+        rocksdb_perfcontext_t *counters;
+        uint64_t counters_thread;
 };
 
 static const char *const family_names[RECORDS_FAMILIES] = {
@@ -308,6 +316,7 @@ static void free_records(struct records *r)
         if (r->write)
                 rocksdb_writeoptions_destroy(r->write);
         journal_close(r->journal);
+        gaps_fini(&r->gaps);
         count_database(r->env, -1);
         cond_fini(&r->wake);
         cond_fini(&r->room);
@@ -920,6 +929,8 @@ struct err *records_iter_new(struct records *r, enum records_family f, struct st
                 rocksdb_readoptions_set_fill_cache(it->read, 0);
                 rocksdb_readoptions_set_readahead_size(it->read, MIB);
         }
+        it->lower_n = lower.n;
+        it->upper_n = upper.n;
         it->records = r;
         it->family = f;
         bool had_ranges = atomic_load(&r->ranges[f]) > 0;
@@ -964,9 +975,44 @@ static void seek(rocksdb_iterator_t *it, struct str key)
                 rocksdb_iter_seek_to_first(it);
 }
 
+/* The deleted keys that the calling thread has stepped over so far. */
+static uint64_t thread_skipped(struct records_iter *it)
+{
+        static _Atomic uint64_t threads;
+        static _Thread_local uint64_t thread;
+        if (thread == 0) {
+                thread = ++threads;
+                rocksdb_set_perf_level(rocksdb_enable_count);
+        }
+        if (it->counters_thread != thread) {
+                rocksdb_perfcontext_destroy(it->counters);
+                it->counters = rocksdb_perfcontext_create();
+                it->counters_thread = thread;
+        }
+        return rocksdb_perfcontext_metric(it->counters, rocksdb_internal_delete_skipped_count);
+}
+
+static void report_gap(struct records_iter *it)
+{
+        if (it->family == RECORDS_OBJECTS && it->skipped > 0)
+                gaps_note(&it->records->gaps, it->sought.n ? buf_str(&it->sought) : (struct str){ it->lower, it->lower_n },
+                          rocksdb_iter_valid(it->it) ? key_at(it->it) : (struct str){ it->upper, it->upper_n }, it->found, it->skipped);
+        it->found = it->skipped = 0;
+}
+
+struct gaps *records_gaps(struct records *r)
+{
+        return &r->gaps;
+}
+
 void records_iter_seek(struct records_iter *it, struct str key)
 {
+        report_gap(it);
+        buf_clear(&it->sought);
+        buf_adds(&it->sought, key);
+        uint64_t before = thread_skipped(it);
         seek(it->it, key);
+        it->skipped = thread_skipped(it) - before;
         if (!it->guard)
                 return;
         seek(it->guard, key);
@@ -975,7 +1021,10 @@ void records_iter_seek(struct records_iter *it, struct str key)
 
 void records_iter_next(struct records_iter *it)
 {
+        uint64_t before = thread_skipped(it);
         rocksdb_iter_next(it->it);
+        it->skipped += thread_skipped(it) - before;
+        it->found++;
         if (it->guard)
                 guard_follow(it);
 }
@@ -1008,6 +1057,9 @@ void records_iter_free(struct records_iter *it)
 {
         if (!it)
                 return;
+        report_gap(it);
+        buf_fini(&it->sought);
+        rocksdb_perfcontext_destroy(it->counters);
         rocksdb_iter_destroy(it->it);
         if (it->guard)
                 rocksdb_iter_destroy(it->guard);

@@ -8,6 +8,7 @@
  * makes the record and removes the row. A crash between the two leaves the row, and the finished content in content/,
  * where the next flush finds it, and the next append copies it from. It is never taken back into work/: after an I/O
  * error of that batch a record may name it. */
+#include "os/date.h"
 #include "os/random.h"
 #include "store/commit/commit.h"
 #include "store/disks/calls.h"
@@ -184,7 +185,7 @@ static struct str row_key(const struct put *p, char raw[static UPLOAD_KEY_MAX])
 static struct err *keep(struct put *p, bool fast)
 {
         AUTO_BUF struct buf value = BUF_INIT;
-        struct append_row row = { .name = p->key.name, .created_ns = clock_wall_ns() };
+        struct append_row row = { .name = p->key.name, .created_ns = date_latest_ns() };
         struct commit_row change = { .family = RECORDS_UPLOADS };
         char raw[UPLOAD_KEY_MAX];
         struct content_writer *w;

@@ -13,6 +13,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
+#include "os/date.h"
 #include "os/random.h"
 #include "store/commit/commit.h"
 #include "store/disks/calls.h"
@@ -166,7 +167,7 @@ struct err *store_upload_create(struct store *s, const struct obj_key *key, stru
         AUTO_MOUNTPATH struct mountpath *mp = NULL;
         AUTO_BUF struct buf value = BUF_INIT;
         struct upload_key k = { .bid = key->bid, .kind = UPLOAD_ROW };
-        struct upload_row row = { key->name, custom, clock_wall_ns() };
+        struct upload_row row = { key->name, custom, date_latest_ns() };
         char raw[UPLOAD_KEY_MAX], record_raw[RECORD_KEY_MAX];
         struct commit_row change = { .family = RECORDS_UPLOADS };
 
@@ -294,7 +295,7 @@ static struct err *commit_part(struct put *p, const struct part_ext *ext, const 
 struct err *store_upload_part_commit(struct put *p, enum cksum_type type, struct str cksum)
 {
         struct part_ext *ext = p->ext;
-        struct part_row row = { .mtime_ns = clock_wall_ns(), .cksum_type = type, .cksum = cksum };
+        struct part_row row = { .mtime_ns = date_latest_ns(), .cksum_type = type, .cksum = cksum };
         struct err *e;
 
         ASSERT(p->kind == PUT_PART);

@@ -70,7 +70,7 @@ function Findings({ title, lines, nodes }) {
 export function Health({ health, action }) {
   const [tone, title, sentence] = verdict(health);
   const { objects, repair } = health;
-  const problems = [...health.problems, ...health.notes];
+  const problems = [...health.problems, ...(health.warnings ?? []), ...health.notes];
   const repairs = repair ? [...(repair.objects_left ? [repairText(repair)] : []), ...repair.blockers] : [];
   return html`
     <div class="health">
