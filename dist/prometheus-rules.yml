@@ -62,6 +62,26 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations: { summary: "The certificate of {{ $labels.instance }} for {{ $labels.of }} expires in {{ $value | humanizeDuration }}" }
+      - alert: OrlopClockWrong
+        expr: orlop_clock_skew_seconds > 30
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "The clock of {{ $labels.instance }} differs from the date of the cluster" }
+      - alert: OrlopDeletionsHeld
+        expr: orlop_clock_deletions_held > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} holds deletions by date back; check the clocks" }
+      - alert: OrlopScrubOverdue
+        expr: orlop_mountpath_scrub_age_seconds > 14 * 86400
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "A disk of {{ $labels.instance }} has had no whole scrub for 14 days" }
+      - alert: OrlopLifecycleOverdue
+        expr: orlop_lifecycle_age_seconds > 86400
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} has not applied all lifecycle rules for a day" }
       - alert: OrlopDamage
         expr: increase(orlop_store_corrupt_total[15m]) > 0
         labels: { severity: warning }

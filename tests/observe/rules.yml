@@ -144,6 +144,46 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: orlop, instance: a, of: clients }
             exp_annotations: { summary: "The certificate of a for clients expires in 13d 23h 49m 0s" }
+  - interval: 1m
+    input_series:
+      - { series: 'orlop_clock_skew_seconds{job="orlop", instance="a"}', values: 30 31x9 }
+    alert_rule_test:
+      - { alertname: OrlopClockWrong, eval_time: 5m }
+      - alertname: OrlopClockWrong
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: orlop, instance: a }
+            exp_annotations: { summary: "The clock of a differs from the date of the cluster" }
+  - interval: 1m
+    input_series:
+      - { series: 'orlop_clock_deletions_held{job="orlop", instance="a"}', values: 0 1x9 }
+    alert_rule_test:
+      - { alertname: OrlopDeletionsHeld, eval_time: 5m }
+      - alertname: OrlopDeletionsHeld
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: orlop, instance: a }
+            exp_annotations: { summary: "a holds deletions by date back; check the clocks" }
+  - interval: 1m
+    input_series:
+      - { series: 'orlop_mountpath_scrub_age_seconds{job="orlop", instance="a"}', values: 1209600 1209601x9 }
+    alert_rule_test:
+      - { alertname: OrlopScrubOverdue, eval_time: 5m }
+      - alertname: OrlopScrubOverdue
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: orlop, instance: a }
+            exp_annotations: { summary: "A disk of a has had no whole scrub for 14 days" }
+  - interval: 1m
+    input_series:
+      - { series: 'orlop_lifecycle_age_seconds{job="orlop", instance="a"}', values: 86400 86401x9 }
+    alert_rule_test:
+      - { alertname: OrlopLifecycleOverdue, eval_time: 5m }
+      - alertname: OrlopLifecycleOverdue
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: orlop, instance: a }
+            exp_annotations: { summary: "a has not applied all lifecycle rules for a day" }
   # An old count and its reset by a restart do not count.
   - interval: 1m
     input_series:
