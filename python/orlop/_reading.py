@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+from array import array
 from collections.abc import Iterator, Sequence
 from functools import cached_property
 from itertools import chain, islice
@@ -62,10 +63,11 @@ class Reading:
 
     @cached_property
     def _order(self) -> Sequence[int]:
-        n = self._cursor.share.n
+        n, unmarked = self._cursor.share.n, self._data._unmarked
         if self._seed is None:
-            return range(n)
-        return memoryview(_core.order(self._seed, self._cursor.epoch, n)).cast("I")
+            return unmarked or range(n)
+        order = memoryview(_core.order(self._seed, self._cursor.epoch, n)).cast("I")
+        return array("I", map(unmarked.__getitem__, order)) if unmarked else order
 
     def _indexes(self, item: int, items: int) -> Iterator[int]:
         cursor, order = self._cursor, self._order

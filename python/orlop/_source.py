@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import mmap
 import tarfile
 import tempfile
@@ -14,7 +15,7 @@ from typing import Any, NamedTuple
 from urllib.parse import quote, urlencode
 from xml.etree import ElementTree
 
-from . import _core, shards
+from . import _core, _markers, shards
 from .bucket import Bucket, Name, _raw, locate
 from .errors import Changed, Denied, Error, Invalid, NotFound
 from .frozen import BLOCK_UNITS, Frozen, is_frozen, listing
@@ -49,6 +50,8 @@ def name_of(sample: Any) -> Any:
 
 
 class Source:
+    unmarked: Sequence[int] | None = None  # if the given names have folder markers: the indexes of the others
+
     def __init__(
         self, where: str | Bucket | Frozen, names: Sequence[Name] | None, options: dict[str, Any]
     ) -> None:
@@ -68,6 +71,10 @@ class Source:
             raise NotFound(f"the data set in {self.bucket.uri} has no samples: `names` is empty")
         else:
             self._learn_endpoints()
+            if not isinstance(names, Frozen) and (markers := _markers.find(self.bucket, names)):
+                self.unmarked = array("I", (i for i in range(len(names)) if i not in markers))
+                if not self.unmarked:
+                    raise NotFound(f"the data set in {self.bucket.uri} has no samples: `names` has only folders")
         self.names: Sequence[Name] = names
         self.has_blocks = isinstance(names, Frozen) and names.unit in BLOCK_UNITS
 
@@ -76,6 +83,15 @@ class Source:
         with suppress(Error):
             options = {**self.bucket._options, "patience": 0, "timeout": 2}
             Bucket(self.bucket.uri, **options)._core.fetch("/v1/health", "")
+
+    def warn_of_markers(self) -> None:
+        """For data sets whose indexes are those of `names`. Dropping a name would shift labels and splits."""
+        if self.unmarked:
+            logging.getLogger("orlop").warning(
+                "`names` has %d folder markers, which are read as empty samples so that indexes keep their meaning: "
+                'remove the names that end in "/", or give the folder instead of `names`',
+                len(self.names) - len(self.unmarked),
+            )
 
     def check_options(self, etl: str | None, verify: bool) -> None:
         if etl and verify and isinstance(self.names, Frozen):

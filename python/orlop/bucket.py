@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from multiprocessing.context import get_spawning_popen
 from typing import TYPE_CHECKING, Any, BinaryIO, NamedTuple
 
-from . import _core
+from . import _core, _markers
 from .errors import Exists, Invalid, NotFound
 
 if TYPE_CHECKING:
@@ -257,10 +257,12 @@ class Bucket:
 
         To resume with a different number of readers, set `skip` to the number of samples that all readers have consumed.
         This requires that each of them consumed the same number of blocks of `block` samples.
+        Folder markers are not yielded, but they count in `position`, `start` and `skip`.
 
         `etl` and `etl_args` are those of get_many()."""
         _refuse_frozen(names, "epoch")
-        return self._core.epoch(
+        names = names if isinstance(names, Sequence) else list(names)
+        samples: Any = self._core.epoch(
             names,
             seed=seed,
             epoch=epoch,
@@ -278,6 +280,9 @@ class Bucket:
             shuffle=shuffle,
             ahead_bytes=ahead_bytes,
         )
+        if any(map(_markers.is_folder, names)):
+            samples = _markers.Skipping(samples)
+        return samples
 
 
 def locate(where: str | Bucket, options: Mapping[str, Any]) -> tuple[Bucket, str]:

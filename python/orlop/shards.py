@@ -11,10 +11,11 @@ import tarfile
 from collections.abc import Iterable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from importlib import import_module
-from itertools import islice
+from itertools import filterfalse, islice
 from typing import Any
 
 from . import _core
+from ._markers import is_folder
 from .bucket import Bucket
 from .errors import Invalid
 
@@ -80,7 +81,7 @@ def samples(
 
     A sample has its `__key__`, the `__url__` of its archive, and a memoryview for each extension. A file without an extension
     or with a hidden name belongs to no sample, as in WebDataset."""
-    shards = iter(expand(names) if isinstance(names, str) else names)
+    shards = filterfalse(is_folder, expand(names) if isinstance(names, str) else names)
     with ThreadPoolExecutor(max(ahead, 1), thread_name_prefix="orlop-shards") as pool:
         waiting: list[tuple[str, Future[Iterator[tuple[str, memoryview]]]]] = []
         try:

@@ -8,6 +8,7 @@ orlop.torch.save(model.state_dict(), "ais://runs/1/model.pt")
 from __future__ import annotations
 
 import json
+import logging
 import warnings
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import chain, islice
@@ -21,7 +22,7 @@ from torch.utils.data import (
     default_collate,
 )
 
-from . import _accelerate, _audit, _frameworks, _lightning, _passes, _streams
+from . import _accelerate, _audit, _dcp, _frameworks, _lightning, _passes, _streams
 from ._cursors import position_of
 from ._orders import LANES, Order
 from ._position import Position
@@ -33,6 +34,9 @@ from .frozen import Frozen
 
 if TYPE_CHECKING:
     from .corpus import Corpus
+
+_log = logging.getLogger("orlop")
+_dcp.accept_earlier_states()
 
 
 class _Data:
@@ -168,8 +172,22 @@ class Samples(_Data, IterableDataset[Any]):
             self._corpus = load(where, names, columns=columns, window=window, **options)._order
 
     @property
+    def _unmarked(self) -> Sequence[int] | None:
+        """The indexes of the samples in `names`, or None if all names are samples."""
+        unmarked = self._source.unmarked if self._corpus is None else None
+        return unmarked if unmarked and not self._position.read().get("markers") else None
+
+    def _follow_markers(self, state: dict[str, Any]) -> None:
+        """Earlier releases counted folder markers as samples. A run that began so keeps its order."""
+        if self._corpus is None and self._source.unmarked and state.get("digest", self._digest) == self._digest:
+            with self._position.change() as now:
+                now["markers"] = state["samples"] == len(self.names)
+            if now["markers"]:
+                _log.warning("the loaded position counts folder markers as samples, so this run still reads them")
+
+    @property
     def _size(self) -> int:
-        return len(self.names) if self._corpus is None else self._corpus.size
+        return len(self._unmarked or self.names) if self._corpus is None else self._corpus.size
 
     @property
     def _digest(self) -> int:
@@ -268,9 +286,11 @@ class Samples(_Data, IterableDataset[Any]):
 
     def load_state_dict(self, state: dict[str, Any]) -> None:
         """Resumes from a saved position. Raises ValueError if the data set has other samples."""
+        self._follow_markers(state)
         if state["samples"] != self._size:
+            hint = "" if "digest" in state else "; if that count includes folder markers, pass names=bucket.names(prefix)"
             raise ValueError(
-                f"the data set has {self._size} samples, and had {state['samples']} when it was left"
+                f"the data set has {self._size} samples, and had {state['samples']} when it was left{hint}"
             )
         if state.get("digest", self._digest) != self._digest:
             raise ValueError(
@@ -338,6 +358,7 @@ class Objects(_Data, Dataset[Any]):
     ) -> None:
         self._source = Source(where, names, options)
         self._source.check_options(etl, verify)
+        self._source.warn_of_markers()
         self.decode, self.etl, self.etl_args, self.verify = decode, etl, etl_args, verify
 
     def __len__(self) -> int:

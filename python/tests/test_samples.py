@@ -167,6 +167,19 @@ def test_a_folder_is_not_a_prefix(node, bucket):
         Samples(f"{bucket.uri}/trian", endpoint=node.url)
 
 
+def test_folder_markers_in_given_names(node, bucket):
+    wire, contents = node.wire(), {"a/": b"", "a/1": b"1", "b/": b"", "b/empty": b"", "page/": b"text"}
+    for name, data in contents.items():
+        wire.expect(wire.request("PUT", f"/s3/{bucket.uri[6:]}/{name}", data))
+    names, expected = bucket.names(), [(1, "a/1"), (3, "b/empty"), (4, "page/")]
+    assert names == list(contents)
+    data = Samples(bucket, names, decode=lambda s: (s.position, s.name))
+    assert len(data) == 3 and sorted(data) == expected
+    epoch = bucket.epoch(iter(names))
+    first = next(epoch)
+    assert sorted(s.name for s in [first, *bucket.epoch(names, start=epoch.position)]) == [n for _, n in expected]
+
+
 def test_bad_samples(bucket, caplog):
     for i in range(8):
         bucket.put(str(i), b"broken" if i in (0, 1, 4) else b"%d" % i)
