@@ -243,14 +243,14 @@ static PyObject *bucket_huge_pages(PyObject *self, PyObject *args)
         return Py_NewRef(Py_None);
 }
 
-/* fetch(path, query) -> bytearray: any GET; both are percent-encoded */
+/* fetch(path, query[, header]) -> bytearray: any GET; path and query are percent-encoded */
 static PyObject *bucket_fetch(PyObject *self, PyObject *args)
 {
         struct core_bucket *b = (struct core_bucket *)self;
         struct orlop_call c = { .method = "GET" };
         struct orlop_error e;
         enum orlop_code code;
-        if (!PyArg_ParseTuple(args, "ss:fetch", &c.path, &c.query))
+        if (!PyArg_ParseTuple(args, "ss|s:fetch", &c.path, &c.query, &c.header[0]))
                 return NULL;
         struct target t = { .grown = PyByteArray_FromStringAndSize(NULL, 0) };
         if (!t.grown)

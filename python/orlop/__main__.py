@@ -30,9 +30,16 @@ def _parser() -> argparse.ArgumentParser:
         choices=UNITS,
         default="objects",
         help="what a sample is: an object (default), a member of a shard, a WebDataset sample, "
-        "a row of Parquet, a line of JSON Lines, or tokens in .npy, Megatron or raw files",
+        "a row of Parquet, CSV or TSV, a line of JSON Lines, a line of text, or tokens in .npy, Megatron or raw files",
     )
     add("--dtype", metavar="TYPE", help="the type of the tokens in raw files, such as uint16")
+    add(
+        "--header",
+        type=lambda text: {"yes": True, "no": False}.get(text, text.split(",")),
+        metavar="yes|no|NAME,...",
+        help="whether the first row of CSV has the column names, or the names for files without such a row",
+    )
+    add("--workers", type=int, metavar="N", help="number of processes that read files (default: all cores)")
     add("--replace", action="store_true", help="overwrite the destination if it exists")
     add("--endpoint", metavar="URL", help="address of the cluster (default: ORLOP_ENDPOINT)")
     add("--token-file", metavar="FILE", help="file with a bearer token (default: ORLOP_TOKEN)")
@@ -43,6 +50,8 @@ def _parser() -> argparse.ArgumentParser:
 
 def main() -> int:
     args = _parser().parse_args()
+    if args.workers is not None and args.workers < 1:
+        _parser().error("--workers must be at least 1")
     shown, noun = time.monotonic(), "tokens" if args.unit == "tokens" else "samples"
 
     def progress(samples: int) -> None:
@@ -57,6 +66,8 @@ def main() -> int:
             args.destination,
             unit=args.unit,
             dtype=args.dtype,
+            header=args.header,
+            engine=args.workers,
             replace=args.replace,
             progress=progress,
             endpoint=args.endpoint,

@@ -81,7 +81,6 @@ class Cursor:
 
     def resume(self, mine: State, everyone: list[State]) -> Cursor:
         """`everyone` has what all workers of a rank have saved. The states of earlier releases have no cursor."""
-        cursors = [json.loads(saved["cursor"]) for saved in everyone if "cursor" in saved]
         ahead = furthest(everyone)
         # A worker that has delivered nothing since the number of ranks changed still has its earlier state.
         for saved in (mine, ahead) if self._fits(ahead) else ():
@@ -89,14 +88,11 @@ class Cursor:
             if self._fits(saved) and not _is_superseded(own, json.loads(ahead["cursor"])):
                 cursor = self.at({**position_of(saved), "done": own["pass"][1]}, own["pass"][2])
                 return replace(cursor, taken=min(own["taken"], cursor.items()) if saved is mine else 0)
-        if "cursor" in ahead:
-            last = json.loads(ahead["cursor"])
-            taken = sum(c["taken"] for c in cursors if c["pass"] == last["pass"])
-            if taken != last["steps"] or any(c["left"] for c in cursors if c["pass"][0] < ahead["epoch"]):
-                raise ValueError(
-                    "the workers had read unequal parts of this Samples when its state was saved, so it resumes only "
-                    "with the same number of ranks and batch size; orlop.corpus mixes and packs without this limit"
-                )
+        if not are_level(everyone):
+            raise ValueError(
+                "the workers had read unequal parts of this Samples when its state was saved, so it resumes only "
+                "with the same number of ranks and batch size; orlop.corpus mixes and packs without this limit"
+            )
         return self.at(position_of(ahead), ahead.get("next_worker", 0) % self.turns.workers)
 
     def _fits(self, saved: State) -> bool:
@@ -110,6 +106,15 @@ class Cursor:
 
 def _is_superseded(own: State, ahead: State) -> bool:
     return bool(own["pass"][0] == ahead["pass"][0] and own["pass"][1] < ahead["pass"][1])
+
+
+def are_level(states: list[State]) -> bool:
+    """Whether the states of a rank's workers add up to one position of the job."""
+    if "cursor" not in (ahead := furthest(states)):
+        return True
+    cursors, last = [json.loads(saved["cursor"]) for saved in states if "cursor" in saved], json.loads(ahead["cursor"])
+    taken = sum(c["taken"] for c in cursors if c["pass"] == last["pass"])
+    return taken == last["steps"] and not any(c["left"] for c in cursors if c["pass"][0] < ahead["epoch"])
 
 
 def furthest(states: list[State]) -> State:

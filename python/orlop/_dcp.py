@@ -28,9 +28,9 @@ def _is_position(value: Any) -> bool:
 
 def _fit(parent: Any, prefix: str, saved: Container[str]) -> None:
     if _is_position(parent) and f"{prefix}done" in saved:
-        for key in _OPTIONAL:
-            if prefix + key not in saved:
-                parent.pop(key, None)
+        for optional in _OPTIONAL:
+            if prefix + optional not in saved:
+                parent.pop(optional, None)
     for key, value in list(parent.items() if isinstance(parent, dict) else enumerate(parent)):
         if _is_position(value) and f"{prefix}{key}" in saved:
             parent[key] = None  # It was saved as one value, such as the None of an iterator without a state.

@@ -1,4 +1,4 @@
-"""Parquet, JSON Lines and token arrays: how a file is divided into blocks, and how a block is read.
+"""Parquet, JSON Lines, text and token arrays: how a file is divided into blocks, and how a block is read.
 
 A block can be read without the rest of its file. It is decoded in chunks, from its start, so that a large block (a row
 group or a compressed file) needs no more memory than a small one. docs/format/frozen-set.md describes the stored index.
@@ -12,13 +12,14 @@ import json
 import math
 import struct
 import zlib
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from importlib import import_module
 from itertools import chain, islice
 from typing import Any, NamedTuple
 
-from . import _core
+from . import _core, _footers
 from ._streams import Version, _Ranges
 from .bucket import Bucket
 from .errors import Changed, Error, Invalid
@@ -27,6 +28,9 @@ BLOCK_BYTES = 256 << 10
 CHUNK_BYTES = 2 << 20
 LONGEST_LINE = 256 << 20
 _PROBE_BYTES = 4096
+_LINE_OVERHEAD = 48  # of a bytes object in a list
+_MOST_KEYS = 1000
+_MOST_REQUESTS = 4  # for the windows of one block
 _CHUNK_ROWS = 65_536
 _READ_BYTES = 256 << 10
 _INFLATE_BYTES = 16 << 10  # the input of one call, which bounds its output
@@ -47,7 +51,7 @@ Wanted = Iterable[tuple[int, Any]]  # ascending chunk numbers, each with an arra
 
 class Block(NamedTuple):
     file: int
-    start: int  # a byte offset, or the number of a row group
+    start: int  # a byte offset, of the data or of a row group's entry in the footer; in format 2, the row group's number
     stop: int
     rows: int
     chunk_rows: int
@@ -98,7 +102,20 @@ def open_frozen(bucket: Bucket, file: File) -> Version:
     return version
 
 
-# ---- JSON Lines ----
+def present(columns: Sequence[str] | None, file: File) -> list[str] | None:
+    return None if columns is None else [column for column in columns if column in file["columns"]]
+
+
+def pick(lines: Iterator[bytes], block: Block, wanted: Wanted) -> Iterator[list[bytes]]:
+    """The wanted lines of each chunk."""
+    at = 0
+    for number, rows in wanted:
+        skip = (number - at) * block.chunk_rows
+        chunk, at = list(islice(lines, skip, skip + block.chunk_rows)), number + 1
+        yield [chunk[row] for row in rows.tolist()]
+
+
+# ---- JSON Lines and text ----
 
 
 def _compression(version: Version) -> str | None:
@@ -170,25 +187,32 @@ def _trim(line: bytes) -> bytes:
 
 
 def index_lines(
-    version: Version, file: File, target: int, found: Callable[[int], object]
-) -> Iterator[Block]:
-    """Parses every line. `found` is called with the number of samples so far."""
+    version: Version, file: File, target: int, found: Callable[[int], object], is_text: bool
+) -> Iterator[tuple[Block, int]]:
+    """Parses every line, and yields each block with its size in memory. `found` is called with the number of samples so far."""
     codec = file["codec"] = _compression(version)
     number = total = start = rows = size = 0
     row = None
+    keys: set[str] = {"text"} if is_text else set()
     for lines, restart in _lines(version, codec, 0, version.size):
+        if is_text:
+            lines = b"".join(lines).splitlines(True)
         for i, line in enumerate(lines, 1):
             size += len(line)
             if text := _trim(line):
                 try:
-                    row = json.loads(text.decode())
+                    row = text.decode() if is_text else json.loads(text.decode())
                 except (ValueError, RecursionError) as e:
                     why = f"{e.msg} (column {e.colno})" if isinstance(e, json.JSONDecodeError) else e
-                    raise Invalid(f"{version.uri}, line {number + i} is not valid JSON: {why}") from None
+                    kind = "UTF-8" if is_text else "JSON"
+                    hint = "" if is_text or total else '; plain text requires the unit "text", and CSV the unit "rows"'
+                    raise Invalid(f"{version.uri}, line {number + i} is not valid {kind}: {why}{hint}") from None
+                if isinstance(row, dict) and len(keys) <= _MOST_KEYS:
+                    keys.update(row)
                 rows, total = rows + 1, total + 1
             if size >= target and (codec is None or (restart and i == len(lines))):
                 stop = restart or start + size
-                yield Block(0, start, stop, rows, _chunk_rows(rows, size))
+                yield Block(0, start, stop, rows, _chunk_rows(rows, size)), size + rows * _LINE_OVERHEAD
                 start, rows, size = stop, 0, 0
         number += len(lines)
         found(total)
@@ -197,65 +221,117 @@ def index_lines(
             f"{version.uri} is one JSON array, not JSON Lines: convert it with jq -c '.[]', "
             "or name it .jsonl if it is one sample"
         )
-    yield Block(0, start, version.size, rows, _chunk_rows(rows, size))
+    if len(keys) <= _MOST_KEYS:
+        file["columns"] = sorted(keys)
+    yield Block(0, start, version.size, rows, _chunk_rows(rows, size)), size + rows * _LINE_OVERHEAD
 
 
 class Lines:
     def __init__(self, columns: Sequence[str] | None) -> None:
         self._columns = columns
 
+    def _samples(self, lines: Iterator[bytes]) -> Iterator[bytes]:
+        return filter(None, map(_trim, lines))
+
+    def _values(self, lines: list[bytes]) -> Iterator[Any]:
+        parse = json.JSONDecoder().raw_decode
+        return (parse(line.decode())[0] for line in lines)
+
     def read(self, version: Version, file: File, block: Block, wanted: Wanted) -> Iterator[Any]:
         pieces = _lines(version, file["codec"], block.start, block.stop)
-        lines = filter(None, map(_trim, chain.from_iterable(piece for piece, _ in pieces)))
-        at = 0
-        for number, rows in wanted:
-            skip = (number - at) * block.chunk_rows
-            chunk, at = list(islice(lines, skip, skip + block.chunk_rows)), number + 1
-            yield self._parse(version.uri, [chunk[row] for row in rows.tolist()])
+        return pick(self._samples(chain.from_iterable(piece for piece, _ in pieces)), block, wanted)
 
-    def _parse(self, uri: str, lines: list[bytes]) -> Iterator[Any]:
-        parse, columns = json.JSONDecoder().raw_decode, self._columns
-        for line in lines:
-            row = parse(line.decode())[0]
-            if columns is not None:
-                try:
-                    row = {column: row[column] for column in columns}
-                except (KeyError, TypeError):
-                    raise Invalid(f"{uri}: the line {line[:80]!r} lacks one of {columns}") from None
+    def parse(self, uri: str, lines: list[bytes], blank: dict[str, Any]) -> Iterator[Any]:
+        """`blank` has the values of the keys that a line may lack."""
+        columns = self._columns
+        for line, row in zip(lines, self._values(lines)):
+            try:
+                row = {**blank, **row} if blank else row
+                row = row if columns is None else {column: row[column] for column in columns}
+            except (KeyError, TypeError):
+                raise Invalid(f"{uri}: the line {line[:80]!r} lacks one of {columns or list(blank)}") from None
             yield row
+
+
+class Text(Lines):
+    def _samples(self, lines: Iterator[bytes]) -> Iterator[bytes]:
+        return filter(_trim, chain.from_iterable(map(bytes.splitlines, lines)))
+
+    def _values(self, lines: list[bytes]) -> Iterator[Any]:
+        return ({"text": line.removeprefix(codecs.BOM_UTF8).decode()} for line in lines)
 
 
 # ---- Parquet ----
 
 
+def _footer(version: Version) -> bytes:
+    """It is read without the 64 KiB that pyarrow would add."""
+    end = version.read(max(version.size - 8, 0), version.size)
+    start = version.size - 8 - int.from_bytes(end[:4], "little")
+    if end[4:] != b"PAR1" or start < 4:
+        raise Invalid(f"{version.uri} is not a Parquet file, or is truncated or encrypted")
+    return version.read(start, version.size - 8)
+
+
+def _metadata(footer: bytes) -> Any:
+    file = b"PAR1" + footer + len(footer).to_bytes(4, "little") + b"PAR1"
+    return require("pyarrow.parquet", "Parquet").read_metadata(require("pyarrow", "Parquet").BufferReader(file))
+
+
 @contextmanager
-def _parquet(version: Version) -> Iterator[Any]:
-    """The footer is read once for each Version, and without the 64 KiB that pyarrow would add."""
+def _parquet(version: Version) -> Iterator[Callable[[Any], Any]]:
+    """Yields a function that opens the file with given metadata. Errors within the block name the file."""
     arrow, parquet = require("pyarrow", version.uri), require("pyarrow.parquet", version.uri)
     ranges = _Ranges(version)
     try:
-        if version.parsed is None:
-            end = version.read(max(version.size - 8, 0), version.size)
-            start = version.size - 8 - int.from_bytes(end[:4], "little")
-            if end[4:] != b"PAR1" or start < 4:
-                raise Invalid(f"{version.uri} is not a Parquet file, or is truncated or encrypted")
-            footer = b"PAR1" + version.read(start, version.size)
-            version.parsed = parquet.read_metadata(arrow.BufferReader(footer))
-        yield parquet.ParquetFile(
-            ranges, metadata=version.parsed, buffer_size=_READ_BYTES, pre_buffer=False
-        )
+        yield lambda metadata: parquet.ParquetFile(ranges, metadata=metadata, buffer_size=_READ_BYTES, pre_buffer=False)
     except (Error, MemoryError):
         raise
     except (OSError, ValueError, arrow.ArrowException) as e:
         raise ranges.error or Invalid(f"{version.uri} is not a readable Parquet file: {e}") from None
 
 
-def index_rows(version: Version, file: File) -> Iterator[Block]:
-    with _parquet(version) as table:
+def index_rows(version: Version, file: File, method: int) -> Iterator[tuple[Block, int]]:
+    with _parquet(version) as opened:
+        table = opened(_metadata(footer := _footer(version)))
         file["columns"] = table.schema_arrow.names
-        for i in range(table.num_row_groups):
-            group = table.metadata.row_group(i)
-            yield Block(0, i, i + 1, group.num_rows, _chunk_rows(group.num_rows, group.total_byte_size))
+        groups = map(table.metadata.row_group, range(table.num_row_groups))
+        if method == 1:
+            for i, group in enumerate(groups):
+                yield Block(0, i, i + 1, group.num_rows, _chunk_rows(group.num_rows, group.total_byte_size)), 0
+            return
+        at, total = version.size - 8 - len(footer), Counter[str]()
+        listed, entries = _footers.row_groups(footer)
+        for group, entry in zip(groups, entries, strict=True):
+            if (rows := group.num_rows) < 0:
+                raise ValueError(f"a row group has {rows} rows")
+            total.update(entry.memory)
+            size = entry.memory.total()
+            yield Block(0, at + entry.start, at + entry.stop, rows, _chunk_rows(rows, size)), size
+        file["footer"] = [at, at + listed.start, at + listed.stop]
+        file["column_bytes"] = [total[column] for column in file["columns"]]
+
+
+def _row_group(version: Version, file: File, block: Block) -> tuple[Any, int]:
+    """Metadata that has the block's row group, and the number of the row group in it."""
+    if "footer" not in file:
+        version.parsed = version.parsed or _metadata(_footer(version))
+        return version.parsed, block.start
+    start, first, last = file["footer"]
+    before, after = version.parsed = version.parsed or (version.read(start, first), version.read(last, version.size - 8))
+    return _metadata(before + _footers.ONE_ROW_GROUP + version.read(block.start, block.stop) + after), 0
+
+
+def _take(pieces: list[Any], rows: Any) -> Any:
+    """A table of these rows. The indexes are given as a buffer, because pyarrow.array() imports pandas."""
+    import pyarrow
+
+    indexes = pyarrow.Array.from_buffers(pyarrow.int64(), len(rows), [None, pyarrow.py_buffer(rows.astype("int64"))])
+    table = pyarrow.Table.from_batches(pieces)
+    try:
+        return table.take(indexes)
+    except pyarrow.ArrowNotImplementedError:  # such as string views
+        return pyarrow.concat_tables(table.slice(row, 1) for row in rows.tolist()).combine_chunks()
 
 
 class Rows:
@@ -264,19 +340,23 @@ class Rows:
         require("pyarrow.parquet", "Parquet")
 
     def read(self, version: Version, file: File, block: Block, wanted: Wanted) -> Iterator[Any]:
-        with _parquet(version) as table:
-            batches = table.iter_batches(block.chunk_rows, [block.start], self._columns, use_threads=False)
+        """Yields an Arrow table for each chunk."""
+        with _parquet(version) as opened:
+            metadata, group = _row_group(version, file, block)
+            table, columns = opened(metadata), present(self._columns, file)
+            batches = table.iter_batches(block.chunk_rows, [group], columns, use_threads=False)
             batch, end = None, 0  # pyarrow may return shorter batches than it was asked for
             for number, rows in wanted:
                 at = number * block.chunk_rows
-                stop, chunk = min(at + block.chunk_rows, block.rows), []
+                stop, pieces = min(at + block.chunk_rows, block.rows), []
                 while at < stop:
                     while batch is None or end <= at:
-                        batch = next(batches)
+                        if (batch := next(batches, None)) is None:
+                            raise ValueError("a row group has fewer rows than its footer says")
                         end += len(batch)
-                    chunk += batch.slice(at - end + len(batch), stop - at).to_pylist()
+                    pieces.append(batch.slice(at - end + len(batch), stop - at))
                     at = end
-                yield [chunk[row] for row in rows.tolist()]
+                yield _take(pieces, rows)
 
 
 # ---- token arrays ----
@@ -319,7 +399,7 @@ def index_tokens(version: Version, file: File, bucket: Bucket, raw: str | None) 
     if head.startswith(b"\x93NUMPY"):
         dtype, start, count = _npy(version)
     elif index in bucket:
-        dtype, start, count = _megatron(Version(bucket, index))
+        dtype, start, count = _megatron(type(version)(bucket, index))
     elif head[:8] in _LLMC_TYPES:
         dtype = require("numpy", version.uri).dtype(_LLMC_TYPES[head[:8]])
         start, count = _LLMC_HEADER_BYTES, int.from_bytes(head[8:], "little")
@@ -341,6 +421,16 @@ class Windows:
     def __init__(self, window: int, stride: int, widen: bool = True) -> None:
         self._window, self._stride, self._widen = window, stride, widen
 
+    @property
+    def overlap(self) -> int:
+        return self._window - self._stride
+
+    def memory(self, blocks: Any, files: list[File]) -> Any:
+        import numpy
+
+        widths = numpy.array([numpy.dtype(file["dtype"]).itemsize for file in files])
+        return blocks[:, 3] * self._stride * widths[blocks[:, 0]]
+
     def as_stored(self) -> Windows:
         return Windows(self._window, self._stride, widen=False)
 
@@ -358,7 +448,7 @@ class Windows:
         return numpy.concatenate(tables)
 
     def read(self, version: Version, file: File, block: Block, wanted: Wanted) -> Iterator[Any]:
-        """Fetches only the wanted windows, with one request for those that are neighbours."""
+        """Fetches only the wanted windows, unless that takes many requests."""
         import numpy
 
         dtype, window, stride = numpy.dtype(file["dtype"]), self._window, self._stride
@@ -369,9 +459,11 @@ class Windows:
             if len(rows) < 0.9 * block.rows:
                 ordered = numpy.sort(rows)
                 runs = numpy.split(ordered, numpy.flatnonzero(numpy.diff(ordered) > 1) + 1)
+                runs = [ordered] if len(runs) > _MOST_REQUESTS else runs
             for run in runs:
                 start, stop = int(run[0]) * step, int(run[-1]) * step + size
                 version.read_into(block.start + start, data.data[start:stop])
             windows = numpy.ndarray((block.rows, window), dtype, data, 0, (step, dtype.itemsize))
-            views = map(windows.__getitem__, rows.tolist())
+            is_sparse = len(rows) * size < 0.9 * len(data)  # A copy then frees the rest of the block.
+            views = iter(windows[rows]) if is_sparse else map(windows.__getitem__, rows.tolist())
             yield (view.astype("int64") for view in views) if self._widen else views

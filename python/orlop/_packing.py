@@ -2,84 +2,88 @@
 
 The number of tokens in each chunk is counted beforehand. That gives the length of an epoch, and the chunk in which any
 sequence begins, so the position needs no buffer of leftover tokens.
+
+The documents of a group are shuffled across its chunks. They are therefore also counted by strand, which is a fixed random
+part of every block. A group is packed strand by strand, so a reader tokenizes at most one strand to find its start.
+Neighbouring sequences are then shuffled, because a long document fills many of them.
 """
 
 from __future__ import annotations
 
 import json
-import logging
-import time
-from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
-from itertools import chain, islice
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator
+from itertools import chain, islice, starmap
 from typing import Any
 
 import numpy
 
-from ._blocks import Chunk, Layout, Selection
+from ._blocks import Chunk, Draw, Objects
+from ._engines import NoJournal
+from ._layouts import Layout, permutation
 from ._orders import Reader, Sequential, digest_of
-from ._source import Bad, name_of
+from ._tokenizing import Tokenizer, strands_of
 from .bucket import locate_object
-from .errors import Invalid, NotFound, _add_note
+from .errors import Invalid, NotFound
 
 _FORMAT = 1
-_PROBED_DOCUMENTS = 4
+_MOST_STRANDS = 64
+_MOST_COUNTS = 1 << 21
+_DOCUMENTS_PER_STRAND = 512  # at least
+_DOCUMENTS_PER_RUN = 512  # of the sequences that are shuffled together
+_BUDGET_PER_TOKEN = 64  # two runs of int64 take a quarter of the budget
 _CHUNKS_PER_LANE = 10  # a lane's last sequence reaches into one more chunk
 
 
 class Packed(Sequential):
+    _boundaries = False
+
     def __init__(
         self,
-        documents: Selection,
+        tokenizer: Tokenizer,
         length: int,
-        tokenize: Callable[[Any], Sequence[int] | None],
-        eos: int | None,
         pad: int | None,
+        boundaries: bool,
         where: str | None,
-        progress: Callable[[int], object] | None,
+        engine: Any,
+        progress: Callable[[int], object],
     ) -> None:
-        self._documents, self._length, self._tokenize = documents, length, tokenize
-        self._eos, self._pad = eos, pad
-        with ThreadPoolExecutor(1) as pool:
-            reader = Reader(0, None, pool, {}, {})
-            first = documents.samples(0, range(min(documents.size, _PROBED_DOCUMENTS)), reader)
-            key = digest_of(documents.digest, [self._tokens(sample).tolist() for sample in first])
-            counts = self._load(where, key) if where else None
-            if counts is None:
-                counts = self._count(reader, progress or _log_progress(documents.size))
-                if where:
-                    bucket, name = locate_object(where, documents.options)
-                    bucket.put(name, json.dumps({"format": _FORMAT, "key": key, "tokens": counts}).encode())
+        documents = self._documents = tokenizer.documents
+        self._tokenize, self._eos = tokenizer.function, tokenizer.eos
+        self._length, self._pad, self._boundaries = length, pad, boundaries
+        self.budget, self.groups = documents.budget, documents.groups
+        key = tokenizer.key()
+        stored = self._load(where, key) if where else None
+        stored = stored or self._count(tokenizer, key, where, engine, progress)
+        counts = stored["tokens"]
         self._counts = numpy.fromiter(chain.from_iterable(counts), "int64")
         self._first_chunks = numpy.cumsum([0, *map(len, counts)])
         self._sizes = numpy.array([sum(block) for block in counts], "int64")
+        self._strands = numpy.array(stored["strands"], "int64") if "strands" in stored else self._sizes[:, None]
         self._total = int(self._sizes.sum())
         self.size = self._total // length + (pad is not None and self._total % length > 0)
         self.digest = digest_of(key, length, pad, self._total)
+        if self.budget is not None:
+            tokens = min(_DOCUMENTS_PER_RUN * self._total // documents.size, self.budget // _BUDGET_PER_TOKEN)
+            self._run = max(tokens // length, 1)
+            self.digest = digest_of(self.digest, documents.digest, self._run)
         if self.size == 0:
             raise Invalid(f"the documents have {self._total} tokens, fewer than one sequence of {length}")
 
-    def _tokens(self, sample: Any) -> Any:
-        if type(sample) is Bad:
-            raise sample.error
-        try:
-            result = self._tokenize(sample)
-        except Exception as e:
-            _add_note(e, f"while tokenizing the sample {name_of(sample)!r}")
-            raise
-        if result is None:
-            return numpy.empty(0, "int64")
-        tokens = numpy.asarray(memoryview(result) if isinstance(result, bytes) else result)
-        if tokens.ndim != 1 or (len(tokens) and tokens.dtype.kind not in "iu"):
-            raise Invalid(f"tokenize must return a flat sequence of integers, not {result!r:.80}")
-        return tokens if self._eos is None else numpy.append(tokens, self._eos)
+    def advice(self) -> list[str]:
+        if isinstance(self._documents, Objects) and self.budget != 0 and not self.groups and len(self._sizes) > 1:
+            return [
+                "objects are packed in runs of 64 neighbours, so the order of their names shows in the batches: "
+                "for a new run, pass shuffle_bytes=256 << 20 to load()"
+            ]
+        return self._documents.advice()
 
-    def _load(self, where: str, key: int) -> list[list[int]] | None:
+    def _load(self, where: str, key: int) -> dict[str, Any] | None:
         bucket, name = locate_object(where, self._documents.options)
         try:
             stored = json.loads(bucket.get(name))
             if (stored["format"], stored["key"]) == (_FORMAT, key):
-                return list(stored["tokens"])
+                return {**stored, "tokens": list(stored["tokens"])}
         except NotFound:
             bucket._has_prefix(name)  # a missing bucket fails now, not after the count
             return None
@@ -87,16 +91,17 @@ class Packed(Sequential):
             pass
         raise Invalid(f"{where} does not have the counts of these documents and this tokenizer: choose another name")
 
-    def _count(self, reader: Reader, progress: Callable[[int], object]) -> list[list[int]]:
-        documents, done = self._documents, 0
-        counts: list[list[int]] = [[] for _ in documents.sizes]
-
-        def chunks() -> Iterator[Chunk]:
-            return chain.from_iterable(documents.chunks(block, None, 0) for block in range(len(counts)))
-
-        for chunk, samples in zip(chunks(), documents.fetch(chunks(), reader)):
-            counts[chunk.block].append(sum(len(self._tokens(sample)) for sample in samples))
-            progress(done := done + len(chunk.rows))
+    def _count(
+        self, tokenizer: Tokenizer, key: int, where: str | None, engine: Any, progress: Callable[[int], object]
+    ) -> dict[str, Any]:
+        # A plain call shows every document to the tokenizer, which may build its vocabulary from them.
+        documents, journal = self._documents, tokenizer.journal("count", key, where) if where or engine else NoJournal()
+        strands = min(_MOST_STRANDS, _MOST_COUNTS // len(documents.sizes), documents.size // _DOCUMENTS_PER_STRAND)
+        counts = tokenizer.count(max(strands, 1) if documents.method > 1 else 1, journal, engine or 1, progress)
+        if where:
+            bucket, name = locate_object(where, documents.options)
+            bucket.put(name, json.dumps({"format": _FORMAT, "key": key, **counts}).encode())
+        journal.remove()
         return counts
 
     def most_lanes(self, samples: int) -> int:
@@ -120,46 +125,90 @@ class Packed(Sequential):
 
         fetched = self._documents.fetch((chunk for chunk, _, _ in wanted()), reader)
         for (_, count, skip), samples in zip(wanted(), fetched):
-            seen = 0
-            for tokens in map(self._tokens, samples):
-                yield tokens[max(skip - seen, 0) :]
-                seen += len(tokens)
-            if seen != count:
-                raise Invalid(
-                    f"documents that had {count} tokens now have {seen}: tokenize must always return the "
-                    "same tokens, and another tokenizer requires another name for `counts`"
-                )
+            yield from self._counted(samples, count, skip)
 
-    def _sequences(self, stream: Iterator[Any]) -> Iterator[Any]:
-        sequence, filled = numpy.empty(self._length, "int64"), 0
+    def _grouped_stream(self, epoch: int, span: range, reader: Reader) -> Iterator[Any]:
+        """The documents' tokens from the start of a span of tokens to the end of its last strand."""
+        expected: deque[tuple[int, int, int]] = deque()  # for each drawn strand: documents, tokens, tokens to skip
+        n = self._strands.shape[1]
+
+        def draw(chunks: list[Chunk], start: int, stop: int) -> Draw:
+            counts = self._strands[sorted({chunk.block for chunk in chunks})].sum(axis=0).tolist()
+            strands = numpy.concatenate([strands_of(chunk, n).astype("uint8") for chunk in chunks])
+            order = permutation(len(strands), reader.seed, epoch, -3, chunks[0].block)
+            strands, parts = strands[order], []
+            for strand in permutation(n, reader.seed, epoch, -6, chunks[0].block).tolist():
+                if start < counts[strand] and stop > 0 and len(part := order[strands == strand]):
+                    parts.append(part)
+                    expected.append((len(part), counts[strand], start))
+                start, stop = start - counts[strand], stop - counts[strand]
+            return Draw(chunks, numpy.concatenate(parts))
+
+        groups = self._documents.grouped(self._sizes, epoch, span, reader)
+        samples = self._documents.gather(starmap(draw, groups), reader)
+        for first in samples:
+            documents, count, skip = expected.popleft()
+            yield from self._counted(chain([first], islice(samples, documents - 1)), count, skip)
+
+    def _counted(self, samples: Iterable[Any], count: int, skip: int) -> Iterator[Any]:
+        seen = 0
+        for tokens in map(Tokenizer(self._documents, self._tokenize, self._eos).tokens, samples):
+            yield tokens[max(skip - seen, 0) :]
+            seen += len(tokens)
+        if seen != count:
+            raise Invalid(
+                f"documents that had {count} tokens now have {seen}: tokenize must always return the "
+                "same tokens, and another tokenizer requires another name for `counts`"
+            )
+
+    def _cut(self, stream: Iterator[Any]) -> Iterator[tuple[Any, list[int]]]:
+        """Each sequence, with the lengths of its pieces of documents."""
+        sequence, filled, pieces = numpy.empty(self._length, "int64"), 0, []
         for tokens in stream:
             while n := min(len(tokens), self._length - filled):
                 sequence[filled : filled + n], tokens = tokens[:n], tokens[n:]
                 filled += n
+                pieces.append(n)
                 if filled == self._length:
-                    yield sequence
-                    sequence, filled = numpy.empty(self._length, "int64"), 0
+                    yield sequence, pieces
+                    sequence, filled, pieces = numpy.empty(self._length, "int64"), 0, []
         sequence[filled:] = self._pad  # reached only if the epoch has an incomplete sequence
-        yield sequence
+        yield sequence, pieces
 
-    def samples(self, epoch: int, span: range, reader: Reader) -> Iterator[Any]:
+    def _sequences(self, source: Callable[..., Any], epoch: int, span: range, reader: Reader) -> Iterator[Any]:
         tokens = range(span.start * self._length, min(span.stop * self._length, self._total))
-        stream = self._stream(epoch, tokens, reader)
-        sequences = self._sequences(stream)
+        stream = source(epoch, tokens, reader._replace(tensor=None))
+        sequences = self._cut(stream)
         yield from islice(sequences, len(span) - 1)
         last = next(sequences)
-        for _ in stream:  # checks the count of the last chunk
+        for _ in stream:  # checks the last count
             pass
         yield last
 
+    def _shuffled(self, epoch: int, span: range, reader: Reader) -> Iterator[Any]:
+        """The next run is tokenized while this one is delivered, so that the batches come evenly."""
+        n = self._run
+        whole = range(span.start // n * n, min(-(-span.stop // n) * n, self.size))
+        sequences = self._sequences(self._grouped_stream, epoch, whole, reader)
+        ahead: list[Any] = []
+        for first in whole[::n]:
+            run, ahead = [*ahead, *islice(sequences, n - len(ahead))], []
+            for i in permutation(len(run), reader.seed, epoch, -7, first)[max(span.start - first, 0) : span.stop - first]:
+                yield run[i]
+                ahead += islice(sequences, 1)
 
-def _log_progress(total: int) -> Callable[[int], None]:
-    shown = time.monotonic()
+    def samples(self, epoch: int, span: range, reader: Reader) -> Iterator[Any]:
+        if self.groups and reader.seed is not None:
+            sequences = self._shuffled(epoch, span, reader)
+        else:
+            sequences = self._sequences(self._stream, epoch, span, reader)
+        return starmap(_with_boundaries, sequences) if self._boundaries else (tokens for tokens, _ in sequences)
 
-    def progress(done: int) -> None:
-        nonlocal shown
-        if time.monotonic() > shown + 10:
-            shown = time.monotonic()
-            logging.getLogger("orlop").warning("pack: counted the tokens of %d of %d documents", done, total)
 
-    return progress
+def _with_boundaries(tokens: Any, pieces: list[int]) -> dict[str, Any]:
+    lengths = [*pieces, len(tokens) - sum(pieces)]  # The last piece is the padding.
+    return {
+        "input_ids": tokens,
+        "position_ids": numpy.arange(len(tokens)) - numpy.repeat(numpy.cumsum([0, *pieces]), lengths),
+        "document_ids": numpy.repeat([*range(len(pieces)), -1], lengths),
+    }

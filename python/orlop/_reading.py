@@ -9,6 +9,7 @@ from functools import cached_property
 from itertools import chain, islice
 from typing import TYPE_CHECKING, Any
 
+import torch
 from torch.utils.data import default_collate
 
 from . import _collation, _core, _orders
@@ -93,7 +94,8 @@ class Reading:
     def _from_corpus(self, deals: list[Progress], reader: int) -> Iterator[Any]:
         assert self._data._corpus is not None
         order = self._tokens or self._data._corpus
-        return _orders.read(order, self._seed, self._cursor.epoch, deals, reader, self._options)
+        tensor = torch.from_numpy if self._data.decode is copy_out else None
+        return _orders.read(order, self._seed, self._cursor.epoch, deals, reader, self._options, tensor)
 
     def _first(self, n: int) -> Iterator[Any]:
         if self._data._corpus is None:

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterable, Sequence
+from itertools import accumulate
 from typing import NamedTuple
 
 Spans = list[range]
@@ -114,6 +115,14 @@ class Progress(NamedTuple):
 def progress(deals: Sequence[Deal], n: int, done: int) -> list[Progress]:
     ends = [*(deal.done for deal in deals[1:]), done]
     return [Progress(d.delivered(n, n), d.delivered(n, end), d.lanes) for d, end in zip(deals, ends)]
+
+
+def in_proportion(n: int, sizes: Sequence[int], offset: int) -> list[int]:
+    """Divides n, which is at most the sum of the sizes, in proportion to them. `offset` decides the rounding."""
+    total = sum(sizes)
+    assert n <= total
+    ends = [(n * end + offset % total) // total if n else 0 for end in accumulate(sizes, initial=0)]
+    return [end - start for start, end in zip(ends, ends[1:])]
 
 
 def length(spans: Spans) -> int:

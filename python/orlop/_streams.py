@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager
 from typing import Any, BinaryIO
+from urllib.parse import quote, urlencode
 
 from .bucket import Bucket, _raw
 from .errors import Busy, Changed, Invalid, NotFound, TimedOut, Unreachable
@@ -193,6 +194,21 @@ class Version:
 
     def _changed(self) -> Changed:
         return Changed(f"{self._bucket.uri}/{self._name} was replaced or deleted while it was open")
+
+
+class Uncached(Version):
+    """A cloud's object, whose ranges are read without caching the object. Call _confirm() after the last read."""
+
+    def _fill(self, start: int, view: memoryview) -> None:
+        scheme, _, path = self._bucket.uri.partition("://")
+        namespace, _, bucket = path.rpartition("/")
+        provider = {"s3": "aws", "gs": "gcp", "az": "azure", "oc": "oci"}.get(scheme, scheme)
+        query = {"provider": provider, "range-only": "true", **({"namespace": namespace} if namespace else {})}
+        path, header = f"/v1/objects/{bucket}/{quote(_raw(self._name))}", f"Range: bytes={start}-{start + len(view) - 1}"
+        data = self._bucket._core.fetch(path, urlencode(query), header)
+        if len(data) != len(view):
+            raise self._changed()
+        view[:] = data
 
 
 class _Ranges(io.RawIOBase):

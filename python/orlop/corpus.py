@@ -8,6 +8,7 @@
 
 from __future__ import annotations
 
+import logging
 import math
 import operator
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -16,11 +17,14 @@ from typing import Any
 
 import numpy
 
-from . import _orders
+from . import _engines, _orders
 from ._blocks import Blocks, Objects, Selection
+from ._cursors import are_level, furthest, position_of
 from ._packing import Packed
-from ._shares import Progress
+from ._shares import Deal, Progress
+from ._shares import progress as _progress
 from ._source import Bad, Source
+from ._tokenizing import Tokenizer
 from .bucket import Bucket, Name
 from .errors import Invalid
 from .frozen import Frozen
@@ -47,6 +51,8 @@ class Corpus:
         """Yields an epoch, except for its first `start` samples. It does not require PyTorch."""
         if not 0 <= start <= len(self):
             raise Invalid(f"start must be between 0 and {len(self)}, not {start}")
+        if shuffle:
+            self._order.warn()
         deals = [Progress([len(self)], [start], _orders.LANES)]
         for sample in _orders.read(self._order, seed if shuffle else None, epoch, deals, 0, {}):
             if type(sample) is Bad:
@@ -71,11 +77,10 @@ class Corpus:
         return Corpus(whole.only(numbers))
 
     def split(self, weights: Sequence[float], *, seed: int = 0) -> list[Corpus]:
-        """Divides the samples at random into parts of these relative sizes. Most blocks go to one part as a whole."""
+        """Divides the samples at random into parts of these relative sizes. Each part comes from all over the corpus."""
         whole = self._selection("split")
         sizes = _apportion(len(self), _checked(weights))
-        ends = accumulate(sizes)
-        return [Corpus(whole.between(seed, range(end - n, end))) for n, end in zip(sizes, ends)]
+        return [Corpus(part) for part in whole.split(sizes, seed)]
 
     def map(self, function: Callable[[Any], Any]) -> Corpus:
         """Applies a function to each sample when it is read, for example to give the parts of a mix the same form."""
@@ -89,18 +94,46 @@ class Corpus:
         eos: int | None = None,
         pad: int | None = None,
         counts: str | None = None,
+        boundaries: bool = False,
+        engine: Any = None,
         progress: Callable[[int], object] | None = None,
     ) -> Corpus:
         """Concatenates the tokens of the shuffled documents, and cuts them into int64 arrays of `length` tokens.
 
         `tokenize` must always return the same tokens for a sample, or None to drop it. `eos` is appended to each document.
         The last, incomplete array of an epoch is filled with `pad`, or is left out if there is no `pad`.
+        With `boundaries`, a sample is a dict of three arrays: `input_ids`; `position_ids`, which start at 0 with each
+        document and each array; and `document_ids`, which number the documents of the array and are -1 for padding.
 
         This call tokenizes every document to count the tokens, and calls `progress` with the number of documents so far.
-        `counts` names an object, such as "ais://text/web.counts", in which the result is stored for later calls."""
+        `counts` names an object, such as "ais://text/web.counts", in which the result is stored for later calls.
+        The count runs in this process, unless `engine` is "local" (all cores) or another engine of `orlop.freeze()`.
+        With `counts` or `engine`, a count that was interrupted resumes."""
         if length < 1:
             raise Invalid(f"length must be at least 1, not {length}")
-        return Corpus(Packed(self._selection("pack"), length, tokenize, eos, pad, counts, progress))
+        _engines.check(engine)
+        hint = '; engine="local" uses all cores' if engine is None else ""
+        progress = progress or _engines.log_progress(f"pack: counted the tokens of %d of {len(self)} documents{hint}")
+        tokenizer = Tokenizer(self._selection("pack"), tokenize, eos)
+        return Corpus(Packed(tokenizer, length, pad, boundaries, counts, engine, progress))
+
+    def tokenize(
+        self,
+        to: str,
+        tokenize: Callable[[Any], Sequence[int] | None],
+        *,
+        eos: int | None = None,
+        dtype: str = "uint32",
+        engine: Any = None,
+        progress: Callable[[int], object] | None = None,
+    ) -> Frozen:
+        """Stores the documents' tokens as .npy files, and freezes them as `to`. Read that with `load(to, window=...)`.
+
+        For "ais://text/a.frozen", the files are below "ais://text/a.tokens/". `tokenize`, `eos` and `progress` are those of
+        `pack()`. `engine` is that of `orlop.freeze()`, and defaults to all cores. A call that was interrupted resumes."""
+        _engines.check(engine)
+        progress = progress or _engines.log_progress(f"tokenize: %d of {len(self)} documents")
+        return Tokenizer(self._selection("tokenize"), tokenize, eos).write(to, dtype, engine, progress)
 
 
 def load(
@@ -110,30 +143,46 @@ def load(
     columns: Sequence[str] | None = None,
     window: int | None = None,
     stride: int | None = None,
+    partitions: bool = False,
+    shuffle_bytes: int | None = None,
     **options: Any,
 ) -> Corpus:
     """Opens a frozen data set of any unit, or the objects of a bucket or folder.
 
     A row or line is a dict, with only the `columns` if they are given. Token arrays require `window`: a sample is an int64
-    array of that many tokens, and one begins every `stride` tokens (default: `window`). The `options` are those of `Bucket`."""
+    array of that many tokens, and one begins every `stride` tokens (default: `window`). The `options` are those of `Bucket`.
+
+    Folders such as lang=en become columns if `columns` names them, or with `partitions`. `shuffle_bytes` is the memory in
+    which each worker shuffles this corpus (default: 256 MiB); 0 streams files that are already shuffled. Without
+    `shuffle_bytes`, objects and the frozen data sets of earlier releases keep the order of those releases."""
+    if shuffle_bytes is not None and (type(shuffle_bytes) is not int or shuffle_bytes < 0):
+        raise Invalid(f"shuffle_bytes must be a number of bytes, such as 256 << 20, not {shuffle_bytes!r}")
     source = Source(where, names, options)
     unit = getattr(source.names, "unit", "objects")
-    if columns is not None and unit not in ("rows", "lines"):
-        raise Invalid(f'`columns` requires a data set that was frozen with the unit "rows" or "lines", not {unit}')
+    if (columns is not None or partitions) and unit not in ("rows", "lines", "text"):
+        raise Invalid(f'`columns` and `partitions` require a frozen data set with the unit "rows", "lines" or "text", not {unit}')
     if (window, stride) != (None, None) and unit != "tokens":
         raise Invalid(f'`window` and `stride` require a data set that was frozen with the unit "tokens", not {unit}')
     if isinstance(source.names, Frozen) and source.has_blocks:
-        return Corpus(Blocks(source.names, columns, window, stride))
-    return Corpus(Objects(source))
+        return Corpus(Blocks(source.names, columns, window, stride, partitions, shuffle_bytes))
+    source.warn_of_markers()
+    return Corpus(Objects(source, None, shuffle_bytes))
 
 
 def mix(
-    corpora: Sequence[Corpus], weights: Sequence[float] | None = None, *, samples: int | None = None
+    corpora: Sequence[Corpus],
+    weights: Sequence[float] | None = None,
+    *,
+    samples: int | None = None,
+    after: tuple[Corpus, dict[str, Any]] | None = None,
 ) -> Corpus:
     """Interleaves corpora evenly. `weights` are their shares of the samples; by default, each sample is read once per epoch.
 
     An epoch has `samples` samples. By default it ends when the first corpus is used up. In the next epoch, each corpus
-    continues where it stopped, and it is shuffled again whenever it is used up."""
+    continues where it stopped, and it is shuffled again whenever it is used up.
+
+    `after` is an earlier corpus or mix, and the state of the Samples or StatefulDataLoader that read it. Each corpus then
+    begins with the samples that this run has left, in the order of its seed. A corpus that it lacked begins at its start."""
     if not corpora or not all(isinstance(corpus, Corpus) for corpus in corpora):
         raise Invalid("mix() requires a list of corpora: open each with orlop.corpus.load()")
     weights = _checked([len(corpus) for corpus in corpora] if weights is None else weights)
@@ -144,7 +193,40 @@ def mix(
         sizes = [max(round(scale * weight), 1) for weight in weights]
     else:
         sizes = _apportion(samples, weights)
-    return Corpus(_orders.Mixed([corpus._order for corpus in corpora], sizes))
+    mixed = _orders.Mixed([corpus._order for corpus in corpora], sizes)
+    return Corpus(mixed if after is None else _continued(mixed, after))
+
+
+def _states(value: Any, digest: int) -> Iterator[dict[str, Any]]:
+    if isinstance(value, dict) and value.get("digest") == digest:
+        yield value
+    elif isinstance(value, (dict, list)):
+        for part in value.values() if isinstance(value, dict) else value:
+            yield from _states(part, digest)
+
+
+def _continued(mixed: _orders.Mixed, after: tuple[Corpus, dict[str, Any]]) -> _orders.Mixed:
+    if not (isinstance(after, (tuple, list)) and len(after) == 2 and all(map(isinstance, after, (Corpus, dict)))):
+        raise Invalid("after must be a pair of the earlier corpus and the state that was saved while it was read")
+    earlier = after[0]._order
+    if not (states := list(_states(after[1], earlier.digest))):
+        raise Invalid("the state in `after` is not that of the corpus in `after`: build that corpus as the earlier run did")
+    if not are_level(states) or after[1].get("_steps_since_snapshot"):
+        raise Invalid("the state in `after` is not one position of the job: save it without a filtering wrapper and with snapshot_every_n_steps=1")
+    position = position_of(furthest(states))
+    deals = [Deal(*deal) for deal in position["deals"] if deal[0] <= position["done"]]
+    deals = deals or [Deal(0, 1, 1, 1, 1, _orders.LANES)]
+    seed = position["seed"] if states[0]["shuffle"] else None
+    unread = _orders.unread(earlier, seed, position["epoch"], _progress(deals, earlier.size, position["done"]))
+    known = len(unread)
+    mixed = mixed.continued(unread)
+    mixed.paused = unread
+    if unread and (new := len(mixed.corpora()) - known + len(unread)):
+        logging.getLogger("orlop").warning(
+            "mix: %d earlier corpora are left out, and %d begin at their start. A corpus keeps its position only with "
+            "the same samples, packing, columns and shuffle_bytes", len(unread), new
+        )
+    return mixed
 
 
 def _checked(weights: Sequence[float]) -> Sequence[float]:

@@ -8,28 +8,34 @@ from __future__ import annotations
 
 import fcntl
 import json
+import logging
 import mmap
 import os
 import re
 import struct
-import tarfile
 from array import array
-from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from functools import partial
 from itertools import islice
 from pathlib import Path
 from typing import Any
 
-from . import _core, _folders, _formats, _streams, shards
+from . import _core, _csv, _engines, _folders, _formats, _indexing, _streams, shards
 from .bucket import AHEAD_BYTES, Bucket, Entry, Name, _raw, locate
 from .errors import Damaged, Denied, Error, Exists, Invalid, NotFound
 
 SUFFIX = ".frozen"
-BLOCK_UNITS = ("rows", "lines", "tokens")
+BLOCK_UNITS = ("rows", "lines", "text", "tokens")
 UNITS = ("objects", "members", "samples", *BLOCK_UNITS)
 
 _PROBES = 8
-_MAGIC, _FORMAT, _BLOCK_FORMAT = b"ORLOPSET", 1, 2
+_PARALLEL_BYTES = 8 << 20  # less is indexed faster than processes start
+_SHARD_BYTES = 2 << 30  # each process holds a whole shard
+_METHOD = 2  # how a new data set of blocks is shuffled and split; a stored one keeps its method
+_MAGIC, _FORMAT = b"ORLOPSET", 1
+_BLOCK_FORMATS = {1: 2, 2: 3}  # by method
 _START = struct.Struct("<8sIIQ")  # magic, format, length of the header, XXH64 of all that follows
 
 
@@ -115,6 +121,12 @@ class Frozen(Sequence[Name]):
         self._samples, self._files = int(header["samples"]), list(header["files"])
         self._blocks = memoryview(self._map)[at:].cast("q")
         width = len(_formats.Block._fields)
+        self._method: int = header.get("method", 1)
+        if self._method not in _BLOCK_FORMATS:
+            raise ValueError(f"its method {self._method} requires a newer version of orlop")
+        if self._method > 1:
+            end = len(self._blocks) // (width + 1) * width
+            self._blocks, self._memory = self._blocks[:end], self._blocks[end:]
         if len(self._blocks) % width or sum(self._blocks[3::width]) != self._samples:
             raise ValueError("its header does not match its tables")
 
@@ -217,10 +229,9 @@ def _cached(bucket: Bucket, name: str, digest: int | None) -> Path:
         if len(start) < _START.size or not start.startswith(_MAGIC):
             raise Invalid(f"{uri} is not a frozen data set")
         _, number, _, digest = _START.unpack(start)
-        if number not in (_FORMAT, _BLOCK_FORMAT):
+        if number not in (_FORMAT, *_BLOCK_FORMATS.values()):
             raise Invalid(f"{uri} has format {number}, which requires a newer version of orlop")
-    base = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
-    folder = Path(os.environ.get("ORLOP_CACHE") or f"{base}/orlop")
+    folder = _engines.cache_folder()
     path = folder / f"{digest:016x}{SUFFIX}"
     try:
         if path.exists() if is_checked else _is_whole(path, digest):
@@ -279,37 +290,16 @@ class _Builder:
         self.starts.append(len(self.names))
         self.checksums.append(checksum)
 
-    def add_objects(self, entries: list[Entry]) -> None:
-        """Objects whose listing has no XXH64 checksum are read."""
-        for e in entries:
-            listed = len(e.checksum) == 16
-            checksum = int(e.checksum, 16) if listed else _core.xxh64(self.bucket.get(e.name))
-            self._add_file(e.name[len(self.prefix) :], checksum)
+    def add_objects(self, objects: list[tuple[str, int]]) -> None:
+        for name, checksum in objects:
+            self._add_file(name[len(self.prefix) :], checksum)
 
-    def add_shard(self, name: str) -> None:
-        uri, data = f"{self.bucket.uri}/{name}", self.bucket.get(name)
-        if packer := shards._packer(memoryview(data)):
-            raise Invalid(
-                f"{uri}: nodes cannot read members of {packer} archives; convert it to TAR"
-            )
-        try:
-            files = list(shards.members(data))
-        except tarfile.ReadError as e:
-            raise Invalid(f"{uri} is not a readable archive: {e}") from None
-        if len(dict(files)) != len(files):
-            twice = Counter(path for path, _ in files).most_common(1)[0][0]
-            raise Invalid(f"{uri} has several members of the same name: {twice!r}")
-        if self.unit == "members":
-            groups = [[f] for f in files]
-        else:
-            named: Iterator[Any] = ((file[0], file) for file in files)
-            grouped = shards._group(uri, named)
-            groups = [[f for f in sample.values() if isinstance(f, tuple)] for sample in grouped]
+    def add_shard(self, name: str, groups: list[list[tuple[str, int]]]) -> None:
         for group in groups:
             self.first_files.append(len(self.checksums))
             self.shard_of.append(len(self.shards))
-            for path, content in group:
-                self._add_file(path, _core.xxh64(content))
+            for path, checksum in group:
+                self._add_file(path, checksum)
         self.shards.append(name)
 
     def encode(self) -> tuple[bytes, bytes]:
@@ -327,36 +317,27 @@ class _Builder:
 
 
 class _BlockBuilder:
-    def __init__(self, bucket: Bucket, unit: str, report: Callable[[int], object]) -> None:
-        self._bucket, self._unit, self._report = bucket, unit, report
+    def __init__(self, bucket: Bucket, unit: str, method: int) -> None:
+        self.bucket, self._unit, self._method = bucket, unit, method
         self._files: list[_formats.File] = []
-        self._blocks, self._samples = array("q"), 0
+        self._blocks, self._memory, self._samples = array("q"), array("q"), 0
 
     def __len__(self) -> int:
         return self._samples
 
-    def add_files(self, names: list[str], dtype: str | None) -> None:
-        versions = [_streams.Version(self._bucket, name) for name in names]
-        target = _formats.block_bytes(sum(version.size for version in versions))
-        for name, version in zip(names, versions):
-            file, before = _formats.describe(name, version), self._samples
-            if self._unit == "lines":
-                blocks = _formats.index_lines(version, file, target, lambda n: self._report(before + n))
-            elif self._unit == "rows":
-                blocks = _formats.index_rows(version, file)
-            else:
-                blocks = _formats.index_tokens(version, file, self._bucket, dtype)
-            for block in blocks:
-                if block.rows:
-                    self._blocks.extend(block._replace(file=len(self._files)))
-                    self._samples += block.rows
-            version.parsed = None
-            self._files.append(file)
-            self._report(self._samples)
+    def add(self, file: _formats.File, blocks: Iterable[tuple[Sequence[int], int]]) -> None:
+        for (_, start, stop, rows, chunk_rows), memory in blocks:
+            if rows:
+                self._blocks.extend((len(self._files), start, stop, rows, chunk_rows))
+                self._memory.append(memory)
+                self._samples += rows
+        self._files.append(file)
 
     def encode(self) -> tuple[bytes, bytes]:
-        header = {"bucket": self._bucket.uri, "unit": self._unit, "samples": len(self), "files": self._files}
-        return _encode(_BLOCK_FORMAT, header, self._blocks)
+        header = {"bucket": self.bucket.uri, "unit": self._unit, "samples": len(self), "files": self._files}
+        if self._method == 1:
+            return _encode(_BLOCK_FORMATS[1], header, self._blocks)
+        return _encode(_BLOCK_FORMATS[self._method], {**header, "method": self._method}, self._blocks, self._memory)
 
 
 def _encode(number: int, header: dict[str, Any], *tables: Any) -> tuple[bytes, bytes]:
@@ -377,7 +358,7 @@ def _matching(bucket: Bucket, pattern: str) -> list[str]:
     raise NotFound(f"no object matches {bucket.uri}/{pattern}")
 
 
-def _shards(bucket: Bucket, prefix: str, unit: str) -> list[str]:
+def _shards(bucket: Bucket, prefix: str, unit: str, earlier: set[str]) -> list[str]:
     names = shards.expand(prefix)
     if prefix.endswith("*") or ("*" in prefix and not bucket._has_prefix(names[0])):
         names = sorted({name for pattern in names for name in _matching(bucket, pattern)})
@@ -387,7 +368,66 @@ def _shards(bucket: Bucket, prefix: str, unit: str) -> list[str]:
         names = [e.name for e in listing(bucket, prefix)]
     if unit in BLOCK_UNITS and prefix in names:
         return [prefix]
-    return _folders.data_files(bucket.uri, prefix, names, unit)
+    return _folders.data_files(bucket.uri, prefix, names, unit, earlier)
+
+
+def _destination(to: str, replace: bool, options: dict[str, Any]) -> tuple[Bucket, str]:
+    home, name = locate(to, options)
+    if not name.endswith(SUFFIX):
+        raise Invalid(f"{to}: the name of a frozen data set must end in {SUFFIX}")
+    if not replace and name in home:
+        raise Exists(f"{to} exists; choose another name, or replace it explicitly")
+    return home, name
+
+
+def _store(builder: _Builder | _BlockBuilder, home: Bucket, name: str) -> Frozen:
+    pieces = builder.encode()
+    _streams.upload(home, name, lambda file: [file.write(p) for p in pieces])
+    return Frozen(f"{home.uri}/{name}", bucket=builder.bucket.uri, **home._options)
+
+
+def _replaced(home: Bucket, name: str, unit: str) -> tuple[int, set[str]]:
+    """The method and the files of the data set that is replaced. A program that freezes at each start keeps its splits."""
+    if is_frozen(home, name):
+        with suppress(Damaged, Invalid):
+            earlier = Frozen(f"{home.uri}/{name}", bucket=home.uri, **home._options)
+            if earlier.unit == unit:
+                return earlier._method, {file["name"] for file in earlier._files}
+    return _METHOD, set()
+
+
+def _tasks(bucket: Bucket, names: list[str], unit: str, engine: Any) -> tuple[list[list[Any]], int, Any]:
+    """The task of each file, the size of all files, and the engine for them."""
+    with ThreadPoolExecutor(_streams.PARALLEL) as pool:
+        tasks = list(pool.map(partial(_indexing.task_of, bucket), names))
+    size = sum(task[1] for task in tasks)
+    if engine is None and size < _PARALLEL_BYTES:
+        engine = 1
+    elif engine is None and unit not in BLOCK_UNITS:
+        engine = max(min(_engines.cores(), _SHARD_BYTES // max(task[1] for task in tasks)), 1)
+    return tasks, size, engine
+
+
+def _add_files(builder: _BlockBuilder, results: Iterator[Any], report: Callable[[int], object]) -> None:
+    reported = set()
+    for result in results:
+        builder.add(result["file"], result["blocks"])
+        for note in result["notes"]:
+            if note not in reported:
+                logging.getLogger("orlop").warning("%s, %r: %s", builder.bucket.uri, result["file"]["name"], note)
+                reported.add(note)
+        report(len(builder))
+
+
+def _checked_header(header: _csv.Header, unit: str) -> _csv.Header:
+    if header is not None and unit != "rows":
+        raise Invalid('header requires CSV or TSV files and the unit "rows"')
+    if isinstance(header, bool | None):
+        return header
+    names = list(header) if isinstance(header, (list, tuple)) else []
+    if not names or len({name for name in names if isinstance(name, str) and name}) < len(names):
+        raise Invalid(f"header must be True, False or a list of different column names, not {header!r}")
+    return names
 
 
 def freeze(
@@ -396,44 +436,64 @@ def freeze(
     *,
     unit: str = "objects",
     dtype: str | None = None,
+    header: bool | Sequence[str] | None = None,
     replace: bool = False,
+    engine: Any = None,
     progress: Callable[[int], object] | None = None,
     **options: Any,
 ) -> Frozen:
     """Stores the list of the samples in `where`, with their checksums, as the object `to`, whose name ends in ".frozen".
 
     `where` is a bucket or a folder. `unit` says what a sample is: each of the "objects"; each of the "members" of the
-    shards; WebDataset's "samples", the members of a shard that differ only in their extension; the "rows" of Parquet files;
-    the "lines" of JSON Lines files; or "tokens" in .npy, Megatron or raw files. Raw files require a `dtype` such as "uint16".
+    shards; WebDataset's "samples", the members of a shard that differ only in their extension; the "rows" of Parquet, CSV or TSV
+    files; the "lines" of JSON Lines files; the lines of plain "text";
+    or "tokens" in .npy, Megatron or raw files. Raw files require a `dtype` such as "uint16".
     Except for objects, `where` may be a pattern such as "ais://data/train-{000..127}.tar" or "ais://data/**/*.jsonl".
-    Shards and JSON Lines are read once.
+    Of Parquet and tokens, only footers and headers are read. `header` says whether the first row of CSV has the column
+    names, or it is the names for files without such a row. A data set that is replaced keeps its method of shuffling.
+
+    `engine` is a number of local processes, "local" for all cores, "ray", "dask" or a Dask Client. By default, files are
+    indexed on all cores, and objects are listed in this process. A repeated call skips the files that are finished.
     `progress` is called with the number of samples so far. The `options` are those of `Bucket`."""
     if dtype is not None and unit != "tokens":
         raise Invalid('dtype requires the unit "tokens"')
     if unit not in UNITS:
         raise Invalid(f"unit must be one of {', '.join(UNITS)}, not {unit!r}")
-    (bucket, prefix), (home, name) = locate(where, options), locate(to, options)
-    if not name.endswith(SUFFIX):
-        raise Invalid(f"{to}: the name of a frozen data set must end in {SUFFIX}")
-    if not replace and name in home:
-        raise Exists(f"{to} exists; choose another name, or replace it explicitly")
-    report = progress or (lambda samples: None)
+    _engines.check(engine)
+    header = _checked_header(header, unit)
+    (bucket, prefix), (home, name) = locate(where, options), _destination(to, replace, options)
+    report = progress or _engines.log_progress(f"freeze: %d {'lines' if unit == 'text' else unit} so far")
     builder: _Builder | _BlockBuilder
-    if unit in BLOCK_UNITS:
-        builder = _BlockBuilder(bucket, unit, report)
-        builder.add_files(_shards(bucket, prefix, unit), dtype)
-    elif unit == "objects":
+    if unit == "objects":
         builder, entries = _Builder(bucket, unit, prefix), listing(bucket, prefix)
-        while page := list(islice(entries, 1000)):
-            builder.add_objects(page)
+        pages = iter(lambda: list(islice(entries, 1000)), [])
+        for objects in _engines.run(partial(_indexing.checksums, bucket), pages, engine or 1):
+            builder.add_objects(objects)
             report(len(builder))
+        return _store(builder, home, name)
+    method, earlier = _replaced(home, name, unit) if replace and unit in BLOCK_UNITS else (_METHOD, set())
+    names = _shards(bucket, prefix, unit, earlier)
+    if unit == "rows" and (kinds := {_csv.kind_of(name) for name in names}) - {None}:
+        if None in kinds:
+            raise Invalid(f"{where} has CSV and other files: choose the tables with a pattern such as *.parquet or *.csv")
+        method = _METHOD  # Format 2 has no CSV.
+    elif header is not None:
+        raise Invalid(f"header requires CSV or TSV files, and {where} has none")
+    tasks, size, engine = _tasks(bucket, names, unit, engine)
+    target = _formats.block_bytes(size)
+    journal = _engines.Journal(bucket.uri, to, unit, method, target, str(dtype), header)
+    if unit in BLOCK_UNITS:
+        builder = _BlockBuilder(bucket, unit, method)
+        found = _indexing.Reporter(lambda samples: report(len(builder) + samples))
+        indexer = _indexing.Indexer(bucket, unit, method, target, dtype, header, found)
+        _add_files(builder, journal.run(indexer, tasks, engine), report)
     else:
         builder = _Builder(bucket, unit, "")
-        for shard in _shards(bucket, prefix, unit):
-            builder.add_shard(shard)
+        for i, groups in enumerate(journal.run(partial(_indexing.shard, bucket, unit), tasks, engine)):
+            builder.add_shard(names[i], groups)
             report(len(builder))
     if len(builder) == 0:
         raise NotFound(f"the shards of {where} have no {unit}")
-    pieces = builder.encode()
-    _streams.upload(home, name, lambda file: [file.write(p) for p in pieces])
-    return Frozen(to, bucket=bucket.uri, **options)
+    stored = _store(builder, home, name)
+    journal.remove()
+    return stored

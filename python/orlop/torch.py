@@ -35,6 +35,8 @@ from .frozen import Frozen
 if TYPE_CHECKING:
     from .corpus import Corpus
 
+_CORPUS_HINT = "; a corpus requires the same columns and shuffle_bytes, and other weights require mix(after=...)"
+
 _log = logging.getLogger("orlop")
 _dcp.accept_earlier_states()
 
@@ -78,8 +80,9 @@ class Samples(_Data, IterableDataset[Any]):
                 ...
 
     `where` is a bucket, a folder, a frozen data set or an `orlop.corpus.Corpus`. `names` (objects, or pairs of archive and
-    member) replace the listing. `columns` and `window` are those of `orlop.corpus.load()`, and each worker interleaves
-    `shuffle_blocks` blocks of a corpus. `seed` defaults to Trainer's `data_seed`, else to 0.
+    member) replace the listing. `columns`, `window` and `shuffle_bytes` are those of `orlop.corpus.load()`. Each worker
+    interleaves `shuffle_blocks` blocks of a corpus that is streamed.
+    `seed` defaults to Trainer's `data_seed`, else to 0.
 
     `decode` gets each sample as a buffer with a `name`, or as a dict of them if it is a WebDataset sample. With
     `batch_size` the data set yields batches, put together by `collate`; without it, single samples. By default, the
@@ -129,6 +132,7 @@ class Samples(_Data, IterableDataset[Any]):
         columns: Sequence[str] | None = None,
         window: int | None = None,
         shuffle_blocks: int = LANES,
+        shuffle_bytes: int | None = None,
         split_workers: bool | None = None,
         **options: Any,
     ) -> None:
@@ -140,11 +144,15 @@ class Samples(_Data, IterableDataset[Any]):
             raise ValueError(f"rank={rank}, world={world}: give both, with 0 <= rank < world")
         if shuffle_blocks < 1:
             raise ValueError(f"shuffle_blocks must be at least 1, not {shuffle_blocks}")
-        self._open(where, names, columns, window, options)
+        self._open(where, names, {"columns": columns, "window": window, "shuffle_bytes": shuffle_bytes}, options)
         if self._corpus is None:
             self._source.check_options(etl, verify)
         elif etl or not verify:
             raise ValueError("a corpus cannot be read with `etl` or verify=False")
+        elif shuffle:
+            self._corpus.warn()
+            if shuffle_blocks != LANES and all(corpus.groups for corpus in self._corpus.corpora()):
+                _log.warning("shuffle_blocks has no effect on a corpus that is not streamed: use shuffle_bytes")
         self.shuffle_blocks, self.split_workers = shuffle_blocks, split_workers
         self.batch_size, self.decode, self.collate = batch_size, decode, collate
         self.request, self.ahead, self.ahead_bytes = request, ahead, ahead_bytes
@@ -156,20 +164,19 @@ class Samples(_Data, IterableDataset[Any]):
         self._parent = _frameworks.Parent()
         self._peers = None if self._ranks else Peers(self._description)
 
-    def _open(
-        self, where: Any, names: Any, columns: Sequence[str] | None, window: int | None, options: dict[str, Any]
-    ) -> None:
+    def _open(self, where: Any, names: Any, how: dict[str, Any], options: dict[str, Any]) -> None:
+        how = {key: value for key, value in how.items() if value is not None}
         if isinstance(getattr(where, "_order", None), Order):
-            if options or (names, columns, window) != (None, None, None):
-                raise ValueError("give names, columns, window and connection options to orlop.corpus.load()")
+            if options or how or names is not None:
+                raise ValueError("give names, columns, window, shuffle_bytes and connection options to orlop.corpus.load()")
             self._corpus = where._order
             return
         self._source = Source(where, names, options)
-        if self._source.has_blocks or (columns, window) != (None, None):
+        if self._source.has_blocks or how:
             from .corpus import load  # which requires NumPy
 
             where = self.names if self._source.has_blocks else where
-            self._corpus = load(where, names, columns=columns, window=window, **options)._order
+            self._corpus = load(where, names, **how, **options)._order
 
     @property
     def _unmarked(self) -> Sequence[int] | None:
@@ -289,6 +296,7 @@ class Samples(_Data, IterableDataset[Any]):
         self._follow_markers(state)
         if state["samples"] != self._size:
             hint = "" if "digest" in state else "; if that count includes folder markers, pass names=bucket.names(prefix)"
+            hint = hint if self._corpus is None else _CORPUS_HINT
             raise ValueError(
                 f"the data set has {self._size} samples, and had {state['samples']} when it was left{hint}"
             )
@@ -296,6 +304,7 @@ class Samples(_Data, IterableDataset[Any]):
             raise ValueError(
                 "the data set has other samples than when its state was saved; "
                 "orlop.freeze() keeps a data set the same while its bucket changes"
+                + ("" if self._corpus is None else _CORPUS_HINT)
             )
         if state["done"] and state.get("shuffle", self.shuffle) != bool(self.shuffle):
             raise ValueError(

@@ -69,3 +69,16 @@ def corpora(node):
     from corpora import build  # which requires pyarrow
 
     return build(orlop.Bucket("ais://corpora", endpoint=node.url).create())
+
+
+@pytest.fixture(scope="session")
+def earlier_corpora(node):
+    """The same files, frozen with method 1."""
+    from corpora import build
+
+    return build(orlop.Bucket("ais://earlier", endpoint=node.url).create(), method=1)
+
+
+@pytest.fixture
+def small_tasks(monkeypatch):
+    monkeypatch.setattr("orlop._tokenizing.TASK_BYTES", 1)

@@ -70,11 +70,12 @@ def numbers(sample):
     return [sample["n"] if isinstance(sample, dict) else int(bytes(sample))]
 
 
-def build(bucket):
+def build(bucket, method=2):
     """Corpora of many small blocks and chunks, each with the numbers that an epoch has."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(_formats, "BLOCK_BYTES", 100)
         patch.setattr(_formats, "CHUNK_BYTES", 150)
+        patch.setattr(orlop.frozen, "_METHOD", method)
         files = {
             "a.jsonl": jsonl(rows(0, 40)),
             "b.jsonl.gz": gzip.compress(jsonl(rows(40, 60))) + gzip.compress(jsonl(rows(60, 75))),

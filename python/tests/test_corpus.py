@@ -45,9 +45,9 @@ def read_by_all(corpus, deals, done, stop, epoch=0):
         yield from islice(_orders.read(corpus._order, 7, epoch, counts, reader, {}), b - a)
 
 
-def test_each_sample_arrives_once_however_often_the_readers_change(corpora):
+def test_each_sample_arrives_once_however_often_the_readers_change(corpora, earlier_corpora):
     rng = random.Random(SEED)
-    for name, (corpus, expected) in [*corpora.items()] * 8:
+    for name, (corpus, expected) in [*corpora.items(), *earlier_corpora.items()] * 5:
         seen, deals, done, epoch = [], [], 0, rng.randrange(3)
         while done < len(corpus):
             if not deals or rng.random() < 0.7:
@@ -67,10 +67,19 @@ def test_the_order_depends_on_seed_epoch_and_position(corpora):
         assert flat(corpus) == expected or name == "mixed"
 
 
-def test_the_order_stays_what_saved_positions_refer_to(corpora):
-    both = mix([corpora[name][0] for name in ("packed", "tokens", "subset")])
+def test_the_order_stays_what_saved_positions_refer_to(earlier_corpora):
+    both = mix([earlier_corpora[name][0] for name in ("packed", "tokens", "subset")])
     deals = [Deal(0, 2, 3, 2, 1, 4), Deal(42, 3, 1, 2, 2, 4)]
     assert _core.xxh64(repr(flat(read_by_all(both, deals, 60, len(both)))).encode()) == 13935683369087232515
+
+
+def test_the_order_of_method_2_stays_too(bucket):
+    table = frozen(bucket, "lines", {f"{i:02}": jsonl(rows(30 * i, 30 * i + 30)) for i in range(50)})
+    train, held_out = load(table, shuffle_bytes=10 << 20).split([9, 1])
+    both = mix([train.pack(9, tokenize), held_out, load(table, shuffle_bytes=0)], [2, 2, 1], samples=500)
+    deals = [Deal(0, 2, 3, 2, 1, 4), Deal(42, 3, 1, 2, 2, 4)]
+    assert train._order.groups == 4
+    assert _core.xxh64(repr(flat(read_by_all(both, deals, 60, len(both)))).encode()) == 13179387546282133597
 
 
 @pytest.mark.parametrize(
@@ -213,12 +222,14 @@ def test_a_mix_keeps_its_weights_and_continues_each_corpus(corpora):
             mix([large, small], weights)
 
 
-def test_packing_counts_once(corpora, bucket):
+@pytest.mark.parametrize("fixture,most_calls", [("corpora", 4 + 101), ("earlier_corpora", 24)])
+def test_packing_counts_once(request, bucket, fixture, most_calls):
+    corpora = request.getfixturevalue(fixture)
     lines, counts, calls = corpora["lines"][0], f"{bucket.uri}/a.counts", []
     stream = [t for row in lines for t in (*tokenize(row), 0)]
     assert flat(lines.pack(8, tokenize, eos=0, counts=counts)) == stream[: len(stream) // 8 * 8]
     again = lines.pack(5, lambda row: calls.append(row) or tokenize(row), eos=0, counts=counts)
-    assert len(list(again.read(start=len(again) - 1))) == 1 and len(calls) < 25
+    assert len(list(again.read(start=len(again) - 1))) == 1 and len(calls) <= most_calls
     with pytest.raises(orlop.Invalid, match="choose another name"):
         lines.pack(8, lambda row: [1], counts=counts)
     with pytest.raises(orlop.Invalid, match="same tokens"):
@@ -228,7 +239,7 @@ def test_packing_counts_once(corpora, bucket):
 
 
 @pytest.mark.parametrize("kind", ["tokens", "lines", "gzip", "rows"])
-def test_an_epoch_reads_what_it_needs(node, bucket, kind):
+def test_a_streamed_epoch_reads_what_it_needs(node, bucket, kind):
     rng = random.Random(1)
     texts = [{"text": rng.randbytes(1500).hex()} for _ in range(100)]
     data = {"tokens": npy(numpy.arange(40_000)), "rows": parquet(texts)}.get(kind, jsonl(texts))
@@ -236,13 +247,21 @@ def test_an_epoch_reads_what_it_needs(node, bucket, kind):
     needed, options = 30 * len(data), {"window": 512} if kind == "tokens" else {"columns": ["text"]}
     if kind == "rows":
         data = parquet({**row, "other": rng.randbytes(3000)} for row in texts)
-    corpus = load(frozen(bucket, kind.replace("gzip", "lines"), dict.fromkeys(range(30), data)), **options)
+    corpus = load(frozen(bucket, kind.replace("gzip", "lines"), dict.fromkeys(range(30), data)), shuffle_bytes=0, **options)
     n, before = len(corpus), bytes_sent(node)
     assert sum(1 for _ in read_by_all(corpus, [Deal(0, 2, 4, 2, 1, 16)], 0, n)) == n
     assert 0.9 < (bytes_sent(node) - before) / needed < 1.2
     before = bytes_sent(node)
     assert sum(1 for _ in read_by_all(corpus, [Deal(0, 1, 1, 1, 1, 2)], n - 200, n)) == 200
     assert bytes_sent(node) - before < 0.2 * needed
+
+
+def test_a_shuffled_epoch_reads_at_most_one_more_group_for_each_worker(node, bucket):
+    data = npy(numpy.arange(1000))
+    corpus = load(frozen(bucket, "tokens", dict.fromkeys(range(250), data)), window=100, shuffle_bytes=9 << 20)
+    n, before = len(corpus), bytes_sent(node)
+    assert sum(1 for _ in read_by_all(corpus, [Deal(0, 2, 4, 2, 1, 16)], 0, n)) == n
+    assert 0.9 < (bytes_sent(node) - before) / (250 * len(data)) < 1 + 4 / corpus._order.groups < 1.2
 
 
 @pytest.mark.parametrize("unit", ["objects", "lines"])

@@ -2,7 +2,9 @@
 
 import datetime
 import gzip
+import io
 import random
+import resource
 import warnings
 from itertools import islice
 
@@ -14,6 +16,7 @@ from torchdata.stateful_dataloader import StatefulDataLoader
 from training import number
 
 from orlop import _frameworks
+from orlop.corpus import mix
 from orlop.torch import Samples
 
 pytestmark = pytest.mark.filterwarnings(
@@ -177,6 +180,50 @@ def test_rows_are_collated_by_column(bucket, unit, name, write):
     (decoded,) = Samples(where, batch_size=2, shuffle=False, decode=dict)
     (by_loader,) = DataLoader(Samples(where, columns=["ids"], shuffle=False), batch_size=2)
     assert batch["ids"].tolist() == decoded["ids"].tolist() == by_loader["ids"].tolist() == [[1, 2, 3], [4, 5, 6]]
+
+
+def test_columns_keep_their_types(bucket):
+    import pyarrow  # If it is imported first, it loads a libstdc++ that is too old for conda-forge's PyTorch.
+
+    hashes, floats = [2**63 + 12345, 2**60 + 1], pyarrow.list_(pyarrow.float32())
+    columns = {
+        "hash": (hashes, pyarrow.uint64(), torch.uint64),
+        "score": ([0.5, 2], pyarrow.float32(), torch.float32),
+        "vector": ([[0.5, 2], [1, 3]], floats, torch.float32),
+        "fixed": ([[0.5, 2], [1, 3]], pyarrow.list_(pyarrow.float16(), 2), torch.float16),
+        "matrix": ([[[0.5]], [[2]]], pyarrow.list_(floats), torch.float32),
+        "ids": ([[1], [2]], pyarrow.list_(pyarrow.int16()), torch.int64),
+    }
+    table = pyarrow.table({name: pyarrow.array(values, kind) for name, (values, kind, _) in columns.items()})
+    pyarrow.parquet.write_table(table, file := io.BytesIO())
+    where = frozen(bucket, "rows", {"a": file.getvalue()})
+    for (batch,) in Samples(where, batch_size=2, shuffle=False), DataLoader(Samples(where, shuffle=False), 2):
+        assert {k: (v.tolist(), v.dtype) for k, v in batch.items()} == {k: (c[0], c[2]) for k, c in columns.items()}
+    (decoded,) = Samples(where, batch_size=2, shuffle=False, decode=dict)
+    assert decoded["hash"].tolist() == hashes
+
+
+def test_a_ragged_batch_takes_few_descriptors(bucket):
+    table = [{"ids": [n] * (n % 5) if n % 7 else None} for n in range(3000)]
+    data = Samples(frozen(bucket, "rows", {"a": parquet(table)}), batch_size=3000, shuffle=False)
+    limit = lambda _: resource.setrlimit(resource.RLIMIT_NOFILE, (1024, 1024))
+    (batch,) = DataLoader(data, batch_size=None, num_workers=1, worker_init_fn=limit, timeout=200)
+    assert [{"ids": ids.tolist() if torch.is_tensor(ids) else ids} for ids in batch["ids"]] == table
+    assert len({ids.untyped_storage().data_ptr() for ids in batch["ids"] if torch.is_tensor(ids)}) == 1
+
+
+@pytest.mark.parametrize("stateful", [False, True])
+def test_a_run_adds_a_corpus(corpora, stateful):
+    (lines, expected), (table, _) = corpora["lines"], corpora["rows"]
+    data, seen = Samples(lines, batch_size=7, seed=5, decode=numbers, collate=joined), []
+    loader = (StatefulDataLoader if stateful else DataLoader)(data, batch_size=None, num_workers=2)
+    for batch in islice(loader, 5):
+        seen += batch
+        if not stateful:
+            data.advance()
+    both = mix([table, lines], [1, 3], after=(lines, (loader if stateful else data).state_dict()))
+    seen += [row["n"] for row in Samples(both) if row["n"] in expected]
+    assert sorted(seen[:101]) == expected
 
 
 class Zipping(Forwarding):

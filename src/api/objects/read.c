@@ -16,6 +16,7 @@
 #include "flow/crypt/plaintext.h"
 #include "base/log.h"
 #include "flow/object/heat.h"
+#include "flow/object/range_only.h"
 #include "flow/object/nearby.h"
 #include "flow/object/protection.h"
 #include "flow/site/sites.h"
@@ -197,7 +198,10 @@ struct err *api__object_get(struct api_req *r)
         if (flow_can_spread(r->snap) && !snapshot_owns(r->snap, snapshot_digest(r->bucket, r->object)))
                 return get_hot(r, how.partial);
         struct flow_object o;
-        TRY(flow_open(r->node, r->bucket, r->object, FLOW_OPEN(.stored = true, .arriving = &how), r->arena, &o));
+        bool range_only;
+        TRY(api_param_bool(r, "range-only", &range_only));
+        TRY(range_only ? flow_open_range_only(r->node, r->bucket, r->object, &how, r->arena, &o)
+                       : flow_open(r->node, r->bucket, r->object, FLOW_OPEN(.stored = true, .arriving = &how), r->arena, &o));
         if (how.above > 0)
                 log_err(LOG_INFO, "api", job_show_fetch(r->api->jobs, r->bucket, r->object, &o), "a blob download is not shown as a job");
         return get_stored(r, &o);

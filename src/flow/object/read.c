@@ -8,6 +8,7 @@
 #include "flow/object/nearby.h"
 #include "flow/object/peer_reader.h"
 #include "flow/object/pieces.h"
+#include "flow/object/range_only.h"
 #include "flow/own/alias.h"
 #include "flow/own/ask.h"
 #include "flow/own/damage.h"
@@ -182,7 +183,7 @@ static struct err *open_cold(struct node *n, const struct bucket *b, struct str 
 }
 
 static struct err *open_owned(struct node *n, const struct bucket *b, struct str name, const struct flow_open_options *o,
-                              struct arena *a, struct flow_object *ret)
+                              bool range_only, struct arena *a, struct flow_object *ret)
 {
         if (o->latest) {
                 TRY(flow_refresh(n, b, name));
@@ -201,6 +202,8 @@ static struct err *open_owned(struct node *n, const struct bucket *b, struct str
                 if (o->cached || !may_bring(b, &times, e))
                         return e;
                 err_free(e);
+                if (range_only)
+                        return open_uncached(n, b, name, a, ret);
                 TRY(open_cold(n, b, name, o->arriving, a, ret));
                 if (ret->reader.ops != NULL)
                         return NULL;
@@ -211,7 +214,7 @@ static struct err *open_anywhere(struct node *n, const struct bucket *b, struct 
                                  struct arena *a, struct flow_object *ret)
 {
         for (int64_t deadline = 0;;) {
-                struct err *e = open_owned(n, b, name, o, a, ret);
+                struct err *e = open_owned(n, b, name, o, false, a, ret);
                 if (err_code(e) != ERR_NOT_OWNER)
                         return e;
                 err_free(e);
@@ -227,11 +230,18 @@ struct err *flow_open(struct node *n, const struct bucket *b, struct str name, c
         static const struct flow_open_options defaults;
         if (o == NULL)
                 o = &defaults;
-        TRY((o->anywhere ? open_anywhere : open_owned)(n, b, name, o, a, ret));
+        TRY(o->anywhere ? open_anywhere(n, b, name, o, a, ret) : open_owned(n, b, name, o, false, a, ret));
         struct err *e = o->stored ? NULL : flow_object_decrypt(n, b, name, ret);
         if (e != NULL)
                 flow_object_close(ret);
         return e;
+}
+
+struct err *flow_open_range_only(struct node *n, const struct bucket *b, struct str name, const struct flow_fetch_options *how,
+                                 struct arena *a, struct flow_object *ret)
+{
+        bool range_only = how->partial && !b->props.checksum.validate_cold_get;
+        return open_owned(n, b, name, FLOW_OPEN(.stored = true, .arriving = how), range_only, a, ret);
 }
 
 struct err *flow_head_present(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct obj_meta *ret)

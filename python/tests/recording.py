@@ -1,6 +1,6 @@
 """Records what a release of the package saves, and what it reads after loading that (see test_released.py).
 
-    PYTHONPATH=FOLDER_OF_THE_RELEASED_PACKAGE python python/tests/released.py tests/released/loaders/COMMIT.tar.xz
+    PYTHONPATH=FOLDER_OF_THE_RELEASED_PACKAGE python python/tests/recording.py tests/released/loaders/COMMIT.tar.xz
 """
 
 import contextlib

@@ -1,0 +1,180 @@
+"""The passes that tokenize a whole corpus on an engine: the count for packing, and writing token arrays."""
+
+from __future__ import annotations
+
+import tempfile
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from functools import partial
+from itertools import chain
+from types import CodeType
+from typing import Any
+
+import numpy
+
+from . import _core, _engines, _formats, frozen
+from ._blocks import Chunk, Selection
+from ._indexing import Reporter
+from ._layouts import permutation
+from ._orders import Reader, digest_of
+from ._source import Bad, name_of
+from ._streams import Version
+from .bucket import Bucket
+from .errors import Exists, Invalid, NotFound, _add_note
+
+TASK_BYTES = 4 << 20
+_LARGEST_TASK_BYTES = 256 << 20
+_TASKS = 1024
+_PROBED_DOCUMENTS = 4
+
+Task = tuple[int, int]  # a range of blocks
+
+
+def strands_of(chunk: Chunk, strands: int) -> Any:
+    """The strand of each document of an unshuffled chunk (_packing.py). It is the same in every epoch."""
+    first = digest_of(chunk.block, chunk.number) % strands
+    return (permutation(len(chunk.rows), 0, -4, chunk.block, chunk.number) + first) % strands
+
+
+def _code(value: Any) -> Any:
+    """What identifies the source of a function in another process."""
+    if isinstance(value, CodeType):
+        return value.co_code.hex(), value.co_names, [_code(constant) for constant in value.co_consts]
+    return sorted(map(repr, value)) if isinstance(value, frozenset) else repr(value)
+
+
+@dataclass
+class Tokenizer:
+    documents: Selection
+    function: Callable[[Any], Sequence[int] | None]
+    eos: int | None
+
+    def tokens(self, sample: Any) -> Any:
+        if type(sample) is Bad:
+            raise sample.error
+        try:
+            result = self.function(sample)
+        except Exception as e:
+            _add_note(e, f"while tokenizing the sample {name_of(sample)!r}")
+            raise
+        if result is None:
+            return numpy.empty(0, "int64")
+        tokens = numpy.asarray(memoryview(result) if isinstance(result, bytes) else result)
+        if tokens.ndim != 1 or (len(tokens) and tokens.dtype.kind not in "iu"):
+            raise Invalid(f"tokenize must return a flat sequence of integers, not {result!r:.80}")
+        return tokens if self.eos is None else numpy.append(tokens, self.eos)
+
+    def key(self) -> int:
+        """Identifies the documents, and the tokenizer by its first results."""
+        with ThreadPoolExecutor(1) as pool:
+            span = range(min(self.documents.size, _PROBED_DOCUMENTS))
+            first = self.documents.samples(0, span, Reader(0, None, pool, {}, {}))
+            return digest_of(self.documents.identity, [self.tokens(sample).tolist() for sample in first])
+
+    def _tasks(self) -> list[Task]:
+        sums = numpy.cumsum(self.documents.memory())
+        total = int(sums[-1])
+        step = min(max(total // _TASKS, TASK_BYTES), _LARGEST_TASK_BYTES)
+        firsts = numpy.unique(sums.searchsorted(numpy.arange(0, total, step), "right")).tolist()
+        return list(zip(firsts, [*firsts[1:], len(sums)]))
+
+    def _read(self, task: Task, found: Reporter) -> Iterator[tuple[Chunk, Iterator[Any]]]:
+        def chunks() -> Iterator[Chunk]:
+            return chain.from_iterable(self.documents.chunks(block, None, 0) for block in range(*task))
+
+        done = int(self.documents.sizes[: task[0]].sum())
+        with ThreadPoolExecutor(1) as pool:
+            for chunk, samples in zip(chunks(), self.documents.fetch(chunks(), Reader(0, None, pool, {}, {}))):
+                yield chunk, map(self.tokens, samples)
+                found(done := done + len(chunk.rows))
+
+    def journal(self, *job: Any) -> _engines.Journal:
+        return _engines.Journal(self.documents.identity, _code(getattr(self.function, "__code__", None)), self.eos, job)
+
+    def _run(
+        self, work: Callable[..., Any], journal: _engines.Journal, engine: Any, progress: Callable[[int], object], **how: Any
+    ) -> Iterator[Any]:
+        tasks, done = self._tasks(), 0
+        # The same code can have another vocabulary or threshold now, so one finished task is done again.
+        if (earlier := journal.get(tasks[0])) is not None:
+            (again,) = _engines.run(partial(work, Reporter()), tasks[:1], engine, 1)
+            if again["digest"] != earlier["digest"]:
+                journal.remove()
+        for i, result in enumerate(journal.run(partial(work, Reporter(progress)), tasks, engine, **how)):
+            progress(done := done + int(self.documents.sizes[slice(*tasks[i])].sum()))
+            yield result
+
+    def _count(self, strands: int, found: Reporter, task: Task) -> dict[str, Any]:
+        by_chunk: list[list[int]] = [[] for _ in range(*task)]
+        by_strand = numpy.zeros((len(by_chunk), strands), "int64")
+        for chunk, documents in self._read(task, found):
+            lengths = list(map(len, documents))
+            by_chunk[chunk.block - task[0]].append(sum(lengths))
+            numpy.add.at(by_strand[chunk.block - task[0]], strands_of(chunk, strands), lengths)
+        return {"tokens": by_chunk, "strands": by_strand.tolist(), "digest": digest_of(by_chunk)}
+
+    def count(
+        self, strands: int, journal: _engines.Journal, engine: Any, progress: Callable[[int], object]
+    ) -> dict[str, Any]:
+        """For each block, the tokens in each of its chunks and strands."""
+        counts: dict[str, Any] = {"tokens": [], "strands": []} if strands > 1 else {"tokens": []}
+        for result in self._run(partial(self._count, strands), journal, engine, progress):
+            for key, blocks in counts.items():
+                blocks += result[key]
+        return counts
+
+    def _write(self, bucket: Bucket, folder: str, dtype: Any, found: Reporter, task: Task) -> dict[str, Any]:
+        name, limits, count, digest = f"{folder}/{task[0]:09}.npy", numpy.iinfo(dtype), 0, 0
+        with tempfile.TemporaryFile() as file:
+
+            def write_header() -> int:
+                file.seek(0)
+                header = {"descr": dtype.str, "fortran_order": False, "shape": (count,)}
+                numpy.lib.format.write_array_header_1_0(file, header)
+                return file.tell()
+
+            start = write_header()
+            for _, documents in self._read(task, found):
+                tokens = numpy.concatenate(list(documents), dtype="int64", casting="unsafe")
+                if len(wrong := tokens[(tokens < limits.min) | (tokens > limits.max)]):
+                    raise Invalid(f"the token {wrong[0]} does not fit the type {dtype}: choose another dtype")
+                file.write(data := tokens.astype(dtype).tobytes())
+                count, digest = count + len(tokens), digest_of(digest, _core.xxh64(data))
+            padded = write_header()
+            assert padded == start, "NumPy pads the header to 128 bytes"
+            file.seek(0)
+            bucket.put(name, file)
+        version = Version(bucket, name)
+        entry = {**_formats.describe(name, version), "dtype": dtype.str}
+        # A cloud's object has a checksum only while it is cached.
+        if entry["checksum"] and bucket.uri.startswith("ais:") and "source" not in version.info.metadata:
+            entry.update(etag="", version="")  # They differ each time the task runs.
+        block = _formats.Block(0, start, entry["size"], count, 1)
+        return {"file": entry, "blocks": [(block, entry["size"])], "digest": digest}
+
+    def write(self, to: str, dtype: str, engine: Any, progress: Callable[[int], object]) -> frozen.Frozen:
+        if str(dtype) not in (names := ("uint8", "uint16", "int16", "uint32", "int32", "int64")):
+            raise Invalid(f"dtype must be one of {', '.join(names)}, not {dtype!r}")
+        bucket, name = frozen._destination(to, True, self.documents.options)
+        if name in bucket:
+            raise Exists(f"{to} exists: read it, or choose another name")
+
+        def is_stored(result: dict[str, Any]) -> bool:
+            try:
+                return _formats.is_same(result["file"], Version(bucket, result["file"]["name"]))
+            except NotFound:
+                return False
+
+        # The key in the folder's name keeps the arrays of other corpora and tokenizers from being overwritten.
+        folder = f"{name.removesuffix(frozen.SUFFIX)}.tokens/{digest_of(self.key(), str(dtype)):016x}"
+        journal, builder = self.journal(bucket.uri, folder), frozen._BlockBuilder(bucket, "tokens", frozen._METHOD)
+        work = partial(self._write, bucket, folder, numpy.dtype(dtype))
+        for result in self._run(work, journal, engine, progress, is_valid=is_stored):
+            builder.add(result["file"], result["blocks"])
+        if len(builder) == 0:
+            journal.remove()
+            raise Invalid(f"tokenize returned no tokens for any of the {self.documents.size} documents")
+        stored = frozen._store(builder, bucket, name)
+        journal.remove()
+        return stored

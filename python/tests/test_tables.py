@@ -1,0 +1,151 @@
+"""Tables and folders as people have them, and what reading them costs. These tests do not import PyTorch."""
+
+import csv
+import datetime
+import gzip
+import io
+import random
+import subprocess
+import sys
+
+import numpy
+import pyarrow
+import pytest
+from corpora import bytes_sent, frozen, jsonl, parquet
+
+import orlop
+from lib.orlop import ROOT, Node
+from orlop import _formats
+from orlop.corpus import load
+
+TEXTS = 'say "é"', "a,b;c\td", "two\r\n\nlines", "", "NA"
+TABLE = [{"n": n, "text": TEXTS[n % 5], "x": 0.5 if n == 39 else n % 3 or None} for n in range(40)]
+
+
+def saved(**dialect):
+    writer = csv.DictWriter(file := io.StringIO(), TABLE[0], **dialect)
+    writer.writeheader()
+    writer.writerows(TABLE)
+    return file.getvalue()
+
+
+SPREADSHEETS = {
+    "excel.csv": saved().encode("utf-8-sig"),
+    "german.CSV": saved(delimiter=";").encode("cp1252"),
+    "declared.csv": b"sep=|\n" + saved(delimiter="|").rstrip().encode(),
+    "mac.csv": saved(lineterminator="\r", quoting=csv.QUOTE_ALL).encode(),
+    "unicode.tsv": saved(delimiter="\t").encode("utf-16"),
+    "packed.csv.gz": gzip.compress(saved(lineterminator="\n\n").encode()),
+}
+
+
+@pytest.mark.parametrize("name", SPREADSHEETS)
+def test_csv_as_spreadsheets_save_it(bucket, name, monkeypatch):
+    for constant in "BLOCK_BYTES", "CHUNK_BYTES", "_READ_BYTES":
+        monkeypatch.setattr(_formats, constant, 99)
+    corpus = load(frozen(bucket, "rows", {name: SPREADSHEETS[name], "empty.csv": b""}))
+    assert list(corpus) == sorted(corpus.read(), key=lambda row: row["n"]) == TABLE
+
+
+def test_no_first_row_is_lost_silently(bucket, caplog):
+    for data in b"1,good\n0,bad\n", b"ham,hi\nham,ho\n":
+        with pytest.raises(orlop.Invalid, match="f/a.csv.*looks like data.*header=False"):
+            frozen(bucket, "rows", {"a.csv": data})
+    for header, keys, n in (False, ["f0", "f1"], 2), (["a", "b"], ["a", "b"], 2), (True, ["ham", "hi"], 1):
+        assert [list(row) for row in load(frozen(bucket, "rows", {}, header=header))] == [keys] * n
+    assert not caplog.records
+    frozen(bucket, "rows", {"a.csv": b"cat,chat\ndog,chien\n"})
+    assert "first row is taken for the column names (['cat', 'chat'])" in caplog.text
+
+
+def test_csv_values(bucket):
+    files = {"a.tsv": b'id\tsays\tday\n1\t"No," he said\t2020-01-02\n', "b.tsv": b"id\n18446744073709551615\n"}
+    assert list(load(frozen(bucket, "rows", files))) == [
+        {"id": "1", "says": '"No," he said', "day": datetime.date(2020, 1, 2)},
+        {"id": "18446744073709551615", "says": None, "day": None},
+    ]
+    files = {"a.csv": b"a,b,c\n9007199254740993,9007199254740993,0x10\n", "b.csv": b"a,b,c\n1,0.5,0.5\n"}
+    assert next(iter(load(frozen(bucket, "rows", files, "h")))) == {"a": 2**53 + 1, "b": str(2**53 + 1), "c": "0x10"}
+    for data, message in (b'a,b\n1,"x\n2,y\n', "not closed"), (b"a,b\n1,2,3\n", "2 columns"), (b"a,a\n1,2", "same name"):
+        with pytest.raises(orlop.Invalid, match=f"g/a.csv.*{message}"):
+            frozen(bucket, "rows", {"a.csv": data}, "g")
+
+
+def test_plain_text(bucket, monkeypatch):
+    monkeypatch.setattr(_formats, "BLOCK_BYTES", 5)
+    text = ' one\r\n\n \n"twö\rthree'
+    files = {"a.txt": text.encode("utf-8-sig"), "b.txt": text.encode("utf-16"), "c.gz": gzip.compress(text.encode())}
+    assert [row["text"] for row in load(frozen(bucket, "text", files))] == [" one", '"twö', "three"] * 3
+    with pytest.raises(orlop.Invalid, match="line 2 is not valid UTF-8"):
+        frozen(bucket, "text", {"d": b"a\n\xff"})
+
+
+@pytest.mark.parametrize("unit,write", [("rows", parquet), ("lines", jsonl)])
+def test_a_folder_of_spark(bucket, unit, write, caplog):
+    files = {
+        "_committed_7": b'{"added": []}',
+        "year=2023/_started_7": b"",
+        "year=2023/lang=a%2Fb/train-0": write([{"n": 1, "title": "t"}]),
+        "year=2024/lang=__HIVE_DEFAULT_PARTITION__/test-0": write([{"n": 2}]),
+    }
+    table = frozen(bucket, unit, files)
+    assert "evaluation data would be trained on" in caplog.text
+    assert list(load(table, columns=["title", "year"])) == [{"title": "t", "year": 2023}, {"title": None, "year": 2024}]
+    assert [(row["n"], row["lang"]) for row in load(table, partitions=True)] == [(1, "a/b"), (2, None)]
+    assert next(iter(load(table))) == {"n": 1, "title": "t"}
+    with pytest.raises(orlop.Invalid, match="no column 'titel'"):
+        load(table, columns=["titel"])
+
+
+def test_parquet_types_equal_those_of_pyarrow(bucket):
+    columns = {
+        "view": pyarrow.array(["a", None, "c"] * 7, pyarrow.string_view()),
+        "category": pyarrow.array(["a", "b", None] * 7).dictionary_encode(),
+        "map": pyarrow.array([[("k", 1)], None, []] * 7, pyarrow.map_(pyarrow.string(), pyarrow.int8())),
+        "nested": [[{"a": [1.5]}], [], None] * 7,
+        "nothing": [None] * 21,
+    }
+    pyarrow.parquet.write_table(table := pyarrow.table(columns), file := io.BytesIO(), 4, write_page_index=True)
+    assert list(load(frozen(bucket, "rows", {"a": file.getvalue()}))) == table.to_pylist()
+
+
+def test_freezing_in_a_cloud_fetches_only_footers(node, bucket):
+    data = parquet({"x": random.Random(n).randbytes(10_000)} for n in range(300))
+    bucket.put("t/a b?.parquet", data)
+    with Node(env={"AWS_ENDPOINT_URL": f"{node.url}/s3", "AWS_ACCESS_KEY_ID": "k", "AWS_SECRET_ACCESS_KEY": "s"}) as front:
+        subprocess.run([ROOT / "build/release/orlop", "--endpoint", front.url, "config", "set", 'backend={"aws":{}}'], check=True)
+        where, before = f"s3://{bucket.uri[6:]}/t", bytes_sent(node)
+        table = orlop.freeze(where, f"{where}.frozen", unit="rows", endpoint=front.url)
+        assert bytes_sent(node) - before < len(data) / 20
+        assert len(list(load(table))) == 300
+
+
+READER = """
+import re, sys, orlop.corpus
+rows = orlop.corpus.load(sys.argv[1], endpoint=sys.argv[2])._order
+groups = orlop._layouts.Groups(rows.sizes, rows.memory(), rows.groups, 7, 0)
+n = int(groups._ends[3])
+del groups
+print(sum(1 for _ in orlop._orders.read(rows, 7, 0, [orlop._shares.Progress([n], [0], 16)], 0, {})))
+print(re.search(r"VmHWM:\\s+(\\d+)", open("/proc/self/status").read())[1])
+"""
+
+
+def test_2500_files_of_1000_row_groups(node, bucket):
+    """The index lists one file 2,500 times, and a worker reads four whole groups. A row group decodes to 250 kB."""
+    rng, schema = random.Random(1), pyarrow.schema({"text": pyarrow.string()})
+    group = pyarrow.table([[rng.randbytes(1000).hex() + " " * 23_000 for _ in range(10)]], schema)
+    with pyarrow.parquet.ParquetWriter(file := io.BytesIO(), schema) as writer:
+        for _ in range(1000):
+            writer.write_table(group)
+    one = frozen(bucket, "rows", {"a": file.getvalue()})
+    blocks = numpy.tile(numpy.array(one._blocks).reshape(-1, 5), (2500, 1))
+    blocks[:, 0] = numpy.arange(2500).repeat(1000)
+    header = {"bucket": bucket.uri, "unit": "rows", "samples": 2500 * len(one), "files": one._files * 2500, "method": 2}
+    bucket.put("all.frozen", orlop.frozen._encode(3, header, blocks.data, bytes(one._memory) * 2500))
+    uri = orlop.Frozen(f"{bucket.uri}/all.frozen", endpoint=node.url).uri
+    before = bytes_sent(node)
+    count, peak_kib = map(int, subprocess.check_output([sys.executable, "-c", READER, uri, node.url], cwd="/").split())
+    ratio = (bytes_sent(node) - before) / (file.tell() * count / len(one))
+    print(f"{count} rows: {ratio:.2f} times their bytes, {peak_kib >> 10} MiB")
+    assert count > 10_000 and 0.9 < ratio < 1.2 and peak_kib < 500 << 10
