@@ -25,6 +25,7 @@
 #include "api/s3/keep_alive.h"
 #include "api/s3/keys.h"
 #include "api/s3/route.h"
+#include "api/users/last_use.h"
 #include "flow/crypt/master_keys.h"
 #include "api/state.h"
 #include "api/users/certificates.h"
@@ -185,6 +186,10 @@ void api_stop(struct api *a)
         api__s3_logs_stop(a->s3_logs);
         a->s3_logs = NULL;
         task_stop(&a->job_rights);
+        if (a->audit != NULL)
+                audit_name_people(a->audit, NULL);
+        if (a->tokens != NULL)
+                last_use_stop(api__tokens_uses(a->tokens));
         removed_care_stop(a->removed);
         a->removed = NULL;
         report_monitor_stop(a->monitor);
@@ -238,6 +243,9 @@ struct err *api_ready(struct api *a, struct jobs *jobs, const char *url, struct 
         TRY(api__s3_logs_start(a, &a->s3_logs));
         TRY(removed_care_start(a->node, &a->removed));
         TRY(job_rights_start(a));
+        if (a->audit != NULL)
+                audit_name_people(a->audit, a->node->cluster);
+        TRY(last_use_start(api__tokens_uses(a->tokens), a->node->cluster));
         TRY(report_counts_new(a->node->cluster, &a->counts));
         TRY(report_monitor_start(a));
         AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(a->node->cluster);

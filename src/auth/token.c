@@ -11,7 +11,8 @@ static const char *const texts[] = {
         [AUTH_EARLY] = "the token is not valid yet",
         [AUTH_AUDIENCE] = "the token is for another audience",
         [AUTH_ISSUER] = "the token's issuer is not allowed (see `orlop issuer ls`)",
-        [AUTH_KID] = "the token names a key that its issuer does not have",
+        [AUTH_KID] =
+                "the token names a key that its issuer does not have, or the issuer is unreachable",
         [AUTH_CLAIMS] = "the token's claims are incomplete or malformed",
         [AUTH_ENDED] = "the token's user was removed or has a new password: log in again",
         [AUTH_DISABLED] = "the token's user is disabled",

@@ -44,6 +44,7 @@ static struct err *make_clients(struct backends *be)
         c.outside = NULL;
         TRY(http_proxies_read(&be->arena, be->o.http_proxy, be->o.https_proxy, be->o.no_proxy, &be->proxies));
         c.proxies = &be->proxies;
+        be->trusted_options = c;
         TRY(http_client_new(&c, &be->trusted));
         c.connect_timeout_ns = c.idle_timeout_ns = c.crawl_timeout_ns = BRIEF_NS;
         return http_client_new(&c, &be->brief);

@@ -113,6 +113,7 @@ int cli_main(int argc, char **argv)
         };
         int code = help_or_version(&c, &a);
         code = code < 0 ? run(&c, &a) : cli__flush(code);
+        cli_filter_fini(&c.filter);
         cli_args_fini(&a);
         return code;
 }

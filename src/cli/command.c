@@ -181,9 +181,9 @@ static const struct cli_option etl_add_options[] = {
 #define OPT_PASSWORD { 0, "password-file", "FILE", "read the password from FILE (- for stdin)", CLI_FILE }
 static const struct cli_option login_options[] = {
         OPT_PASSWORD,
-        { 0, "expires", "DURATION", "token lifetime (default 24h)", CLI_NOTHING },
-        { 0, "issuer", "URL", "log in with a browser at this OpenID Connect issuer", CLI_NOTHING },
-        { 0, "client", "ID", "OAuth client ID; a client secret is read from ORLOP_CLIENT_SECRET", CLI_NOTHING },
+        { 0, "expires", "DURATION", "token lifetime (default 24h, or 12h through an issuer)", CLI_NOTHING },
+        { 0, "issuer", "NAME|URL", "the OpenID Connect issuer, if the cluster has several", CLI_NOTHING },
+        { 0, "client", "ID", "OAuth client ID (default: ask the cluster); a secret is read from ORLOP_CLIENT_SECRET", CLI_NOTHING },
         { 0, "scope", "TEXT", "scopes to request (default \"openid profile email\", plus \"groups\" if supported)", CLI_NOTHING },
         { 0, "save", NULL, "remember the login for later commands, and do not print the token", CLI_NOTHING },
         { 0 },
@@ -213,9 +213,15 @@ static const struct cli_option user_set_options[] = {
         { 0, "group", "NAME", "give the role to members of this group, as ISSUER:GROUP; may be repeated", CLI_NOTHING }, \
         { 0, "desc", "TEXT", "description of the role", CLI_NOTHING }, \
         OPT_POLICY
-static const struct cli_option role_options[] = { OPT_ROLE, { 0 } };
+#define OPT_SEES { 0, "sees", "own|all", "which buckets the members see in lists (default on a new cluster: own)", CLI_NOTHING }
+static const struct cli_option user_disable_options[] = {
+        { 0, "unseen", NULL, "accept the ID of a person who has never signed in", CLI_NOTHING },
+        { 0 },
+};
+static const struct cli_option role_options[] = { OPT_ROLE, OPT_SEES, { 0 } };
 static const struct cli_option role_set_options[] = {
         OPT_ROLE,
+        OPT_SEES,
         { 0, "no-policy", NULL, "remove the role's policy", CLI_NOTHING },
         OPT_DRY_RUN,
         { 0 },
@@ -275,9 +281,13 @@ static const struct cli_option issuer_options[] = {
         { 0, "name-claim", "CLAIM", "claim with the user's name (default: sub)", CLI_NOTHING },
         { 0, "groups-claim", "CLAIM", "claim with the groups, such as realm_access.roles; may be repeated", CLI_NOTHING },
         { 0, "admin-group", "NAME", "members of this group are administrators", CLI_NOTHING },
-        { 0, "client", "ID", "the console's client ID (default: the first audience); \"\" hides the button", CLI_NOTHING },
+        { 0, "client", "ID", "client ID for sign-in (default: the first audience); \"\" offers no sign-in", CLI_NOTHING },
         { 0, "issuer-ca", "FILE", "trust only these CA certificates for the issuer; the cluster stores them", CLI_FILE },
         { 0, "key-lifetime", "DURATION", "longest lifetime of its users' new access keys (default 720h); 0 allows none", CLI_NOTHING },
+        { 0, "login-lifetime", "DURATION", "how long a sign-in lasts (default 12h); 0: as long as the ID token", CLI_NOTHING },
+        { 0, "scope", "TEXT", "scopes that the console and \"orlop login\" request", CLI_NOTHING },
+        { 0, "public-secret", "TEXT", "client secret for an issuer that requires one of public clients; anybody can read it", CLI_NOTHING },
+        { 0, "keys-file", "FILE", "the issuer's public keys (JWKS), if nodes cannot fetch them; the cluster stores them", CLI_FILE },
         { 0 },
 };
 static const struct cli_option rotate_key_options[] = {
@@ -321,6 +331,7 @@ static const struct cli_option backup_restore_options[] = {
         { 0, "prefix", "TEXT", "only names with this prefix", CLI_NOTHING },
         { 0, "overwrite", NULL, "replace objects that have changed since the backup", CLI_NOTHING },
         { 0, "state", NULL, "also restore the cluster's configuration, users and keys", CLI_NOTHING },
+        { 0, "revive", "NAME", "with --state: also restore this removed user, role, issuer or access key; may be repeated", CLI_NOTHING },
         OPT_DRY_RUN,
         { 0, "settings", NULL, "give existing buckets the saved settings, even if they have objects", CLI_NOTHING },
         OPT_S3_ENDPOINT,
@@ -649,13 +660,14 @@ static const struct cli_command commands[] = {
         { .name = "quota ls", .synopsis = "", .summary = "show the quotas and usage of buckets and users",
           .examples = "  orlop quota ls",
           .run = cli__run_quota_ls },
-        { .name = "quota set", .synopsis = "BUCKET|user:NAME", .summary = "limit the space or request rate of a bucket or user",
+        { .name = "quota set", .synopsis = "BUCKET|user:NAME|role:NAME|group:NAME", .summary = "limit the space or request rate of a bucket, user or team",
           .details = "Limits that you do not name are unchanged; 0 removes a limit. A user's usage is the total of the\n"
-                     "buckets that they created.",
+                     "buckets that they created. A role or group has only limits of space, which cover the buckets that\n"
+                     "its members created, and those that its roles name as writable.",
           .examples = "  orlop quota set ais://data --size 10TiB\n"
                       "  orlop quota set user:alice --size 100GiB --requests 500",
           .options = quota_options, .min_args = 1, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_quota_set },
-        { .name = "quota rm", .synopsis = "BUCKET|user:NAME...", .summary = "remove all limits of buckets or users",
+        { .name = "quota rm", .synopsis = "BUCKET|user:NAME|role:NAME|group:NAME...", .summary = "remove all limits of buckets or users",
           .examples = "  orlop quota rm ais://data user:alice",
           .min_args = 1, .max_args = 1000, .complete = CLI_BUCKET, .run = cli__run_quota_rm,
           .options = dry_run_options, .preview = cli__preview_quota_rm },
@@ -890,14 +902,14 @@ static const struct cli_command commands[] = {
           .examples = "  orlop import http://minio:9000 --iam --dry-run\n"
                       "  orlop import https://s3.eu-west-1.amazonaws.com photos logs=old-logs",
           .options = import_options, .min_args = 1, .max_args = 10000, .run = cli__run_import },
-        { .name = "replication set", .synopsis = "BUCKET s3://DESTINATION", .summary = "replicate a bucket continuously to another Orlop cluster or S3 service",
+        { .name = "replication set", .synopsis = "BUCKET s3://DESTINATION | --all", .summary = "replicate a bucket continuously to another Orlop cluster or S3 service",
           .section = "Replication to another site",
           .details = "The destination's endpoint and keys are an AWS profile on every node. The destination is created if it\n"
                      "does not exist. In an Orlop cluster it must be empty or demoted, and becomes a read-only replica.\n"
                      "This replaces the bucket's earlier rules and limits, and starts a comparison of the whole bucket.",
           .examples = "  orlop replication set ais://data s3://data --aws-profile site-b\n"
                       "  orlop replication set ais://data s3://archive --aws-profile aws --prefix logs/ --no-deletes --bandwidth 50MiB",
-          .options = cli__replication_set_options, .min_args = 2, .max_args = 2, .complete = CLI_BUCKET, .run = cli__run_replication_set },
+          .options = cli__replication_set_options, .max_args = 2, .complete = CLI_BUCKET, .run = cli__run_replication_set },
         { .name = "replication show", .synopsis = "[BUCKET]", .summary = "show the state, backlog and lag of replicated buckets",
           .details = "Exits with code 1 if a replication is failing.",
           .examples = "  orlop replication show\n"
@@ -919,24 +931,25 @@ static const struct cli_command commands[] = {
                      "promoted.",
           .examples = "  orlop replication rm ais://data",
           .options = dry_run_options, .min_args = 1, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_replication_rm },
-        { .name = "replication promote", .synopsis = "BUCKET", .summary = "make a replica writable, and refuse further changes from its source",
+        { .name = "replication promote", .synopsis = "BUCKET | --all", .summary = "make a replica writable, and refuse further changes from its source",
           .details = "Run it at the destination. The source need not be reachable.",
           .examples = "  orlop replication promote ais://data",
-          .min_args = 1, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_replication_promote },
+          .options = cli__replication_promote_options, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_replication_promote },
         { .name = "replication demote", .synopsis = "BUCKET", .summary = "make a bucket read-only, so that it can become a replica",
           .details = "The next source that is set up for it may delete the versions which that source lacks. The bucket's own\n"
                      "replication goes on until you remove it.",
           .examples = "  orlop replication demote ais://data --force",
           .options = demote_options, .min_args = 1, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_replication_demote },
-        { .name = "replication failback", .synopsis = "BUCKET s3://BUCKET", .summary = "return a promoted bucket to its former source",
+        { .name = "replication failback", .synopsis = "BUCKET s3://BUCKET | --all", .summary = "return a promoted bucket to its former source",
           .details = "Run it at the promoted site. It merges the writes and deletes of both sites, lists conflicts, makes the\n"
                      "former source writable, and restores the original replication. Both buckets are read-only meanwhile.",
           .examples = "  orlop replication failback ais://data s3://data --aws-profile site-a --dry-run",
-          .options = cli__replication_failback_options, .min_args = 2, .max_args = 2, .complete = CLI_BUCKET,
+          .options = cli__replication_failback_options, .max_args = 2, .complete = CLI_BUCKET,
           .run = cli__run_replication_failback },
         { .name = "login", .synopsis = "[USER]", .summary = "get a bearer token with a password or through OpenID Connect",
           .section = "Users and credentials",
-          .details = "Prints the token. Its permissions follow the user's roles. Treat it as a password.\n"
+          .details = "Without USER, you sign in with a browser at the cluster's issuer.\n"
+                     "Prints the token. Its permissions follow the user's roles. Treat it as a password.\n"
                      "With --save, or if the output is a terminal, later commands for the same profile or endpoint use it.",
           .examples = "  orlop login alice --save\n"
                       "  (umask 077; orlop login alice > alice.token)\n"
@@ -966,15 +979,16 @@ static const struct cli_command commands[] = {
         { .name = "whoami", .synopsis = "", .summary = "show the user and permissions of the current token",
           .examples = "  orlop --token-file alice.token whoami",
           .run = cli__run_whoami },
-        { .name = "can", .synopsis = "USER ACCESS BUCKET[/OBJECT]", .summary = "check whether a user has a permission on a bucket or object, and why",
-          .details = "USER may also be an access key. ACCESS is a permission such as GET, PUT, DELETE-OBJECT or\n"
+        { .name = "can", .synopsis = "[USER] ACCESS BUCKET[/OBJECT]", .summary = "check whether a user has a permission on a bucket or object, and why",
+          .details = "Without USER, it lists everybody who has the permission.\n"
+                     "USER may also be an access key. ACCESS is a permission such as GET, PUT, DELETE-OBJECT or\n"
                      "LIST-OBJECTS, or an action of S3 such as s3:PutObjectTagging. Without OBJECT the question is about\n"
                      "all objects; for a listing it is the prefix. Condition keys that depend on the request have no\n"
                      "value, except with --from and --tls; the output names those that a policy asked for.\n"
                      "Exit code 1: at least one of the two APIs denies it.",
           .examples = "  orlop can alice PUT ais://data\n"
                       "  orlop can alice GET ais://data/team-a/train.tar",
-          .options = can_options, .min_args = 3, .max_args = 3, .run = cli__run_can },
+          .options = can_options, .min_args = 2, .max_args = 3, .run = cli__run_can },
         { .name = "user add", .synopsis = "NAME", .summary = "create a user",
           .details = "Without --password-file, a password is generated and printed once. Existing S3 keys of that name are\n"
                      "from then on limited to the user's roles.",
@@ -987,18 +1001,19 @@ static const struct cli_command commands[] = {
           .examples = "  orlop user set alice --role readers\n"
                       "  orlop user set alice --password-file ./password",
           .options = user_set_options, .min_args = 1, .max_args = 1, .run = cli__run_user_set },
-        { .name = "user ls", .synopsis = "", .summary = "list users and their roles",
+        { .name = "user ls", .synopsis = "", .summary = "list users, people who have signed in, and their roles",
           .examples = "  orlop user ls",
           .run = cli__run_user_ls },
         { .name = "user disable", .synopsis = "NAME...", .summary = "refuse all credentials of users without deleting them",
-          .details = "NAME is a user of the cluster, or ISSUER:NAME. Their running jobs are stopped.",
-          .examples = "  orlop user disable alice",
-          .min_args = 1, .max_args = 1000, .run = cli__run_user_switch },
+          .details = "NAME is a user of the cluster, or ISSUER:NAME with a person's login name, email address or ID.\n"
+                     "Their running jobs are stopped. The command fails if nobody of that name has signed in.",
+          .examples = "  orlop user disable alice corp:leo",
+          .options = user_disable_options, .min_args = 1, .max_args = 1000, .run = cli__run_user_switch },
         { .name = "user enable", .synopsis = "NAME...", .summary = "accept the credentials of disabled users again",
           .examples = "  orlop user enable alice",
           .min_args = 1, .max_args = 1000, .run = cli__run_user_switch },
         { .name = "user rm", .synopsis = "NAME...", .summary = "delete users and their S3 keys",
-          .details = "Their tokens and temporary keys stop working at once.",
+          .details = "Their tokens and temporary keys stop working at once. A person of an issuer also stays disabled.",
           .examples = "  orlop user rm alice",
           .options = dry_run_options, .min_args = 1, .max_args = 1000, .run = cli__run_user_rm,
           .preview = cli__preview_user_rm },

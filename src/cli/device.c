@@ -3,9 +3,11 @@
 #include <stdlib.h>
 
 #include "backend/proxy.h"
+#include "base/digest.h"
 #include "cli/priv.h"
 #include "cli/profile.h"
 #include "os/clock.h"
+#include "os/random.h"
 #include "os/tls.h"
 
 #define ANSWER_MAX ((size_t)256 * 1024)
@@ -13,12 +15,15 @@
 #define STEP_NS (200 * NS_PER_MS)
 #define INTERVAL_S 5 /* RFC 8628 §3.2, and by how much "slow_down" prolongs it */
 #define LONGEST_S 3600
+#define FAILURES_MAX 5 /* polls in a row without a usable response */
+#define LOGIN "/v1/authn/login"
 #define GRANT "urn:ietf:params:oauth:grant-type:device_code"
 
 struct device {
         struct http_client *http;
         struct http_proxies proxies; /* of `http` */
         bool proxy_works;
+        char verifier[65]; /* for PKCE (RFC 7636); empty if the issuer lacks that */
         struct arena arena;
         struct str issuer, client, secret, scope;
         const char *begin_url, *token_url; /* of about */
@@ -134,6 +139,14 @@ static struct err *begin(struct device *d)
         add_field(d, &body, "client_id", d->client);
         add_field(d, &body, "client_secret", d->secret);
         add_field(d, &body, "scope", d->scope.n > 0 ? d->scope : usual_scope(d));
+        if (supports(d, "code_challenge_methods_supported", "S256")) {
+                unsigned char sum[DIGEST_MAX];
+                random_id(d->verifier, sizeof(d->verifier) - 1);
+                digest_of(DIGEST_SHA256, d->verifier, strlen(d->verifier), sum);
+                add_field(d, &body, "code_challenge",
+                          str_base64url(&d->arena, sum, digest_size(DIGEST_SHA256)));
+                add_field(d, &body, "code_challenge_method", STR("S256"));
+        }
         TRY(buf_err(&body));
         TRY(call(d, str_of(d->begin_url), buf_str(&body), &status, &d->asked));
         if (status != 200)
@@ -181,16 +194,25 @@ static struct err *wait_for(struct device *d, json_t **ret)
         int64_t interval = (int64_t)cli__number(d->asked, "interval"), life = (int64_t)cli__number(d->asked, "expires_in");
         int64_t until = clock_mono_ns() + MIN(life > 0 ? life : LONGEST_S, LONGEST_S) * NS_PER_SEC;
         add_field(d, &body, "grant_type", STR(GRANT));
+        add_field(d, &body, "code_verifier", str_of(d->verifier));
         add_field(d, &body, "device_code", str_of(cli__field(d->asked, "device_code")));
         add_field(d, &body, "client_id", d->client);
         add_field(d, &body, "client_secret", d->secret);
         TRY(buf_err(&body));
         if (json_object_get(d->asked, "interval") == NULL)
                 interval = INTERVAL_S;
+        unsigned failures = 0;
         while (sleep_s(MIN(MAX(interval, 1), LONGEST_S))) {
                 AUTO_JSON json_t *answer = NULL;
-                int status;
-                TRY(call(d, str_of(d->token_url), buf_str(&body), &status, &answer));
+                int status = 0;
+                struct err *e = call(d, str_of(d->token_url), buf_str(&body), &status, &answer);
+                if ((e != NULL || status >= 500) && ++failures < FAILURES_MAX) {
+                        err_free(e);
+                        interval = MIN(interval, LONGEST_S) + failures;
+                        continue;
+                }
+                TRY(e);
+                failures = 0;
                 struct str error = str_of(cli__field(answer, "error"));
                 if (status == 200) {
                         *ret = json_incref(answer);
@@ -223,38 +245,116 @@ static struct str environment(const char *name)
         return v != NULL ? str_of(v) : STR_NONE;
 }
 
+/* Asks the cluster for the issuer that the options name, or for its only one. */
+static int find_issuer(struct cli *c, const struct cli_args *a, json_t **ret)
+{
+        AUTO_JSON json_t *all = NULL;
+        AUTO_BUF struct buf names = BUF_INIT;
+        const char *wanted = cli_opt(a, "issuer");
+        int code = cli__find_json(c, LOGIN, NULL, NULL, NULL, &all);
+        if (code && code != CLI_NOT_FOUND && wanted == NULL)
+                return code;
+        for (size_t i = 0; i < json_array_size(all); i++) {
+                json_t *one = json_array_get(all, i);
+                const char *name = cli__field(one, "name"), *url = cli__field(one, "url");
+                if (wanted != NULL ? strcmp(wanted, name) == 0 || strcmp(wanted, url) == 0
+                                   : json_array_size(all) == 1) {
+                        *ret = json_incref(one);
+                        return CLI_OK;
+                }
+                buf_printf(&names, " %s", name[0] ? name : url);
+        }
+        return cli__usage(
+                a, names.n > 0
+                           ? err_new(ERR_INVALID, "--issuer must name one of:%s", buf_cstr(&names))
+                           : err_new(ERR_INVALID, "the cluster names no issuer: name a user, or "
+                                                  "give --issuer URL and --client"));
+}
+
+/* An issuer without a CA of its own may have a public certificate, or one from the cluster's CA. */
+static struct err *trust(const struct cli_args *a, const json_t *issuer, struct tls_ctx **ret)
+{
+        struct str file = cli_has(a, "ca-file") ? str_of(cli_opt(a, "ca-file"))
+                                                : environment("ORLOP_CA_FILE");
+        TRY(tls_client_new(NULL, cli_has(a, "insecure"), ret));
+        if (cli__field(issuer, "ca")[0])
+                return tls_client_trust_only(*ret, cli__field(issuer, "ca"));
+        return file.n > 0 ? tls_client_trust(*ret, file.p) : NULL;
+}
+
+/* Exchanges the issuer's token for one of the cluster, if the cluster offers that. */
+static int exchange(struct cli *c, const struct cli_args *a, const char *token,
+                    const json_t *response, int64_t life_ns)
+{
+        AUTO_JSON json_t *login = NULL,
+                         *request = json_pack("{s:s, s:o*}", "token", token, "expires_in",
+                                              life_ns > 0 ? json_integer(life_ns) : NULL);
+        AUTO_FREE char *body = json_dumps(request, JSON_COMPACT);
+        const struct orlop_call rq = { .method = "POST", .path = LOGIN, .json = body };
+        struct orlop_reply *reply;
+        struct orlop_error error;
+        if (orlop_call(c->h, &rq, &reply, &error)) {
+                if (error.status != 404 && error.status != 409 && !cli_has(a, "client")) {
+                        cli__error("the issuer has signed you in, but the cluster has not: %s",
+                                   error.message);
+                        return CLI_FAILED;
+                }
+                cli__error("warning: this login ends with the issuer's token: %s", error.message);
+                return cli_login_finish(c, a, token, response);
+        }
+        struct err *e = json_parse(str_of(orlop_reply_body(reply, NULL)), SIZE_MAX, &login);
+        orlop_reply_free(reply);
+        return e != NULL ? cli__fail_err(e)
+                         : cli_login_finish(c, a, cli__field(login, "token"), login);
+}
+
+static struct str setting(const struct cli_args *a, const json_t *issuer, const char *name)
+{
+        return str_of(cli_has(a, name) ? cli_opt(a, name) : cli__field(issuer, name));
+}
+
 int cli__login_device(struct cli *c, const struct cli_args *a)
 {
-        const char *ca = cli_opt(a, "ca-file");
-        struct device d = { .issuer = str_of(cli_opt(a, "issuer")), .client = str_of(cli_opt(a, "client")),
-                            .secret = environment("ORLOP_CLIENT_SECRET"),
-                            .scope = str_of(cli_opt(a, "scope")) };
-        AUTO_JSON json_t *answer = NULL;
+        AUTO_JSON json_t *issuer = NULL, *answer = NULL;
         struct tls_ctx *tls = NULL;
-        if (d.client.n == 0)
-                return cli__usage(a, err_new(ERR_INVALID, "--issuer requires --client, the OAuth client ID"));
-        if (ca == NULL)
-                ca = environment("ORLOP_CA_FILE").n > 0 ? getenv("ORLOP_CA_FILE") : NULL;
+        bool direct = cli_has(a, "client") && str_find(str_of(cli_opt(a, "issuer")), ':') >= 0;
+        int64_t life_ns;
+        struct err *e = cli_opt_duration(a, "expires", 0, &life_ns);
+        int code = e != NULL ? cli__usage(a, e) : direct ? CLI_OK : find_issuer(c, a, &issuer);
+        if (code)
+                return code;
+        struct device d = { .issuer = str_of(direct ? cli_opt(a, "issuer")
+                                                    : cli__field(issuer, "url")),
+                            .client = setting(a, issuer, "client"),
+                            .secret = environment("ORLOP_CLIENT_SECRET"),
+                            .scope = setting(a, issuer, "scope") };
+        if (d.secret.n == 0 && !cli_has(a, "client"))
+                d.secret = str_of(cli__field(issuer, "client_secret"));
         arena_init(&d.arena, 0, 0);
         char text[256];
         AUTO_ERR struct err *unusable = backend_environment_https_proxy(&d.arena, &d.proxies);
         if (unusable != NULL)
                 cli__error("warning: connecting directly: %s", err_text(unusable, text, sizeof(text)));
-        struct err *e = tls_client_new(ca, cli_has(a, "insecure"), &tls);
+        e = trust(a, issuer, &tls);
         const struct http_client_options o = { .total_timeout_ns = CALL_NS, .max_idle = 2, .tls = tls, .proxies = &d.proxies };
         if (e == NULL)
                 e = http_client_new(&o, &d.http);
         if (e == NULL)
                 e = run(&d, &answer);
         bool stopped = err_code(e) == ERR_CANCELLED;
-        int code = stopped ? CLI_INTERRUPTED : e != NULL ? cli__fail_err(err_wrap(e, "issuer %s", cli_opt(a, "issuer"))) : CLI_OK;
+        code = stopped     ? CLI_INTERRUPTED
+               : e != NULL ? cli__fail_err(err_wrap(e, "issuer %s", d.issuer.p))
+                           : CLI_OK;
         if (stopped)
                 err_free(e);
         const char *token = cli__field(answer, "id_token");
         if (!code && !token[0])
                 token = cli__field(answer, "access_token");
+        bool for_script =
+                direct && !cli_has(a, "save") && !c->tty_out; /* it expects the ID token */
         if (!code)
-                code = cli_login_finish(c, a, token, answer);
+                code = for_script ? cli_login_finish(c, a, token, answer)
+                                  : exchange(c, a, token, answer, life_ns);
         json_decref(d.about);
         json_decref(d.asked);
         http_client_free(d.http);

@@ -59,6 +59,10 @@ static const char *advice(const struct orlop_error *e)
         case ORLOP_TIMEOUT:
                 return "the server did not respond in time; --timeout sets how long to wait";
         case ORLOP_DENIED:
+                if (strstr(e->message, "which would undo"))
+                        return "\"orlop replication show\" lists the replicas";
+                if (strstr(e->message, "blocks uploads that use SSE-C"))
+                        return "copy it with an S3 client, and give that client the source's key";
                 if (strstr(e->message, "is encrypted"))
                         return "read it with an S3 client, and give that client the key";
                 if (strstr(e->message, "protected by object lock"))
@@ -75,8 +79,10 @@ static const char *advice(const struct orlop_error *e)
                         return "ask an administrator to run \"orlop user enable\"";
                 if (strstr(e->message, "has no permission for"))
                         return "\"orlop whoami\" shows your permissions; an administrator can see the deciding rule with \"orlop can\"";
-                return "run \"orlop login USER --save\", or give a token with --token-file or ORLOP_TOKEN; "
-                       "\"orlop whoami\" shows its permissions, and the bucket's \"access\" property also applies";
+                return "run \"orlop login USER --save\" (without USER for single sign-on), "
+                       "or give a token with --token-file or ORLOP_TOKEN; "
+                       "\"orlop whoami\" shows its permissions, and the bucket's \"access\" "
+                       "property also applies";
         case ORLOP_NO_SPACE:
                 if (strstr(e->message, "the quota of "))
                         return "delete something, or have an administrator raise it: orlop quota set";

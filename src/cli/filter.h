@@ -8,14 +8,17 @@
 
 #include "cli/args.h"
 
-/* All zero selects everything. The patterns are borrowed. */
+/* All zero selects everything. The inclusions are borrowed. */
 struct cli_filter {
-        const char *include[CLI_OPTIONS_MAX], *exclude[CLI_OPTIONS_MAX];
+        const char *include[CLI_OPTIONS_MAX];
+        char **exclude;
         unsigned includes, excludes;
         _Atomic bool *included; /* null, or set when a name matches an inclusion */
 };
 /* Reads the options. INVALID. */
 MUST_CHECK struct err *cli_filter_of(const struct cli_args *a, struct cli_filter *ret);
+/* Frees the exclusions, also after an error. */
+void cli_filter_fini(struct cli_filter *f);
 /* Whether an exclusion covers the name. */
 bool cli_filter_excludes(const struct cli_filter *f, const char *name, bool directory);
 /* Whether a file or object is selected. */

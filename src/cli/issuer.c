@@ -20,16 +20,39 @@ static void write_list(const struct cli_args *a, const char *option, struct json
         jw_array_end(w);
 }
 
+static struct err *write_duration(const struct cli_args *a, const char *option, struct json_w *w,
+                                  const char *member)
+{
+        int64_t ns;
+        TRY(cli_opt_duration(a, option, 0, &ns));
+        if (cli_has(a, option))
+                jw_int(w, member, ns);
+        return NULL;
+}
+
+static struct err *write_file(const struct cli_args *a, const char *option, struct json_w *w,
+                              const char *member)
+{
+        AUTO_BUF struct buf file = BUF_INIT, converted = BUF_INIT;
+        const char *path = cli_opt(a, option);
+        struct str text;
+        if (path != NULL && path[0] != '\0')
+                TRY_WRAP(file_read_all(AT_FDCWD, path, FILE_MAX, &file), "--%s %s", option, path);
+        TRY(text_plain(buf_str(&file), &converted, &text));
+        if (path != NULL)
+                jw_str(w, member, text);
+        return NULL;
+}
+
 static struct err *write_settings(const struct cli_args *a, struct json_w *w)
 {
         static const char *const texts[][2] = {
                 { "name-claim", "name_claim" },
                 { "admin-group", "admin_group" },
                 { "client", "client" },
+                { "scope", "scope" },
+                { "public-secret", "client_secret" },
         };
-        AUTO_BUF struct buf pem = BUF_INIT;
-        const char *ca = cli_opt(a, "issuer-ca");
-        int64_t life_ns;
         if (a->npos > 1)
                 jw_cstr(w, "url", a->pos[1]);
         write_list(a, "audience", w, "audience");
@@ -37,14 +60,10 @@ static struct err *write_settings(const struct cli_args *a, struct json_w *w)
         for (size_t i = 0; i < ARRAY_LEN(texts); i++)
                 if (cli_has(a, texts[i][0]))
                         jw_cstr(w, texts[i][1], cli_opt(a, texts[i][0]));
-        TRY(cli_opt_duration(a, "key-lifetime", 0, &life_ns));
-        if (cli_has(a, "key-lifetime"))
-                jw_int(w, "key_lifetime", life_ns);
-        if (ca != NULL && ca[0] != '\0')
-                TRY_WRAP(file_read_all(AT_FDCWD, ca, FILE_MAX, &pem), "--issuer-ca %s", ca);
-        if (ca != NULL)
-                jw_str(w, "ca", buf_str(&pem));
-        return NULL;
+        TRY(write_duration(a, "key-lifetime", w, "key_lifetime"));
+        TRY(write_duration(a, "login-lifetime", w, "login_lifetime"));
+        TRY(write_file(a, "issuer-ca", w, "ca"));
+        return write_file(a, "keys-file", w, "keys");
 }
 
 static int send_issuer(struct cli *c, const struct cli_args *a, const char *method,
@@ -121,6 +140,13 @@ int cli__run_issuer_ls(struct cli *c, const struct cli_args *a)
                 print_member("  groups claim", one, "groups_claims");
                 print_member("  admin group", one, "admin_group");
                 print_member("  client", one, "client");
+                print_member("  scope", one, "scope");
+                if (cli__field(one, "keys")[0])
+                        printf("  keys          from --keys-file\n");
+                if (json_object_get(one, "login_lifetime") != NULL)
+                        printf("  logins last   %s\n",
+                               str_duration_text((int64_t)cli__number(one, "login_lifetime"),
+                                                 life));
                 if (json_object_get(one, "key_lifetime") != NULL)
                         printf("  key lifetime  %s\n",
                                str_duration_text((int64_t)cli__number(one, "key_lifetime"), life));
@@ -159,6 +185,7 @@ int cli__run_token_explain(struct cli *c, const struct cli_args *a)
         } else {
                 print_member("refused", answer, "reason");
                 print_member("accepted as", answer, "user");
+                print_member("login name", answer, "login");
                 print_member("issuer", answer, "issuer");
                 print_member("group", answer, "groups");
                 print_member("role", answer, "roles");

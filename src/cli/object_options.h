@@ -19,7 +19,8 @@
 #define OPT_DRY_RUN { 'n', "dry-run", NULL, "only print what would be done", CLI_NOTHING }
 #define OPT_FILTER                                                                                                     \
         { 0, "include", "PATTERN", "only files or directories that match, such as '*.jpg'; may be repeated", CLI_NOTHING }, \
-        { 0, "exclude", "PATTERN", "leave out files or directories that match, even if included; may be repeated", CLI_NOTHING }
+        { 0, "exclude", "PATTERN", "leave out files or directories that match, even if included; may be repeated", CLI_NOTHING }, \
+        { 0, "exclude-from", "FILE", "read patterns for --exclude from FILE, one per line; may be repeated", CLI_FILE }
 #define OPT_RANGE { 0, "range", "A-B", "read bytes A to B; A- reads from A to the end, -N the last N bytes", CLI_NOTHING }
 #define OPT_ARCHPATH { 0, "archpath", "NAME", "read one member of an archive (tar, tgz, tar.lz4, zip)", CLI_NOTHING }
 #define OPT_NO_VERIFY { 0, "no-verify", NULL, "do not verify the checksum", CLI_NOTHING }

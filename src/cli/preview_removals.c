@@ -1,6 +1,7 @@
 /* cli/preview_removals.c: dry runs of removing users, roles, keys, issuers, ETLs, nodes and disks. */
 #include <string.h>
 
+#include "cli/people.h"
 #include "cli/preview.h"
 
 #define USERS "/v1/authn/users"
@@ -61,15 +62,16 @@ int cli__preview_etl_rm(struct cli *c, const struct cli_args *a)
 int cli__preview_user_rm(struct cli *c, const struct cli_args *a)
 {
         AUTO_JSON json_t *users = NULL, *all = NULL;
-        int code = cli__get_json(c, USERS, NULL, NULL, NULL, &users);
+        int code = cli__get_json(c, USERS, "people=true", NULL, NULL, &users);
         if (!code)
                 code = cli__get_json(c, KEYS, NULL, NULL, NULL, &all);
         const json_t *keys = json_object_get(all, "keys");
         for (unsigned i = 0; i < a->npos && !code; i++) {
-                code = would_remove(c, a->pos[i], json_object_get(users, a->pos[i]) != NULL);
+                const char *id = cli_person_id(users, a->pos[i]);
+                code = would_remove(c, a->pos[i], json_object_get(users, id) != NULL);
                 for (size_t k = 0; k < json_array_size(keys) && !code; k++) {
                         const json_t *key = json_array_get(keys, k);
-                        if (strcmp(cli__field(key, "user"), a->pos[i]) == 0)
+                        if (strcmp(cli__field(key, "user"), id) == 0)
                                 cli__would(c, "revoke", NULL, cli__field(key, "access_key"));
                 }
         }

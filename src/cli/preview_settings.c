@@ -1,6 +1,7 @@
 /* cli/preview_settings.c: dry runs of changing properties, the configuration, quotas and roles. They print the values that would be lost. */
 #include <string.h>
 
+#include "cli/people.h"
 #include "cli/preview.h"
 #include "cli/settings.h"
 
@@ -93,7 +94,7 @@ static int print_quota(const struct cli *c, const char *whose, const json_t *quo
 {
         char uri[256] = "", other[256];
         struct cli_uri u;
-        const char *user = str_starts(str_of(whose), STR("user:")) ? whose + strlen("user:") : NULL;
+        const char *kind = cli_holder_kind(whose), *user = kind ? whose + strlen(kind) + 1 : NULL;
         int code = user ? CLI_OK : cli__uri_bucket(whose, &u);
         if (code)
                 return code;
@@ -103,7 +104,8 @@ static int print_quota(const struct cli *c, const char *whose, const json_t *quo
                 const json_t *quota = json_array_get(quotas, i),
                              *bucket = json_object_get(quota, "bucket");
                 if (bucket ? strcmp(cli__json_uri(bucket, other), uri) == 0
-                           : user && strcmp(cli__field(quota, "user"), user) == 0)
+                           : user && (strcmp(cli__field(quota, kind), user) == 0 ||
+                                      strcmp(cli_login_or(quota, kind), user) == 0))
                         return would_lose(c, "remove", STR("quota"), quota, NULL);
         }
         cli__error("note: %s has no quota", whose);

@@ -1,6 +1,7 @@
 /* cli/quota.c: how much buckets and users may store, and how fast they may ask. */
 #include <string.h>
 
+#include "cli/people.h"
 #include "cli/priv.h"
 
 #define PATH "/v1/orlop/quotas"
@@ -15,8 +16,9 @@ static const struct {
 static int write_whose(const char *arg, struct json_w *w)
 {
         struct cli_uri u;
-        if (str_starts(str_of(arg), STR(USER))) {
-                jw_cstr(w, "user", arg + sizeof(USER) - 1);
+        const char *kind = cli_holder_kind(arg);
+        if (kind != NULL) {
+                jw_cstr(w, kind, arg + strlen(kind) + 1);
                 return CLI_OK;
         }
         int code = cli__uri_bucket(arg, &u);
@@ -59,6 +61,10 @@ int cli__run_quota_set(struct cli *c, const struct cli_args *a)
         if (!any)
                 return cli__usage(a, err_new(ERR_INVALID, "expecting --size, --objects, --requests or --traffic"));
         int code = set(c, a->pos[0], values, given);
+        if (!code && str_starts(str_of(a->pos[0]), STR(USER)))
+                cli_check_user(c, a->pos[0] + strlen(USER));
+        if (!code && str_starts(str_of(a->pos[0]), STR("group:")))
+                cli_check_group(c, a->pos[0] + strlen("group:"));
         if (!code)
                 cli__done_as(c, a->pos[0], "limited", "quota set");
         return code;
@@ -100,11 +106,14 @@ static void put_part(const json_t *one, const char *name, bool size, char buf[st
 static void print_one(const json_t *one)
 {
         char whose[300], space[80], objects[80], requests[32] = "-", traffic[32] = "-";
+        const char *kind = cli__field(one, "role")[0]    ? "role"
+                           : cli__field(one, "group")[0] ? "group"
+                                                         : "user";
         uint64_t asks = cli__number(one, "requests"), bytes = cli__number(one, "traffic");
         if (json_object_get(one, "bucket") != NULL)
                 cli__json_uri(json_object_get(one, "bucket"), whose);
         else
-                snprintf(whose, sizeof(whose), USER "%s", cli__field(one, "user"));
+                snprintf(whose, sizeof(whose), "%s:%s", kind, cli_login_or(one, kind));
         put_part(one, "bytes", true, space);
         put_part(one, "objects", false, objects);
         if (asks > 0)
@@ -117,7 +126,7 @@ static void print_one(const json_t *one)
 int cli__run_quota_ls(struct cli *c, const struct cli_args *a)
 {
         AUTO_JSON json_t *all = NULL;
-        int code = cli__get_json(c, PATH, "", NULL, NULL, &all);
+        int code = cli__get_json(c, PATH, "own=true", NULL, NULL, &all);
         (void)a;
         if (!code && !c->json && json_array_size(all) > 0)
                 printf("%-32s %-24s %-20s %-10s %s\n", "bucket or user", "space", "objects", "requests/s", "bytes/s");

@@ -8,6 +8,10 @@
 #define PROGRESS_EVERY_NS (5 * NS_PER_SEC)
 
 const struct cli_option cli__replication_set_options[] = {
+        { 0, "all", NULL,
+          "each present bucket, to a bucket of the same name, except replicas and those that go "
+          "elsewhere",
+          CLI_NOTHING },
         { 0, "aws-profile", "NAME",
           "the nodes' AWS profile with the destination's endpoint and keys (default: the nodes' "
           "own credentials)",
@@ -42,6 +46,7 @@ const struct cli_option cli__replication_resync_options[] = {
         { 0 },
 };
 const struct cli_option cli__replication_failback_options[] = {
+        { 0, "all", NULL, "each promoted bucket, to the bucket of the same name", CLI_NOTHING },
         { 0, "aws-profile", "NAME",
           "the nodes' AWS profile with the endpoint and keys of the former source", CLI_NOTHING },
         { 0, "dry-run", NULL, "only print what would be done", CLI_NOTHING },
@@ -49,6 +54,11 @@ const struct cli_option cli__replication_failback_options[] = {
           "accept a rebuilt bucket that has another name, or that would lose most of its versions; "
           "also delete what this site's own lifecycle rules may have expired",
           CLI_NOTHING },
+        { 0 },
+};
+
+const struct cli_option cli__replication_promote_options[] = {
+        { 0, "all", NULL, "each replica", CLI_NOTHING },
         { 0 },
 };
 
@@ -182,7 +192,7 @@ static int print_survey(const struct cli *c, const json_t *survey)
         return CLI_OK;
 }
 
-int cli__run_replication_set(struct cli *c, const struct cli_args *a)
+static int set_one(struct cli *c, const struct cli_args *a)
 {
         AUTO_BUF struct buf text = BUF_INIT;
         AUTO_JSON json_t *request = NULL;
@@ -246,7 +256,7 @@ static void print_failback(struct cli *c, const struct cli_args *a, const json_t
                            "other site afterwards");
 }
 
-int cli__run_replication_failback(struct cli *c, const struct cli_args *a)
+static int fail_back_one(struct cli *c, const struct cli_args *a)
 {
         AUTO_BUF struct buf text = BUF_INIT;
         AUTO_JSON json_t *request = NULL;
@@ -313,7 +323,7 @@ int cli__run_replication_resync(struct cli *c, const struct cli_args *a)
                       "the whole bucket will be compared, and differences repaired");
 }
 
-int cli__run_replication_promote(struct cli *c, const struct cli_args *a)
+static int promote_one(struct cli *c, const struct cli_args *a)
 {
         return change(c, a, "POST", "promote", NULL, "promoted", "promoted: clients can write to it, and its former source cannot");
 }
@@ -476,6 +486,124 @@ int cli__run_replication_wait(struct cli *c, const struct cli_args *a)
                 }
         }
         return CLI_INTERRUPTED;
+}
+
+/* ---- one bucket, or all ---- */
+
+typedef int bucket_command(struct cli *c, const struct cli_args *a);
+
+/* row: the bucket's replication, or null. A failback that was interrupted leaves its bucket demoted. */
+static bool applies(bucket_command *run, const struct cli_args *a, const json_t *row)
+{
+        bool replica = json_is_true(json_object_get(row, "replica"));
+        const char *profile = cli_has(a, "aws-profile") ? cli_opt(a, "aws-profile") : "default";
+        if (run == promote_one)
+                return replica;
+        if (run == fail_back_one)
+                return json_is_true(json_object_get(row, "promoted")) ||
+                       (replica && !cli__field(row, "source")[0]);
+        if (!replica &&
+            (!is_source(row) || (strcmp(cli__field(row, "profile"), profile) == 0 &&
+                                 strcmp(cli__field(row, "destination"), a->pos[1]) == 0)))
+                return true;
+        cli__error("note: %s is left as it is, because it %s", a->pos[0],
+                   replica ? "is a replica" : "has another destination");
+        return false;
+}
+
+static const json_t *row_of(const json_t *rows, const char *uri)
+{
+        for (size_t i = 0; i < json_array_size(rows); i++)
+                if (strcmp(cli__field(json_array_get(rows, i), "bucket"), uri) == 0)
+                        return json_array_get(rows, i);
+        return NULL;
+}
+
+/* One bucket carries the users. It goes first, so that no other becomes writable with outdated users. */
+static void put_users_first(json_t *buckets, const json_t *rows)
+{
+        for (size_t i = 1; i < json_array_size(buckets); i++) {
+                char uri[256];
+                json_t *bucket = json_array_get(buckets, i);
+                const json_t *row = row_of(rows, cli__json_uri(bucket, uri));
+                if ((json_is_true(json_object_get(row, "users")) ||
+                     json_is_true(json_object_get(row, "received_users"))) &&
+                    json_array_insert(buckets, 0, bucket) == 0)
+                        json_array_remove(buckets, i + 1);
+        }
+}
+
+static void drop_option(struct cli_args *a, const char *name)
+{
+        unsigned kept = 0;
+        for (unsigned i = 0; i < a->nset; i++)
+                if (strcmp(a->set[i].option->name, name) != 0)
+                        a->set[kept++] = a->set[i];
+        a->nset = kept;
+}
+
+/* The other buckets are still done if one fails. */
+static int run_for_all(struct cli *c, const struct cli_args *a, bucket_command *run)
+{
+        AUTO_JSON json_t *rows = NULL, *buckets = NULL;
+        unsigned done = 0, failed = 0;
+        int code = act(c, a, "GET", NULL, NULL, &rows);
+        if (!code)
+                code = cli__get_json(c, "/v1/buckets", "provider=ais", NULL,
+                                     "{\"action\":\"list\"}", &buckets);
+        if (code)
+                return code;
+        put_users_first(buckets, rows);
+        for (size_t i = 0; i < json_array_size(buckets) && !cli__interrupted(); i++) {
+                const json_t *bucket = json_array_get(buckets, i);
+                char uri[256], destination[256];
+                const char *words[] = { cli__json_uri(bucket, uri), destination, NULL };
+                struct cli_args one = *a;
+                if (done + failed > 0)
+                        drop_option(&one, "users");
+                one.pos = words;
+                one.npos = a->command->max_args;
+                snprintf(destination, sizeof(destination), "s3://%.200s",
+                         cli__field(bucket, "name"));
+                if (cli__field(bucket, "name")[0] == '.' ||
+                    !applies(run, &one, row_of(rows, words[0])))
+                        continue;
+                if (run == fail_back_one || c->dry)
+                        cli__say(c, "%s:\n", words[0]);
+                bool ok = run(c, &one) == CLI_OK;
+                if (!ok)
+                        cli__error("%s failed for %s", c->command, words[0]);
+                done += ok;
+                failed += !ok;
+        }
+        if (cli__interrupted())
+                return CLI_INTERRUPTED;
+        if (done + failed == 0)
+                cli__error("%s applies to no bucket here: see orlop replication show", c->command);
+        return done == 0 ? CLI_FAILED : failed > 0 ? CLI_PARTIAL : CLI_OK;
+}
+
+static int run_for_chosen(struct cli *c, const struct cli_args *a, bucket_command *run)
+{
+        if (a->npos != (cli_has(a, "all") ? 0 : a->command->max_args))
+                return cli__usage(a, err_new(ERR_INVALID, "%s: expected %s", c->command,
+                                             a->command->synopsis));
+        return cli_has(a, "all") ? run_for_all(c, a, run) : run(c, a);
+}
+
+int cli__run_replication_set(struct cli *c, const struct cli_args *a)
+{
+        return run_for_chosen(c, a, set_one);
+}
+
+int cli__run_replication_promote(struct cli *c, const struct cli_args *a)
+{
+        return run_for_chosen(c, a, promote_one);
+}
+
+int cli__run_replication_failback(struct cli *c, const struct cli_args *a)
+{
+        return run_for_chosen(c, a, fail_back_one);
 }
 
 /* ---- verify ---- */

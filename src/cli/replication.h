@@ -12,5 +12,6 @@ cli_replication_fn cli__run_replication_set, cli__run_replication_show, cli__run
         cli__run_replication_promote, cli__run_replication_demote, cli__run_replication_failback;
 /* Prints the rows of /v1/replication as a table. */
 void cli__print_replication(const json_t *rows);
+extern const struct cli_option cli__replication_promote_options[];
 
 #endif

@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "cli/identity.h"
+#include "cli/people.h"
 #include "cli/policy.h"
 #include "os/secret.h"
 
@@ -39,14 +40,7 @@ static int print_key(struct cli *c, const char *text)
 /* Whether the cluster has users, but none of this name. If that cannot be known, the server decides. */
 static bool may_be_mistyped(struct cli *c, const char *name)
 {
-        const struct orlop_call call = { .method = "GET", .path = "/v1/authn/users" };
-        AUTO_JSON json_t *users = NULL;
-        struct orlop_reply *r;
-        struct orlop_error e;
-        if (strchr(name, ':') != NULL || orlop_call(c->h, &call, &r, &e))
-                return false;
-        err_free(json_parse(str_of(orlop_reply_body(r, NULL)), SIZE_MAX, &users));
-        orlop_reply_free(r);
+        AUTO_JSON json_t *users = strchr(name, ':') == NULL ? cli_people(c) : NULL;
         return json_object_size(users) > 0 && json_object_get(users, name) == NULL;
 }
 
@@ -128,24 +122,33 @@ int cli__run_s3_key_switch(struct cli *c, const struct cli_args *a)
 int cli__run_s3_key_ls(struct cli *c, const struct cli_args *a)
 {
         AUTO_JSON json_t *all = NULL;
-        int code = cli__get_json(c, "/v1/orlop/s3-keys", "", NULL, NULL, &all);
+        int code = cli__get_json(c, "/v1/orlop/s3-keys", "details=true", NULL, NULL, &all);
+        AUTO_JSON json_t *people = !code && a->npos ? cli_people(c) : NULL;
+        const char *user = a->npos ? cli_person_id(people, a->pos[0]) : NULL;
+        bool found = false;
         const json_t *keys = json_object_get(all, "keys");
         for (size_t i = 0; !code && i < json_array_size(keys); i++) {
                 const json_t *k = json_array_get(keys, i);
                 int64_t expires = (int64_t)cli__number(k, "expires");
-                char when[32], end[32];
-                if (a->npos && strcmp(a->pos[0], cli__field(k, "user")) != 0)
+                int64_t used = (int64_t)cli__number(k, "last_used");
+                char when[32], end[32], last[32];
+                if (user && strcmp(user, cli__field(k, "user")) != 0 &&
+                    strcmp(user, cli_login_or(k, "user")) != 0)
                         continue;
+                found = true;
                 if (c->json)
                         cli__json_line(k);
                 else
-                        printf("%-24s %-24s %s%s%s%s%s\n", cli__field(k, "access_key"),
-                               cli__field(k, "user"),
+                        printf("%-24s %-24s %s%s%s%s%s%s%s\n", cli__field(k, "access_key"),
+                               cli_login_or(k, "user"),
                                cli__when((int64_t)cli__number(k, "created"), when),
+                               used ? "  last used " : "", used ? cli__when(used, last) : "",
                                expires ? "  expires " : "", expires ? cli__when(expires, end) : "",
                                json_object_get(k, "policy") ? "  has a policy" : "",
                                json_object_get(k, "disabled") ? "  disabled" : "");
         }
+        if (!code && user && !found)
+                cli_check_user(c, user);
         return code;
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "cli/identity.h"
+#include "cli/people.h"
 #include "cli/policy.h"
 #include "cli/profile.h"
 #include "meta/bucket.h"
@@ -103,9 +104,10 @@ int cli__run_login(struct cli *c, const struct cli_args *a)
         AUTO_JSON json_t *answer = NULL;
         struct json_w w;
         int64_t expires;
-        if (cli_has(a, "issuer") == (a->npos > 0))
+        if (a->npos > 0 ? cli_has(a, "issuer")
+                        : cli_has(a, "password-file") && !cli_has(a, "issuer"))
                 return cli__usage(a, err_new(ERR_INVALID, "name a user, or an issuer with --issuer"));
-        if (cli_has(a, "issuer"))
+        if (a->npos == 0)
                 return cli__login_device(c, a);
         struct err *e = cli_opt_duration(a, "expires", 0, &expires);
         int code = e != NULL ? cli__usage(a, e) : cli__password(a, &password);
@@ -162,7 +164,10 @@ int cli__run_whoami(struct cli *c, const struct cli_args *a)
                 printf("authentication is off: every client may do everything\n");
                 return CLI_OK;
         }
-        printf("user      %s\nexpires   %s\n", cli__field(me, "user"), cli__when((int64_t)cli__number(me, "expires") * NS_PER_SEC, when));
+        printf("user      %s\nexpires   %s\n", cli_login_or(me, "user"),
+               cli__when((int64_t)cli__number(me, "expires") * NS_PER_SEC, when));
+        if (strcmp(cli_login_or(me, "user"), cli__field(me, "user")) != 0)
+                printf("ID        %s\n", cli__field(me, "user"));
         if (json_is_true(json_object_get(me, "admin")))
                 printf("may do    everything\n");
         json_array_foreach(json_object_get(me, "rules"), i, rule) {
@@ -198,6 +203,32 @@ static void print_list(const char *title, const json_t *list)
                 printf("\n");
 }
 
+static int print_everybody(const struct cli *c, const json_t *answer)
+{
+        const json_t *one;
+        size_t i;
+        if (c->json) {
+                cli__json_line(answer);
+                return CLI_OK;
+        }
+        json_array_foreach (json_object_get(answer, "allowed"), i, one) {
+                const json_t *native = json_object_get(one, "native"),
+                             *s3 = json_object_get(one, "s3");
+                bool by_native = json_is_true(json_object_get(native, "allowed")),
+                     by_s3 = json_is_true(json_object_get(s3, "allowed"));
+                printf("%-9s %-28s %-9s %s\n", cli__field(one, "kind"), cli__field(one, "name"),
+                       !by_s3      ? "native"
+                       : by_native ? "both APIs"
+                                   : "s3",
+                       cli__field(by_s3 ? s3 : native, "reason"));
+        }
+        print_list("a real request may be decided differently, because a policy depends on ",
+                   json_object_get(answer, "unknown"));
+        cli__error("note: others may have the permission for single objects or prefixes; name an "
+                   "object to see them");
+        return CLI_OK;
+}
+
 int cli__run_can(struct cli *c, const struct cli_args *a)
 {
         static const char *const apis[] = { "native", "s3" };
@@ -206,10 +237,11 @@ int cli__run_can(struct cli *c, const struct cli_args *a)
         struct cli_uri uri;
         bool all = true;
         arena_init(&arena, 0, 0);
-        int code = cli__uri(a->pos[2], &uri);
+        int code = cli__uri(a->pos[a->npos - 1], &uri);
         if (code)
                 return code;
-        struct str user = str_percent_encode(&arena, str_of(a->pos[0]), false), access = str_percent_encode(&arena, str_of(a->pos[1]), false);
+        struct str user = str_percent_encode(&arena, str_of(a->npos > 2 ? a->pos[0] : "*"), false),
+                   access = str_percent_encode(&arena, str_of(a->pos[a->npos - 2]), false);
         struct str object = str_percent_encode(&arena, str_of(uri.object), false);
         struct str from = str_percent_encode(&arena, str_of(cli_has(a, "from") ? cli_opt(a, "from") : ""), false);
         struct str tls = str_percent_encode(&arena, str_of(cli_has(a, "tls") ? cli_opt(a, "tls") : ""), false);
@@ -218,6 +250,8 @@ int cli__run_can(struct cli *c, const struct cli_args *a)
         code = query.p != NULL ? get(c, "/v1/orlop/can", query.p, &answer) : cli__fail_err(err_static(ERR_NO_MEMORY));
         if (code)
                 return code;
+        if (json_object_get(answer, "allowed") != NULL)
+                return print_everybody(c, answer);
         for (size_t i = 0; i < ARRAY_LEN(apis); i++) {
                 const json_t *one = json_object_get(answer, apis[i]);
                 bool yes = json_is_true(json_object_get(one, "allowed"));
@@ -332,12 +366,25 @@ int cli__run_user_set(struct cli *c, const struct cli_args *a)
         return code;
 }
 
+static void print_person(const char *id, const json_t *user)
+{
+        char when[32];
+        if (cli__field(user, "email")[0])
+                printf("  <%s>", cli__field(user, "email"));
+        if (strcmp(cli_login_or(user, "id"), id) != 0)
+                printf("  ID %s", id);
+        if (cli__number(user, "last_used") != 0)
+                printf("  last used %s", cli__when((int64_t)cli__number(user, "last_used"), when));
+        if (strchr(id, ':') != NULL && !cli__field(user, "login")[0])
+                printf("  (nobody with this ID has signed in)");
+}
+
 int cli__run_user_ls(struct cli *c, const struct cli_args *a)
 {
         AUTO_JSON json_t *all = NULL;
         const char *name;
         json_t *user;
-        int code = cli__get_json(c, USERS, NULL, NULL, NULL, &all);
+        int code = cli__get_json(c, USERS, "people=true", NULL, NULL, &all);
         (void)a;
         json_object_foreach(all, name, user) {
                 const json_t *roles = json_object_get(user, "roles");
@@ -345,9 +392,10 @@ int cli__run_user_ls(struct cli *c, const struct cli_args *a)
                         cli__json_line(user);
                         continue;
                 }
-                printf("%-24s ", name);
+                printf("%-24s ", cli_login_or(user, "id"));
                 for (size_t i = 0; i < json_array_size(roles); i++)
                         printf("%s%s", i ? ", " : "", cli__field(json_array_get(roles, i), "name"));
+                print_person(name, user);
                 printf("%s%s\n", json_object_get(user, "policy") != NULL ? "  (has a policy)" : "",
                        json_object_get(user, "disabled") != NULL ? "  (disabled)" : "");
         }
@@ -358,7 +406,7 @@ int cli__run_user_switch(struct cli *c, const struct cli_args *a)
 {
         AUTO_BUF struct buf body = BUF_INIT;
         bool disable = str_ends(str_of(a->command->name), STR("disable"));
-        int code = CLI_OK;
+        int code = CLI_OK, unknown = CLI_OK;
         buf_printf(&body, "{\"disabled\":%s}", disable ? "true" : "false");
         for (unsigned i = 0; i < a->npos && !code; i++) {
                 AUTO_FREE char *text = NULL;
@@ -367,10 +415,19 @@ int cli__run_user_switch(struct cli *c, const struct cli_args *a)
                         code = cli__fail_err(
                                 err_new(ERR_UNSUPPORTED,
                                         "the primary's release cannot disable users: upgrade it"));
-                if (!code)
+                if (!code && strstr(text, "\"unseen\"") != NULL && !cli_has(a, "unseen")) {
+                        cli__error("nobody called %s has signed in: see \"orlop user ls\"%s",
+                                   a->pos[i],
+                                   disable ? ". Only a person with exactly this ID is now refused; "
+                                             "--unseen confirms that, and \"orlop user enable\" "
+                                             "undoes it"
+                                           : "");
+                        unknown = CLI_NOT_FOUND;
+                } else if (!code) {
                         cli__done(c, a->pos[i], disable ? "disabled" : "enabled");
+                }
         }
-        return code;
+        return code ? code : unknown;
 }
 
 static int remove_all(struct cli *c, const struct cli_args *a, const char *place)
@@ -399,6 +456,9 @@ static int send_role(struct cli *c, const struct cli_args *a, const char *method
         char cluster[33];
         struct json_w w;
         const char *desc = cli_opt(a, "desc");
+        const char *sees = cli_opt(a, "sees");
+        if (sees != NULL && strcmp(sees, "own") != 0 && strcmp(sees, "all") != 0)
+                return cli__usage(a, err_new(ERR_INVALID, "--sees %s: expected own or all", sees));
         int code = cli__find_cluster(c, a, cluster);
         if (code)
                 return code;
@@ -407,6 +467,8 @@ static int send_role(struct cli *c, const struct cli_args *a, const char *method
         jw_cstr(&w, "name", a->pos[0]);
         jw_cstr(&w, "desc", desc);
         jw_bool(&w, "replace", true);
+        jw_json(&w, "own_buckets",
+                sees != NULL ? json_boolean(strcmp(sees, "own") == 0) : json_null());
         jw_array(&w, "groups");
         for (unsigned i = 0; cli_opt_nth(a, "group", i) != NULL; i++)
                 jw_cstr(&w, NULL, cli_opt_nth(a, "group", i));
@@ -420,6 +482,8 @@ static int send_role(struct cli *c, const struct cli_args *a, const char *method
                 return cli__usage(a, e);
         jw_object_end(&w);
         code = cli__authn_call(c, method, ROLES, name, &body, NULL);
+        for (unsigned i = 0; !code && cli_opt_nth(a, "group", i) != NULL; i++)
+                cli_check_group(c, cli_opt_nth(a, "group", i));
         if (!code)
                 cli__done(c, a->pos[0], done);
         return code;

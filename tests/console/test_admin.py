@@ -212,7 +212,8 @@ def test_restricted_user(tabs, bed, tmp_path):
     expect(alice.main.get_by_role("button")).to_have_count(0)
     alice.open("buckets").click("Count objects")
     expect(alice.row("landscapes")).to_contain_text("24")
-    expect(alice.row("checkpoints").get_by_role("cell").nth(1)).to_have_text("–")
+    expect(alice.row("teams").get_by_role("cell").nth(1)).to_have_text("–")
+    expect(alice.row("checkpoints")).to_have_count(0)
 
     alice.open("object", bucket="landscapes", key="shards/train-000.tar").sees("30 samples", "coast at dusk")
     alice.open("browse", bucket="landscapes").sees("No write access")

@@ -25,7 +25,7 @@ struct err *api__common_what(struct api_req *r, struct str what, bool *ret_done)
                 return api_reply_json(r, &b);
         }
         if (str_eq(what, STR("bmd"))) {
-                api__view_bmd(&w, NULL, r->snap);
+                api__view_bmd(&w, NULL, r);
                 return api_reply_json(r, &b);
         }
         if (str_eq(what, STR("snode"))) {
@@ -35,7 +35,7 @@ struct err *api__common_what(struct api_req *r, struct str what, bool *ret_done)
         if (str_eq(what, STR("smapvote"))) {
                 jw_object(&w, NULL);
                 api__view_smap(&w, "smap", r->snap);
-                api__view_bmd(&w, "bmd", r->snap);
+                api__view_bmd(&w, "bmd", r);
                 jw_null(&w, "rmd");
                 jw_null(&w, "etlMD");
                 jw_object(&w, "config");

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "api/buckets/jobs.h"
+#include "api/request/access.h"
 #include "api/state.h"
 #include "os/clock.h"
 
@@ -59,8 +60,10 @@ void api__view_smap(struct json_w *w, const char *key, const struct snapshot *s)
 
 /* Buckets are sorted by provider, namespace, name: each level of the map opens when its key
  * changes. */
-void api__view_bmd(struct json_w *w, const char *key, const struct snapshot *s)
+void api__view_bmd(struct json_w *w, const char *key, struct api_req *r)
 {
+        const struct snapshot *s = r->snap;
+        bool own = api_lists_own_buckets(r, AUTH_GRANTED);
         const struct bck *prev = NULL;
         char ns[104], prev_ns[104];
 
@@ -68,7 +71,7 @@ void api__view_bmd(struct json_w *w, const char *key, const struct snapshot *s)
         jw_object(w, "providers");
         for (size_t i = 0; i < s->bucket_count; i++) {
                 const struct bck *b = &snapshot_bucket_at(s, i)->bck;
-                if (bck_is_removed(b))
+                if (bck_is_removed(b) || (own && !api_sees_bucket(r, b)))
                         continue;
                 bool new_provider = !prev || prev->provider != b->provider;
                 bool new_ns = new_provider || strcmp(bck_ns_text(prev, prev_ns), bck_ns_text(b, ns)) != 0;

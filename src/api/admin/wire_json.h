@@ -45,7 +45,7 @@ void api__view_snode(struct json_w *w, const char *key, const struct cluster_nod
 /* Smap. */
 void api__view_smap(struct json_w *w, const char *key, const struct snapshot *s);
 /* BMD. */
-void api__view_bmd(struct json_w *w, const char *key, const struct snapshot *s);
+void api__view_bmd(struct json_w *w, const char *key, struct api_req *r);
 /* NodeStateInfo. */
 void api__view_state(struct json_w *w, const char *key, const struct snapshot *s, uint64_t flags);
 /* MemCPUInfo; with capacity members for a target. */

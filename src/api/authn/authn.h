@@ -41,7 +41,15 @@ MUST_CHECK struct err *authn_make_key(struct token_keys *k, struct cluster *c);
 
 /* login.c */
 api_handler_fn authn_login;
+/* sign_in.c */
+api_handler_fn authn_sign_in_places, authn_sign_in;
+/* uses.c */
+api_handler_fn authn_recent_uses;
+/* The times for last_use_of(). The caller json_decref()s. */
+MUST_CHECK struct err *authn_last_uses(struct api_req *r, json_t **ret);
 /* users.c */
+/* FORBIDDEN if the path names the person who sends the request. */
+MUST_CHECK struct err *authn_user_check_other(struct api_req *r);
 /* Whether who asks may change what his message changes of this user. UNAUTHORIZED. */
 MUST_CHECK struct err *authn_user_may_set(struct api_req *r);
 api_handler_fn authn_whoami, authn_user_list, authn_user_get, authn_user_add, authn_user_set, authn_user_remove;

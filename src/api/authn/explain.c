@@ -5,6 +5,7 @@
 #include "api/authn/authn.h"
 #include "api/request/tokens.h"
 #include "api/users/external.h"
+#include "api/users/people.h"
 #include "os/date.h"
 
 struct explanation {
@@ -92,6 +93,11 @@ static struct err *explain_claims(struct explanation *x, const json_t *claims)
                 explain_audience(x, issuer, claims);
         else if (is_fault(x, AUTH_EXPIRED) || is_fault(x, AUTH_EARLY))
                 explain_times(x, claims);
+        else if (issuer != NULL && external_omits_groups(issuer, claims))
+                hint(x, json_string("the issuer has omitted the groups, because there are too "
+                                    "many: have it send "
+                                    "only the application's groups, or use `orlop issuer set "
+                                    "--groups-claim roles`"));
         else if (is_fault(x, AUTH_CLAIMS))
                 hint(x, json_sprintf("a token requires exp, and a name in the claim %s; an email "
                                      "address that is marked as unverified does not count",
@@ -128,13 +134,19 @@ struct err *authn_explain(struct api_req *r)
                 x.grant = g->whole != NULL ? g->whole : g;
                 json_object_update_new(answer, json_pack("{s:b, s:s, s:b}", "accepted", 1, "user",
                                                          g->user, "admin", g->admin));
+                if (g->external != NULL)
+                        json_object_set_new(answer, "login",
+                                            json_string(people_name(r->node->cluster, r->arena,
+                                                                    str_of(g->user))));
                 for (unsigned i = 0; i < x.grant->nroles; i++)
                         json_array_append_new(json_object_get(answer, "roles"),
                                               json_string(x.grant->roles[i].p));
         }
         struct err *e = NULL;
         if (auth_token_parse(r->arena, token, &p))
-                e = explain_claims(&x, p.claims);
+                e = explain_claims(&x, g != NULL && json_object_get(p.claims, CLAIM_LOGIN) != NULL
+                                               ? json_object_get(g->external, AUTH_CLAIM_JWT)
+                                               : p.claims);
         else if (str_find(token, ':') < 0)
                 hint(&x, json_string("this is not a JSON Web Token: use the issuer's ID token"));
         auth_parts_fini(&p);

@@ -26,6 +26,8 @@ static struct err *check_member(const char *name, const json_t *value)
                 { "name_claim", JSON_STRING },  { "groups_claims", JSON_ARRAY },
                 { "admin_group", JSON_STRING }, { "client", JSON_STRING },
                 { "ca", JSON_STRING },          { "key_lifetime", JSON_INTEGER },
+                { "scope", JSON_STRING },       { "login_lifetime", JSON_INTEGER },
+                { "keys", JSON_STRING },        { "client_secret", JSON_STRING },
         };
         for (size_t i = 0; i < json_array_size(value); i++)
                 if (json_string_length(json_array_get(value, i)) == 0)
@@ -58,7 +60,10 @@ static struct err *apply(struct api_req *r, json_t *doc)
         if (str_find_str(json_str(json_object_get(doc, "ca")), STR("PRIVATE KEY")) >= 0)
                 return err_new(ERR_INVALID,
                                "the CA bundle contains a private key: give only certificates");
-        if (json_object_get(r->env.doc, "url") == NULL && json_object_get(r->env.doc, "ca") == NULL)
+        if (json_object_get(r->env.doc, "keys") != NULL)
+                TRY(policies_need_level_8(r, "key files of issuers"));
+        else if (json_object_get(r->env.doc, "url") == NULL &&
+                 json_object_get(r->env.doc, "ca") == NULL)
                 return NULL;
         struct err *e = api__tokens_probe_issuer(r->api->tokens, doc);
         return e == NULL ? NULL
@@ -153,6 +158,7 @@ struct err *authn_issuer_remove(struct api_req *r)
             strcmp(api__tokens_source(r->api->tokens, r->snap), "configuration") == 0)
                 return err_new(ERR_FORBIDDEN, "this issuer may have the only administrators: first "
                                               "run `orlop user add NAME --admin`");
+        TRY(users_check_own(c, USERS_ISSUER, r->items[2]));
         TRY(delete_of_users(c, USERS_S3KEY, prefix));
         TRY(delete_of_users(c, USERS_GROUPS, prefix));
         /* Without its issuer, "NAME:GROUP" would be a group of the default issuer. */

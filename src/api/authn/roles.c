@@ -4,6 +4,8 @@
 #include "api/request/reply.h"
 #include "api/request/tokens.h"
 #include "auth/role.h"
+#include "flow/own/limits.h"
+#include "flow/own/teams.h"
 
 bool authn_by_admin(struct api_req *r)
 {
@@ -69,6 +71,28 @@ static struct err *read_role(struct api_req *r, json_t **ret)
         return NULL;
 }
 
+/* "own_buckets" limits the list of buckets to those that the role's members can use. Null in the message
+ * selects that, unless the cluster has only roles without it, as after an upgrade. */
+static struct err *choose_listing(struct api_req *r, const json_t *old, json_t *role)
+{
+        AUTO_JSON json_t *roles = NULL;
+        json_t *wish = json_object_get(r->env.doc, "own_buckets"), *other;
+        const char *name;
+        if (json_is_true(wish))
+                TRY(policies_need_level_8(r, "roles that list only their own buckets"));
+        json_object_set(role, "own_buckets",
+                        json_is_boolean(wish) ? wish : json_object_get(old, "own_buckets"));
+        if (old != NULL || !json_is_null(wish) || r->snap->feature_level < FEATURE_LEVEL_8)
+                return NULL;
+        TRY(users_all(r->node->cluster, USERS_ROLE, &roles));
+        bool own = json_object_size(roles) == 0;
+        json_object_foreach (roles, name, other)
+                own = own || json_object_get(other, "own_buckets") != NULL;
+        if (own)
+                json_object_set(role, "own_buckets", json_true());
+        return NULL;
+}
+
 struct err *authn_role_add(struct api_req *r)
 {
         AUTO_JSON json_t *known = NULL, *role = NULL;
@@ -80,6 +104,7 @@ struct err *authn_role_add(struct api_req *r)
         if (known != NULL)
                 return err_new(ERR_EXISTS, "role " STR_FMT " already exists", STR_ARG(name));
         TRY(read_role(r, &role));
+        TRY(choose_listing(r, NULL, role));
         TRY(users_swap(r->node->cluster, USERS_ROLE, name, NULL, role));
         api_reply_empty(r, 200);
         return NULL;
@@ -109,6 +134,7 @@ struct err *authn_role_set(struct api_req *r)
                 auth_role_add(role, more, false);
         json_object_set(more, "desc", json_object_get(role, "desc"));
         json_object_set(more, "policy", json_object_get(role, "policy"));
+        TRY(choose_listing(r, old, whole ? more : role));
         TRY(users_swap(r->node->cluster, USERS_ROLE, r->items[2], old, whole ? more : role));
         api_reply_empty(r, 200);
         return NULL;
@@ -121,6 +147,10 @@ struct err *authn_role_remove(struct api_req *r)
         TRY(users_get(r->node->cluster, USERS_ROLE, r->items[2], &role));
         if (role == NULL)
                 return unknown(r->items[2]);
+        TRY(users_check_own(r->node->cluster, USERS_ROLE, r->items[2]));
+        struct str quota = str_printf(r->arena, LIMITS_DOC TEAM_ROLE STR_FMT, STR_ARG(r->items[2]));
+        TRY(quota.p != NULL ? cluster_doc_put(r->node->cluster, quota, STR_NONE)
+                            : err_static(ERR_NO_MEMORY));
         /* A role that comes again under the same name must not be somebody's by accident. */
         TRY(users_remove_items(r->node->cluster, USERS_USER, "roles", str_eq, r->items[2]));
         TRY(users_put(r->node->cluster, USERS_ROLE, r->items[2], NULL));

@@ -24,6 +24,9 @@ static const struct row rows[] = {
         { HTTP_POST, "users", false, ADMIN, true, authn_user_add },
         { HTTP_PUT, "users", true, USER, true, authn_user_set },
         { HTTP_DELETE, "users", true, ADMIN, true, authn_user_remove },
+        { HTTP_GET, "login", false, ANYBODY, false, authn_sign_in_places },
+        { HTTP_POST, "login", false, ANYBODY, true, authn_sign_in },
+        { HTTP_GET, "recent-uses", false, ADMIN, false, authn_recent_uses },
         { HTTP_GET, "whoami", false, USER, false, authn_whoami },
         { HTTP_POST, "explain", false, ANYBODY, false, authn_explain },
         { HTTP_GET, "issuers", false, ADMIN, false, authn_issuer_list },
@@ -111,6 +114,8 @@ static struct err *run(struct api_req *r, const struct row *row)
         }
         if (row->fn == authn_user_set) /* what he may depends on what he wants */
                 TRY(authn_user_may_set(r));
+        if (row->fn == authn_user_remove)
+                TRY(authn_user_check_other(r));
         if (row->changes)
                 TRY(api__relay_primary(r, &done));
         if (done)

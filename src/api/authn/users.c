@@ -6,6 +6,8 @@
 #include "api/request/policies.h"
 #include "api/request/reply.h"
 #include "api/users/external.h"
+#include "api/users/last_use.h"
+#include "api/users/people.h"
 #include "api/users/s3_keys.h"
 #include "os/clock.h"
 #include "os/date.h"
@@ -49,6 +51,12 @@ static struct err *unknown(struct str name)
 static struct err *find(struct api_req *r, json_t **ret)
 {
         TRY(users_get(r->node->cluster, USERS_USER, r->items[2], ret));
+        if (*ret == NULL && str_find(r->items[2], ':') >= 0)
+                return err_new(ERR_NOT_FOUND,
+                               STR_FMT
+                               " is not a local user: `orlop user ls` lists the people of issuers, "
+                               "who get their roles through groups",
+                               STR_ARG(r->items[2]));
         return *ret != NULL ? NULL : unknown(r->items[2]);
 }
 
@@ -82,6 +90,17 @@ static void note_changes(struct api_req *r)
                 effects_note_name(r, "iam:ChangePassword", r->items[2]);
 }
 
+struct err *authn_user_check_other(struct api_req *r)
+{
+        struct str id = r->items[2];
+        if (r->grant == NULL || r->grant->external == NULL)
+                return NULL;
+        TRY(people_resolve(r->node->cluster, r->arena, &id));
+        return str_eq(str_of(r->grant->user), id)
+                       ? err_new(ERR_FORBIDDEN, "you cannot disable yourself")
+                       : NULL;
+}
+
 struct err *authn_user_may_set(struct api_req *r)
 {
         TRY(authn_body(r));
@@ -90,9 +109,8 @@ struct err *authn_user_may_set(struct api_req *r)
         bool rights = json_array_size(json_get_nocase(r->env.doc, "roles")) > 0 || json_object_get(r->env.doc, "policy") != NULL ||
                       (json_get_nocase(r->env.doc, "roles") != NULL && json_is_true(json_object_get(r->env.doc, "replace")));
         const json_t *disabled = json_object_get(r->env.doc, "disabled");
-        if (json_is_true(disabled) && r->grant != NULL && r->grant->external != NULL &&
-            str_eq(str_of(r->grant->user), r->items[2]))
-                return err_new(ERR_FORBIDDEN, "you cannot disable yourself");
+        if (json_is_true(disabled) && may_all(r))
+                TRY(authn_user_check_other(r));
         if (may_all(r) || (is_self(r) && !rights && disabled == NULL && !r->grant->by_key &&
                            r->grant->limit == NULL))
                 return NULL;
@@ -120,6 +138,30 @@ static struct err *describe(struct api_req *r, const char *name, const json_t *u
         return *ret != NULL ? NULL : err_static(ERR_NO_MEMORY);
 }
 
+static struct err *add_people(struct api_req *r, json_t *all)
+{
+        AUTO_JSON json_t *people = NULL, *times = NULL;
+        const char *id;
+        json_t *record, *one;
+        TRY(users_all(r->node->cluster, USERS_GROUPS, &people));
+        if (json_object_size(people) > 0)
+                TRY(authn_last_uses(r, &times));
+        json_object_foreach (people, id, record) {
+                AUTO_JSON json_t *summary = people_summary(r->node->cluster, str_of(id), record);
+                int64_t used_ns = last_use_of(times, str_of(id));
+                bool local;
+                TRY(users_has(r->node->cluster, USERS_USER, str_of(id), &local));
+                if (local)
+                        continue;
+                TRY(describe(r, id, summary, &one));
+                json_object_update_missing(one, summary);
+                if (used_ns != 0)
+                        json_object_set_new(one, "last_used", json_integer(used_ns));
+                json_object_set_new(all, id, one);
+        }
+        return NULL;
+}
+
 struct err *authn_user_list(struct api_req *r)
 {
         AUTO_JSON json_t *users = NULL, *all = json_object();
@@ -133,6 +175,10 @@ struct err *authn_user_list(struct api_req *r)
                 TRY(describe(r, name, user, &one));
                 json_object_set_new(all, name, one);
         }
+        bool people;
+        TRY(api_param_bool(r, "people", &people));
+        if (people)
+                TRY(add_people(r, all));
         return authn_reply(r, json_incref(all));
 }
 
@@ -157,6 +203,8 @@ struct err *authn_whoami(struct api_req *r)
         api__json(r, &w, &b);
         jw_object(&w, NULL);
         jw_cstr(&w, "user", g != NULL ? g->user : "");
+        if (g != NULL && g->external != NULL)
+                jw_cstr(&w, "login", people_name(r->node->cluster, r->arena, str_of(g->user)));
         jw_bool(&w, "asked", g != NULL);
         jw_bool(&w, "admin", g == NULL || g->admin);
         jw_int(&w, "expires", g != NULL ? g->expires_s : 0);
@@ -202,6 +250,7 @@ static struct err *make_user(struct token_keys *k, struct cluster *c, struct str
                 TRY(authn_make_key(k, c));
         json_t *user = json_pack("{s:s, s:I, s:O, s:O*}", "password", text, "since", (json_int_t)(date_now_ns() / NS_PER_SEC), "roles", own,
                                  "policy", policy);
+        json_object_set_new(user, "created", json_integer(date_now_ns()));
         struct err *e = users_swap(c, USERS_USER, name, NULL, user);
         json_decref(user);
         if (err_code(e) == ERR_CONFLICT)
@@ -251,7 +300,7 @@ static struct err *check_left(struct api_req *r, const json_t *roles)
                err_new(ERR_FORBIDDEN, "the built-in user \"" PROTECTED "\" must remain an administrator");
 }
 
-/* Users of issuers have no document, so any name that an issuer can give is accepted. */
+/* A person may be disabled before their first sign-in, so any name that an issuer can give is accepted. */
 static struct err *check_known(struct api_req *r, struct str name)
 {
         AUTO_JSON json_t *issuers = NULL;
@@ -272,12 +321,23 @@ static struct err *set_disabled(struct api_req *r, const json_t *disabled)
         if (!json_is_boolean(disabled) || json_object_size(r->env.doc) != 1)
                 return err_new(ERR_INVALID, "expecting only \"disabled\", with true or false");
         TRY(policies_need_level_7(r, "disabled users"));
-        TRY(check_known(r, r->items[2]));
+        struct cluster *c = r->node->cluster;
+        struct str id = r->items[2];
+        bool marked, local, seen;
+        TRY(users_has(c, USERS_DISABLED, id, &marked));
+        TRY(people_resolve(c, r->arena, &id));
+        TRY(check_known(r, id));
+        TRY(users_has(c, USERS_USER, id, &local));
+        TRY(users_has(c, USERS_GROUPS, id, &seen));
         if (json_is_true(disabled))
                 TRY(check_left(r, NULL));
-        TRY(users_put(r->node->cluster, USERS_DISABLED, r->items[2],
-                      json_is_true(disabled) ? mark : NULL));
-        return authn_reply(r, json_incref(r->env.doc));
+        TRY(users_put(c, USERS_DISABLED, id, json_is_true(disabled) ? mark : NULL));
+        if (marked &&
+            !str_eq(id, r->items[2])) /* it was taken for an ID before the first sign-in */
+                TRY(users_put(c, USERS_DISABLED, r->items[2], NULL));
+        bool unseen = !local && !seen && (json_is_true(disabled) || !marked);
+        return authn_reply(r, json_pack("{s:O, s:o*}", "disabled", disabled, "unseen",
+                                        unseen ? json_true() : NULL));
 }
 
 /* "replace" is Orlop's: then an empty list of roles takes them all away. */
@@ -300,6 +360,8 @@ struct err *authn_user_set(struct api_req *r)
         if (password.n > 0) {
                 TRY(password_hash(password, text));
                 json_object_set_new(user, "password", json_string(text));
+                if (json_object_get(user, "created") == NULL) /* see flow/site/removals.c */
+                        json_object_set(user, "created", json_object_get(user, "since"));
                 json_object_set_new(user, "since", json_integer(date_now_ns() / NS_PER_SEC));
         }
         json_t *policy = json_object_get(r->env.doc, "policy");
@@ -324,10 +386,31 @@ static struct err *note_removal(struct api_req *r, struct str name)
         return users_swap(r->node->cluster, USERS_REMOVED, name, old, note);
 }
 
+/* The person stays disabled, because their issuer may still sign them in. */
+static struct err *remove_person(struct api_req *r, struct str id)
+{
+        AUTO_JSON json_t *mark = json_object();
+        struct cluster *c = r->node->cluster;
+        TRY(policies_need_level_8(r, "removals of an issuer's users"));
+        TRY(users_put(c, USERS_DISABLED, id, mark));
+        TRY(people_end_credentials(c, id));
+        TRY_WRAP(users_drop_s3_keys(c, id), "the user is disabled here, but still has keys");
+        api_reply_empty(r, 200);
+        return NULL;
+}
+
 struct err *authn_user_remove(struct api_req *r)
 {
         AUTO_JSON json_t *user = NULL;
+        struct str id = r->items[2];
+        bool person, local;
+        TRY(people_resolve(r->node->cluster, r->arena, &id));
+        TRY(users_has(r->node->cluster, USERS_GROUPS, id, &person));
+        TRY(users_has(r->node->cluster, USERS_USER, id, &local));
+        if (person && !local)
+                return remove_person(r, id);
         TRY(find(r, &user));
+        TRY(users_check_own(r->node->cluster, USERS_USER, id));
         TRY(check_left(r, NULL));
         TRY(note_removal(r, r->items[2]));
         TRY(users_drop_s3_keys(r->node->cluster, r->items[2]));

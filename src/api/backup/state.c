@@ -3,10 +3,12 @@
  *
  * What makes a cluster that cluster stays: members, certificates, join tokens, the voters' log,
  * placements, ids of buckets. Two clusters that share it would take each other's place. */
+#include "api/backup/accounts.h"
 #include "api/backup/backup.h"
 #include "api/request/ask.h"
 #include "api/request/reply.h"
 #include "flow/site/accounts.h"
+#include "flow/site/removals.h"
 
 struct err *api__backup_state_get(struct api_req *r)
 {
@@ -31,6 +33,10 @@ struct err *api__backup_state_get(struct api_req *r)
         jw_object(&w, NULL);
         jw_cstr(&w, "cluster", r->snap->uuid);
         jw_json(&w, "config", doc);
+        AUTO_JSON json_t *removals = NULL;
+        TRY(flow_removals_get(r->node->cluster, &removals));
+        if (json_object_size(removals) > 0)
+                jw_json(&w, "removals", removals);
         jw_object(&w, "documents");
         json_object_foreach (documents, key, one)
                 if (secrets || json_object_get(one, "secret") == NULL)
@@ -55,7 +61,8 @@ static struct err *load(void *arg, struct config *c)
 /* Hashes and encrypted secrets differ even for the same password or secret. */
 static bool same_permissions(json_t *a, json_t *b)
 {
-        static const char *const ignored[] = { "password", "since", "created", "sealed", "secret" };
+        static const char *const ignored[] = { "password", "since",   "created",    "sealed",
+                                               "secret",   "revived", "own_buckets" };
         AUTO_JSON json_t *x = json_copy(a), *y = json_copy(b);
         for (size_t i = 0; i < ARRAY_LEN(ignored); i++) {
                 json_object_del(x, ignored[i]);
@@ -71,27 +78,46 @@ static void write_differences(struct json_w *w, json_t *have, const json_t *save
         char text[256];
         jw_array(w, "different");
         json_object_foreach (have, key, doc)
-                if (json_object_get(saved, key) != NULL &&
+                if (json_object_get(saved, key) != NULL && !flow_account_is_person(key) &&
                     !same_permissions(doc, json_object_get(saved, key)))
                         jw_cstr(w, NULL, flow_account_text(key, text));
         jw_array_end(w);
         jw_array(w, "extra");
         json_object_foreach (have, key, doc)
-                if (json_object_get(saved, key) == NULL && !str_starts(str_of(key), STR("user/")))
+                if (json_object_get(saved, key) == NULL && !str_starts(str_of(key), STR("user/")) &&
+                    !flow_account_is_person(key))
                         jw_cstr(w, NULL, flow_account_text(key, text));
         jw_array_end(w);
+}
+
+/* This cluster may have accounts from an older backup that were removed before this one. */
+static void take_deleted(json_t *have, const json_t *removals, json_t *names)
+{
+        const char *key;
+        json_t *doc;
+        void *next;
+        char text[256];
+        json_object_foreach_safe(have, next, key, doc)
+        {
+                if (!flow_removals_forbid(removals, key, doc))
+                        continue;
+                json_array_append_new(names, json_string(flow_account_text(key, text)));
+                json_object_del(have, key);
+        }
 }
 
 struct err *api__backup_state_put(struct api_req *r)
 {
         struct wanted {
-                json_t *config, *documents;
+                json_t *config, *documents, *removals, *revive;
                 bool dry_run;
-        } in = { NULL, NULL, false };
+        } in = { .dry_run = false };
         static const struct json_field fields[] = {
                 JSON_FIELD(struct wanted, "config", JSON_F_OBJECT, config),
                 JSON_FIELD(struct wanted, "documents", JSON_F_OBJECT, documents),
                 JSON_FIELD(struct wanted, "dry_run", JSON_F_BOOL, dry_run),
+                JSON_FIELD(struct wanted, "removals", JSON_F_OBJECT, removals),
+                JSON_FIELD(struct wanted, "revive", JSON_F_ARRAY, revive),
         };
         AUTO_BUF struct buf b = BUF_INIT;
         const char *key;
@@ -106,6 +132,9 @@ struct err *api__backup_state_put(struct api_req *r)
                 json_object_del(json_object_get(json_object_get(in.config, "net"), "http"), tls[i]);
         AUTO_JSON json_t *have = json_object();
         TRY(flow_accounts_get(r->node, ACCOUNTS_STORED, have));
+        AUTO_JSON json_t *report =
+                json_pack("{s:[], s:[], s:[], s:[]}", "removed", "revived", "deleted", "broken");
+        TRY(backup_accounts_choose(r->node->cluster, in.documents, have, in.revive, report));
         json_object_foreach (in.documents, key, doc)
                 if (json_object_get(have, key) == NULL)
                         TRY(flow_account_check(r->node, ACCOUNTS_STORED, key, doc));
@@ -113,16 +142,24 @@ struct err *api__backup_state_put(struct api_req *r)
                 TRY(cluster_config_edit(r->node->cluster, load, in.config, false));
         json_object_foreach (in.documents, key, doc) {
                 bool is_new = json_object_get(have, key) == NULL;
-                if (is_new && !in.dry_run)
+                if ((is_new || (flow_account_is_person(key) && json_is_object(doc))) && !in.dry_run)
                         TRY(flow_account_put(r->node, key, doc));
                 made += is_new;
                 kept += !is_new;
+        }
+        take_deleted(have, in.removals, json_object_get(report, "deleted"));
+        if (!in.dry_run) {
+                TRY(flow_removals_apply(r->node, in.removals));
+                TRY(backup_accounts_test(r->node->cluster, in.documents,
+                                         json_object_get(report, "broken")));
         }
         api__buckets_spread(r);
         api__json(r, &w, &b);
         jw_object(&w, NULL);
         jw_uint(&w, "made", made);
         jw_uint(&w, "kept", kept);
+        json_object_foreach (report, key, doc)
+                jw_json(&w, key, doc);
         write_differences(&w, have, in.documents);
         jw_object_end(&w);
         return api_reply_json(r, &b);

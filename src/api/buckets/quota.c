@@ -4,7 +4,7 @@
  *                                used: {bytes, objects}}]; without `used` where a target has not said its part
  *   POST /v1/orlop "set-quota"   value: {bucket: a bucket, or user: NAME; and of the numbers those that change; 0: no limit}
  *
- * For administrators. */
+ * A role or group may stand in place of the user. For administrators; with own=true others list the quotas that apply to them. */
 #include "api/buckets/quota.h"
 
 #include <stdio.h>
@@ -12,9 +12,13 @@
 #include "api/request/access.h"
 #include "api/request/ask.h"
 #include "api/request/author.h"
+#include "api/request/policies.h"
 #include "api/request/reply.h"
+#include "api/users/people.h"
 #include "cluster/document.h"
 #include "flow/own/limits.h"
+#include "flow/own/teams.h"
+#include "flow/site/followed.h"
 
 #define USED "/v1/orlop/quota-used"
 
@@ -117,6 +121,38 @@ static const struct bucket *bucket_of(const struct snapshot *s, const char *of)
         return str_hex64(str_of(of), &bid) ? snapshot_bucket_by_id(s, bid) : NULL;
 }
 
+static struct err *keep_own(struct api_req *r, json_t *docs)
+{
+        AUTO_JSON json_t *teams = NULL;
+        const char *of, *user = r->grant->user;
+        json_t *doc;
+        void *next;
+        TRY(flow_teams_read(r->node->cluster, &teams));
+        json_object_foreach_safe(docs, next, of, doc)
+        {
+                AUTO_JSON json_t *members =
+                        flow_is_team(str_of(of)) ? flow_team_members(teams, of) : NULL;
+                const struct bucket *b = bucket_of(r->snap, of);
+                bool own = str_starts(str_of(of), STR(LIMITS_USER)) &&
+                           strcmp(of + strlen(LIMITS_USER), user) == 0;
+                if (!own && json_object_get(members, user) == NULL &&
+                    (b == NULL || !api_sees_bucket(r, &b->bck)))
+                        json_object_del(docs, of);
+        }
+        return NULL;
+}
+
+/* of: "user:NAME", "role:NAME" or "group:NAME" */
+static void write_whose(struct api_req *r, struct json_w *w, const char *of)
+{
+        struct str name = str_of(of);
+        char kind[8];
+        str_copy(kind, sizeof(kind), str_cut(&name, ':'));
+        jw_str(w, kind, name);
+        if (!flow_is_team(str_of(of)) && str_find(name, ':') >= 0)
+                jw_cstr(w, "login", people_name(r->node->cluster, r->arena, name));
+}
+
 struct err *api__quota_list(struct api_req *r)
 {
         AUTO_JSON json_t *docs = NULL, *used = NULL;
@@ -124,8 +160,11 @@ struct err *api__quota_list(struct api_req *r)
         const char *of;
         json_t *doc;
         struct json_w w;
-        TRY(api_permit(r, NULL, ACCESS_ADMIN));
+        bool own;
+        TRY(api_param_bool(r, "own", &own));
         TRY(all(r, &docs));
+        own = own && r->grant != NULL && !api_may(r, NULL, STR_NONE, ACCESS_ADMIN);
+        TRY(own ? keep_own(r, docs) : api_permit(r, NULL, ACCESS_ADMIN));
         TRY(used_everywhere(r, docs, &used));
         api__json(r, &w, &b);
         jw_array(&w, NULL);
@@ -135,13 +174,15 @@ struct err *api__quota_list(struct api_req *r)
                 const struct bucket *bucket = bucket_of(r->snap, of);
                 TRY(flow_limit_read(doc, &l, &user));
                 const uint64_t values[] = { l.space.bytes, l.space.objects, l.requests, l.traffic };
-                if ((values[0] | values[1] | values[2] | values[3]) == 0 || (bucket == NULL && !str_starts(str_of(of), STR(LIMITS_USER))))
+                if ((values[0] | values[1] | values[2] | values[3]) == 0 ||
+                    (bucket == NULL && !flow_is_team(str_of(of)) &&
+                     !str_starts(str_of(of), STR(LIMITS_USER))))
                         continue;
                 jw_object(&w, NULL);
                 if (bucket != NULL)
                         bck_json(&w, "bucket", &bucket->bck);
                 else
-                        jw_cstr(&w, "user", of + sizeof(LIMITS_USER) - 1);
+                        write_whose(r, &w, of);
                 for (unsigned i = 0; i < ARRAY_LEN(numbers); i++)
                         jw_uint(&w, numbers[i], values[i]);
                 if ((values[0] | values[1]) != 0 && json_object_get(used, of) != NULL)
@@ -154,24 +195,48 @@ struct err *api__quota_list(struct api_req *r)
 
 /* ---- changes ---- */
 
+static struct err *key_of_team(struct api_req *r, const char *kind, char ret[static 300])
+{
+        struct str name = json_str(json_object_get(r->env.value, kind));
+        bool exists = true;
+        TRY(policies_need_level_8(r, "quotas of roles and groups"));
+        if (name.n == 0 || name.n > 200)
+                return err_new(ERR_INVALID, "the name of a %s has 1 to 200 bytes", kind);
+        if (json_integer_value(json_object_get(r->env.value, "requests")) != 0 ||
+            json_integer_value(json_object_get(r->env.value, "traffic")) != 0)
+                return err_new(ERR_INVALID,
+                               "a %s has no rate limits: set them for its users or buckets", kind);
+        if (strcmp(kind, "role") == 0)
+                TRY(users_has(r->node->cluster, USERS_ROLE, name, &exists));
+        snprintf(ret, 300, LIMITS_DOC "%s:" STR_FMT, kind, STR_ARG(name));
+        return exists ? NULL
+                      : err_new(ERR_NOT_FOUND, "role " STR_FMT " does not exist", STR_ARG(name));
+}
+
 /* The document that the message is about, with its bucket in r->bck. */
 static struct err *key_of(struct api_req *r, char ret[static 300])
 {
         struct str user = json_str(json_object_get(r->env.value, "user"));
         const json_t *bucket = json_object_get(r->env.value, "bucket");
         const struct bucket *b;
-        if ((user.n > 0) == (bucket != NULL))
-                return err_new(ERR_INVALID, "a quota requires either a bucket or a user");
+        bool role = json_object_get(r->env.value, "role") != NULL,
+             group = json_object_get(r->env.value, "group") != NULL;
+        if ((user.n > 0) + (bucket != NULL) + role + group != 1)
+                return err_new(ERR_INVALID,
+                               "a quota requires either a bucket or a user, role or group");
+        if (role || group)
+                return key_of_team(r, role ? "role" : "group", ret);
         if (user.n > 200 || (user.p != NULL && !str_is_utf8(user)))
                 return err_new(ERR_INVALID, "a user name has at most 200 bytes");
         if (user.n > 0) {
+                TRY(people_resolve(r->node->cluster, r->arena, &user));
                 snprintf(ret, 300, LIMITS_DOC LIMITS_USER STR_FMT, STR_ARG(user));
                 return NULL;
         }
         TRY(bck_from_json(bucket, &r->bck));
         TRY(api_find_bucket(r, &r->bck, &b));
         snprintf(ret, 300, LIMITS_DOC "%016llx", (unsigned long long)b->bid);
-        return NULL;
+        return flow_check_own_setting(r->node->cluster, b->bid, "quota");
 }
 
 /* Applies the request's numbers to the document as it is now. */
@@ -185,7 +250,8 @@ static struct err *update(struct api_req *r, struct str key)
         TRY(cluster_doc_get(r->node->cluster, key, r->arena, &old));
         TRY(json_parse(old.p != NULL ? old : STR("{}"), SIZE_MAX, &doc));
         json_object_foreach(r->env.value, name, value) {
-                bool known = strcmp(name, "user") == 0 || strcmp(name, "bucket") == 0;
+                bool known = strcmp(name, "user") == 0 || strcmp(name, "bucket") == 0 ||
+                             strcmp(name, "role") == 0 || strcmp(name, "group") == 0;
                 for (unsigned i = 0; i < ARRAY_LEN(numbers); i++)
                         if (strcmp(name, numbers[i]) == 0) {
                                 known = true;
@@ -212,6 +278,7 @@ struct err *api__quota_set(struct api_req *r)
         if (!json_is_object(r->env.value))
                 return err_new(ERR_MALFORMED, "set-quota: expecting an object");
         TRY(key_of(r, key));
+        TRY(flow_check_own_account(r->node->cluster, key));
         do
                 e = update(r, str_of(key));
         while (cluster_doc_retry(r->node->cluster, &tries, &e));

@@ -3,6 +3,7 @@
 
 #include "api/request/author.h"
 #include "api/request/effects.h"
+#include "api/users/people.h"
 #include "flow/crypt/data_key.h"
 #include "flow/object/retention.h"
 #include "flow/object/versions.h"
@@ -171,8 +172,12 @@ static struct err *refuse(struct api_req *r, const struct policies_question *q, 
         if (why != AUTH_NO_RIGHT)
                 buf_printf(want, " (%s)", r->why_not);
         name = q->bck != NULL && name.n > 0 && name.n <= S3_KEY_MAX ? name : STR("");
-        return err_new(ERR_FORBIDDEN, "user \"%s\" has no permission for %s%s" STR_FMT "%s: %s", r->grant != NULL ? r->grant->user : "",
-                       q->bck != NULL ? bck_text(q->bck, text) : "the cluster", name.n > 0 ? "/" : "", STR_ARG(name),
+        return err_new(ERR_FORBIDDEN, "user \"%s\" has no permission for %s%s" STR_FMT "%s: %s",
+                       r->grant != NULL
+                               ? people_name(r->node->cluster, r->arena, str_of(r->grant->user))
+                               : "",
+                       q->bck != NULL ? bck_text(q->bck, text) : "the cluster",
+                       name.n > 0 ? "/" : "", STR_ARG(name),
                        name.n > 0 && (q->prefix || q->key.n == 0) ? "*" : "", buf_cstr(want));
 }
 
@@ -466,9 +471,26 @@ bool api_may_prefix(struct api_req *r, const struct bck *b, struct str prefix, u
         return r->may == ACCESS_ALL || may(r, q, bits);
 }
 
+/* Whether all of the user's roles have "own_buckets", and no rule covers every bucket. */
+static bool roles_hide_buckets(const struct api_req *r, const struct auth_grant *g)
+{
+        bool hide = !g->admin && g->nroles > 0;
+        for (unsigned i = 0; hide && i < g->clusters; i++)
+                hide = (g->rules[i].perm & ~ACCESS_CLUSTER) == 0;
+        for (unsigned i = 0; hide && i < g->nroles; i++) {
+                AUTO_JSON json_t *role = NULL;
+                AUTO_ERR struct err *e =
+                        users_get(r->node->cluster, USERS_ROLE, g->roles[i], &role);
+                hide = e != NULL || json_is_true(json_object_get(role, "own_buckets"));
+        }
+        return hide;
+}
+
 bool api_lists_own_buckets(const struct api_req *r, enum auth_reason why)
 {
         const struct auth_grant *g = r->grant;
+        if (g != NULL && why == AUTH_GRANTED)
+                return roles_hide_buckets(r, g->whole != NULL ? g->whole : g);
         return g != NULL && (why == AUTH_NO_RIGHT || why == AUTH_NARROWED) &&
                (auth_has_policies(g) || g->external != NULL || (g->is_user && g->nroles == 0));
 }

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "api/request/audit_hook.h"
+#include "api/users/people.h"
 #include "base/buf.h"
 #include "base/hash.h"
 #include "base/json.h"
@@ -60,6 +61,8 @@ struct audit {
         struct logfile *file;    /* either this */
         struct audit_hook *hook; /* or that */
         bool required;
+        struct cluster *_Atomic cluster; /* null: no login names */
+        atomic_bool naming;              /* the thread may be using it */
         _Atomic bool stuck;      /* lines that are required can not be written now */
         _Atomic uint64_t lost;
         /* Of the thread that writes; what changes with each line lies far from what loops read. */
@@ -234,7 +237,28 @@ static void add_token(struct buf *b, uint64_t token)
         buf_addc(b, '"');
 }
 
-static void say(struct said *s, const struct note *n)
+void audit_name_people(struct audit *a, struct cluster *c)
+{
+        atomic_store(&a->cluster, c);
+        while (atomic_load(&a->naming))
+                clock_sleep_ns(NS_PER_MS);
+}
+
+static void add_login(struct audit *audit, struct buf *b, struct str user)
+{
+        AUTO_ARENA struct arena a;
+        arena_init(&a, 512, 0);
+        atomic_store(&audit->naming, true);
+        struct cluster *c = atomic_load(&audit->cluster);
+        struct str login = c != NULL ? str_of(people_name(c, &a, user)) : user;
+        atomic_store(&audit->naming, false);
+        if (str_eq(login, user))
+                return;
+        buf_adds(b, STR(",\"login\":"));
+        json_quote(b, login);
+}
+
+static void say(struct audit *a, struct said *s, const struct note *n)
 {
         struct buf *b = &s->line;
         const char *p = n->texts;
@@ -247,6 +271,8 @@ static void say(struct said *s, const struct note *n)
                         buf_adds(b, n->may ? STR(",\"allowed\":true") : STR(",\"allowed\":false"));
                 }
                 add_text(b, i, (struct str){ p, n->n[i] });
+                if (i == USER && memchr(p, ':', n->n[i]) != NULL)
+                        add_login(a, b, (struct str){ p, n->n[i] });
                 if (i == KEY && n->token != 0)
                         add_token(b, n->token);
         }
@@ -270,7 +296,7 @@ static const struct said *said(struct audit *a, const struct note *note, size_t 
         a->last = s;
         if (says(s, p, n))
                 return s;
-        say(s, note);
+        say(a, s, note);
         s->n = kept && !s->line.bad ? n : 0;
         memcpy(s->note, p, s->n);
         return s;

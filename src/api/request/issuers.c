@@ -11,6 +11,7 @@
 #include "api/state.h"
 #include "api/users/credentials.h"
 #include "api/users/external.h"
+#include "api/users/people.h"
 #include "base/log.h"
 #include "net/http_proxy.h"
 #include "os/clock.h"
@@ -35,6 +36,7 @@ struct key_set {
 struct issuer {
         struct issuer *next;
         char *url, *ca;
+        char *fixed_keys; /* a key set that replaces discovery, or "" */
         struct tls_ctx *tls;
         const struct http_proxies *proxies;
         struct http_client *direct, *proxied;
@@ -134,6 +136,11 @@ static struct err *fetch(struct issuer *s, const char *url, struct key_set **ret
         AUTO_JSON json_t *about = NULL, *keys = NULL;
         AUTO_BUF struct buf where = BUF_INIT;
         struct str base = str_of(url);
+        if (s->fixed_keys[0] != '\0') {
+                TRY_WRAP(json_parse_file(str_of(s->fixed_keys), ANSWER_MAX, &keys), "its key file");
+                *ret = read_keys(url, keys);
+                return *ret != NULL ? NULL : err_static(ERR_NO_MEMORY);
+        }
         if (str_ends(base, STR("/")))
                 base.n--;
         buf_printf(&where, STR_FMT "/.well-known/openid-configuration", STR_ARG(base));
@@ -186,6 +193,7 @@ static void issuer_free(struct issuer *i)
         mutex_fini(&i->lock);
         free(i->url);
         free(i->ca);
+        free(i->fixed_keys);
         free(i);
 }
 
@@ -215,8 +223,10 @@ static struct err *issuer_new(const struct issuers *s, const json_t *about, stru
         cond_init(&i->changed);
         i->url = str_dup(json_str(json_object_get(about, "url")));
         i->ca = str_dup(json_str(json_object_get(about, "ca")));
-        struct err *e =
-                i->url != NULL && i->ca != NULL ? open_clients(s, i) : err_static(ERR_NO_MEMORY);
+        i->fixed_keys = str_dup(json_str(json_object_get(about, "keys")));
+        struct err *e = i->url != NULL && i->fixed_keys != NULL && i->ca != NULL
+                                ? open_clients(s, i)
+                                : err_static(ERR_NO_MEMORY);
         if (e != NULL)
                 issuer_free(i);
         else
@@ -230,6 +240,7 @@ static struct issuer *find_or_add(struct issuers *s, const json_t *about, struct
         LOCK_SCOPE(&s->lock);
         for (struct issuer *i = s->list; i != NULL; i = i->next)
                 if (str_eq(json_str(json_object_get(about, "url")), str_of(i->url)) &&
+                    str_eq(json_str(json_object_get(about, "keys")), str_of(i->fixed_keys)) &&
                     str_eq(json_str(json_object_get(about, "ca")), str_of(i->ca)))
                         return i;
         if (fresh != NULL) {
@@ -346,8 +357,10 @@ static enum auth_fault check_parts(struct issuers *s, const struct api *api,
         if ((e = credentials_check_enabled(c, json_str(json_object_get(description, "sub")))) !=
             NULL)
                 return AUTH_DISABLED;
-        log_err(LOG_WARN, LOG_FOLDER, external_record_groups(c, description, false),
-                "cannot record the changed groups of an issuer's user");
+        log_err(LOG_WARN, LOG_FOLDER, people_record(c, description, PEOPLE_REQUEST),
+                "cannot record the claims of an issuer's user");
+        if ((e = people_update(c, description)) != NULL)
+                return AUTH_ENDED;
         if ((e = credentials_grant(c, description, ret)) != NULL)
                 return AUTH_CLAIMS;
         (*ret)->expires_s = expires_s;

@@ -290,6 +290,16 @@ struct err *policies_need_level_7(const struct api_req *r, const char *what)
                        what);
 }
 
+struct err *policies_need_level_8(const struct api_req *r, const char *what)
+{
+        if (r->snap->feature_level >= FEATURE_LEVEL_8)
+                return NULL;
+        return err_new(ERR_CONFLICT,
+                       "%s require feature level 8: upgrade all nodes, then run "
+                       "`orlop cluster upgrade finish`",
+                       what);
+}
+
 struct err *policies_check_identity(struct api_req *r, const json_t *policy)
 {
         AUTO_FREE char *text = json_dumps(policy, JSON_COMPACT | JSON_ENCODE_ANY);

@@ -44,5 +44,7 @@ MUST_CHECK struct err *policies_need_level_6(const struct api_req *r, const char
 
 /* The same for feature level 7. */
 MUST_CHECK struct err *policies_need_level_7(const struct api_req *r, const char *what);
+/* As policies_need_level_7(). */
+MUST_CHECK struct err *policies_need_level_8(const struct api_req *r, const char *what);
 
 #endif

@@ -25,6 +25,7 @@
 #include "api/state.h"
 #include "api/users/credentials.h"
 #include "api/users/docs.h"
+#include "api/users/last_use.h"
 #include "api/users/s3_keys.h"
 #include "api/users/sessions.h"
 #include "api/users/token_keys.h"
@@ -74,6 +75,7 @@ struct rules {
         json_t *audience;        /* null: any */
 };
 struct tokens {
+        struct last_use *uses;
         const char *file;     /* null: none */
         char *secret;         /* null: that of the configuration */
         bool always;          /* the native port is beyond loopback: no configuration opens it */
@@ -170,6 +172,8 @@ struct err *api__tokens_new(const char *file, struct str secret, struct tokens *
         AUTO_SIGNING_KEY struct signing_key *tried = NULL;
         AUTO_SIGNING_KEY struct signing_key *former = NULL;
         struct err *e = file != NULL ? file_keys(file, &tried, &former) : NULL;
+        if (e == NULL && (t->uses = last_use_new(&t->generation)) == NULL)
+                e = err_static(ERR_NO_MEMORY);
         if (e != NULL) {
                 api__tokens_free(t);
                 return e;
@@ -192,6 +196,7 @@ void api__tokens_free(struct tokens *t)
                         auth_grant_unref(t->recent[i].list[k].grant);
                 mutex_fini(&t->recent[i].lock);
         }
+        last_use_free(t->uses);
         mutex_fini(&t->lock);
         rules_unref(t->rules);
         arena_fini(&t->arena);
@@ -231,6 +236,11 @@ void api__tokens_follow(struct tokens *t, const struct config *c)
                 r->generation = atomic_fetch_add(&t->generation, 1) + 1;
         }
         rules_unref(before);
+}
+
+struct last_use *api__tokens_uses(const struct tokens *t)
+{
+        return t->uses;
 }
 
 bool api__tokens_asked(const struct tokens *t, const struct snapshot *s)
@@ -329,6 +339,8 @@ static void remember(struct tokens *t, const unsigned char id[static DIGEST_MAX]
 {
         struct mutex *lock;
         struct known *k = place_of(t, id, &lock);
+        if (g->external != NULL)
+                last_use_note(t->uses, str_of(g->user));
         if (atomic_load(&t->large) + large_bytes(g) > LARGE_GRANTS_MAX)
                 forget_large(t);
         LOCK_SCOPE(lock);
@@ -486,6 +498,8 @@ static struct err *find_grant(struct api_req *r, struct auth_grant **ret)
                 return NULL;
         uint64_t generation = atomic_load(&t->generation);
         TRY(api__bearer_judge(r, token, &g));
+        if (str_find(token, ':') >= 0)
+                last_use_note(t->uses, str_cut(&token, ':'));
         remember(t, id, r->snap->seq, generation, g);
         *ret = g;
         return NULL;

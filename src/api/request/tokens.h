@@ -65,5 +65,7 @@ bool api__comes_without(const struct api *a, const struct snapshot *s, const str
 /* Whether the request may surely do this to the bucket; notes by whom (about.user). False: a worker
  * judges. Loops. */
 bool api__permit_now(struct api *a, const struct snapshot *s, struct http_req *rq, const struct bucket *b, uint64_t bits);
+/* This node's table of used credentials (users/last_use.h). Loops. */
+struct last_use *api__tokens_uses(const struct tokens *t);
 
 #endif

@@ -4,6 +4,7 @@
  *   {"user", "bucket", "object", "access", "native": ANSWER, "s3": ANSWER, "unknown": [CONDITION KEY…], "denied_effects": [ACTION…]}
  *   ANSWER: {"allowed", "reason"}, and if a policy decided also {"policy", "statement", "sid"}
  *
+ * With user=* the response is {"allowed": [{"kind", "name", "native", "s3"}…], "unknown"}.
  * Only administrators ask about others. Without an object the question is about all objects; for a listing the object is
  * the prefix. `access` may also be an action of S3; "native" is then left out unless the native API has that action.
  * There is no request, so other condition keys have no value. "unknown" lists those that a policy asked for.
@@ -19,7 +20,9 @@
 #include "api/s3/authorize.h"
 #include "api/s3/keys.h"
 #include "api/users/credentials.h"
+#include "api/users/people.h"
 #include "api/users/s3_keys.h"
+#include "flow/own/teams.h"
 
 struct question {
         uint64_t bits;           /* of the native API; 0: it has no such request */
@@ -95,6 +98,8 @@ static struct err *read_question(struct api_req *r, struct question *ret)
                                             "such as s3:PutObjectTagging", STR_ARG(access));
         if (ret->from.n > 0 && !is_address(ret->from))
                 return err_new(ERR_INVALID, "from: \"" STR_FMT "\" is not an IP address", STR_ARG(ret->from));
+        if (api_param(r, "object").n > S3_KEY_MAX)
+                return err_new(ERR_INVALID, "an object name has at most %d bytes", S3_KEY_MAX);
         TRY(api_param_bool(r, "tls", &tls));
         if (api_param(r, "tls").n > 0)
                 ret->tls = tls ? STR("true") : STR("false");
@@ -151,7 +156,7 @@ static struct err *decide_s3(struct api_req *r, struct policies_question q, cons
         q.who.vouched = asked ? 0 : ACCESS_ALL;
         q.closed = s3_rights_closed(r->bucket);
         *ret = (struct auth_decision){ .reason = AUTH_NO_RIGHT };
-        if (asked && q.who.grant == NULL && r->api->s3_require_user)
+        if (asked && q.who.grant == NULL && q.who.name.p != NULL && r->api->s3_require_user)
                 return NULL;
         if (about->op == S3_OP_NONE)
                 return api_decide_rights(r, q, about->bits, ret);
@@ -206,19 +211,27 @@ static struct err *write_denied_effects(struct api_req *r, struct policies_quest
         return NULL;
 }
 
+static struct policies_question question_for(struct api_req *r, struct str user,
+                                             const struct auth_grant *grant, struct question *about)
+{
+        struct str object = api_param(r, "object");
+        return (struct policies_question){ .who = { user, grant, 0 },
+                                           .bck = r->front != NULL ? &r->front->name
+                                                                   : &r->bucket->bck,
+                                           .bid = r->front != NULL ? r->front->bid : r->bucket->bid,
+                                           .key = object.n > 0 ? object : STR_NONE,
+                                           .value = value,
+                                           .arg = about };
+}
+
 static struct err *answer(struct api_req *r, struct str user, const struct auth_grant *grant, struct question *about)
 {
         AUTO_BUF struct buf b = BUF_INIT;
         struct str object = api_param(r, "object");
-        const struct policies_question q = { .who = { user, grant, 0 }, .bck = r->front != NULL ? &r->front->name : &r->bucket->bck,
-                                             .bid = r->front != NULL ? r->front->bid : r->bucket->bid,
-                                             .key = object.n > 0 ? object : STR_NONE,
-                                             .value = value, .arg = about };
+        const struct policies_question q = question_for(r, user, grant, about);
         struct auth_decision native, s3;
         struct json_w w;
         char name[192];
-        if (object.n > S3_KEY_MAX)
-                return err_new(ERR_INVALID, "an object name has at most %d bytes", S3_KEY_MAX);
         TRY(decide_native(r, q, about->bits, &native));
         TRY(decide_s3(r, q, about, &s3));
         api__json(r, &w, &b);
@@ -256,19 +269,35 @@ static struct err *only_key(struct cluster *c, struct str name, json_t **ret)
         return NULL;
 }
 
+/* A disabled user must not look like a failed authentication of the caller. */
+static struct err *grant_of(struct cluster *c, const json_t *description, struct auth_grant **ret)
+{
+        struct err *e = credentials_grant(c, description, ret);
+        return err_code(e) == ERR_UNAUTHORIZED ? err_recode(e, ERR_CONFLICT, "nothing is permitted")
+                                               : e;
+}
+
 /* *ret null: the name has only keys that belong to no user. */
 static struct err *find_grant(struct api_req *r, struct str name, struct auth_grant **ret)
 {
         AUTO_JSON json_t *user = NULL, *key = NULL, *description = NULL;
         struct cluster *c = r->node->cluster;
         *ret = NULL;
-        if (r->grant != NULL && str_eq(str_of(r->grant->user), name)) {
+        if (r->grant != NULL &&
+            (str_eq(str_of(r->grant->user), name) ||
+             (!r->grant->admin &&
+              str_eq(str_of(people_name(c, r->arena, str_of(r->grant->user))), name)))) {
                 *ret = auth_grant_ref(r->grant);
                 return NULL;
         }
         if (r->grant != NULL && !r->grant->admin)
                 return err_new(ERR_FORBIDDEN, "only administrators can check the permissions of other users");
         TRY(users_get(c, USERS_USER, name, &user));
+        AUTO_JSON json_t *person = NULL;
+        TRY(people_resolve(c, r->arena, &name));
+        TRY(users_get(c, USERS_GROUPS, name, &person));
+        if (user == NULL && (description = people_description(c, name, person)) != NULL)
+                return grant_of(c, description, ret);
         if (user == NULL) /* an access key stands for itself */
                 TRY(users_get(c, USERS_S3KEY, name, &key));
         if (users_key_unusable(key))
@@ -284,7 +313,114 @@ static struct err *find_grant(struct api_req *r, struct str name, struct auth_gr
                 return err_new(ERR_NOT_FOUND, "there is no user or valid access key named " STR_FMT, STR_ARG(name));
         description = credentials_of_key(
                 key != NULL ? json_str(json_object_get(key, "user")) : name, key);
-        return api__described_grant(r, description, ret);
+        return grant_of(c, description, ret);
+}
+
+/* ---- everybody who may ---- */
+
+struct survey {
+        struct api_req *r;
+        struct question *about;
+        struct json_w w;
+};
+
+/* description null: a key without a user, or without a name an anonymous client. */
+static struct err *add_if_allowed(struct survey *s, const char *kind, struct str name,
+                                  const json_t *description)
+{
+        struct api_req *r = s->r;
+        struct auth_decision native = { .reason = AUTH_NO_RIGHT }, s3 = native;
+        struct auth_grant *g = NULL;
+        struct err *e =
+                description != NULL ? credentials_grant(r->node->cluster, description, &g) : NULL;
+        if (err_code(e) == ERR_UNAUTHORIZED) {
+                err_free(e);
+                return NULL;
+        }
+        const struct policies_question q =
+                question_for(r, g != NULL ? str_of(g->user) : name, g, s->about);
+        if (e == NULL && s->about->bits != 0)
+                e = decide_native(r, q, s->about->bits, &native);
+        if (e == NULL)
+                e = decide_s3(r, q, s->about, &s3);
+        if (e == NULL && (auth_is_yes(native.reason) || auth_is_yes(s3.reason))) {
+                jw_object(&s->w, NULL);
+                jw_cstr(&s->w, "kind", kind);
+                jw_cstr(&s->w, "name",
+                        name.n > 0 ? people_name(r->node->cluster, r->arena, name) : "*");
+                write_answer(&s->w, "native", &native);
+                write_answer(&s->w, "s3", &s3);
+                jw_object_end(&s->w);
+        }
+        auth_grant_unref(g);
+        return e;
+}
+
+static struct err *add_account(void *arg, struct str key, struct str body)
+{
+        struct survey *s = arg;
+        struct cluster *c = s->r->node->cluster;
+        AUTO_JSON json_t *doc = NULL, *description = NULL;
+        struct str name = key;
+        const char *kind = "user";
+        (void)str_cut(&name, ':');
+        TRY(json_parse(body, SIZE_MAX, &doc));
+        if (str_starts(key, STR(USER_DOC))) {
+                description = credentials_of_key(name, NULL);
+        } else if (str_starts(key, STR(PERSON_DOC))) {
+                description = people_description(c, name, doc);
+        } else if (str_starts(key, STR(ROLE_DOC))) {
+                kind = "role";
+                description =
+                        json_pack("{s:s, s:[s%]}", "sub", "-", AUTH_CLAIM_ROLES, name.p, name.n);
+        } else if (!users_key_unusable(doc)) {
+                kind = "key";
+                description = credentials_of_key(json_str(json_object_get(doc, "user")), doc);
+        }
+        return description != NULL ? add_if_allowed(s, kind, name, description) : NULL;
+}
+
+static struct err *collect_owner(void *owners, struct str key, struct str body)
+{
+        AUTO_JSON json_t *doc = NULL;
+        (void)key;
+        TRY(json_parse(body, SIZE_MAX, &doc));
+        if (!users_key_unusable(doc))
+                json_object_set(owners, json_string_value(json_object_get(doc, "user")),
+                                json_true());
+        return NULL;
+}
+
+static struct err *list_everybody(struct api_req *r)
+{
+        static const char *const kinds[] = { ROLE_DOC, USER_DOC, PERSON_DOC, USERS_S3KEY_DOC };
+        AUTO_BUF struct buf b = BUF_INIT;
+        AUTO_JSON json_t *owners = json_object();
+        struct cluster *c = r->node->cluster;
+        struct question about;
+        struct survey s = { .r = r, .about = &about };
+        const char *name;
+        json_t *unused;
+        TRY(api_permit(r, NULL, ACCESS_ADMIN));
+        TRY(read_question(r, &about));
+        TRY(bck_make(api_param(r, "bucket"), api_param(r, "provider"), STR_NONE, &r->bck));
+        TRY(api_find_bucket(r, &r->bck, &r->bucket));
+        api__json(r, &s.w, &b);
+        jw_object(&s.w, NULL);
+        jw_array(&s.w, "allowed");
+        TRY(add_if_allowed(&s, "anonymous", STR_NONE, NULL));
+        for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
+                TRY(cluster_doc_each(c, str_of(kinds[i]), add_account, &s));
+        TRY(cluster_doc_each(c, STR(S3_KEY_DOC), collect_owner, owners));
+        json_object_foreach (r->api->own_keys, name, unused)
+                if (api__s3_keys_unbound(r->api->s3_keys, c, str_of(name)))
+                        json_object_set(owners, name, json_true());
+        json_object_foreach (owners, name, unused)
+                TRY(add_if_allowed(&s, "keys of", str_of(name), NULL));
+        jw_array_end(&s.w);
+        write_unknown(&s.w, about.unknown);
+        jw_object_end(&s.w);
+        return api_reply_json(r, &b);
 }
 
 struct err *api__can(struct api_req *r)
@@ -292,6 +428,8 @@ struct err *api__can(struct api_req *r)
         struct str user = api_param(r, "user");
         struct auth_grant *grant;
         struct question about;
+        if (str_eq(user, STR("*")))
+                return list_everybody(r);
         if (user.n == 0)
                 return err_new(ERR_INVALID, "expecting a user, a bucket and a permission such as GET, PUT, DELETE-OBJECT or LIST-OBJECTS");
         TRY(read_question(r, &about));

@@ -7,6 +7,7 @@
 #include "api/s3/request.h"
 #include "api/s3/rules.h"
 #include "flow/crypt/master_keys.h"
+#include "flow/object/copy.h"
 
 #define SSE "x-amz-server-side-encryption"
 #define CUSTOMER SSE "-customer-"
@@ -92,16 +93,6 @@ static struct err *wanted(struct s3_req *q, bool has_customer, struct encryption
         return NULL;
 }
 
-static struct err *check_not_blocked(struct s3_req *q)
-{
-        struct s3_encryption e = { .bucket_key = false };
-        struct s3_rules rules;
-        TRY(s3_rules_load(q, &rules));
-        if (rules.encryption.n > 0)
-                TRY(s3_judge(q, s3_read_encryption(q->r->arena, rules.encryption, &e, &q->fault)));
-        return str_eq(e.blocked, STR("SSE-C")) ? s3_refuse(q, S3_ACCESS_DENIED, "This bucket blocks uploads that use SSE-C") : NULL;
-}
-
 /* S3's errors for a key that cannot be used. */
 static struct err *check_key(struct s3_req *q, const struct encryption *by)
 {
@@ -109,7 +100,7 @@ static struct err *check_key(struct s3_req *q, const struct encryption *by)
         if (by->kind == ENCRYPTION_NONE)
                 return NULL;
         if (by->kind == ENCRYPTION_CUSTOMER)
-                return check_not_blocked(q);
+                return flow_check_customer_keys(q->r->node, q->r->bucket);
         if (!flow_master_keys_exist(q->r->node->master_keys))
                 return s3_refuse(q, S3_NOT_IMPLEMENTED, "Server-side encryption needs keys: orlopd --s3-seal-keys");
         if (by->kind == ENCRYPTION_NAMED)

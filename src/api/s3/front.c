@@ -31,6 +31,7 @@
 #include "api/s3/sts.h"
 #include "api/state.h"
 #include "api/users/certificates.h"
+#include "api/users/last_use.h"
 #include "api/users/sessions.h"
 #include "base/log.h"
 #include "meta/features.h"
@@ -143,6 +144,8 @@ static struct err *take_key(struct s3_req *q, struct finding *f, struct err *e)
         TRY(e);
         if (f->key.user.n > 0 && q->r->grant == NULL && q->r->api->s3_require_user)
                 return s3_refuse(q, S3_ACCESS_DENIED, "This access key has neither a user nor a policy, and the node runs with --s3-require-user");
+        if (f->key.doc != NULL)
+                last_use_note(api__tokens_uses(q->r->api->tokens), q->r->key);
         q->user = f->key.user;
         return NULL;
 }

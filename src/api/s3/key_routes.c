@@ -15,6 +15,7 @@
  * made it. With --s3-seal-keys secrets are sealed in the state; those of earlier keys at the next
  * change. */
 #define LOG_FOLDER "api"
+#include "api/authn/authn.h"
 #include "api/request/ask.h"
 #include "api/request/access.h"
 #include "api/request/effects.h"
@@ -24,11 +25,15 @@
 #include "api/request/tokens.h"
 #include "api/s3/keys.h"
 #include "api/users/external.h"
+#include "api/users/last_use.h"
+#include "api/users/people.h"
 #include "api/users/s3_keys.h"
 #include "base/json.h"
 #include "api/users/docs.h"
 #include "base/log.h"
 #include "cluster/document.h"
+#include "flow/site/followed.h"
+#include "flow/site/removals.h"
 #include "os/clock.h"
 #include "os/date.h"
 #include "os/random.h"
@@ -67,7 +72,7 @@ static struct err *permit(struct api_req *r)
         return err_new(ERR_FORBIDDEN,
                        "user \"%s\" has no permission for access keys: that requires an "
                        "administrator, or a token from `orlop login`",
-                       g->user);
+                       people_name(r->node->cluster, r->arena, str_of(g->user)));
 }
 
 static bool is_own(const struct api_req *r, const json_t *key)
@@ -88,7 +93,7 @@ static void stored_fini(struct stored *s)
 }
 #define AUTO_STORED __attribute__((cleanup(stored_fini)))
 
-/* The key of another user is not found. */
+/* Finds a key that is to be changed. The key of another user is not found. */
 static struct err *find(struct api_req *r, struct str access, struct stored *ret)
 {
         static const char *const places[] = { S3_KEY_DOC, USERS_S3KEY_DOC };
@@ -101,7 +106,7 @@ static struct err *find(struct api_req *r, struct str access, struct stored *ret
         if (ret->body.p != NULL)
                 TRY(json_parse(ret->body, SIZE_MAX, &ret->doc));
         if (ret->doc != NULL && (r->grant == NULL || is_own(r, ret->doc) || by_admin(r)))
-                return NULL;
+                return flow_check_own_account(r->node->cluster, ret->key.p);
         return err_new(ERR_NOT_FOUND,
                        "access key " STR_FMT " does not exist in the cluster metadata",
                        STR_ARG(access));
@@ -112,6 +117,12 @@ static struct err *store(struct api_req *r, const struct stored *s)
         AUTO_FREE char *text = json_dumps(s->doc, JSON_COMPACT);
         return text != NULL ? cluster_doc_swap(r->node->cluster, s->key, s->body, str_of(text))
                             : err_static(ERR_NO_MEMORY);
+}
+
+static struct err *delete_key(struct api_req *r, const struct stored *s)
+{
+        TRY(flow_removal_record(r->node->cluster, s->key.p, s->doc));
+        return cluster_doc_put(r->node->cluster, s->key, STR_NONE);
 }
 
 /* ---- new keys ---- */
@@ -267,7 +278,7 @@ static struct err *bind_to_issuer(struct api_req *r, struct wanted *w)
                 return err_new(ERR_INVALID, "keys of this issuer's users last at most %s",
                                str_duration_text(most_ns, text));
         w->life_ns = w->life_ns != 0 ? w->life_ns : most_ns;
-        return external_record_groups(r->node->cluster, w->external, true);
+        return people_record(r->node->cluster, w->external, PEOPLE_KEY);
 }
 
 static struct err *check_count(struct api_req *r, unsigned most)
@@ -366,6 +377,9 @@ struct err *api__s3_key_add(struct api_req *r)
                 return err_new(
                         ERR_INVALID,
                         "give the user's name: this request is from no user who has logged in");
+        if (r->grant != NULL &&
+            str_eq(user, str_of(people_name(r->node->cluster, r->arena, str_of(r->grant->user)))))
+                user = str_of(r->grant->user);
         if (r->env.value != NULL)
                 TRY(api_value(r, fields, ARRAY_LEN(fields), "add-s3-key", &w));
         if (r->grant != NULL && !by_admin(r) &&
@@ -373,7 +387,7 @@ struct err *api__s3_key_add(struct api_req *r)
                 return err_new(ERR_FORBIDDEN,
                                "user \"%s\" has no permission to create keys for others, or to "
                                "choose a key's ID, secret or display name",
-                               r->grant->user);
+                               people_name(r->node->cluster, r->arena, str_of(r->grant->user)));
         TRY(check_count(r, OWN_KEYS_MAX));
         return create(r, user, w);
 }
@@ -407,7 +421,7 @@ static struct err *rotate(struct api_req *r)
                                                      : 0 };
         TRY(create(r, json_str(json_object_get(old.doc, "user")), w));
         if (grace_ns == 0)
-                return cluster_doc_put(r->node->cluster, old.key, STR_NONE);
+                return delete_key(r, &old);
         AUTO_STORED struct stored now = {
                 .doc = NULL
         }; /* create() may have encrypted its secret */
@@ -415,7 +429,8 @@ static struct err *rotate(struct api_req *r)
         json_object_set_new(now.doc, "expires",
                             json_integer(expires != 0 ? MIN(expires, end) : end));
         json_object_set_new(now.doc, "rotated", json_true());
-        return store(r, &now);
+        TRY(store(r, &now));
+        return flow_removal_record(r->node->cluster, old.key.p, old.doc);
 }
 
 struct err *api__s3_key_disable(struct api_req *r, struct str access, bool disabled)
@@ -478,11 +493,24 @@ struct err *api__s3_key_request(struct api_req *r)
 
 /* ---- listing and deleting ---- */
 
-static void describe(struct json_w *j, struct str access, const json_t *doc)
+struct listing {
+        struct api_req *r;
+        struct json_w *j;
+        const json_t *times; /* null: without details */
+};
+
+static void describe(const struct listing *l, struct str access, const json_t *doc)
 {
+        struct json_w *j = l->j;
         jw_object(j, NULL);
         jw_str(j, "access_key", access);
         write_about(j, doc);
+        if (l->times != NULL && last_use_of(l->times, access) != 0)
+                jw_int(j, "last_used", last_use_of(l->times, access));
+        if (l->times != NULL && json_object_get(doc, "external") != NULL)
+                jw_cstr(j, "login",
+                        people_name(l->r->node->cluster, l->r->arena,
+                                    json_str(json_object_get(doc, "user"))));
         jw_object_end(j);
 }
 
@@ -504,14 +532,20 @@ struct err *api__s3_key_list(struct api_req *r)
         bool all = by_admin(r);
         TRY(permit(r));
         TRY(users_all(r->node->cluster, USERS_S3KEY, &his));
+        AUTO_JSON json_t *times = NULL;
+        bool details;
+        TRY(api_param_bool(r, "details", &details));
+        if (details)
+                TRY(authn_last_uses(r, &times));
+        struct listing l = { r, &j, times };
         api__json(r, &j, &b);
         jw_object(&j, NULL);
         jw_array(&j, "keys");
         if (all)
-                TRY(cluster_doc_each(r->node->cluster, STR(S3_KEY_DOC), write_key, &j));
+                TRY(cluster_doc_each(r->node->cluster, STR(S3_KEY_DOC), write_key, &l));
         json_object_foreach (his, access, doc)
                 if (all || is_own(r, doc))
-                        describe(&j, str_of(access), doc);
+                        describe(&l, str_of(access), doc);
         jw_array_end(&j);
         jw_object_end(&j);
         return api_reply_json(r, &b);
@@ -521,7 +555,7 @@ struct err *api__s3_key_remove(struct api_req *r, struct str access)
 {
         AUTO_STORED struct stored s = { .doc = NULL };
         TRY(find(r, access, &s));
-        TRY(cluster_doc_put(r->node->cluster, s.key, STR_NONE));
+        TRY(delete_key(r, &s));
         changed(r);
         api_reply_empty(r, 200);
         return NULL;

@@ -10,6 +10,7 @@
 #include "base/json.h"
 #include "cluster/document.h"
 #include "cluster/encryption.h"
+#include "flow/site/followed.h"
 #include "s3/write.h"
 
 #define DOC_PREFIX BUCKET_CONFIG_DOC
@@ -139,7 +140,9 @@ struct err *s3_rules_store(struct s3_req *q, const struct s3_rules *r)
         (void)write_rules(r, &b);
         TRY(buf_err(&b));
         const struct cluster_bucket_doc doc = { DOC_PREFIX, buf_str(&b) };
-        TRY(cluster_bucket_doc_swap(q->r->node->cluster, q->r->bucket->bid, &doc, r->stored, set_lifecycle_flag, &lifecycle));
+        TRY(flow_check_own_settings(q->r->node->cluster, q->r->bucket, r->stored, doc.body));
+        TRY(cluster_bucket_doc_swap(q->r->node->cluster, q->r->bucket->bid, &doc, r->stored,
+                                    set_lifecycle_flag, &lifecycle));
         api__buckets_spread(q->r);
         return NULL;
 }

@@ -8,6 +8,7 @@
 #include "api/s3/request.h"
 #include "api/s3/rules.h"
 #include "flow/crypt/master_keys.h"
+#include "flow/site/followed.h"
 #include "s3/write.h"
 
 #define BUCKET_TAGS_MAX 50
@@ -256,6 +257,8 @@ struct err *s3__put_versioning(struct s3_req *q)
         struct str text;
         TRY(s3_read_all(q, S3_READ_MAX, &text));
         TRY(s3_judge(q, s3_read_versioning(q->r->arena, text, &v, &q->fault)));
+        if (v == S3_VERSIONING_SUSPENDED && bucket_versions(&q->r->bucket->props) == VERSIONS_ON)
+                TRY(flow_check_own_setting(q->r->node->cluster, q->r->bucket->bid, "versioning"));
         struct err *e =
                 cluster_bucket_edit_props(q->r->node->cluster, &q->r->bck, set_versions, &v);
         if (e == err_static(ERR_FORBIDDEN))

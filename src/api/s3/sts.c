@@ -8,6 +8,7 @@
 #include "api/request/tokens.h"
 #include "api/s3/sts_xml.h"
 #include "api/users/external.h"
+#include "api/users/people.h"
 #include "api/users/sessions.h"
 #include "auth/token.h"
 #include "base/digest.h"
@@ -119,7 +120,8 @@ struct err *s3_sts_read(struct s3_req *q, struct s3_sts *ret)
 
 static struct err *no_role(struct s3_req *q, struct str role)
 {
-        return s3_refuse(q, S3_ACCESS_DENIED, "User " STR_FMT " has no role \"" STR_FMT "\"", STR_ARG(q->user), STR_ARG(role));
+        return s3_refuse(q, S3_ACCESS_DENIED, "User %s has no role \"" STR_FMT "\"",
+                         people_name(q->r->node->cluster, q->r->arena, q->user), STR_ARG(role));
 }
 
 /* holder: {"roles": […]} */
@@ -170,7 +172,7 @@ static struct err *describe_external(struct s3_req *q, const struct s3_sts *ask,
 {
         if (json_object_update_new(description, json_deep_copy(q->r->grant->external)) != 0)
                 return err_static(ERR_NO_MEMORY);
-        TRY(external_record_groups(q->r->node->cluster, description, true));
+        TRY(people_record(q->r->node->cluster, description, PEOPLE_KEY));
         TRY(credentials_add_old_roles(q->r->node->cluster, description));
         return choose_role(q, ask, description, ret_own);
 }
@@ -218,6 +220,7 @@ static struct err *describe_token(struct s3_req *q, const struct s3_sts *ask, js
                 e = describe_external(q, ask, description, &own);
         else
                 e = describe_self_signed(q, ask, p.claims, description, &own);
+        own = own || json_object_get(p.claims, CLAIM_LOGIN) != NULL;
         auth_parts_fini(&p);
         if (own)
                 *expires_s = MIN(*expires_s, g->expires_s);

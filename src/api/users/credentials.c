@@ -2,6 +2,7 @@
 #include "api/users/credentials.h"
 
 #include "api/users/external.h"
+#include "api/users/people.h"
 #include "auth/token.h"
 #include "base/digest.h"
 #include "cluster/document.h"
@@ -101,8 +102,11 @@ struct err *credentials_check_enabled(struct cluster *c, struct str name)
 {
         bool disabled;
         TRY(users_has(c, USERS_DISABLED, name, &disabled));
-        return disabled ? err_new(ERR_UNAUTHORIZED, "user " STR_FMT " is disabled", STR_ARG(name))
-                        : NULL;
+        if (!disabled)
+                return NULL;
+        AUTO_ARENA struct arena a;
+        arena_init(&a, 0, 0);
+        return err_new(ERR_UNAUTHORIZED, "user %s is disabled", people_name(c, &a, name));
 }
 
 static struct err *ended(void)
@@ -260,7 +264,7 @@ struct err *credentials_grant(struct cluster *c, const json_t *description, stru
         if (json_object_get(description, AUTH_CLAIM_JWT) != NULL) {
                 if ((description = external = json_deep_copy(description)) == NULL)
                         return err_static(ERR_NO_MEMORY);
-                TRY(external_update_groups(c, external));
+                TRY(people_update(c, external));
         }
         TRY(make_grant(c, description, &g));
         if (json_object_get(description, CLAIM_USER) != NULL)

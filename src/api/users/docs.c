@@ -2,6 +2,8 @@
 #include "api/users/docs.h"
 
 #include "cluster/document.h"
+#include "flow/site/followed.h"
+#include "flow/site/removals.h"
 
 /* No '/' before the name: a document that ends in one and a number goes with the bucket of that
  * number. */
@@ -68,6 +70,14 @@ struct err *users_all(struct cluster *c, enum users_kind kind, json_t **ret)
         return NULL;
 }
 
+struct err *users_check_own(struct cluster *c, enum users_kind kind, struct str name)
+{
+        AUTO_ARENA struct arena a;
+        arena_init(&a, 0, 0);
+        struct str key = key_of(&a, kind, name);
+        return key.p != NULL ? flow_check_own_account(c, key.p) : err_static(ERR_NO_MEMORY);
+}
+
 struct err *users_put(struct cluster *c, enum users_kind kind, struct str name, const json_t *doc)
 {
         AUTO_ARENA struct arena a;
@@ -76,6 +86,12 @@ struct err *users_put(struct cluster *c, enum users_kind kind, struct str name, 
         AUTO_FREE char *text = doc != NULL ? json_dumps(doc, JSON_COMPACT) : NULL;
         if (key.p == NULL || (doc != NULL && text == NULL))
                 return err_static(ERR_NO_MEMORY);
+        AUTO_JSON json_t *old = NULL;
+        TRY(users_get(c, kind, name, &old));
+        if (old != NULL && !json_equal(old, doc))
+                TRY(flow_check_own_account(c, key.p));
+        if (doc == NULL)
+                TRY(flow_removal_record(c, key.p, old));
         return cluster_doc_put(c, key, str_of(text));
 }
 
@@ -93,6 +109,10 @@ struct err *users_swap(struct cluster *c, enum users_kind kind, struct str name,
                 TRY(json_parse(stored, SIZE_MAX, &current));
         if (current != old && !json_equal(current, old))
                 return err_static(ERR_CONFLICT);
+        if (old != NULL)
+                TRY(flow_check_own_account(c, key.p));
+        if (doc == NULL)
+                TRY(flow_removal_record(c, key.p, old));
         return cluster_doc_swap(c, key, stored, str_of(text));
 }
 

@@ -19,7 +19,7 @@ enum users_kind {
         USERS_REMOVED, /* {keys: [ACCESS KEY…]}: a removed user had these keys in a file of --s3-keys */
         USERS_ISSUER,   /* external.h */
         USERS_DISABLED, /* {}: the user of this name, of the cluster or of an issuer, is disabled */
-        USERS_GROUPS,   /* {CLIENT: claims}: the newest known groups of an issuer's user who has had a key */
+        USERS_GROUPS,   /* people.h */
         USERS_KINDS,
 };
 
@@ -30,7 +30,9 @@ MUST_CHECK struct err *users_has(struct cluster *c, enum users_kind kind, struct
                                  bool *ret);
 /* All of a kind, {NAME: DOCUMENT}, in order. The caller json_decref()s. */
 MUST_CHECK struct err *users_all(struct cluster *c, enum users_kind kind, json_t **ret);
-/* Makes or replaces a document; doc null: removes it. */
+/* ACCESS if another site replicates the document here. The functions that change it check this too. */
+MUST_CHECK struct err *users_check_own(struct cluster *c, enum users_kind kind, struct str name);
+/* Makes or replaces a document; doc null: removes it, and records that (flow/site/removals.h). */
 MUST_CHECK struct err *users_put(struct cluster *c, enum users_kind kind, struct str name, const json_t *doc);
 /* The same, if the document still equals `old` (null: there is none); otherwise the error of cluster_doc_swap(). Whatever
  * depends on an earlier read uses this. */

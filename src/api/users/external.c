@@ -6,8 +6,6 @@
 #include "cluster/document.h"
 #include "s3/policy.h"
 
-#define CLAIM_ISSUER "orlop_issuer" /* when the issuer was added; absent for allowed_iss */
-
 static struct str text(const json_t *object, const char *member)
 {
         return json_str(json_object_get(object, member));
@@ -216,6 +214,15 @@ static bool is_member(const json_t *issuers, const json_t *issuer, const json_t 
         return json_object_getn(groups, group.p, group.n) != NULL;
 }
 
+static bool denies(const json_t *role)
+{
+        const json_t *statements = json_object_get(json_object_get(role, "policy"), "Statement");
+        for (size_t i = 0; item(statements, i) != NULL; i++)
+                if (str_eq(text(item(statements, i), "Effect"), STR("Deny")))
+                        return true;
+        return false;
+}
+
 static struct err *add_roles(struct cluster *c, const json_t *issuers, const json_t *issuer,
                              const json_t *claims, json_t *names)
 {
@@ -229,6 +236,9 @@ static struct err *add_roles(struct cluster *c, const json_t *issuers, const jso
         json_object_foreach (roles, name, role) {
                 const json_t *given_to = json_object_get(role, "groups");
                 bool has = false;
+                if (given_to != NULL && external_omits_groups(issuer, claims) && denies(role))
+                        return err_new(ERR_UNAUTHORIZED,
+                                       "the token omits its groups, and role %s has a Deny", name);
                 for (size_t i = 0; i < json_array_size(given_to) && !has; i++)
                         has = is_member(issuers, issuer, groups, json_str(item(given_to, i)));
                 if (has && json_array_append_new(names, json_string(name)) != 0)
@@ -277,9 +287,7 @@ struct err *external_add_roles(struct cluster *c, const json_t *description, jso
         return add_roles(c, issuers, issuer, claims, roles);
 }
 
-/* ---- groups that have changed since a key was created ---- */
-
-static bool holds_groups(const json_t *issuer, struct str claim)
+bool external_holds_groups(const json_t *issuer, struct str claim)
 {
         struct str path;
         for (size_t i = 0; (path = groups_claim(issuer, i)).p != NULL; i++)
@@ -288,77 +296,12 @@ static bool holds_groups(const json_t *issuer, struct str claim)
         return false;
 }
 
-static bool is_newer(const json_t *claims, const json_t *than)
+bool external_omits_groups(const json_t *issuer, const json_t *claims)
 {
-        return json_number_value(json_object_get(claims, "iat")) >
-               json_number_value(json_object_get(than, "iat"));
-}
-
-/* An issuer may give each of its clients other groups. */
-static const char *client_of(const json_t *claims)
-{
-        const char *client = json_string_value(json_object_get(claims, "azp"));
-        if (client == NULL)
-                client = json_string_value(item(json_object_get(claims, "aud"), 0));
-        return client != NULL ? client : "";
-}
-
-static struct err *swap_groups(struct cluster *c, const json_t *description, bool for_key)
-{
-        AUTO_JSON json_t *old = NULL, *issuers = NULL;
-        json_t *claims = json_object_get(description, AUTH_CLAIM_JWT), *value;
         const char *name;
-        TRY(users_get(c, USERS_GROUPS, text(description, "sub"), &old));
-        const json_t *known = json_object_get(old, client_of(claims));
-        if (known != NULL ? !is_newer(claims, known) : !for_key)
-                return NULL;
-        TRY(external_issuers(c, &issuers));
-        const json_t *issuer = external_issuer(issuers, text(claims, "iss"));
-        AUTO_JSON json_t *next =
-                json_pack("{s:o*}", "iat", json_deep_copy(json_object_get(claims, "iat")));
-        json_object_foreach (claims, name, value)
-                if (holds_groups(issuer, str_of(name)))
-                        json_object_set_new(next, name, json_deep_copy(value));
-        AUTO_JSON json_t *had = external_groups(issuer, known),
-                         *has = external_groups(issuer, next);
-        if (json_equal(had, has))
-                return NULL;
-        AUTO_JSON json_t *doc = old != NULL ? json_deep_copy(old) : json_object();
-        if (json_object_set(doc, client_of(claims), next) != 0)
-                return err_static(ERR_NO_MEMORY);
-        return users_swap(c, USERS_GROUPS, text(description, "sub"), old, doc);
-}
-
-struct err *external_record_groups(struct cluster *c, const json_t *description, bool for_key)
-{
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
-        unsigned tries = 0;
-        struct err *e;
-        if (s->feature_level < FEATURE_LEVEL_7)
-                return NULL;
-        do
-                e = swap_groups(c, description, for_key);
-        while (cluster_doc_retry(c, &tries, &e));
-        return e;
-}
-
-/* A token that was issued without a claim for groups does not gain it. */
-struct err *external_update_groups(struct cluster *c, json_t *description)
-{
-        AUTO_JSON json_t *doc = NULL, *issuers = NULL;
-        json_t *claims = json_object_get(description, AUTH_CLAIM_JWT), *value;
-        const char *name;
-        TRY(users_get(c, USERS_GROUPS, text(description, "sub"), &doc));
-        const json_t *known = json_object_get(doc, client_of(claims));
-        if (known == NULL || !is_newer(known, claims))
-                return NULL;
-        TRY(external_issuers(c, &issuers));
-        const json_t *issuer = external_issuer(issuers, text(claims, "iss"));
-        json_object_foreach (claims, name, value) {
-                json_t *now = json_object_get(known, name);
-                if (holds_groups(issuer, str_of(name)) &&
-                    json_object_set(claims, name, now != NULL ? now : json_null()) != 0)
-                        return err_static(ERR_NO_MEMORY);
-        }
-        return NULL;
+        json_t *unused;
+        json_object_foreach (json_object_get(claims, "_claim_names"), name, unused)
+                if (external_holds_groups(issuer, str_of(name)))
+                        return true;
+        return false;
 }

@@ -4,11 +4,15 @@
  * An issuer is {url, audience, prefix, default}. `prefix` stands before the names of its users and
  * groups. Groups without a prefix belong to the one issuer that has `default`. An issuer of
  * `orlop issuer add` also has {name, created}, and may have {name_claim, groups_claims,
- * admin_group, client, ca, key_lifetime}. An issuer of auth.oidc.allowed_iss has none of these. */
+ * admin_group, client, ca, key_lifetime, login_lifetime, scope, client_secret, keys}.
+ * An issuer of auth.oidc.allowed_iss has none of these. */
 #ifndef ORLOP_API_USERS_EXTERNAL_H
 #define ORLOP_API_USERS_EXTERNAL_H
 
 #include "api/users/rights.h"
+
+#define CLAIM_ISSUER "orlop_issuer" /* when the issuer was added; absent for allowed_iss */
+#define CLAIM_LOGIN "orlop_login"   /* in a token of the cluster: the description of a person */
 
 /* The list of all issuers. The caller json_decref()s. */
 MUST_CHECK struct err *external_issuers(struct cluster *c, json_t **ret);
@@ -39,11 +43,9 @@ json_t *external_groups(const json_t *issuer, const json_t *claims);
 MUST_CHECK struct err *external_roles_of_groups(struct cluster *c, const json_t *claims,
                                                 json_t **ret);
 
-/* Records the groups of a description, if they are newer than those that are known. That is done
- * only for users who get a key now (for_key), or have had one. */
-MUST_CHECK struct err *external_record_groups(struct cluster *c, const json_t *description,
-                                              bool for_key);
-/* Replaces the groups in a description if a newer token for the same client had others. */
-MUST_CHECK struct err *external_update_groups(struct cluster *c, json_t *description);
+/* Whether groups are read from this top-level claim. */
+bool external_holds_groups(const json_t *issuer, struct str claim);
+/* Whether the token refers to its groups instead of listing them, as Entra ID's do above 200. */
+bool external_omits_groups(const json_t *issuer, const json_t *claims);
 
 #endif

@@ -57,7 +57,9 @@ static struct err *drop(void *arg, struct str key, struct str body)
         const struct taking *t = arg;
         AUTO_JSON json_t *doc = NULL;
         TRY(parse_own(body, t->name, &doc));
-        return doc != NULL ? cluster_doc_put(t->c, key, STR_NONE) : NULL;
+        return doc != NULL ? users_put(t->c, USERS_S3KEY,
+                                       str_skip(key, sizeof(USERS_S3KEY_DOC) - 1), NULL)
+                           : NULL;
 }
 
 struct err *users_drop_s3_keys(struct cluster *c, struct str name)

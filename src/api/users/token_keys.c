@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "api/users/credentials.h"
+#include "api/users/external.h"
 #include "base/log.h"
 #include "os/clock.h"
 #include "os/date.h"
@@ -152,13 +153,15 @@ static struct err *bring_up_to_date(struct cluster *c, const json_t *claims, str
 {
         int64_t issued_s = json_integer_value(json_object_get(claims, "iat")), expires_s = (*grant)->expires_s;
         struct auth_grant *now;
-        if (json_object_get(claims, CLAIM_USER) == NULL && json_object_get(claims, AUTH_CLAIM_ROLES) == NULL) {
+        const json_t *person = json_object_get(claims, CLAIM_LOGIN);
+        if (person == NULL && json_object_get(claims, CLAIM_USER) == NULL &&
+            json_object_get(claims, AUTH_CLAIM_ROLES) == NULL) {
                 bool service = strcmp((*grant)->user, TOKEN_SERVICE_USER) == 0 && expires_s - issued_s <= TOKEN_SERVICE_LIFE_S;
                 bool login = json_object_get(claims, "iss") != NULL && !service;
                 (*grant)->is_user = login;
                 return login ? credentials_check_unbound(c, claims, issued_s) : NULL;
         }
-        TRY(credentials_grant(c, claims, &now));
+        TRY(credentials_grant(c, person != NULL ? person : claims, &now));
         now->expires_s = expires_s;
         auth_grant_unref(*grant);
         *grant = now;

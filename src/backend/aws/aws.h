@@ -19,7 +19,7 @@ struct profile {
         struct str credential_source, process;
         struct str sso_session, sso_start_url, sso_region, sso_account, sso_role;
         struct str services, s3_endpoint;     /* the name of a "services" section, and its S3 endpoint */
-        struct str sts_endpoint;
+        struct str sts_endpoint, ca_bundle;
         struct str mfa_serial, login_session; /* not supported */
         struct str problem;                   /* why the node's own profile cannot be used */
         struct str container_url; /* or this gives keys to whoever runs here, */
@@ -63,6 +63,7 @@ struct aws {
                 struct token token;
         } *roles[ROLES_MAX];
         unsigned nroles;
+        struct aws_trust *trusts; /* a list that only grows */
 };
 /* Reads the files that `o` names, which must outlive it. If they cannot be used, that is logged, and requests fail with the reason. */
 MUST_CHECK struct err *aws_new(const struct backend_options *o, struct aws **ret);
@@ -80,6 +81,14 @@ void aws_identity_end(struct aws *aws, struct identity *id);
  * certainly). */
 MUST_CHECK struct err *aws_renew(struct aws *aws, const struct backend_options *o,
                                  const struct identity *old, bool *ret_changed);
+
+/* ---- trust.c ---- */
+
+/* The client for a profile's endpoint, which also trusts the profile's ca_bundle. It lives as long as `be`. */
+MUST_CHECK struct err *aws_client(struct backends *be, const struct profile *p,
+                                  struct http_client **ret);
+/* Frees a list. Null is fine. */
+void aws_trusts_free(struct aws_trust *t);
 
 /* ---- keys.c ---- */
 

@@ -84,7 +84,9 @@ static struct err *choose_endpoint(const struct cloud_call *c, struct arena *a, 
         const struct bucket_props *props = &c->bucket->props;
         const char *name = c->bucket->bck.name;
         struct str url = str_of(props->extra.aws_endpoint);
-        p->client = url.n > 0 ? c->be->judged : c->be->trusted;
+        p->client = c->be->judged;
+        if (url.n == 0)
+                TRY(aws_client(c->be, &p->who, &p->client));
         url = backend__first(backend__first(url, p->who.endpoint), c->be->o.endpoint);
         *ret_by_host = url.n == 0 && !c->account && strchr(name, '.') == NULL;
         if (c->signed_style.n > 0)

@@ -49,8 +49,14 @@ static struct err *set_own(struct identity *id, const struct backend_options *o)
         if (file == NULL && o->profile.n > 0)
                 p.problem = STR("AWS_PROFILE names it, but it does not exist");
         if (o->access_key.n > 0)
-                p = (struct profile){ .name = name, .access_key = o->access_key, .secret_key = o->secret_key, .session_token = o->session_token,
-                                      .region = p.region, .endpoint = p.endpoint, .problem = p.problem };
+                p = (struct profile){ .name = name,
+                                      .access_key = o->access_key,
+                                      .secret_key = o->secret_key,
+                                      .session_token = o->session_token,
+                                      .region = p.region,
+                                      .endpoint = p.endpoint,
+                                      .ca_bundle = p.ca_bundle,
+                                      .problem = p.problem };
         if (o->access_key.n == 0 && o->role.n > 0) {
                 p.role = o->role;
                 p.token_file = o->token_file;
@@ -203,6 +209,7 @@ void aws_free(struct aws *aws)
         }
         s3_sig_keys_free(aws->keys);
         identity_free(aws->identity);
+        aws_trusts_free(aws->trusts);
         mutex_fini(&aws->lock);
         free(aws);
 }

@@ -20,6 +20,7 @@ static const struct {
         { "", "aws_security_token", offsetof(struct profile, session_token) },
         { "", "region", offsetof(struct profile, region) },
         { "", "endpoint_url", offsetof(struct profile, endpoint) },
+        { "", "ca_bundle", offsetof(struct profile, ca_bundle) },
         { "", "services", offsetof(struct profile, services) },
         { "s3", "endpoint_url", offsetof(struct profile, s3_endpoint) },
         { "sts", "endpoint_url", offsetof(struct profile, sts_endpoint) },

@@ -33,6 +33,7 @@ struct backends {
         struct http_client *trusted; /* to what whoever runs the node has named; by its proxies. The others go directly: */
         struct http_client *judged;  /* to endpoints that a bucket names */
         struct http_client *near;    /* to other clusters, and to who tells this machine who it is */
+        struct http_client_options trusted_options;
         struct aws *aws;
         /* This node's own AWS keys and region, and their session token, in the arena: Google accepts them as an identity. */
         struct err *(*aws_identity)(struct backends *be, struct arena *a, struct s3_sig_signer *ret, struct str *ret_session);

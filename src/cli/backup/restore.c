@@ -253,12 +253,25 @@ static int restore_state(struct restoring *r, const struct manifest *m, bool las
         AUTO_JSON json_t *value = json_pack(
                 "{s:O*, s:O, s:O*}", "config", last ? NULL : json_object_get(m->state, "config"),
                 "documents", documents, "dry_run", r->dry_run ? json_true() : NULL);
+        if (json_object_set(value, "revive", r->revive) == 0)
+                json_object_set(value, "removals", json_object_get(m->state, "removals"));
         if (call_state(r->cli->h, NULL, value, &answer, &error))
                 return cli__fail(&error, "the configuration, users and keys");
         ret->state_made = (r->dry_run ? 0 : ret->state_made) + cli__number(answer, "made");
-        ret->state_kept = json_object_size(documents) - ret->state_made;
-        if (!last)
+        ret->state_kept =
+                cli__number(answer, "made") + cli__number(answer, "kept") - ret->state_made;
+        if (!last) {
+                report_each(json_object_get(answer, "revived"),
+                            r->dry_run ? "would be revived" : "is revived");
+                report_each(
+                        json_object_get(answer, "deleted"),
+                        r->dry_run ? "had been removed before the backup, and would be removed here"
+                                   : "had been removed before the backup, and is now removed here");
                 return CLI_OK;
+        }
+        r->differences += report_each(json_object_get(answer, "removed"),
+                                      "was removed, and is not restored without --revive NAME");
+        r->differences += report_each(json_object_get(answer, "broken"), "does not work");
         r->differences += report_each(json_object_get(answer, "different"),
                                       "differs from the backup, and was left as it is");
         report_each(json_object_get(answer, "extra"),
@@ -282,6 +295,12 @@ static int restore_backup(struct cli *c, struct restoring *r, const struct manif
         AUTO_JSON json_t *status = NULL;
         int code = cli__get_json(c, "/v1/orlop/upgrade", NULL, NULL, NULL, &status);
         r->upgraded = cli__number(status, "feature_level") >= 7;
+        if (!code && cli__number(status, "feature_level") < 8) {
+                if (json_array_size(r->revive) > 0)
+                        return cli__fail_err(
+                                err_new(ERR_UNSUPPORTED, "--revive requires feature level 8"));
+                r->revive = NULL;
+        }
         if (!code && w->state)
                 code = restore_state(r, m, false, ret);
         if (code)
@@ -331,6 +350,11 @@ int restore_run(struct cli *c, const struct cli_args *a, struct vault *v,
         manifest_init(&m);
         for (unsigned i = 0; !code && i < w->n; i++)
                 code = take_apart(w->buckets[i], &pairs[i]);
+        AUTO_JSON json_t *revive = r.revive = json_array();
+        for (unsigned i = 0; cli_opt_nth(a, "revive", i) != NULL; i++)
+                json_array_append_new(revive, json_string(cli_opt_nth(a, "revive", i)));
+        if (!code && cli_has(a, "revive") && !w->state)
+                code = cli__usage(a, err_new(ERR_INVALID, "--revive requires --state"));
         struct err *e = code ? NULL : cli__jobs(a, &r.threads);
         if (e)
                 code = cli__usage(a, e);

@@ -10,6 +10,7 @@
 #include "cli/priv.h"
 
 struct restoring {
+        json_t *revive; /* the names of --revive; null below feature level 8 */
         const struct cli *cli;
         struct vault *vault;
         struct cli_work work;

@@ -4,6 +4,8 @@
  * put of its owner, here or on another target: all or nothing. */
 #include "flow/object/copy.h"
 
+#include "cluster/encryption.h"
+#include "flow/changes/gap.h"
 #include "flow/crypt/data_key.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/object/retention.h"
@@ -42,6 +44,24 @@ static struct err *without(struct arena *a, const char *name, struct str *custom
         return custom->n == kept.n ? NULL : err_static(ERR_NO_MEMORY);
 }
 
+struct err *flow_check_customer_keys(struct node *n, const struct bucket *b)
+{
+        AUTO_ARENA struct arena a;
+        AUTO_JSON json_t *config = NULL;
+        struct s3_encryption rule = { .bucket_key = false };
+        struct s3_fault fault;
+        char name[192];
+        arena_init(&a, 0, 0);
+        TRY(flow__bucket_doc_get(n, BUCKET_CONFIG_DOC, b->bid, &config));
+        struct str xml = json_str(json_object_get(config, "encryption"));
+        if (xml.n > 0 && s3_read_encryption(&a, xml, &rule, &fault) != S3_OK)
+                return err_new(ERR_CORRUPT, "the bucket's encryption settings: %s", fault.text);
+        return str_eq(rule.blocked, STR("SSE-C"))
+                       ? err_new(ERR_ACCESS, "%s blocks uploads that use SSE-C",
+                                 bck_text(&b->bck, name))
+                       : NULL;
+}
+
 /* Ciphertext is copied as it is, with its key wrapped by the destination's default key if there is one. A cloud gets
  * the plaintext, because only this cluster could decrypt the copy. */
 static struct err *adapt_encryption(struct node *n, const struct bucket *from, struct str name, const struct bucket *to,
@@ -54,7 +74,10 @@ static struct err *adapt_encryption(struct node *n, const struct bucket *from, s
                 TRY(flow_object_decrypt(n, from, name, src));
                 return flow_pair_set(custom, CUSTOM_SEALED, STR_NONE, ret_custom);
         }
-        if (by.kind == ENCRYPTION_NONE || flow_object_encryption(custom).kind == ENCRYPTION_CUSTOMER) {
+        if (flow_object_encryption(custom).kind == ENCRYPTION_CUSTOMER)
+                TRY(flow_check_customer_keys(n, to));
+        if (by.kind == ENCRYPTION_NONE ||
+            flow_object_encryption(custom).kind == ENCRYPTION_CUSTOMER) {
                 buf_adds(ret_custom, custom);
                 return buf_err(ret_custom);
         }

@@ -17,5 +17,7 @@ MUST_CHECK struct err *flow_copy_what_fits(struct node *n, const struct bucket *
 /* Copies a version (0: "null") to a new current version, without its ACL and locks. On any node. NOT_FOUND, also for a
  * delete marker. */
 MUST_CHECK struct err *flow_restore_version(struct node *n, const struct bucket *b, struct str name, uint64_t id);
+/* ACCESS if the bucket takes no new objects with SSE-C. */
+MUST_CHECK struct err *flow_check_customer_keys(struct node *n, const struct bucket *b);
 
 #endif

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "cluster/buckets.h"
+#include "flow/own/teams.h"
 #include "flow/work.h"
 
 static struct err *number(const json_t *doc, const char *name, uint64_t *ret)
@@ -123,6 +124,7 @@ struct reading {
         const struct snapshot *snap;
         struct flow_limits new;
         json_t *owners; /* {ID: user}, as the documents of buckets name them */
+        json_t *teams;  /* null until a team has a quota */
         unsigned kinds;
 };
 
@@ -229,13 +231,42 @@ static struct err *add_owned_buckets(struct reading *r, struct str of)
         return NULL;
 }
 
+/* A team's quota covers its writable buckets, and those that count for its members. */
+static struct err *add_team_buckets(struct node *n, struct reading *r, const char *of)
+{
+        if (r->teams == NULL)
+                TRY(flow_teams_read(n->cluster, &r->teams));
+        AUTO_JSON json_t *members = flow_team_members(r->teams, of), *ids = json_object();
+        const char *key;
+        json_t *value;
+        uint64_t bid;
+        char id[20];
+        flow_team_buckets(r->teams, of, r->snap, ids);
+        json_object_foreach (r->owners, key, value)
+                if (json_object_get(members, json_string_value(value)) != NULL)
+                        json_object_set(ids, key, json_true());
+        json_object_foreach (members, key, value)
+                for (size_t i = 0; (bid = snapshot_owned_bucket(r->snap, str_of(key), i)) != 0;
+                     i++) {
+                        snprintf(id, sizeof(id), "%016llx", (unsigned long long)bid);
+                        if (json_object_get(r->owners, id) == NULL)
+                                json_object_set(ids, id, json_true());
+                }
+        json_object_foreach (ids, key, value)
+                if (str_hex64(str_of(key), &bid) && exists(r->snap, bid))
+                        TRY(add_bucket(r, bid, str_of(of)));
+        return NULL;
+}
+
 /* Looks only at the buckets that a limit applies to. */
 static struct err *read_all(struct node *n, struct reading *r)
 {
         TRY(cluster_doc_each(n->cluster, STR(LIMITS_DOC), read_limit, r));
         for (size_t i = 0; i < r->new.n && r->kinds & LIMITED_SPACE; i++) {
                 const struct limit *x = &r->new.list[i];
-                if (!str_starts(str_of(x->of), STR(LIMITS_USER)))
+                if (flow_is_team(str_of(x->of)))
+                        TRY(add_team_buckets(n, r, x->of));
+                else if (!str_starts(str_of(x->of), STR(LIMITS_USER)))
                         TRY(add_limited_bucket(r, x->of));
                 else if (has_space(x))
                         TRY(add_owned_buckets(r, str_of(x->of)));
@@ -280,6 +311,7 @@ struct err *flow__limits_follow(struct node *n)
         struct reading r = { .snap = s, .owners = json_object() };
         struct err *e = r.owners != NULL ? read_all(n, &r) : err_static(ERR_NO_MEMORY);
         json_decref(r.owners);
+        json_decref(r.teams);
         if (e != NULL) {
                 free_list(r.new.list, r.new.n);
                 free(r.new.buckets);

@@ -43,7 +43,7 @@ MUST_CHECK struct err *flow_rates_of(struct node *n, uint64_t bid, struct str us
 
 /* Room that a write has taken until it is counted or has failed. All-zero: none was asked for. */
 struct flow_room {
-        uint64_t of[2]; /* the limits that it concerns, 0: none */
+        uint64_t of[6]; /* the limits that it concerns, 0: none */
         struct flow_amount taken;
 };
 /* Room for an object of so many bytes in place of the one that has the name, if there is one. QUOTA; UNAVAILABLE: others have it, and can

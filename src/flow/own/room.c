@@ -11,6 +11,7 @@
  * rebalance brings. Who does not answer keeps what he said last. */
 #include "flow/own/begin.h"
 #include "flow/own/limits_priv.h"
+#include "flow/own/teams.h"
 #include "flow/work.h"
 #include "net/rpc.h"
 #include "meta/evictable.h"
@@ -247,6 +248,8 @@ static struct err *used_up(const struct limit *x, const struct bucket *b)
         char text[192], bytes[32];
         bool user = str_starts(str_of(x->of), STR(LIMITS_USER));
         const char *whose = user ? x->of + sizeof(LIMITS_USER) - 1 : bck_text(&b->bck, text);
+        if (flow_is_team(str_of(x->of)))
+                whose = x->of;
         if (x->is.space.bytes == 0)
                 return err_new(ERR_QUOTA, "the quota of %s%s is used up: %lu objects", user ? "user " : "", whose, (unsigned long)x->is.space.objects);
         if (x->is.space.objects == 0)

@@ -3,30 +3,32 @@
 
 #include <stdio.h>
 
+#include "cluster/document.h"
 #include "flow/crypt/data_key.h"
 #include "flow/crypt/master_keys.h"
 #include "flow/own/limits.h"
 
 #define HERE "this cluster" /* replaces the UUID in a role */
-#define USER "authn/user:"
-#define ROLE "authn/role:"
+#define ISSUER_DOC "authn/issuer:"
 
 /* A document comes after those that it depends on. */
 static const struct kind {
         const char *prefix, *noun;
-        enum { OTHER, ACCESS_KEY, NAMED_KEY, ABOUT_USER } is;
+        enum { OTHER, PRINCIPAL, ACCESS_KEY, NAMED_KEY, ABOUT_USER } is;
 } kinds[] = {
         { NAMED_KEY_DOC, "encryption key", NAMED_KEY },
-        { ROLE, "role", OTHER },
-        { USER, "user", OTHER },
+        { ROLE_DOC, "role", PRINCIPAL },
+        { USER_DOC, "user", PRINCIPAL },
         { "authn/disabled:", "disabled user", ABOUT_USER },
         { "authn/removed:", "removed user", ABOUT_USER },
-        { "authn/issuer:", "issuer", OTHER },
-        { "authn/groups:", "groups of user", ABOUT_USER },
+        { ISSUER_DOC, "issuer", PRINCIPAL },
+        { PERSON_DOC, "groups of user", ABOUT_USER },
         { "user/", "key owner", ABOUT_USER },
         { "s3key/", "access key", ACCESS_KEY },
         { "authn/s3key:", "access key", ACCESS_KEY },
         { LIMITS_DOC LIMITS_USER, "quota of user", ABOUT_USER },
+        { LIMITS_DOC TEAM_ROLE, "quota of role", OTHER },
+        { LIMITS_DOC TEAM_GROUP, "quota of group", OTHER },
 };
 
 static const struct kind *kind_of(const char *key)
@@ -47,6 +49,54 @@ const char *flow_account_text(const char *key, char buf[static 256])
         return buf;
 }
 
+bool flow_account_gives_access(const char *key)
+{
+        const struct kind *k = kind_of(key);
+        return k != NULL && (k->is == PRINCIPAL || k->is == ACCESS_KEY);
+}
+
+bool flow_account_is_person(const char *key)
+{
+        return str_starts(str_of(key), STR(PERSON_DOC));
+}
+
+/* Another site needs no record of a person who has only signed in. */
+static bool is_keyless(json_t *person)
+{
+        const char *client;
+        json_t *claims;
+        json_object_foreach (person, client, claims)
+                if (json_object_get(claims, PERSON_KEYLESS) == NULL)
+                        return false;
+        return true;
+}
+
+/* Retains the newest claims for each client. */
+static struct err *merge_person(struct cluster *c, const char *key, json_t *person)
+{
+        AUTO_ARENA struct arena a;
+        AUTO_JSON json_t *merged = NULL;
+        const char *client;
+        json_t *claims;
+        struct str old;
+        arena_init(&a, 0, 0);
+        TRY(cluster_doc_get(c, str_of(key), &a, &old));
+        TRY(json_parse(old.p != NULL ? old : STR("{}"), SIZE_MAX, &merged));
+        json_object_foreach (person, client, claims) {
+                json_t *known = json_object_get(merged, client);
+                if (json_number_value(json_object_get(claims, "iat")) >=
+                    json_number_value(json_object_get(known, "iat")))
+                        json_object_set(merged, client, claims);
+                else if (json_object_get(claims, PERSON_KEYLESS) == NULL)
+                        json_object_del(known, PERSON_KEYLESS);
+        }
+        AUTO_FREE char *text = json_dumps(merged, JSON_COMPACT);
+        if (text == NULL)
+                return err_static(ERR_NO_MEMORY);
+        return str_eq(old, str_of(text)) ? NULL
+                                         : cluster_doc_swap(c, str_of(key), old, str_of(text));
+}
+
 static bool has(const json_t *keys, const char *prefix, struct str name)
 {
         char key[512];
@@ -59,9 +109,9 @@ bool flow_account_depends(const char *key, const json_t *doc, const json_t *keys
         const json_t *roles = json_object_get(doc, "roles");
         const struct kind *k = kind_of(key);
         for (size_t i = 0; i < json_array_size(roles); i++)
-                if (has(keys, ROLE, json_str(json_array_get(roles, i))))
+                if (has(keys, ROLE_DOC, json_str(json_array_get(roles, i))))
                         return true;
-        return k != NULL && has(keys, USER,
+        return k != NULL && has(keys, USER_DOC,
                                 k->is == ABOUT_USER ? str_of(key + strlen(k->prefix))
                                                     : json_str(json_object_get(doc, "user")));
 }
@@ -136,9 +186,12 @@ struct err *flow_accounts_get(struct node *n, enum accounts_form form, json_t *i
                         if (form == ACCOUNTS_PLAIN && k->is == ACCESS_KEY &&
                             json_object_get(doc, "sealed") != NULL)
                                 TRY(decrypt_secret(n, key + strlen(k->prefix), doc));
+                        if (form == ACCOUNTS_PLAIN && flow_account_is_person(key) &&
+                            is_keyless(doc))
+                                continue;
+                        if (json_object_set_nocheck(into, key, doc) != 0)
+                                return err_static(ERR_NO_MEMORY);
                 }
-                if (json_object_update(into, docs) != 0)
-                        return err_static(ERR_NO_MEMORY);
         }
         return NULL;
 }
@@ -173,6 +226,14 @@ struct err *flow_account_put(struct node *n, const char *key, const json_t *doc)
                                ? NULL
                                : cluster_doc_put(n->cluster, str_of(key), STR_NONE);
         rename_cluster(own, HERE, s->uuid);
+        if (flow_account_is_person(key)) {
+                unsigned tries = 0;
+                struct err *e;
+                do
+                        e = merge_person(n->cluster, key, own);
+                while (cluster_doc_retry(n->cluster, &tries, &e));
+                return e;
+        }
         if (k->is == ACCESS_KEY && flow_master_keys_exist(n->master_keys) &&
             json_object_get(own, "secret") != NULL)
                 TRY(encrypt_secret(n, key + strlen(k->prefix), own));

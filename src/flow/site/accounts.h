@@ -5,6 +5,7 @@
 
 #include "base/json.h"
 #include "flow/flow.h"
+#include "flow/own/teams.h"
 
 enum accounts_form {
         ACCOUNTS_STORED, /* secrets stay encrypted; includes the named encryption keys */
@@ -21,5 +22,9 @@ MUST_CHECK struct err *flow_account_put(struct node *n, const char *key, const j
 const char *flow_account_text(const char *key, char buf[static 256]);
 /* Whether the document refers to a user or role whose document key is a member of `keys`. */
 bool flow_account_depends(const char *key, const json_t *doc, const json_t *keys);
+/* Whether the document is a user, role, issuer or access key. */
+bool flow_account_gives_access(const char *key);
+/* Whether it is a person's record. Every site updates these, and flow_account_put() merges them. */
+bool flow_account_is_person(const char *key);
 
 #endif

@@ -7,11 +7,11 @@
 #include "cluster/replication.h"
 #include "flow/changes/gap.h"
 #include "flow/own/begin.h"
+#include "flow/site/followed.h"
 #include "flow/site/standby.h"
 #include "flow/site/version.h"
 #include "os/random.h"
 
-#define HISTORY_DOC "replication-history/"
 #define SPREAD_NS (5 * NS_PER_SEC)
 #define LOG_WAIT_NS (20 * NS_PER_SEC)
 #define SETTLE_NS NS_PER_SEC /* from a new rule to its comparison, for writes that began without the rule */

@@ -4,10 +4,12 @@
 #include "cluster/replication.h"
 #include "flow/changes/gap.h"
 #include "flow/site/checkpoint.h"
+#include "flow/site/removals.h"
 #include "flow/site/sites.h"
 #include "flow/site/start.h"
 #include "flow/site/transfer.h"
 
+#define TURN_NS (30 * NS_PER_SEC)
 #define RECORD_EVERY_NS (60 * NS_PER_SEC) /* each record is a change of the cluster metadata */
 
 /* ---- sending ---- */
@@ -27,6 +29,25 @@ static bool replicates_all_deletes(const struct s3_replication *r)
         return true;
 }
 
+/* Sites that have shared their users exchange removals, also after a switch without --users. */
+static struct err *add_past(const struct site_link *l, json_t *message)
+{
+        AUTO_JSON json_t *history = NULL, *removals = NULL;
+        TRY(flow__site_history(l->node, l->bucket->bid, &history));
+        if (l->config->users || site_flag(json_object_get(history, "config"), "users"))
+                TRY(flow_removals_get(l->node->cluster, &removals));
+        json_object_set(message, "removals", removals);
+        return flow__standby_add_inherited(l->node, l->bucket, history, message);
+}
+
+/* Orders the heartbeats that several threads or nodes send at once. */
+static json_t *new_position(struct node *n)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        return json_pack("{s:I, s:I}", "index", (json_int_t)s->index, "time",
+                         (json_int_t)cluster_time_ns(n->cluster));
+}
+
 struct err *flow__site_heartbeat(const struct site_link *l, bool fresh, json_t **ret)
 {
         AUTO_JSON json_t *items = NULL, *progress = NULL, *config = NULL, *response = NULL;
@@ -43,6 +64,8 @@ struct err *flow__site_heartbeat(const struct site_link *l, bool fresh, json_t *
                                           "the destination has not finished its upgrade");
                 return NULL;
         }
+        AUTO_JSON json_t *context = new_position(l->node);
+        TRY(add_past(l, context));
         if (c->settings)
                 TRY(flow__standby_items(l->node, l->bucket, c->users, &items));
         if (!replicates_all_deletes(&c->rules))
@@ -60,6 +83,8 @@ struct err *flow__site_heartbeat(const struct site_link *l, bool fresh, json_t *
                                               l->bucket->bck.name, "items", items, "config", config,
                                               "before", (json_int_t)site_number(progress, "before"),
                                               "fresh", fresh, "users", c->users, "dry", l->dry);
+        if (json_object_update(message, context) != 0)
+                return err_static(ERR_NO_MEMORY);
         TRY(flow__link_message(l, "heartbeat", message, &response));
         *ret = json_incref(json_object_get(response, "differences"));
         return NULL;
@@ -161,6 +186,28 @@ static struct err *report_lifecycle(struct receiving *r, const struct site_confi
         return NULL;
 }
 
+static struct err *apply_removals(const struct receiving *r)
+{
+        json_t *removals = json_object_get(r->message, "removals");
+        return removals != NULL && r->by->admin && !site_flag(r->message, "dry")
+                       ? flow_removals_apply(r->node, removals)
+                       : NULL;
+}
+
+/* A node applies one heartbeat of a bucket at a time. That waits for the primary, so it holds no lock. */
+static struct err *follow_in_turn(struct receiving *r)
+{
+        static atomic_bool busy[SITE_BUCKETS_MAX];
+        atomic_bool *mine = &busy[r->bucket->bid % ARRAY_LEN(busy)];
+        for (int64_t end = clock_mono_ns() + TURN_NS; atomic_exchange(mine, true);
+             clock_sleep_ns(10 * NS_PER_MS))
+                if (clock_mono_ns() > end)
+                        return err_new(ERR_UNAVAILABLE, "earlier settings are still being applied");
+        struct err *e = flow__standby_follow(r->node, r->bucket, r->by, r->message, r->differences);
+        atomic_store(mine, false);
+        return e;
+}
+
 static struct err *on_heartbeat(struct receiving *r)
 {
         json_t *config = json_object_get(r->message, "config");
@@ -173,7 +220,8 @@ static struct err *on_heartbeat(struct receiving *r)
         if (parsed.users && !r->by->admin)
                 return err_new(ERR_ACCESS, "only an administrator's key can replicate users");
         if (json_object_get(r->message, "items") != NULL)
-                TRY(flow__standby_follow(r->node, r->bucket, r->by, r->message, r->differences));
+                TRY(follow_in_turn(r));
+        TRY(apply_removals(r));
         TRY(report_lifecycle(r, &parsed));
         if (!site_flag(r->message, "dry") && !site_flag(r->history, "own_lifecycle"))
                 TRY(flow__standby_note_lifecycle(r->node, r->bucket));
@@ -215,7 +263,8 @@ static struct err *on_merge(struct receiving *r)
                                 "\"",
                                 STR_ARG(config.rules.profile));
         }
-        return flow__standby_merge(r->node, r->bucket, r->by, r->message, r->differences);
+        TRY(flow__standby_merge(r->node, r->bucket, r->by, r->message, r->differences));
+        return apply_removals(r);
 }
 
 /* Makes the bucket read-only, and then a replica of the sender. */

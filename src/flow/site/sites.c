@@ -426,6 +426,10 @@ static struct err *write_bucket(struct flow_sites *all, const struct snapshot *s
         jw_bool(w, "replica", snapshot_is_replica(s, b->bid));
         jw_bool(w, "promoted", json_object_get(state, "promoted") != NULL);
         jw_str(w, "source", json_str(json_object_get(state, "source")));
+        AUTO_JSON json_t *history = NULL;
+        TRY(flow__site_history(all->node, b->bid, &history));
+        if (site_flag(json_object_get(history, "config"), "users"))
+                jw_bool(w, "received_users", true);
         TRY(write_source(all, b->bid, w));
         jw_object_end(w);
         return NULL;

@@ -5,10 +5,13 @@
 #include "flow/changes/gap.h"
 #include "flow/site/accounts.h"
 #include "flow/site/config.h"
+#include "flow/site/followed.h"
+#include "flow/site/removals.h"
 #include "flow/site/settings.h"
+#include "os/clock.h"
 #include "s3/policy.h"
 
-#define LEDGER_DOC "replica-items/"
+#define OVERTAKE_NS (60 * NS_PER_SEC)
 #define ITEMS_MAX 5000u /* two digests of each fit into one document */
 #define ABSENT 0        /* as a digest */
 
@@ -178,7 +181,7 @@ static struct err *read_both(struct node *n, const struct bucket *b, const struc
 /* ---- following ---- */
 
 struct following {
-        const json_t *have;
+        const json_t *have, *removals;
         json_t *received, *refused;
 };
 
@@ -201,7 +204,10 @@ static bool is_blocked(const struct following *f, const char *key, const json_t 
 
 static struct err *check_not_own(const struct following *f, const char *key, const json_t *value)
 {
-        bool set_by_replication = strcmp(key, "versioning") == 0 || strcmp(key, "owner") == 0;
+        bool set_by_replication = strcmp(key, "versioning") == 0 || strcmp(key, "owner") == 0 ||
+                                  flow_account_is_person(key);
+        if (flow_removals_forbid(f->removals, key, value))
+                return err_new(ERR_ACCESS, "it was removed at the destination; remove it here too");
         if (json_object_get(f->have, key) != NULL && site_number(f->received, key) == ABSENT &&
             !set_by_replication)
                 return err_new(ERR_EXISTS,
@@ -222,11 +228,50 @@ static void record(json_t *received, const char *key, const json_t *value)
                 json_object_set_new(received, key, json_integer(digest(value)));
 }
 
+struct err *flow__standby_add_inherited(struct node *n, const struct bucket *b,
+                                        const json_t *history, json_t *message)
+{
+        AUTO_JSON json_t *ledger = NULL;
+        if (site_number(history, "promoted") == 0)
+                return NULL;
+        TRY(read_ledger(n, b, &ledger));
+        json_object_set(message, "inherited", json_object_get(ledger, "received"));
+        json_object_set(message, "inherited_from", json_object_get(history, "source"));
+        return NULL;
+}
+
+/* After a switch, the items that this site had sent to the new source are no longer its own. */
+static struct err *hand_over(struct node *n, const struct bucket *b, const json_t *message,
+                             const struct following *f)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        const char *key;
+        json_t *value;
+        char id[64];
+        if (!str_eq(site_text(message, "inherited_from"), flow_site_source(s, b->bid, id)))
+                return NULL;
+        AUTO_JSON json_t *sent = json_deep_copy(f->have);
+        TRY(flow_settings_rename(sent, str_of(b->bck.name), site_text(message, "name")));
+        json_object_foreach (sent, key, value)
+                if (site_number(f->received, key) == ABSENT &&
+                    site_number(json_object_get(message, "inherited"), key) == digest(value))
+                        record(f->received, key, json_object_get(f->have, key));
+        return NULL;
+}
+
+/* Whether newer items have been applied. The index alone would go back with a restored source. */
+static bool is_overtaken(const json_t *ledger, const json_t *message)
+{
+        int64_t time = site_number(message, "time"), newest = site_number(ledger, "time");
+        return time > 0 && time < newest && newest - time < OVERTAKE_NS &&
+               site_number(message, "index") <= site_number(ledger, "index");
+}
+
 struct err *flow__standby_follow(struct node *n, const struct bucket *b,
                                  const struct site_sender *by, const json_t *message,
                                  json_t *differences)
 {
-        AUTO_JSON json_t *ledger = NULL, *want = NULL, *have = NULL;
+        AUTO_JSON json_t *ledger = NULL, *want = NULL, *have = NULL, *removals = NULL;
         AUTO_JSON json_t *changes = json_object(), *refused = json_object();
         bool dry = site_flag(message, "dry");
         const char *key;
@@ -234,7 +279,10 @@ struct err *flow__standby_follow(struct node *n, const struct bucket *b,
         char text[512];
         TRY(read_ledger(n, b, &ledger));
         TRY(read_both(n, b, by, message, &want, &have));
-        const struct following f = { have, json_object_get(ledger, "received"), refused };
+        TRY(flow_removals_get(n->cluster, &removals));
+        const struct following f = { have, removals, json_object_get(ledger, "received"), refused };
+        json_int_t before = digest(f.received);
+        TRY(hand_over(n, b, message, &f));
         json_object_foreach (f.received, key, value)
                 if (json_integer_value(value) != ABSENT && json_object_get(want, key) == NULL &&
                     (site_flag(message, "users") || !needs_users(key)))
@@ -256,17 +304,22 @@ struct err *flow__standby_follow(struct node *n, const struct bucket *b,
                         json_object_set(changes, key, value);
         }
         json_object_foreach (dry ? changes : NULL, key, value)
-                report(differences, "setting", key,
-                       "the destination does not have the source's value yet");
+                if (!flow_account_is_person(key))
+                        report(differences, "setting", key,
+                               "the destination does not have the source's value yet");
         json_object_foreach (dry ? have : NULL, key, value)
                 if (!is_account(key) && json_object_get(want, key) == NULL)
                         report(differences, "note", key, "only the destination has this setting");
-        if (dry)
+        if (dry || is_overtaken(ledger, message))
                 return NULL;
         TRY(apply(n, b, changes));
         json_object_foreach (want, key, value)
                 if (json_object_get(refused, key) == NULL)
                         record(f.received, key, value);
+        if (digest(f.received) != before) {
+                json_object_set(ledger, "time", json_object_get(message, "time"));
+                json_object_set(ledger, "index", json_object_get(message, "index"));
+        }
         return flow__site_doc_put(n, LEDGER_DOC, b->bid, ledger);
 }
 
@@ -311,9 +364,25 @@ struct err *flow__standby_changes(struct node *n, const struct bucket *b, bool r
                             (changed || (rebuilt && json_object_get(received, key) != NULL)))
                                 json_object_set(items, key, now != NULL ? now : json_null());
                 }
+        json_t *removals = NULL;
+        if (users)
+                TRY(flow_removals_get(n->cluster, &removals));
+        json_object_set_new(message, "removals", removals);
         if (!rebuilt)
                 json_object_set(message, "base", base);
         return json_object_set(message, "items", items) == 0 ? NULL : err_static(ERR_NO_MEMORY);
+}
+
+/* A removal at this site wins over a change at the promoted site. */
+static bool stays_removed(const json_t *removals, const json_t *base, const json_t *removed_users,
+                          const char *key, const json_t *value, const json_t *now)
+{
+        if (flow_removals_forbid(removals, key, value))
+                return true;
+        if (now != NULL || !flow_account_gives_access(key))
+                return false;
+        return flow_account_depends(key, value, removed_users) ||
+               (site_number(base, key) != ABSENT && flow_removals_have(removals, key, value));
 }
 
 struct err *flow__standby_merge(struct node *n, const struct bucket *b,
@@ -326,6 +395,12 @@ struct err *flow__standby_merge(struct node *n, const struct bucket *b,
         json_t *value;
         char name[256];
         TRY(read_both(n, b, by, message, &want, &have));
+        AUTO_JSON json_t *removals = NULL, *removed_users = json_object();
+        TRY(flow_removals_get(n->cluster, &removals));
+        json_object_foreach (json_object_get(message, "base"), key, value)
+                if (str_starts(str_of(key), STR(USER_DOC)) && json_object_get(have, key) == NULL &&
+                    json_object_get(want, key) == NULL)
+                        json_object_set(removed_users, key, value);
         json_object_foreach (want, key, value) {
                 const json_t *now = json_object_get(have, key);
                 if (digest(now) == digest(value))
@@ -333,7 +408,15 @@ struct err *flow__standby_merge(struct node *n, const struct bucket *b,
                 struct err *e = check_item(n, by, key, value, now);
                 if (e != NULL)
                         return err_recode(e, ERR_ACCESS, "%s", flow_account_text(key, name));
-                if (base != NULL && digest(now) != site_number(base, key))
+                if (stays_removed(removals, base, removed_users, key, value, now)) {
+                        if (str_starts(str_of(key), STR(USER_DOC)))
+                                json_object_set(removed_users, key, value);
+                        report(differences, "conflict", key,
+                               "the former source has removed it or its user, so it stays removed");
+                        continue;
+                }
+                if (base != NULL && digest(now) != site_number(base, key) &&
+                    !flow_account_is_person(key))
                         report(differences, "conflict", key,
                                "both sites have changed it; the promoted site's value is used");
                 else

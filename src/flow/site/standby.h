@@ -53,5 +53,8 @@ MUST_CHECK struct err *flow__standby_note_lifecycle(struct node *n, const struct
 MUST_CHECK struct err *flow__standby_note_policy(struct node *n, const struct bucket *b);
 /* Whether the bucket's policy is that one, or the one that its source has sent. */
 bool flow__standby_shares_policy(struct node *n, const struct bucket *b);
+/* Adds to a heartbeat what this bucket had `inherited` from its former source. */
+MUST_CHECK struct err *flow__standby_add_inherited(struct node *n, const struct bucket *b,
+                                                   const json_t *history, json_t *message);
 
 #endif

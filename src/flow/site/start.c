@@ -69,6 +69,9 @@ static struct err *begin(struct starting *s, struct node *n, const struct bucket
 /* Takes e. */
 static struct err *explain(const struct site_config *c, struct err *e)
 {
+        char text[512];
+        if (e != NULL && strstr(err_text(e, text, sizeof(text)), "certificate") != NULL)
+                e = err_wrap(e, "a private CA requires ca_bundle = FILE in the profile");
         if (err_code(e) == ERR_MISSING_BACKEND) {
                 err_free(e);
                 e = err_new(ERR_INVALID, "the primary has no AWS credentials: add the profile to "

@@ -59,7 +59,7 @@ const Sidebar = ({ me, current }) => html`
     </nav>
     <div class="account">
       <div>
-        <strong><${Name} text=${me.asked ? me.user : 'Open access'} /></strong>
+        <strong><${Name} text=${me.asked ? me.login ?? me.user : 'Open access'} /></strong>
         <small>${!me.asked ? 'No sign-in required' : me.admin ? 'Administrator' : 'User'}</small>
       </div>
       <${Button} kind="quiet" icon="theme" label="Switch between light and dark" onClick=${toggleTheme} />

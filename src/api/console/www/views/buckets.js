@@ -76,7 +76,7 @@ function columnsOf(health, sizes) {
     { title: 'Redundancy', class: 'optional nowrap', cell: bucket => redundancyLabel(bucket.props) },
     ...(health?.buckets ? [{ title: 'Health', class: 'optional', cell: bucket => counts(bucket) && html`<${HealthBadge} counts=${counts(bucket)} />` }] : []),
     { title: 'Features', class: 'optional', cell: bucket => features(bucket.props) },
-    { title: 'Created', sort: 'created', class: 'optional nowrap muted', cell: bucket => time(fromNanoseconds(bucket.props.created)) },
+    { title: 'Created', sort: 'created', class: 'extra nowrap muted', cell: bucket => time(fromNanoseconds(bucket.props.created)) },
     {
       title: 'Settings',
       class: 'bare actions',

@@ -37,7 +37,7 @@ export function Can({ params }) {
   const form = all => (all.length === 0 ? html`<${Empty} icon="bucket" title="There are no buckets to check" />` : html`
     <${Form} submit="Check" run=${check} command=${({ user, uri, object }) => command('orlop can', user || 'USER', 'GET', object ? `${uri}/${object}` : uri)}>
       <div class="fields">
-        <${Field} label="User or access key" name="user" list="users" required readonly=${!isAdmin()} value=${params.user ?? session.value.me.user} />
+        <${Field} label="User or access key" name="user" list="users" required readonly=${!isAdmin()} value=${params.user ?? session.value.me.login ?? session.value.me.user} />
         <${Field} label="Bucket" name="uri" options=${all.map(bucket => [bucket.uri, bucket.uri])} />
         <${Field} label="Object or prefix" name="object" placeholder="All objects" />
       </div>

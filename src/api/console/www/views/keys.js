@@ -32,7 +32,7 @@ async function create({ user, hours, policy }) {
 function AddKey({ first }) {
   const users = Object.keys(useLoad(async () => (isAdmin() ? get('authn/users') : {}), [], { once: true }).data ?? {});
   function run(values) {
-    const unknown = users.length && !users.includes(values.user) && values.user !== session.value.me.user;
+    const unknown = users.length && !users.includes(values.user) && ![session.value.me.user, session.value.me.login].includes(values.user);
     if (unknown && !values.policy?.trim() && !values.unlimited) {
       throw new Error(`There is no user ${values.user}. Correct the name, add a policy, or allow a key without a user.`);
     }
@@ -75,10 +75,10 @@ function SwitchKey(key) {
     <//>`;
 }
 
-const DeleteKey = ({ access_key: access, user }) => html`
+const DeleteKey = ({ access_key: access, user, login }) => html`
   <${Action} title="Delete the access key" submit="Delete" danger done="Key deleted"
     run=${() => call('DELETE', `orlop/s3-keys/${encode(access)}`)} command=${() => command('orlop s3 key rm', access)}>
-    <${Notice} tone="warn">Programs and links that use the key <strong>${access}</strong> of ${user} stop working at once.<//>
+    <${Notice} tone="warn">Programs and links that use the key <strong>${access}</strong> of ${login ?? user} stop working at once.<//>
   <//>`;
 
 function expiry({ expires }) {
@@ -92,16 +92,17 @@ const COLUMNS = [
     title: 'User',
     cell: key => html`
       <div class="badges">
-        <${Name} text=${key.user} />${key.policy && html`<${Badge}>Policy<//>`}${key.disabled && html`<${Badge} tone="warn">Disabled<//>`}
+        <${Name} text=${key.login ?? key.user} />${key.policy && html`<${Badge}>Policy<//>`}${key.disabled && html`<${Badge} tone="warn">Disabled<//>`}
       </div>`,
   },
-  { title: 'Created', class: 'optional nowrap muted', cell: key => key.created && time(fromNanoseconds(key.created)) },
-  { title: 'Expires', class: 'optional nowrap muted', cell: expiry },
+  { title: 'Last used', class: 'optional muted', cell: key => (key.last_used ? time(fromNanoseconds(key.last_used)) : '–') },
+  { title: 'Created', class: 'extra nowrap muted', cell: key => key.created && time(fromNanoseconds(key.created)) },
+  { title: 'Expires', class: 'optional muted', cell: expiry },
   {
     title: 'Actions',
     class: 'bare actions',
     cell: key => html`
-      ${isAdmin() && html`<a class="button quiet optional" href=${href('can', { user: key.policy ? key.access_key : key.user })}>Permissions</a>`}
+      ${isAdmin() && html`<a class="button quiet extra" href=${href('can', { user: key.policy ? key.access_key : key.user })}>Permissions</a>`}
       <${Button} kind="quiet" label="Rotate ${key.access_key}" onClick=${() => open(RotateKey, key)}>Rotate<//>
       <${Button} kind="quiet" label="${verb(key)} ${key.access_key}" onClick=${() => open(SwitchKey, key)}>${verb(key)}<//>
       <${Button} kind="quiet" icon="trash" label="Delete ${key.access_key}" onClick=${() => open(DeleteKey, key)} />`,
@@ -109,7 +110,7 @@ const COLUMNS = [
 ];
 
 export function Keys() {
-  const keys = useLoad(async () => (await get('orlop/s3-keys')).keys, []);
+  const keys = useLoad(async () => (await get('orlop/s3-keys', { details: true })).keys, []);
   const add = keys.data && html`<${Button} kind="primary" icon="plus" onClick=${() => open(AddKey, { first: !keys.data.length })}>Create a key<//>`;
   const show = rows => (rows.length
     ? html`<${Table} label="Access keys" columns=${COLUMNS} rows=${rows} rowKey=${key => key.access_key} />`

@@ -33,6 +33,7 @@ function EditRole({ role, uuid, buckets }) {
     const current = role && await get(`authn/roles/${encode(role.name)}`);
     const body = {
       name: role?.name ?? values.name,
+      own_buckets: null, // the cluster's default
       desc: values.desc,
       clusters: [{ id: uuid, perm: String(BigInt(values.all) | VIEW_CLUSTER) }, ...current?.clusters?.filter(rule => rule.id !== uuid) ?? []],
       buckets: [

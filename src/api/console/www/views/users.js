@@ -1,6 +1,6 @@
 // Users and their roles.
 import { html } from '../vendor/preact.js';
-import { command } from '../lib/format.js';
+import { command, fromNanoseconds, time } from '../lib/format.js';
 import { encode } from '../lib/http.js';
 import { call, get } from '../lib/native.js';
 import { href } from '../lib/route.js';
@@ -42,19 +42,21 @@ function EditUser({ user }) {
     <//>`;
 }
 
+const nameOf = user => user.login ?? user.id;
 const isMe = user => user?.id === session.value.me.user;
 
 const DeleteUser = ({ user }) => html`
-  <${Action} title="Delete ${user.id}" submit="Delete" danger confirm=${isMe(user) ? user.id : undefined} done="User deleted"
+  <${Action} title="Delete ${nameOf(user)}" submit="Delete" danger confirm=${isMe(user) ? user.id : undefined} done="User deleted"
     run=${() => call('DELETE', `authn/users/${encode(user.id)}`)} command=${() => command('orlop user rm', user.id)}>
     <${Notice} tone="warn">The user’s access keys are deleted, and their tokens and shared links stop working at once. Their objects remain.<//>
+    ${user.login && html`<${Notice}>The person stays in this list as disabled, so that they cannot sign in again.<//>`}
     ${isMe(user) && html`<${Notice} tone="warn">You are signed in as this user, and you will not be able to sign in again.<//>`}
   <//>`;
 
 const verb = user => (user.disabled ? 'Enable' : 'Disable');
 
 const SwitchUser = ({ user }) => html`
-  <${Action} title="${verb(user)} ${user.id}" submit=${verb(user)} done="User ${verb(user).toLowerCase()}d" confirm=${isMe(user) ? user.id : undefined}
+  <${Action} title="${verb(user)} ${nameOf(user)}" submit=${verb(user)} done="User ${verb(user).toLowerCase()}d" confirm=${isMe(user) ? user.id : undefined}
     run=${() => call('PUT', `authn/users/${encode(user.id)}`, { body: { disabled: !user.disabled } })}
     command=${() => command(`orlop user ${verb(user).toLowerCase()}`, user.id)}>
     <${Notice}>A disabled user cannot sign in, and their tokens, keys and shared links are refused. Nothing is deleted.<//>
@@ -67,22 +69,27 @@ const rolesOf = user => html`
     ${user.disabled && html`<${Badge} tone="warn">Disabled<//>`}
   </div>`;
 
+const who = user => html`
+  <span class="entry" title=${user.id}><${Icon} name="user" /><${Name} text=${nameOf(user)} /></span>
+  ${user.email && html`<div class="muted"><${Name} text=${user.email} /></div>`}`;
+
 const COLUMNS = [
-  { title: 'User', cell: user => html`<span class="entry"><${Icon} name="user" /><${Name} text=${user.id} /></span>` },
+  { title: 'User', cell: who },
   { title: 'Roles', cell: rolesOf },
+  { title: 'Last used', class: 'optional muted', cell: user => user.last_used && time(fromNanoseconds(user.last_used)) },
   {
     title: 'Actions',
     class: 'bare actions',
     cell: user => html`
       <a class="button quiet optional" href=${href('can', { user: user.id })}>Permissions</a>
-      <${Button} kind="quiet" label="Edit ${user.id}" onClick=${() => open(EditUser, { user })}>Edit<//>
-      <${Button} kind="quiet" label="${verb(user)} ${user.id}" onClick=${() => open(SwitchUser, { user })}>${verb(user)}<//>
-      <${Button} kind="quiet" icon="trash" label="Delete ${user.id}" onClick=${() => open(DeleteUser, { user })} />`,
+      ${!user.login && html`<${Button} kind="quiet" label="Edit ${nameOf(user)}" onClick=${() => open(EditUser, { user })}>Edit<//>`}
+      <${Button} kind="quiet" label="${verb(user)} ${nameOf(user)}" onClick=${() => open(SwitchUser, { user })}>${verb(user)}<//>
+      <${Button} kind="quiet" icon="trash" label="Delete ${nameOf(user)}" onClick=${() => open(DeleteUser, { user })} />`,
   },
 ];
 
 export function Users() {
-  const users = useLoad(async () => Object.values(await get('authn/users')).sort((a, b) => a.id.localeCompare(b.id)), []);
+  const users = useLoad(async () => Object.values(await get('authn/users', { people: true })).sort((a, b) => nameOf(a).localeCompare(nameOf(b))), []);
   const add = users.data && html`<${Button} kind="primary" icon="plus" onClick=${() => open(EditUser)}>Add a user<//>`;
   const show = rows => (rows.length
     ? html`<${Table} label="Users" columns=${COLUMNS} rows=${rows} rowKey=${user => user.id} />`

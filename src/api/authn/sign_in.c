@@ -1,0 +1,102 @@
+/* api/authn/sign_in.c: tells clients where people sign in, and exchanges an issuer's short-lived ID token
+ * for a token of the cluster. That token carries a description of the person, and no rights. */
+#include "api/authn/authn.h"
+#include "api/request/policies.h"
+#include "api/request/tokens.h"
+#include "api/users/external.h"
+#include "api/users/last_use.h"
+#include "api/users/people.h"
+#include "os/date.h"
+#include "os/random.h"
+
+#define LOGIN_NS (AUTHN_DAY_NS / 2)
+
+struct err *authn_sign_in_places(struct api_req *r)
+{
+        static const char *const published[] = { "name", "url", "ca", "scope", "client_secret" };
+        AUTO_JSON json_t *issuers = NULL, *places = json_array();
+        TRY(external_issuers(r->node->cluster, &issuers));
+        for (size_t i = 0; i < json_array_size(issuers); i++) {
+                const json_t *one = json_array_get(issuers, i),
+                             *chosen = json_object_get(one, "client");
+                if (chosen == NULL && json_object_get(one, "name") != NULL)
+                        chosen = json_array_get(json_object_get(one, "audience"), 0);
+                struct str client = chosen != NULL ? json_str(chosen) : r->api->ui_client;
+                if (client.n == 0)
+                        continue;
+                json_t *place = json_pack("{s:s%}", "client", client.p, client.n);
+                for (size_t k = 0; k < ARRAY_LEN(published); k++)
+                        json_object_set(place, published[k], json_object_get(one, published[k]));
+                json_array_append_new(places, place);
+        }
+        return authn_reply(r, json_incref(places));
+}
+
+static struct err *check_exchangeable(struct api_req *r, struct str token, const json_t *person)
+{
+        static const char *const rights[] = { "admin", "clusters", "buckets", AUTH_CLAIM_POLICIES };
+        struct auth_parts p;
+        if (!auth_token_parse(r->arena, token, &p))
+                return err_static(ERR_NO_MEMORY);
+        bool renewal = json_object_get(p.claims, CLAIM_LOGIN) != NULL;
+        auth_parts_fini(&p);
+        if (person == NULL || renewal)
+                return err_new(ERR_FORBIDDEN,
+                               "only an issuer's token starts a login: sign in again");
+        for (size_t i = 0; i < ARRAY_LEN(rights); i++)
+                if (json_object_get(person, rights[i]) != NULL)
+                        return err_new(ERR_CONFLICT,
+                                       "this token carries its own permissions, which end with it");
+        return policies_need_level_8(r, "logins that outlast the issuer's token");
+}
+
+static struct err *read_life(struct api_req *r, const json_t *person, int64_t *ret_ns)
+{
+        AUTO_JSON json_t *issuers = NULL;
+        char text[32];
+        TRY(external_issuers(r->node->cluster, &issuers));
+        struct str url = json_str(json_object_get(json_object_get(person, AUTH_CLAIM_JWT), "iss"));
+        const json_t *set = json_object_get(external_issuer(issuers, url), "login_lifetime");
+        const json_t *asked = json_object_get(r->env.doc, "expires_in");
+        int64_t most_ns = set != NULL ? json_integer_value(set) : LOGIN_NS;
+        *ret_ns = asked != NULL ? json_integer_value(asked) : most_ns;
+        if (most_ns == 0)
+                return err_new(ERR_CONFLICT, "the issuer's --login-lifetime is 0");
+        if (*ret_ns <= 0 || *ret_ns > most_ns)
+                return err_new(ERR_INVALID, "a login at this issuer lasts at most %s",
+                               str_duration_text(most_ns, text));
+        return NULL;
+}
+
+struct err *authn_sign_in(struct api_req *r)
+{
+        AUTO_BUF struct buf token = BUF_INIT;
+        struct cluster *c = r->node->cluster;
+        int64_t life_ns = 0, now_s = date_now_ns() / NS_PER_SEC;
+        struct auth_grant *g;
+        char id[17];
+        TRY(authn_body(r));
+        struct str given = json_str(json_object_get(r->env.doc, "token"));
+        TRY(api__token_judge(r, given, &g));
+        AUTO_JSON json_t *person = json_deep_copy(g->external);
+        r->user = str_arena(r->arena, str_of(g->user));
+        auth_grant_unref(g);
+        TRY(check_exchangeable(r, given, person));
+        TRY(read_life(r, person, &life_ns));
+        TRY(people_record(c, person, PEOPLE_LOGIN));
+        if (!users_any(c, USERS_KEY)) /* a restored or replicated issuer comes without one */
+                TRY(json_object_get(person, CLAIM_ISSUER) != NULL
+                            ? authn_make_key(r->api->token_keys, c)
+                            : err_new(ERR_CONFLICT, "longer logins require `orlop issuer add`"));
+        last_use_note(api__tokens_uses(r->api->tokens), r->user);
+        random_id(id, sizeof(id) - 1);
+        json_int_t expires_s = now_s + life_ns / NS_PER_SEC;
+        AUTO_JSON json_t *claims =
+                json_pack("{s:s, s:s, s:I, s:I, s:O}", "sub", r->user.p, "jti", id, "iat",
+                          (json_int_t)now_s, "exp", expires_s, CLAIM_LOGIN, person);
+        TRY(token_keys_sign(r->api->token_keys, c, claims, &token));
+        if (token.n > AUTH_TOKEN_MAX)
+                return err_new(ERR_CONFLICT, "the issuer's token has too many claims");
+        return authn_reply(
+                r, json_pack("{s:s%, s:I}", "token", token.p, token.n, "expires", expires_s));
+}

@@ -1,0 +1,123 @@
+/* api/backup/accounts.c: see accounts.h. */
+#include "api/backup/accounts.h"
+
+#include <stdio.h>
+
+#include "api/users/credentials.h"
+#include "api/users/external.h"
+#include "flow/site/accounts.h"
+#include "flow/site/removals.h"
+#include "os/random.h"
+
+/* A name stands for the account alone: a user's keys may have been deleted because they had leaked. */
+static bool is_named(const json_t *name, const char *key)
+{
+        char text[256];
+        const char *last = strrchr(flow_account_text(key, text), ' ');
+        return flow_account_gives_access(key) && last != NULL &&
+               (str_eq(json_str(name), str_of(last + 1)) || str_eq(json_str(name), str_of(text)));
+}
+
+static struct err *find_revived(json_t *saved, const json_t *revive, json_t *keys)
+{
+        for (size_t i = 0; i < json_array_size(revive); i++) {
+                const json_t *name = json_array_get(revive, i);
+                unsigned found = 0;
+                const char *key;
+                json_t *doc;
+                json_object_foreach (saved, key, doc)
+                        if (is_named(name, key))
+                                found += json_object_set(keys, key, doc) == 0;
+                if (found != 1)
+                        return err_new(
+                                found == 0 ? ERR_NOT_FOUND : ERR_INVALID,
+                                "--revive " STR_FMT ": %s", STR_ARG(json_str(name)),
+                                found == 0
+                                        ? "the backup has no such user, role, issuer or access key"
+                                        : "the name is ambiguous; write it as in \"user NAME\"");
+        }
+        return NULL;
+}
+
+/* The key of the issuer's document for a person's access key or record; otherwise "". */
+static const char *issuer_of(const char *key, const json_t *doc, char buf[static 64])
+{
+        bool person = flow_account_is_person(key);
+        struct str user =
+                person ? str_of(key + strlen(PERSON_DOC)) : json_str(json_object_get(doc, "user"));
+        if (!person && json_object_get(doc, "external") == NULL)
+                return "";
+        struct str name = str_cut(&user, ':');
+        snprintf(buf, 64, "authn/issuer:" STR_FMT, STR_ARG(name));
+        return buf;
+}
+
+/* A new cluster may have added the same issuer before the restore. */
+static void rebind(json_t *key, const json_t *saved_issuer, const json_t *own_issuer)
+{
+        json_t *external = json_object_get(key, "external");
+        if (json_equal(json_object_get(saved_issuer, "url"), json_object_get(own_issuer, "url")) &&
+            json_equal(json_object_get(external, CLAIM_ISSUER),
+                       json_object_get(saved_issuer, "created")))
+                json_object_set(external, CLAIM_ISSUER, json_object_get(own_issuer, "created"));
+}
+
+struct err *backup_accounts_choose(struct cluster *c, json_t *saved, const json_t *have,
+                                   const json_t *revive, json_t *report)
+{
+        AUTO_JSON json_t *removals = NULL, *revived = json_object(), *withheld = json_object();
+        char text[256], buf[64];
+        const char *key;
+        json_t *doc;
+        TRY(flow_removals_get(c, &removals));
+        TRY(find_revived(saved, revive, revived));
+        json_object_foreach (saved, key, doc) {
+                const char *issuer = issuer_of(key, doc, buf);
+                rebind(doc, json_object_get(saved, issuer), json_object_get(have, issuer));
+                if (json_object_get(have, key) != NULL)
+                        continue;
+                bool orphan = flow_account_depends(key, doc, withheld) ||
+                              json_object_get(withheld, issuer) != NULL;
+                if (!orphan && !flow_removals_have(removals, key, doc))
+                        continue;
+                bool wanted = !orphan && json_object_get(revived, key) != NULL;
+                if (!wanted)
+                        json_object_set(withheld, key, doc);
+                else if (flow_removals_forbid(removals, key, doc))
+                        json_object_set_new(doc, "revived",
+                                            json_integer((json_int_t)(random_u64() >> 12)));
+                if (flow_account_gives_access(key))
+                        json_array_append_new(
+                                json_object_get(report, wanted ? "revived" : "removed"),
+                                json_sprintf("%s%s", flow_account_text(key, text),
+                                             orphan ? " depends on a user, role or issuer that"
+                                                    : ""));
+        }
+        json_object_foreach (withheld, key, doc)
+                json_object_del(saved, key);
+        return NULL;
+}
+
+struct err *backup_accounts_test(struct cluster *c, json_t *saved, json_t *broken)
+{
+        char name[256], why[256];
+        const char *key;
+        json_t *doc;
+        json_object_foreach (saved, key, doc) {
+                struct str user = json_str(json_object_get(doc, "user"));
+                struct auth_grant *g = NULL;
+                bool disabled;
+                if (!str_starts(str_of(key), STR(USERS_S3KEY_DOC)) || users_key_unusable(doc))
+                        continue;
+                TRY(users_has(c, USERS_DISABLED, user, &disabled));
+                AUTO_JSON json_t *description = credentials_of_key(user, doc);
+                AUTO_ERR struct err *e = disabled ? NULL : credentials_grant(c, description, &g);
+                auth_grant_unref(g);
+                if (e != NULL)
+                        json_array_append_new(broken, json_sprintf("%s of " STR_FMT " (%s)",
+                                                                   flow_account_text(key, name),
+                                                                   STR_ARG(user),
+                                                                   err_text(e, why, sizeof(why))));
+        }
+        return NULL;
+}

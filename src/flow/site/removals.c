@@ -1,0 +1,101 @@
+/* flow/site/removals.c: see removals.h. */
+#include "flow/site/removals.h"
+
+#include <stdio.h>
+
+#include "base/hash.h"
+#include "flow/site/accounts.h"
+
+#define REMOVAL_DOC "authn/gone:"
+#define ID_CHARS 16
+
+static long long number(const json_t *doc, const char *member)
+{
+        return json_integer_value(json_object_get(doc, member));
+}
+
+/* A revived account, and a rotated key in its grace period, count as new accounts. */
+static const char *id_of(const char *key, const json_t *doc, char buf[static ID_CHARS + 1])
+{
+        char name[256], text[320];
+        snprintf(text, sizeof(text), "%s %lld %lld %d", flow_account_text(key, name),
+                 number(doc, number(doc, "created") != 0 ? "created" : "since"),
+                 number(doc, "revived"), json_object_get(doc, "rotated") != NULL);
+        snprintf(buf, ID_CHARS + 1, "%016llx",
+                 (unsigned long long)hash_xxh64(text, strlen(text), 0));
+        return buf;
+}
+
+static struct err *store(struct cluster *c, const char *id)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
+        char key[sizeof(REMOVAL_DOC) + ID_CHARS];
+        snprintf(key, sizeof(key), REMOVAL_DOC "%.16s", id);
+        return s->feature_level >= FEATURE_LEVEL_8 ? cluster_doc_put(c, str_of(key), STR("{}"))
+                                                   : NULL;
+}
+
+struct err *flow_removal_record(struct cluster *c, const char *key, const json_t *doc)
+{
+        char id[ID_CHARS + 1];
+        return doc != NULL && flow_account_gives_access(key) ? store(c, id_of(key, doc, id)) : NULL;
+}
+
+static struct err *collect(void *into, struct str key, struct str body)
+{
+        struct str id = str_skip(key, sizeof(REMOVAL_DOC) - 1);
+        (void)body;
+        return json_object_setn(into, id.p, id.n, json_true()) == 0 ? NULL
+                                                                    : err_static(ERR_NO_MEMORY);
+}
+
+struct err *flow_removals_get(struct cluster *c, json_t **ret)
+{
+        AUTO_JSON json_t *all = json_object();
+        TRY(cluster_doc_each(c, STR(REMOVAL_DOC), collect, all));
+        *ret = json_incref(all);
+        return NULL;
+}
+
+bool flow_removals_have(const json_t *removals, const char *key, const json_t *doc)
+{
+        char id[ID_CHARS + 1];
+        return json_is_object(doc) && json_object_get(removals, id_of(key, doc, id)) != NULL;
+}
+
+bool flow_removals_forbid(const json_t *removals, const char *key, const json_t *doc)
+{
+        return !str_starts(str_of(key), STR(ROLE_DOC)) && flow_removals_have(removals, key, doc);
+}
+
+/* The records are stored last, so that an interrupted call is repeated in full. */
+struct err *flow_removals_apply(struct node *n, json_t *removals)
+{
+        AUTO_JSON json_t *known = NULL, *fresh = json_object(), *accounts = json_object(),
+                         *users = json_object();
+        const char *key;
+        json_t *doc;
+        uint64_t unused;
+        TRY(flow_removals_get(n->cluster, &known));
+        json_object_foreach (removals, key, doc) {
+                if (strlen(key) != ID_CHARS || !str_hex64(str_of(key), &unused))
+                        return err_new(ERR_INVALID, "the record of a removal is malformed");
+                if (json_object_get(known, key) == NULL)
+                        json_object_set(fresh, key, doc);
+        }
+        if (json_object_size(fresh) > 0)
+                TRY(flow_accounts_get(n, ACCOUNTS_STORED, accounts));
+        json_object_foreach (accounts, key, doc) {
+                bool orphan =
+                        flow_account_gives_access(key) && flow_account_depends(key, doc, users);
+                if (orphan)
+                        TRY(flow_removal_record(n->cluster, key, doc));
+                if (!orphan && !flow_removals_forbid(fresh, key, doc))
+                        continue;
+                json_object_set(users, key, doc);
+                TRY(flow_account_put(n, key, json_null()));
+        }
+        json_object_foreach (fresh, key, doc)
+                TRY(store(n->cluster, key));
+        return NULL;
+}

@@ -1,0 +1,216 @@
+"""People of an issuer: names, logins, removals, restores, and the quotas and buckets of teams."""
+import base64
+import hashlib
+import json
+import time
+import urllib.parse
+
+import pytest
+
+from blackbox.issuer import Issuer
+from conftest import refusal
+from lib.node import until
+from lib.orlop import Cluster, Node, make_cert
+from test_identity import add, assume, explain, own_key, reads
+from test_teams import DENIED, Site, policy, says
+
+START = int(time.time()) - 1000
+
+
+@pytest.fixture(scope="module")
+def issuer(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("issuer")
+    pair = make_cert(folder)
+    made = Issuer(folder, *pair)
+    made.add_key("k")
+    made.cert = pair[0]
+    yield made
+    made.close()
+
+
+def id_token(issuer, name, second=0, **claims):
+    usual = {"aud": "orlop", "sub": name.encode().hex(), "preferred_username": name, "email": f"{name}@Corp.example", "groups": ["ml"]}
+    return issuer.token("k", **{**usual, "iat": START + second, **claims})
+
+
+def prepare(site, issuer):
+    add(site.close(), "corp", issuer)
+    site.bucket("data", "o")
+    site.orlop("role", "add", "readers", "--bucket", "data=ro", "--group", "corp:ml")
+    return site
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory, issuer):
+    with Cluster(2, 1, copies=1) as c:
+        c.rebalanced()
+        yield prepare(Site(c.proxies[1].port, c.proxies[0].port, tmp_path_factory.mktemp("people")), issuer)
+
+
+def login(site, bearer):
+    status, body = site.ask(None, "POST", "/v1/authn/login", {"token": bearer}, port=site.admin_port)
+    assert status == 200, body
+    return json.loads(body)["token"]
+
+
+def rows(site, *words, **how):
+    return [json.loads(line) for line in site.orlop("--json", *words, **how).stdout.splitlines()]
+
+
+def credentials(site, bearer, role="readers"):
+    """Creates one of each kind. The returned function gives the set of their results for a read."""
+    session = login(site, bearer)
+    key = own_key(site, session)
+    keys = [key, assume(site, bearer, role), assume(site, session, role), site.sts(key).get_session_token()]
+    links = [urllib.parse.urlsplit(site.s3(k).generate_presigned_url("get_object", {"Bucket": "data", "Key": "o"})) for k in keys]
+    requests = [(t, "/v1/objects/data/o") for t in (bearer, session, ":".join(key))] + [(None, f"{u.path}?{u.query}") for u in links]
+    return lambda: {reads(site, k) for k in keys} | {site.ask(t, "GET", path)[0] == 200 for t, path in requests}
+
+
+def test_every_credential_follows_its_person(site, issuer):
+    work = credentials(site, id_token(issuer, "leo"))
+    assert work() == {True}
+    site.orlop("user", "disable", "corp:LEO@corp.example")
+    assert work() == {False}
+    site.orlop("user", "enable", "corp:leo")
+    login(site, id_token(issuer, "leo", 1, groups=[]))
+    assert work() == {False}
+    login(site, id_token(issuer, "leo", 2))
+    assert work() == {True}
+    assert "revoke" in site.orlop("user", "rm", "corp:leo", "--dry-run").stdout
+    site.orlop("user", "rm", "corp:leo")
+    later = id_token(issuer, "leo", iat=int(time.time()) + 5)
+    assert work() == {False} and "disabled" in explain(site, later)["reason"]
+    site.orlop("user", "enable", "corp:leo")
+    assert site.allowed(login(site, later), "GET", "data", "o") and work() == {False}
+
+
+def test_claims_in_policies_follow_too(site, issuer):
+    rule = says("Allow", "s3:GetObject", "data/*", Condition={"StringEquals": {"jwt:unit": "lab"}})
+    site.orlop("role", "add", "lab", "--group", "corp:staff", "--policy", site.file(policy(rule)))
+    work = credentials(site, id_token(issuer, "uma", groups=["staff"], unit="lab"), "lab")
+    assert work() == {True}
+    login(site, id_token(issuer, "uma", 1, groups=["staff"], unit="sales"))
+    assert work() == {False}
+
+
+def test_names_and_last_use(site, issuer):
+    mia = login(site, id_token(issuer, "mia"))
+    used, idle = own_key(site, mia), own_key(site, mia)
+    assert reads(site, used)
+    assert {k["access_key"]: "last_used" in k for k in rows(site, "s3", "key", "ls", "corp:mia")} == {used[0]: True, idle[0]: False}
+    record, = (u for u in rows(site, "user", "ls") if u.get("login") == "corp:mia")
+    assert (record["id"], record["email"], record["roles"][0]["name"]) == ("corp:6d6961", "mia@Corp.example", "readers") and record["last_used"]
+    assert "corp:mia" in site.orlop("rm", "ais://data/o", token=mia, check=False).stderr
+    site.orlop("can", "corp:mia", "GET", "ais://data")
+    for name in "corp:mai", "crop:mia", "mia":
+        assert site.orlop("user", "disable", name, check=False).returncode != 0
+    site.orlop("user", "disable", "corp:future", "--unseen")
+    assert not explain(site, id_token(issuer, "new", sub="future"))["accepted"]
+    warnings = site.orlop("role", "add", "typos", "--group", "corp:lm", "--group", "crop:ml", "--group", "corp:ml").stderr.splitlines()
+    assert len(warnings) == 2 and "corp:lm" in warnings[0] and "no issuer" in warnings[1]
+    login(site, id_token(issuer, "mia", sub="namesake"))
+    assert "several people" in site.orlop("user", "disable", "corp:mia", check=False).stderr
+
+
+def test_login_needs_only_the_address(site, issuer):
+    began, failures = {}, [(503, {})]
+
+    def device(form):
+        began.update(form)
+        return 200, {"device_code": "d", "user_code": "U", "verification_uri": issuer.url, "interval": 1}
+
+    def token(form):
+        proof = base64.urlsafe_b64encode(hashlib.sha256(form["code_verifier"].encode()).digest()).decode().rstrip("=")
+        assert proof == began["code_challenge"]
+        return failures.pop() if failures else (200, {"id_token": id_token(issuer, "ida")})
+
+    issuer.posts, issuer.more = {"/realm/device": device, "/realm/token": token}, {"code_challenge_methods_supported": ["S256"]}
+    site.orlop("issuer", "set", "corp", "--scope", "openid teams", "--public-secret", "known")
+    session = site.orlop("login").stdout.strip()
+    assert began["scope"] == "openid teams" and issuer.proofs[-1] == "Basic " + base64.b64encode(b"orlop:known").decode()
+    assert 11 * 3600 < rows(site, "whoami", token=session)[0]["expires"] - time.time() <= 12 * 3600
+    for bearer, more, status in (session, {}, 403), (site.root, {}, 403), ("a.b.c", {}, 401), (id_token(issuer, "ida"), {"expires_in": 10**15}, 400):
+        assert site.ask(None, "POST", "/v1/authn/login", {"token": bearer, **more})[0] == status
+    site.orlop("logout", "-", stdin=session)
+    assert "revoked" in explain(site, session)["reason"]
+
+
+def test_key_files_and_omitted_groups(site, issuer):
+    url = issuer.url + "/no-discovery"
+    site.orlop("issuer", "add", "ci", url, "--audience", "orlop", "--client", "", "--groups-claim", "sub",
+               "--keys-file", site.file(issuer.answers()["/realm/keys"]))
+    site.orlop("role", "add", "build", "--group", "ci:repo:a/b", "--policy", site.file(policy(says("Deny", "s3:*", "data/*"))))
+    assert explain(site, issuer.token("k", iss=url, aud="orlop", sub="repo:a/b"))["roles"] == ["build"]
+    seen = explain(site, id_token(issuer, "many", groups=None, _claim_names={"groups": "src1"}))
+    assert not seen["accepted"] and "too many" in seen["hints"][0]
+
+
+@pytest.mark.parametrize("kind", ["role", "group"])
+def test_teams(site, issuer, kind):
+    team = f"team-{kind}"
+    site.bucket(team)
+    site.orlop("role", "add", team, "--bucket", f"{team}=rw", "--bucket", "data=ro", "--group", f"corp:{team}")
+    member, stranger = login(site, id_token(issuer, team, groups=[team])), login(site, id_token(issuer, "sam"))
+    holder = f"role:{team}" if kind == "role" else f"group:corp:{team}"
+    site.orlop("quota", "set", holder, "--objects", "1")
+    assert site.ask(member, "PUT", f"/v1/objects/{team}/a", b"1")[0] == 200
+    assert holder.encode() in site.ask(member, "PUT", f"/s3/{team}/b", b"1")[1]
+    assert [q["used"]["objects"] for q in rows(site, "quota", "ls", token=member)] == [1] and not rows(site, "quota", "ls", token=stranger)
+    for path in "/v1/buckets", "/s3", "/v1/daemon?what=bmd":
+        assert [team.encode() in site.ask(t, "GET", path)[1] for t in (member, stranger)] == [True, False], path
+    writers = {(one["kind"], one["name"]) for one in rows(site, "can", "PUT", f"ais://{team}")[0]["allowed"] if one["kind"] != "key"}
+    assert writers == {("role", team), ("user", f"corp:{team}"), ("user", "root"), ("keys of", "main")}
+    assert site.orlop("can", "PUT", f"ais://{team}", token=member, check=False).returncode != 0
+
+
+def test_a_members_bucket_counts_for_the_role(site):
+    site.user("maker", "--admin", "--role", "readers")
+    s3 = site.s3(site.key("maker"))
+    s3.create_bucket(Bucket="made")
+    site.orlop("quota", "set", "role:readers", "--size", "1KiB")
+    assert refusal(s3.put_object, Bucket="made", Key="o", Body=bytes(2000))[0] == "QuotaExceeded"
+    site.orlop("quota", "rm", "role:readers")
+    assert "does not exist" in site.orlop("quota", "set", "role:raeders", "--size", "1KiB", check=False).stderr
+    assert "ais://made" in site.orlop("ls", token=site.member("curious", "--sees", "all")).stdout
+
+
+def test_native_copies_obey_a_block_of_customer_keys(tmp_path):
+    (tmp_path / "keys").touch(0o600)
+    (tmp_path / "keys").write_text("ab" * 32)
+    with Node(args=["--s3-seal-keys", tmp_path / "keys"]) as node:
+        site = Site(node.port).close()
+        site.bucket("data", "o")
+        secret = {"Bucket": "data", "Key": "secret", "SSECustomerAlgorithm": "AES256", "SSECustomerKey": "k" * 32}
+        site.owner.put_object(**secret)
+        site.owner.put_bucket_encryption(Bucket="data", ServerSideEncryptionConfiguration={"Rules": [
+            {"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "AES256"}, "BlockedEncryptionTypes": {"EncryptionType": ["SSE-C"]}}]})
+        assert refusal(site.owner.put_object, **secret) == DENIED
+        assert "SSE-C" in site.orlop("cp", "ais://data/secret", "ais://data/o", check=False).stderr
+
+
+def test_restores_respect_removals(tmp_path, issuer):
+    def restore(to, backup, *options):
+        done = to.orlop("restore", tmp_path / backup, "--state", *options, check=False)
+        return done.returncode, done.stderr, [reads(to, key) for key in keys]
+
+    with Node(args=["--audit", tmp_path / "audit.log"]) as first, Node() as second:
+        old, new = prepare(Site(first.port), issuer), Site(second.port).close()
+        old.user("leaver", "--role", "readers")
+        keys = [old.key("leaver"), old.key("root"), own_key(old, id_token(issuer, "eva"))]
+        until("the audit log", lambda: '"user":"corp:657661","login":"corp:eva"' in (tmp_path / "audit.log").read_text())
+        old.orlop("backup", "--all", "--secrets", tmp_path / "early")
+        for words in ["user", "rm", "leaver"], ["s3", "key", "rotate", keys[1][0]], ["issuer", "rm", "corp"]:
+            old.orlop(*words)
+        old.orlop("backup", "--all", "--secrets", tmp_path / "late")
+        code, said, works = restore(old, "early")
+        assert (code, works) == (4, [False] * 3) and all(name in said for name in ["user leaver", "issuer corp", *dict(keys)]), said
+        assert "no such" in restore(old, "early", "--revive", "laever")[1]
+        assert restore(old, "early", "--revive", "leaver", "--revive", keys[0][0])[2] == [True, False, False]
+
+        add(new, "corp", issuer, "--name-claim", "email")
+        code, said, works = restore(new, "early")
+        assert (code, works) == (4, [True, True, False]) and "does not work" in said, said
+        new.orlop("issuer", "set", "corp", "--name-claim", "sub")
+        assert reads(new, keys[2])
+        assert restore(new, "late")[2] == restore(new, "early")[2] == [False] * 3
