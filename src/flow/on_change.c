@@ -30,6 +30,7 @@
 #include "flow/single/lost_disks.h"
 #include "flow/site/sites.h"
 #include "flow/work.h"
+#include "meta/evictable.h"
 #include "os/clock.h"
 #include "os/sysinfo.h"
 #include "store/atime.h"
@@ -424,7 +425,7 @@ static void follow_verification(struct node *n, const struct snapshot *after, co
 
 static bool evicts(const struct bucket *b)
 {
-        return b != NULL && (b->props.lru.enabled || bck_is_remote(&b->bck));
+        return b != NULL && (b->props.lru.enabled || bucket_is_cache(b));
 }
 
 static void follow_eviction(struct node *n, const struct snapshot *after, const struct bucket *changed)

@@ -10,7 +10,9 @@
  * The first file stays open, because a delete does not wait for its readers (readers.h). */
 #include "base/hash.h"
 #include "os/date.h"
+#include "store/atime.h"
 #include "store/cache.h"
+#include "store/commit/commit.h"
 #include "store/disks/health.h"
 #include "store/disks/trash.h"
 #include "store/engine.h"
@@ -655,4 +657,58 @@ bool content_pass(struct content *c, char *to)
         atomic_fetch_add(&c->store->stat_verify_bytes, c->record.size);
         atomic_fetch_add(&c->store->stat_passed, 1);
         return true;
+}
+
+/* ---- the time of the last read ---- */
+
+struct atime_op {
+        struct commit_op op;
+        struct obj_cond cond;
+        char name[];
+};
+
+static void atime_done(struct commit_op *op)
+{
+        err_free(op->err); /* the next read tries again */
+        free(CONTAINER_OF(op, struct atime_op, op));
+}
+
+/* The disk with the main record, because a mirror copy may have been read. Null: the disks are changing. */
+static struct mountpath *home_of(const struct content *c)
+{
+        if (!c->record.copy)
+                return c->mp;
+        struct mp_set *set = store__set_try_enter(c->store);
+        struct mountpath *mp = set ? store__set_choose(set, c->digest) : NULL;
+        if (set)
+                store__set_leave(set);
+        return mp;
+}
+
+void content__save_atime(struct content *c)
+{
+        int64_t atime = atomic_load_explicit(&c->atime_ns, memory_order_relaxed);
+        if (!content__atime_is_due(c, atime))
+                return;
+        struct mountpath *mp = home_of(c);
+        if (!mp || atomic_load(&mp->state) != MOUNTPATH_ACTIVE)
+                return;
+        struct atime_op *a = calloc(1, sizeof *a + c->key.name.n);
+        if (!a)
+                return;
+        memcpy(a->name, c->key.name.p, c->key.name.n);
+        a->cond = (struct obj_cond){ .kind = COND_STAMP, .stamp = c->record.stamp };
+        a->op = (struct commit_op){ .kind = COMMIT_ATIME,
+                                    .fast = true,
+                                    .key = { c->key.bid, { a->name, c->key.name.n } },
+                                    .cond = &a->cond,
+                                    .atime_ns = atime,
+                                    .done = atime_done };
+        bool taken = mountpath_enter(mp);
+        if (taken) {
+                taken = store__commit_async(mp, &a->op);
+                mountpath_leave(mp);
+        }
+        if (!taken)
+                free(a);
 }

@@ -8,6 +8,8 @@
 #include "store/store.h"
 
 #define READ_AHEAD_WINDOW ((uint64_t)8 << 20)
+/* The window moves in large steps, so that a rotating disk seeks rarely among several readers. */
+#define READ_AHEAD_STEP ((uint64_t)2 << 20)
 
 /* Belongs to one reader, which sets `end` and starts with `requested` at 0. */
 struct read_ahead {
@@ -16,6 +18,14 @@ struct read_ahead {
 };
 
 /* The reader is at `offset`. Starts the reads of the next window, and does not wait for them. */
-void content_read_ahead(struct content *c, struct read_ahead *a, uint64_t offset);
+static inline void content_read_ahead(struct content *c, struct read_ahead *a, uint64_t offset)
+{
+        uint64_t from = MAX(a->requested, offset);
+        uint64_t to = MIN(a->end, offset / READ_AHEAD_STEP * READ_AHEAD_STEP + READ_AHEAD_WINDOW);
+        if (from >= to)
+                return;
+        content_will_need(c, from, to - from);
+        a->requested = to;
+}
 
 #endif

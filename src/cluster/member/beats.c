@@ -507,7 +507,6 @@ static void beater_main(void *arg)
 
 struct err *cluster__beats_start(struct many *m)
 {
-        TRY(cluster__local_state_start(m));
         return thread_start(&m->beater, "cl-beat", THREAD_WORKER, beater_main, m);
 }
 
@@ -516,5 +515,4 @@ void cluster__beats_stop(struct many *m)
         cluster__beat_kick(m);
         thread_join(m->beater);
         m->beater = NULL;
-        task_stop(&m->local_state);
 }

@@ -14,6 +14,7 @@
 
 #define FIRST_NS (30 * NS_PER_SEC) /* doubled each time that the same node fails again soon */
 #define LONGEST_NS (600 * NS_PER_SEC)
+#define HUNG_NS (20 * NS_PER_SEC) /* as for a data disk */
 #define TARGETS_MIN 3u /* two are left for writes */
 
 bool cluster__is_excluded(struct many *m, const char *member)
@@ -58,6 +59,12 @@ struct err *cluster__exclude(struct many *m, const char *reporter, struct str ta
                 log_warn("node %s cannot write to target %s, which is taken out of service for %lld s: check its disks and its "
                          "network", reporter, x->target, (long long)(length_ns / NS_PER_SEC));
         return NULL;
+}
+
+bool cluster_state_hangs(struct cluster *c)
+{
+        int64_t since_ns = c->many != NULL ? atomic_load(&c->many->storing_since_ns) : 0;
+        return since_ns != 0 && clock_mono_ns() - since_ns > HUNG_NS;
 }
 
 bool cluster_keeps_state_in(struct cluster *c, const char *path)

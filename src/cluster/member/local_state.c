@@ -8,32 +8,15 @@
 #include "base/log.h"
 #include "cluster/member/crash.h"
 #include "cluster/member/member.h"
-#include "cluster/unreachable.h"
 #include "os/clock.h"
 
 #include <stdlib.h>
 
 #define STEP_NS (NS_PER_SEC / 2)
 #define DRAIN_POLL_NS (2 * NS_PER_MS)
-#define HUNG_NS (20 * NS_PER_SEC) /* as for a data disk */
 #define GATE_ALARM_NS (10 * NS_PER_SEC)
 #define RENEW_NS (60 * NS_PER_SEC)
 #define RENEW_EACH_NS (6 * NS_PER_SEC) /* for each member, because each renewal is a Raft command */
-
-static uint64_t confirmed_on_disk(struct cluster *c)
-{
-        LOCK_SCOPE(&c->publish);
-        return c->local.confirmed;
-}
-
-void cluster__gate_follow(struct many *m)
-{
-        struct cluster *c = m->c;
-        uint64_t epoch = atomic_load(&c->published_epoch), confirmed = confirmed_on_disk(c);
-        LOCK_SCOPE(&m->beat); /* only one thread may move the gate */
-        if (epoch >= confirmed && cluster__gate_drained(&c->gate))
-                cluster__gate_move(&c->gate, epoch);
-}
 
 /* Confirms the newest epoch if no write of an older one is running. Returns whether it did. */
 static bool confirm(struct many *m, int64_t *waiting_since)
@@ -59,8 +42,8 @@ static bool confirm(struct many *m, int64_t *waiting_since)
                 return false;
         }
         *waiting_since = 0;
-        if (epoch > confirmed_on_disk(c)) {
-                LOCK_SCOPE(&c->publish);
+        LOCK_SCOPE(&c->publish);
+        if (epoch > c->local.confirmed) {
                 struct local l = c->local;
                 l.confirmed = epoch;
                 struct err *e = c->id.target[0] ? cluster__local_write(&c->places, c->id.uuid, &l,
@@ -129,12 +112,6 @@ static struct err *step(void *arg)
         if (m->draining_since_ns != 0)
                 task_wake_at(&m->local_state, clock_mono_ns() + DRAIN_POLL_NS);
         return NULL;
-}
-
-bool cluster_state_hangs(struct cluster *c)
-{
-        int64_t since_ns = c->many != NULL ? atomic_load(&c->many->storing_since_ns) : 0;
-        return since_ns != 0 && clock_mono_ns() - since_ns > HUNG_NS;
 }
 
 struct err *cluster__local_state_start(struct many *m)

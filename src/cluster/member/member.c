@@ -543,22 +543,6 @@ struct err *cluster__many_run(struct cluster *c, const struct found *f)
 
 /* ---- running ---- */
 
-struct err *cluster_start(struct cluster *c, int64_t deadline_mono_ns)
-{
-        struct many *m = c->many;
-        if (!m)
-                return NULL;
-        TRY(cluster__beats_start(m));
-        TRY(cluster__watch_start(m));
-        if (m->engine)
-                TRY(cluster__duties_start(m));
-        while (!cluster_has_lease(c, clock_mono_ns()) && clock_mono_ns() < deadline_mono_ns) {
-                LOCK_SCOPE(&c->wait);
-                (void)cond_wait_until(&c->news, &c->wait, MIN(deadline_mono_ns, clock_mono_ns() + NS_PER_SEC / 10));
-        }
-        return NULL;
-}
-
 /* To the one that is expected, or else, when it does not vote or does not answer, to any. */
 static struct err *hand_over(struct cluster *c)
 {
@@ -585,6 +569,7 @@ void cluster_stop(struct cluster *c)
         cluster__gate_revoke(&c->gate);
         cluster__duties_stop(m);
         cluster__beats_stop(m);
+        task_stop(&m->local_state);
         cluster__gate_revoke(&c->gate); /* the last answer may have come in between */
         cluster__beat_goodbye(m);
         cluster__watch_stop(m);

@@ -136,6 +136,18 @@ static struct err *publish_item(struct many *m, const struct feed_item *i)
         return NULL;
 }
 
+void cluster__gate_follow(struct many *m)
+{
+        struct cluster *c = m->c;
+        uint64_t epoch = atomic_load(&c->published_epoch);
+        mutex_lock(&c->publish);
+        uint64_t confirmed = c->local.confirmed;
+        mutex_unlock(&c->publish);
+        LOCK_SCOPE(&m->beat); /* only one thread may move the gate */
+        if (epoch >= confirmed && cluster__gate_drained(&c->gate))
+                cluster__gate_move(&c->gate, epoch);
+}
+
 static void take(struct many *m, const struct feed_item *i)
 {
         bool told = false;
