@@ -34,6 +34,12 @@ const struct bucket *snapshot_bucket_by_id(const struct snapshot *s, uint64_t bi
         return bid != 4 && bid <= s->bucket_count ? &b : NULL;
 }
 
+const struct bucket *snapshot_bucket(const struct snapshot *s, const struct bck *bck)
+{
+        (void)s, (void)bck;
+        return NULL;
+}
+
 uint64_t snapshot_owned_bucket(const struct snapshot *s, struct str user, size_t i)
 {
         if (str_eq(user, STR("ann")))
