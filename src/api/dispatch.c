@@ -128,7 +128,7 @@ static struct err *refuse_s3_parameters(struct api_req *r)
 }
 
 /* Names that end in '/' are those of S3's folder markers. Here such objects can be read, copied and
- * removed, not made. */
+ * removed. Only an edit creates them. */
 static struct err *check_object(struct api_req *r)
 {
         TRY(refuse_s3_parameters(r));
@@ -140,7 +140,8 @@ static struct err *check_object(struct api_req *r)
                 TRY(api_permit(r, &r->bck, ACCESS_HEAD_OBJ));
         }
         bool copied = api_param(r, "object_to").p != NULL || str_eq(api_param(r, "append_type"), STR("restore"));
-        bool made = r->rq->method == HTTP_PUT ? !copied : str_starts(r->env.action, STR("mpt-"));
+        bool edited = str_eq(api_param(r, "append_type"), STR("edit"));
+        bool made = r->rq->method == HTTP_PUT ? !copied && !edited : str_starts(r->env.action, STR("mpt-"));
         return made ? object_name_check(r->object) : object_stored_name_check(r->object);
 }
 
@@ -184,7 +185,8 @@ static enum api_op op_of(struct api_req *r, const struct api_route *row)
 {
         if (row->action != NULL)
                 return strcmp(row->action, "rename-obj") == 0 ? API_OP_RENAME : API_OP_NONE;
-        return api_param(r, "append_type").n > 0 ? API_OP_APPEND : api__op_of_method(r->rq->method);
+        struct str type = api_param(r, "append_type");
+        return type.n > 0 && !str_eq(type, STR("edit")) ? API_OP_APPEND : api__op_of_method(r->rq->method);
 }
 
 struct err *api__dispatch(struct api_req *r)

@@ -376,6 +376,8 @@ static const struct cli_option mount_options[] = {
         { 0, "cache", "DURATION", "how long names, sizes and times are cached (default 10s)", CLI_NOTHING },
         { 0, "wait", "DURATION", "how long file operations wait for an unreachable cluster (default 2m)", CLI_NOTHING },
         { 0, "scratch", "DIR", "directory for files that are being written (default /var/tmp)", CLI_DIR },
+        { 0, "file-mode", "OCTAL", "permissions of all files (default 644)", CLI_NOTHING },
+        { 0, "dir-mode", "OCTAL", "permissions of all directories (default 755)", CLI_NOTHING },
         { 'f', "foreground", NULL, "stay in the foreground until unmounted or interrupted", CLI_NOTHING },
         { 'o', "option", "OPTIONS", "mount(8) options, such as allow_other,uid=N,gid=N", CLI_NOTHING },
         { 0 },

@@ -1,6 +1,7 @@
 /* client/upload.c: writing an object in pieces: append, and multipart uploads. */
 #include <stdio.h>
 
+#include "client/edit.h"
 #include "client/priv.h"
 #include "os/clock.h"
 
@@ -55,6 +56,51 @@ enum orlop_code orlop_append(struct orlop *h, const struct orlop_bucket *b, cons
         return append_step(h, b, object, "flush", handle, sizeof(handle), NULL, ret_error);
 }
 
+/* ---- edits ---- */
+
+static void describe_body(struct client_request *rq, const char *cksum, const char *const *custom)
+{
+        if (cksum) {
+                client__header_add(rq, "Ais-Checksum-Type", CLIENT_EDIT_CKSUM);
+                client__header_add(rq, "Ais-Checksum-Value", cksum);
+        }
+        for (const char *const *kv = custom; kv && *kv; kv++)
+                client__header_add(rq, "Ais-Custom-Md", *kv);
+}
+
+enum orlop_code client_edit_probe(struct orlop *h, const struct orlop_bucket *b)
+{
+        AUTO_REQUEST struct client_request rq;
+        AUTO_REPLY struct http_reply *r = NULL;
+        client__request_init(&rq, "HEAD", "/v1/buckets");
+        client__path_add(&rq, b->name);
+        client__query_bucket(&rq, b);
+        client__header_add(&rq, "Orlop-Edit", "1");
+        enum orlop_code code = client__send(h, &rq, &r, NULL);
+        return code || http_reply_header(r, STR("Orlop-Edit")).n > 0 ? code : ORLOP_UNSUPPORTED;
+}
+
+enum orlop_code client_edit(struct orlop *h, const struct orlop_bucket *b, const char *object, const struct client_edit *edit,
+                            const struct orlop_source *body, struct orlop_info *ret_info, struct orlop_error *ret_error)
+{
+        AUTO_REQUEST struct client_request rq;
+        AUTO_REPLY struct http_reply *r = NULL;
+        object_request(&rq, "PUT", b, object);
+        client__query_add(&rq, "append_type", "edit");
+        client__query_add(&rq, "edit-if", edit->condition);
+        buf_printf(&rq.target, "&edit-keep=%llu&edit-size=%llu", (unsigned long long)edit->keep, (unsigned long long)edit->size);
+        describe_body(&rq, edit->cksum, edit->custom);
+        rq.source = body;
+        rq.idempotent = true;
+        rq.work_ns = (int64_t)(edit->size / COMPLETION_BYTES_PER_MS) * NS_PER_MS;
+        enum orlop_code code = client__do(h, &rq, NULL, &r, ret_error);
+        if (code)
+                return code;
+        client__info(r, ret_info);
+        ret_info->size = edit->size;
+        return ORLOP_OK;
+}
+
 /* ---- multipart ---- */
 
 enum orlop_code orlop_upload_begin(struct orlop *h, const struct orlop_bucket *b, const char *object, struct orlop_upload **ret,
@@ -69,8 +115,7 @@ enum orlop_code orlop_upload_begin_with(struct orlop *h, const struct orlop_buck
         AUTO_REQUEST struct client_request rq;
         AUTO_BUF struct buf body = BUF_INIT, reply = BUF_INIT;
         object_request(&rq, "POST", b, object);
-        for (const char *const *kv = custom; kv && *kv; kv++)
-                client__header_add(&rq, "Ais-Custom-Md", *kv);
+        describe_body(&rq, NULL, custom);
         client__envelope(&body, "mpt-upload", "", NULL);
         rq.idempotent = true; /* the server removes an upload that is never used */
         rq.body = buf_str(&body);
@@ -98,12 +143,19 @@ enum orlop_code orlop_upload_begin_with(struct orlop *h, const struct orlop_buck
 
 enum orlop_code orlop_upload_part(struct orlop_upload *u, unsigned number, const struct orlop_source *body, struct orlop_error *ret_error)
 {
+        return client_upload_part(u, number, body, NULL, ret_error);
+}
+
+enum orlop_code client_upload_part(struct orlop_upload *u, unsigned number, const struct orlop_source *body, const char *cksum,
+                                   struct orlop_error *ret_error)
+{
         AUTO_REQUEST struct client_request rq;
         char text[16];
         snprintf(text, sizeof(text), "%u", number);
         object_request(&rq, "PUT", &u->bucket, u->object);
         client__query_add(&rq, "uploadId", u->id);
         client__query_add(&rq, "partNumber", text);
+        describe_body(&rq, cksum, NULL);
         rq.idempotent = true;
         rq.source = body;
         enum orlop_code code = client__do(u->h, &rq, NULL, NULL, ret_error);
@@ -120,6 +172,12 @@ static void upload_free(struct orlop_upload *u)
 
 enum orlop_code orlop_upload_complete(struct orlop_upload *u, unsigned nparts, struct orlop_error *ret_error)
 {
+        return client_upload_complete(u, nparts, NULL, NULL, ret_error);
+}
+
+enum orlop_code client_upload_complete(struct orlop_upload *u, unsigned nparts, const char *condition, const char *const *custom,
+                                       struct orlop_error *ret_error)
+{
         AUTO_REQUEST struct client_request rq;
         AUTO_BUF struct buf value = BUF_INIT, body = BUF_INIT;
         struct json_w w;
@@ -134,6 +192,9 @@ enum orlop_code orlop_upload_complete(struct orlop_upload *u, unsigned nparts, s
         jw_array_end(&w);
         object_request(&rq, "POST", &u->bucket, u->object);
         client__query_add(&rq, "uploadId", u->id);
+        if (condition)
+                client__query_add(&rq, "edit-if", condition);
+        describe_body(&rq, NULL, custom);
         client__envelope(&body, "mpt-complete", "", buf_cstr(&value));
         rq.work_ns = u->bytes / COMPLETION_BYTES_PER_MS * NS_PER_MS;
         rq.body = buf_str(&body);

@@ -6,7 +6,6 @@
 #include <time.h>
 
 #include "base/hash.h"
-#include "meta/name.h"
 #include "mount/priv.h"
 #include "os/clock.h"
 
@@ -19,6 +18,8 @@ _Thread_local const atomic_bool *mount__stop;
 bool mount__interrupted(void *arg)
 {
         const struct mount *m = arg;
+        if (m->ending)
+                return true;
         if (mount__stop)
                 return atomic_load(mount__stop);
         return m->o.server.interrupted && m->o.server.interrupted(m->o.server.interrupted_arg);
@@ -78,29 +79,27 @@ void mount__say(const struct mount *m, const char *fmt, ...)
 
 /* ---- facts ---- */
 
-bool mount__join(struct name *ret, const char *a, const char *b)
+bool mount__join(struct path *ret, const char *a, const char *b)
 {
         int n = snprintf(ret->text, sizeof(ret->text), "%s%s", a, b);
         return n < (int)sizeof(ret->text);
 }
 
-static uint64_t tag_of(const char *checksum, const char *version)
+static uint64_t digest(const char *text)
 {
-        const char *text = checksum[0] ? checksum : version;
         return text[0] ? hash_xxh64(text, strlen(text), 0) | 1 : 0;
 }
 
-/* Seconds since 1970 with a fraction, after the key in a text of metadata; 0 if there are none. */
-static int64_t custom_mtime(const char *text)
+/* Parses seconds since 1970, with a fraction. -1: the text does not begin with a time. */
+static int64_t parse_time(const char *text)
 {
-        const char *at = strstr(text, MOUNT_MTIME);
-        struct str s = at ? str_skip(str_of(at), sizeof(MOUNT_MTIME)) : STR_NONE;
+        struct str s = str_of(text);
         uint64_t seconds, ns = 0;
         size_t digits = 0;
         while (digits < s.n && s.p[digits] >= '0' && s.p[digits] <= '9')
                 digits++;
         if (!str_u64((struct str){ s.p, digits }, &seconds) || seconds > INT64_MAX / (uint64_t)NS_PER_SEC - 1)
-                return 0;
+                return -1;
         s = str_skip(s, digits);
         if (s.n > 0 && s.p[0] == '.')
                 for (uint64_t unit = 100000000, i = 1; i < s.n && s.p[i] >= '0' && s.p[i] <= '9'; i++, unit /= 10)
@@ -108,9 +107,9 @@ static int64_t custom_mtime(const char *text)
         return (int64_t)(seconds * (uint64_t)NS_PER_SEC + ns);
 }
 
-void mount__time_text(int64_t mtime_ns, char ret[static 80])
+void mount__time_text(int64_t mtime_ns, char ret[static TIME_TEXT])
 {
-        snprintf(ret, 80, MOUNT_MTIME "=%lld.%09lld", (long long)(mtime_ns / NS_PER_SEC), (long long)(mtime_ns % NS_PER_SEC));
+        snprintf(ret, TIME_TEXT, FILE_MTIME "=%lld.%09lld", (long long)(mtime_ns / NS_PER_SEC), (long long)(mtime_ns % NS_PER_SEC));
 }
 
 static int64_t when(const char *text, const char *format)
@@ -119,106 +118,158 @@ static int64_t when(const char *text, const char *format)
         return strptime(text, format, &tm) ? (int64_t)timegm(&tm) * NS_PER_SEC : 0;
 }
 
+const char *mount__custom(const struct orlop_info *info, const char *key)
+{
+        const char *pair = info->custom;
+        size_t n = strlen(key);
+        for (unsigned i = 0; i < info->ncustom; i++, pair += strlen(pair) + 1)
+                if (strncmp(pair, key, n) == 0 && pair[n] == '=')
+                        return pair + n + 1;
+        return "";
+}
+
+static struct facts facts_of(uint64_t size, const char *cksum, const char *version, const char *mtime, bool link)
+{
+        int64_t mtime_ns = parse_time(mtime);
+        return (struct facts){ .kind = link && size > 0 && size < MOUNT_LINK_MAX ? KIND_LINK : KIND_FILE,
+                               .size = size,
+                               .cksum = digest(cksum),
+                               .version = digest(version),
+                               .mtime_ns = mtime_ns,
+                               .exact_time = mtime_ns >= 0 };
+}
+
 struct facts mount__facts(const struct orlop_info *info)
 {
-        struct facts f = { info->size, tag_of(info->cksum_value, info->version), 0 };
-        const char *pair = info->custom;
-        for (unsigned i = 0; i < info->ncustom && f.mtime_ns == 0; i++, pair += strlen(pair) + 1)
-                f.mtime_ns = strncmp(pair, MOUNT_MTIME "=", sizeof(MOUNT_MTIME)) == 0 ? custom_mtime(pair) : 0;
-        if (f.mtime_ns == 0)
+        struct facts f = facts_of(info->size, info->cksum_value, info->version, mount__custom(info, FILE_MTIME),
+                                  mount__custom(info, FILE_LINK)[0] == '1');
+        if (!f.exact_time)
                 f.mtime_ns = when(info->last_modified, "%a, %d %b %Y %T GMT");
         return f;
 }
 
 struct facts mount__facts_listed(const struct orlop_entry *e)
 {
-        struct facts f = { e->size, tag_of(e->checksum, e->version), custom_mtime(e->custom) };
-        if (f.mtime_ns == 0)
+        const char *mtime = strstr(e->custom, FILE_MTIME ":");
+        struct facts f = facts_of(e->size, e->checksum, e->version, mtime ? mtime + sizeof(FILE_MTIME) : "",
+                                  strstr(e->custom, FILE_LINK ":1") != NULL);
+        if (!f.exact_time)
                 f.mtime_ns = when(e->modified, "%Y-%m-%dT%TZ");
         return f;
 }
 
 bool mount__same(const struct facts *a, const struct facts *b)
 {
-        return a->size == b->size && (a->tag == b->tag || a->tag == 0 || b->tag == 0);
+        if (a->kind != b->kind || a->size != b->size || a->unmatched || b->unmatched)
+                return false;
+        if (a->size == 0)
+                return true;
+        if (a->cksum && b->cksum)
+                return a->cksum == b->cksum;
+        if (a->exact_time && b->exact_time && a->mtime_ns != b->mtime_ns)
+                return false;
+        return a->version == b->version || !a->version || !b->version;
 }
 
-/* ---- questions ---- */
+/* ---- requests ---- */
 
-int mount__head(struct mount *m, const char *name, struct facts *ret)
+int mount__require_edits(struct mount *m)
 {
         struct backoff p = { .failures = 0 };
-        struct orlop_info info;
         int error;
+        if (m->can_edit)
+                return 0;
         do
-                error = mount__errno(orlop_head(m->h, &m->o.bucket, name, &info, NULL));
+                error = mount__errno(client_edit_probe(m->h, &m->o.bucket));
         while (mount__again(m, &p, &error));
-        if (!error)
-                *ret = mount__facts(&info);
+        m->can_edit = !error;
         return error;
 }
 
+int mount__store_time(struct mount *m, const char *path, int64_t mtime_ns)
+{
+        struct backoff p = { .failures = 0 };
+        char pair[TIME_TEXT];
+        const char *custom[] = { pair, NULL };
+        int error;
+        mount__time_text(mtime_ns, pair);
+        do
+                error = mount__errno(orlop_set_custom(m->h, &m->o.bucket, path, custom, false, NULL));
+        while (mount__again(m, &p, &error));
+        return error;
+}
+
+int mount__head(struct mount *m, const char *path, struct facts *ret, struct orlop_info *ret_info)
+{
+        struct backoff p = { .failures = 0 };
+        struct orlop_info own, *info = ret_info ? ret_info : &own;
+        int error;
+        do
+                error = mount__errno(orlop_head(m->h, &m->o.bucket, path, info, NULL));
+        while (mount__again(m, &p, &error));
+        *ret = error ? (struct facts){ .kind = KIND_ABSENT } : mount__facts(info);
+        return error == ENOENT ? 0 : error;
+}
+
 struct look {
-        const char *name;
-        unsigned n;
-        bool object, marker, inside; /* "a", "a/", "a/…" */
-        struct facts facts;
+        const char *path;
+        unsigned entries, inside;
+        struct facts object, folder;
 };
 
+/* A folder has the time of its marker, or else the latest time of its first objects. */
 static bool note(void *arg, const struct orlop_entry *e)
 {
         struct look *l = arg;
-        size_t n = strlen(l->name);
-        l->n++;
-        if (strcmp(e->name, l->name) == 0) {
-                l->object = true;
-                l->facts = mount__facts_listed(e);
-        } else if (strncmp(e->name, l->name, n) == 0 && e->name[n] == '/') {
-                *(e->name[n + 1] ? &l->inside : &l->marker) = true;
+        struct facts facts = mount__facts_listed(e);
+        size_t n = strlen(l->path);
+        l->entries++;
+        if (strcmp(e->name, l->path) == 0) {
+                l->object = facts;
+        } else if (strncmp(e->name, l->path, n) == 0 && e->name[n] == '/') {
+                l->folder.kind = KIND_FOLDER;
+                if (!l->folder.marked)
+                        l->folder.mtime_ns = MAX(l->folder.mtime_ns, facts.mtime_ns);
+                if (e->name[n + 1])
+                        l->inside++;
+                else
+                        l->folder.marked = true;
         }
         return true;
 }
 
-static int look(struct mount *m, const char *prefix, struct look *l)
+static int look(struct mount *m, const char *suffix, struct look *l)
 {
         struct backoff p = { .failures = 0 };
         const unsigned flags = ORLOP_LIST_RECURSIVE | ORLOP_LIST_FEW | ORLOP_LIST_CONTENT;
+        struct path prefix;
         int error;
+        if (!mount__join(&prefix, l->path, suffix))
+                return 0; /* no name is that long */
         do {
-                l->n = 0;
-                error = mount__errno(orlop_list(m->h, &m->o.bucket, prefix, NULL, flags, note, l, NULL));
+                l->entries = l->inside = 0;
+                error = mount__errno(orlop_list(m->h, &m->o.bucket, prefix.text, NULL, flags, note, l, NULL));
         } while (mount__again(m, &p, &error));
         return error;
 }
 
-static int look_in(struct mount *m, struct look *l)
+int mount__look_in(struct mount *m, const char *folder, unsigned *ret_objects, bool *ret_marker)
 {
-        struct name prefix;
-        return mount__join(&prefix, l->name, "/") ? look(m, prefix.text, l) : 0; /* nothing can lie in it */
-}
-
-int mount__look_in(struct mount *m, const char *folder, bool *ret_any, bool *ret_marker)
-{
-        struct look l = { .name = folder };
-        int error = look_in(m, &l);
-        *ret_any = l.inside;
-        *ret_marker = l.marker;
+        struct look l = { .path = folder };
+        int error = look(m, "/", &l);
+        *ret_objects = l.inside;
+        *ret_marker = l.folder.marked;
         return error;
 }
 
-/* All names that begin so tell it at once, if there are few. */
-int mount__ask(struct mount *m, const char *name, bool *ret_folder, struct facts *ret)
+/* One listing is enough if few names begin with the path. */
+int mount__ask(struct mount *m, const char *path, struct facts *ret)
 {
-        struct look l = { .name = name };
-        int error = look(m, name, &l);
-        bool more = l.n >= ORLOP_FEW;
-        if (!error && more && !l.inside && !l.marker)
-                error = look_in(m, &l);
-        *ret_folder = l.inside || l.marker;
-        if (!error && more && !*ret_folder && !l.object) {
-                error = mount__head(m, name, &l.facts);
-                l.object = !error;
-        }
-        *ret = l.facts;
-        return error || *ret_folder || l.object ? error : ENOENT;
+        struct look l = { .path = path };
+        int error = look(m, "", &l);
+        bool more = l.entries >= ORLOP_FEW;
+        if (!error && more && l.folder.kind == KIND_ABSENT)
+                error = look(m, "/", &l);
+        *ret = l.folder.kind == KIND_FOLDER ? l.folder : l.object;
+        return !error && more && ret->kind == KIND_ABSENT ? mount__head(m, path, ret, NULL) : error;
 }

@@ -1,285 +1,357 @@
-/* mount/content.c: reading an object. The kernel asks for a few pages at a time; who reads on where he was gets larger and
- * larger parts, and the next ones are fetched before he wants them. Each answer must be of the version that was opened. */
+/* mount/content.c: reading an object. Each response must be of the version that was opened.
+ *
+ * A stream is a series of nearby reads. It gets read-ahead in proportion to its length, up to data that the kernel has
+ * received already. A piece of read-ahead is freed when it has been read, or has been idle for some seconds. */
+#include <malloc.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/hash.h"
 #include "mount/priv.h"
-#include "os/clock.h"
 
-#define SMALL ((uint64_t)1 << 20)     /* objects up to this are read when they are opened */
-#define PIECE_MAX ((size_t)4 << 20)
-#define AHEAD 2u                      /* parts before they are wanted */
-#define LOOK_NS (100 * NS_PER_MS)     /* for an interruption */
+#define SMALL ((uint64_t)1 << 20) /* objects up to this size are fetched when they are opened */
+#define NEAR ((uint64_t)256 << 10)
+#define PIECE_MAX ((uint64_t)4 << 20)
+#define AHEAD_MAX ((uint64_t)8 << 20)
+#define DELIVERED_MAX 4096u /* ranges */
+#define IDLE_NS (10 * NS_PER_SEC)
 
-/* ---- one answer ---- */
+/* ---- one range ---- */
 
-struct answer {
-        struct file *f;
-        const char *name;
-        uint64_t n;
-        bool other; /* version */
-        bool (*write)(void *arg, const void *p, size_t n);
-        void *arg;
+struct fetch {
+        struct mount *m;
+        const char *path;
+        struct facts facts;
+        uint64_t at, n;
+        char *p; /* the destination; null: `fd` */
+        int fd;
+        const atomic_uint *wanted; /* may be null */
+        uint64_t done, data_id;
+        int error;
+        bool doubtful; /* the checksum differs, but may be that of the range */
 };
-
-/* Without a checksum, the facts of an object that was deleted and written again can be the same. Its ETag differs,
- * but also changes with a rename. */
-static bool continues_earlier_reads(const struct answer *a, const struct orlop_info *info)
-{
-        if (info->cksum_value[0] || !info->etag[0])
-                return true;
-        uint64_t name = hash_xxh3(a->name, strlen(a->name)) >> 40 | 1, before = a->f->seen;
-        uint64_t now = name << 40 | hash_xxh3(info->etag, strlen(info->etag)) >> 24;
-        while (before >> 40 != name)
-                if (atomic_compare_exchange_weak(&a->f->seen, &before, now))
-                        return true;
-        return before == now;
-}
 
 static bool check(void *arg, const struct orlop_info *info, uint64_t n)
 {
-        struct answer *a = arg;
+        struct fetch *x = arg;
         struct facts facts = mount__facts(info);
-        a->other = !mount__same(&facts, &a->f->facts) || n != a->n || !continues_earlier_reads(a, info);
-        return !a->other;
+        x->doubtful = !mount__same(&facts, &x->facts);
+        x->data_id = !facts.cksum && info->etag[0] ? hash_xxh3(info->etag, strlen(info->etag)) | 1 : 0;
+        if (n != x->n || facts.size != x->facts.size || (x->doubtful && (n == facts.size || facts.version != x->facts.version)))
+                x->error = ESTALE;
+        return !x->error;
 }
 
-static bool pass_on(void *arg, const void *p, size_t n)
+static bool receive(void *arg, const void *p, size_t n)
 {
-        const struct answer *a = arg;
-        return a->write(a->arg, p, n);
+        struct fetch *x = arg;
+        if (n > x->n - x->done || (x->wanted && *x->wanted == 0))
+                x->error = ESTALE;
+        else if (x->p)
+                memcpy(x->p + x->done, p, n);
+        else
+                x->error = mount__scratch_write(x->fd, p, n, x->done);
+        x->done += n;
+        return !x->error;
 }
 
-int mount__get(struct file *f, uint64_t at, uint64_t n, bool (*write)(void *arg, const void *p, size_t n), void *arg)
+static int confirm(const struct fetch *x)
+{
+        struct facts now;
+        int error = mount__head(x->m, x->path, &now, NULL);
+        return error || mount__same(&now, &x->facts) ? error : ESTALE;
+}
+
+static int fetch_once(struct fetch *x)
+{
+        /* A read without a range is verified against the checksum. */
+        const struct orlop_get_options o = { .offset = (int64_t)x->at, .length = x->n < x->facts.size ? (int64_t)x->n : 0, .on_info = check };
+        if (x->facts.unmatched || !x->path[0])
+                return ESTALE;
+        x->done = 0;
+        enum orlop_code code = orlop_get(x->m->h, &x->m->o.bucket, x->path, &o, receive, x, NULL, NULL);
+        if (code == ORLOP_NOT_FOUND || code == ORLOP_RANGE || code == ORLOP_CONFLICT)
+                return ESTALE;
+        if (code)
+                return x->error ? x->error : mount__errno(code);
+        if (x->done != x->n)
+                return EIO;
+        return x->doubtful ? confirm(x) : 0;
+}
+
+static int fetch(struct fetch *x)
+{
+        struct backoff p = { .failures = 0 };
+        int error;
+        do
+                error = fetch_once(x);
+        while (mount__again(x->m, &p, &error));
+        return error;
+}
+
+int mount__download(struct mount *m, const char *path, const struct facts *facts, uint64_t n, const atomic_uint *wanted, int *ret_fd)
+{
+        struct fetch x = { .m = m, .path = path, .facts = *facts, .n = n, .wanted = wanted };
+        int error = mount__scratch_new(m, &x.fd);
+        if (error)
+                return error;
+        error = n > 0 ? fetch(&x) : 0;
+        if (error)
+                close(x.fd);
+        else
+                *ret_fd = x.fd;
+        return error;
+}
+
+/* ---- pieces. The mount's lock is held ---- */
+
+/* A piece is loaded without a claim. If a rename makes that fail, the reader fetches the range itself. */
+struct piece {
+        struct pool_task task;
+        struct list link; /* in its file, which holds a reference until `dropped` */
+        unsigned refs;
+        atomic_bool dropped;
+        bool loaded;
+        uint64_t consumed;
+        int64_t used_ns;
+        struct fetch x;
+        struct path path;
+        char data[];
+};
+
+static void piece_unref(struct piece *piece)
+{
+        if (--piece->refs > 0)
+                return;
+        piece->x.m->piece_bytes -= piece->x.n;
+        free(piece);
+}
+
+/* Gives up the caller's reference, and the file's too if `drop` is set. */
+static void piece_leave(struct piece *piece, bool drop)
+{
+        if (drop && !atomic_exchange(&piece->dropped, true)) {
+                list_remove(&piece->link);
+                piece->refs--;
+        }
+        piece_unref(piece);
+}
+
+static void piece_drop(struct piece *piece)
+{
+        piece->refs++;
+        piece_leave(piece, true);
+}
+
+/* A small file stays in memory while it is open, so that its readers survive another client's write. */
+static bool is_whole(const struct piece *piece)
+{
+        return piece->x.n == piece->x.facts.size;
+}
+
+static void drop_idle(struct mount *m, int64_t idle_ns)
+{
+        int64_t before = clock_mono_ns() - idle_ns;
+        LIST_FOREACH(file, &m->files)
+                LIST_FOREACH_SAFE(l, next, &LIST_ENTRY(file, struct file, link)->pieces) {
+                        struct piece *piece = LIST_ENTRY(l, struct piece, link);
+                        if (piece->loaded && piece->used_ns < before && (!is_whole(piece) || m->piece_bytes > m->o.memory / 4))
+                                piece_drop(piece);
+                }
+}
+
+static void sweep(struct pool_task *task)
+{
+        struct mount *m = CONTAINER_OF(task, struct mount, sweep);
+        mutex_lock(&m->lock);
+        for (bool more = true; more && !m->ending; more = m->piece_bytes > 0) {
+                (void)cond_wait_until(&m->ended, &m->lock, clock_mono_ns() + IDLE_NS / 4);
+                drop_idle(m, IDLE_NS);
+        }
+        m->sweeping = false;
+        mutex_unlock(&m->lock);
+        malloc_trim(0);
+}
+
+/* The caller gets a reference for the loading. Null: no memory is left for read-ahead. */
+static struct piece *piece_new(struct file *f, const char *path, uint64_t at, uint64_t n)
 {
         struct mount *m = f->m;
-        struct answer a = { .f = f, .n = n, .write = write, .arg = arg };
-        struct orlop_get_options o = { .on_info = check };
-        struct orlop_error error;
-        struct name name;
-        mount__name(m, f->node, &name);
-        a.name = name.text;
-        if (at > 0 || n < f->facts.size) { /* else its checksum is compared */
-                o.offset = (int64_t)at;
-                o.length = (int64_t)n;
+        if (m->piece_bytes + n > m->o.memory)
+                drop_idle(m, IDLE_NS / 10);
+        struct piece *piece = m->piece_bytes + n <= m->o.memory ? malloc(sizeof(*piece) + n) : NULL;
+        if (!piece)
+                return NULL;
+        memset(piece, 0, sizeof(*piece));
+        piece->refs = 2;
+        piece->x = (struct fetch){ .m = m, .path = piece->path.text, .facts = f->inode->stored, .at = at, .n = n, .p = piece->data };
+        (void)mount__join(&piece->path, path, "");
+        list_append(&f->pieces, &piece->link);
+        m->piece_bytes += n;
+        if (!m->sweeping) {
+                m->sweep.run = sweep;
+                m->sweeping = pool_submit(m->pool, POOL_CONTROL, &m->sweep);
         }
-        enum orlop_code code = orlop_get(m->h, &m->o.bucket, name.text, &o, pass_on, &a, NULL, &error);
-        if (!a.other && code != ORLOP_NOT_FOUND && code != ORLOP_RANGE && code != ORLOP_CONFLICT)
-                return mount__errno(code);
-        LOCK_SCOPE(&m->lock);
-        mount__leave(m, f->node); /* the next look at the name finds what is there */
-        return ESTALE;
+        return piece;
 }
 
-/* ---- parts in memory. The file's lock is held ---- */
-
-static struct piece *find(struct file *f, uint64_t at)
+static void piece_loaded(struct piece *piece, int error)
 {
-        for (unsigned i = 0; i < PIECES; i++) {
-                struct piece *x = &f->pieces[i];
-                if (x->state != PIECE_NONE && at >= x->at && at - x->at < x->n)
-                        return x;
+        piece->loaded = !error;
+        piece->used_ns = clock_mono_ns();
+        cond_broadcast(&piece->x.m->changed);
+        piece_leave(piece, error != 0);
+}
+
+static void load_ahead(struct pool_task *task)
+{
+        struct piece *piece = CONTAINER_OF(task, struct piece, task);
+        struct mount *m = piece->x.m;
+        mount__stop = &piece->dropped;
+        int error = piece->dropped ? EINTR : fetch_once(&piece->x);
+        mount__stop = NULL;
+        LOCK_SCOPE(&m->lock);
+        piece_loaded(piece, error);
+}
+
+/* The piece that has this offset, or null. Lowers *end to the end of that piece, or to the start of the next. */
+static struct piece *find(struct file *f, uint64_t at, uint64_t *end)
+{
+        LIST_FOREACH(l, &f->pieces) {
+                struct piece *piece = LIST_ENTRY(l, struct piece, link);
+                if (piece->x.at > at) {
+                        *end = MIN(*end, piece->x.at);
+                } else if (at < piece->x.at + piece->x.n) {
+                        *end = MIN(*end, piece->x.at + piece->x.n);
+                        return piece;
+                }
         }
         return NULL;
 }
 
-/* Whoever reads on from a part gets twice as much; others what they ask for. */
-static size_t length_at(const struct file *f, uint64_t at, size_t n)
+void mount__content_drop_locked(struct file *f)
 {
-        size_t want = n;
-        for (unsigned i = 0; i < PIECES; i++) {
-                const struct piece *x = &f->pieces[i];
-                if (x->state != PIECE_NONE && x->at + x->n == at)
-                        want = MAX(n, MIN(2 * x->n, PIECE_MAX));
+        LIST_FOREACH_SAFE(l, next, &f->pieces)
+                piece_drop(LIST_ENTRY(l, struct piece, link));
+        free(f->delivered.v);
+        f->delivered = (struct ranges){ .n = 0 };
+        memset(f->streams, 0, sizeof(f->streams));
+        f->data_id = 0;
+        if (f->retained_fd >= 0)
+                close(f->retained_fd);
+        f->retained_fd = -1;
+}
+
+/* ---- streams ---- */
+
+/* The kernel's own read-ahead arrives on several threads, and so not quite in order. */
+static const struct stream *advance(struct file *f, uint64_t at, size_t n)
+{
+        struct stream *s = NULL, *oldest = f->streams;
+        for (struct stream *x = f->streams; x < f->streams + STREAMS; x++) {
+                if (x->run > 0 && at <= x->end + MIN(NEAR, 2 * n) && at + 2 * NEAR >= x->end && (!s || x->used > s->used))
+                        s = x;
+                if (x->used < oldest->used)
+                        oldest = x;
         }
-        if (atomic_load(&f->m->read_ahead) + want > f->m->o.memory)
-                want = n;
-        return (size_t)MIN(want, f->facts.size - at);
-}
-
-/* The part that was not used for longest becomes this one, to be loaded. Null: all are being loaded, or no memory. */
-static struct piece *take(struct file *f, uint64_t at, size_t n)
-{
-        struct piece *x = NULL;
-        for (unsigned i = 0; i < PIECES; i++)
-                if (f->pieces[i].state != PIECE_LOADING && (!x || f->pieces[i].used < x->used))
-                        x = &f->pieces[i];
-        if (!x)
-                return NULL;
-        x->state = PIECE_NONE;
-        if (x->cap < n) {
-                char *p = realloc(x->p, n);
-                if (!p)
-                        return NULL;
-                atomic_fetch_add(&f->m->read_ahead, n - x->cap);
-                x->p = p;
-                x->cap = n;
+        if (!s) {
+                s = oldest;
+                *s = (struct stream){ .run = 0 };
         }
-        x->file = f;
-        x->state = PIECE_LOADING;
-        x->at = at;
-        x->n = n;
-        x->used = ++f->clock;
-        return x;
+        s->end = MAX(s->end, at + n);
+        s->run += n;
+        s->used = ++f->m->tick;
+        return s;
 }
 
-struct filling {
-        char *p;
-        size_t left;
-};
-
-static bool fill(void *arg, const void *p, size_t n)
+static void read_ahead(struct file *f, const char *path, uint64_t at, size_t n)
 {
-        struct filling *to = arg;
-        if (n > to->left)
-                return false;
-        memcpy(to->p, p, n);
-        to->p += n;
-        to->left -= n;
-        return true;
-}
-
-/* Lets go of the lock meanwhile. */
-static void load(struct piece *x)
-{
-        struct file *f = x->file;
-        struct backoff p = { .failures = 0 };
-        struct filling to;
-        int error;
-        mutex_unlock(&f->lock);
-        do {
-                to = (struct filling){ x->p, x->n };
-                error = mount__get(f, x->at, x->n, fill, &to);
-        } while (mount__again(f->m, &p, &error));
-        mutex_lock(&f->lock);
-        x->error = error ? error : to.left > 0 ? EIO : 0;
-        x->state = PIECE_THERE;
-        cond_broadcast(&f->changed);
-}
-
-static void run_ahead(struct pool_task *t)
-{
-        struct piece *x = CONTAINER_OF(t, struct piece, task);
-        struct file *f = x->file;
-        mount__stop = &f->ending;
-        mutex_lock(&f->lock);
-        load(x);
-        mutex_unlock(&f->lock);
-        mount__stop = NULL;
-}
-
-/* After a read that ended here: has the parts behind it fetched, if it was one of many. */
-static void read_ahead(struct file *f, uint64_t at, size_t n)
-{
-        const struct piece *x = find(f, at - 1);
-        for (unsigned i = 0; i < AHEAD && x && x->n > n && x->at + x->n < f->facts.size; i++) {
-                uint64_t next = x->at + x->n;
-                struct piece *y = find(f, next);
-                if (!y) {
-                        size_t length = length_at(f, next, n);
-                        y = length > n || next + length == f->facts.size ? take(f, next, length) : NULL;
-                        if (!y)
-                                return;
-                        y->task.run = run_ahead;
-                        if (!pool_submit(f->m->pool, POOL_DATA, &y->task)) {
-                                y->state = PIECE_NONE;
-                                return;
-                        }
-                }
-                x = y;
+        const struct stream *s = advance(f, at, n);
+        struct byte_range had = mount__ranges_next(&f->delivered, at);
+        if ((had.start <= at && had.end >= at + n) || f->delivered.n >= DELIVERED_MAX)
+                f->delivered.n = 0; /* the kernel has not kept the data */
+        (void)mount__ranges_add(&f->delivered, at, at + n);
+        uint64_t window = MIN(s->run >= s->end ? s->run : s->run / 4, AHEAD_MAX);
+        uint64_t limit = MIN(f->draft.keep, mount__ranges_next(&f->delivered, s->end).start);
+        for (uint64_t next = s->end, end; window >= NEAR && next < MIN(limit, s->end + window); next = end) {
+                end = MIN(next + window, limit);
+                end = MIN(next + PIECE_MAX, end);
+                if (find(f, next, &end))
+                        continue;
+                struct piece *piece = piece_new(f, path, next, end - next);
+                if (!piece)
+                        return;
+                piece->task.run = load_ahead;
+                if (!pool_submit(f->m->pool, POOL_DATA, &piece->task))
+                        piece_loaded(piece, EAGAIN);
         }
 }
 
-static int wait_for_change(struct file *f)
+/* Without checksums, only the data ID reveals an object that was deleted and written again. */
+static int check_data_id(struct file *f, const struct fetch *x)
 {
-        (void)cond_wait_until(&f->changed, &f->lock, clock_mono_ns() + LOOK_NS);
-        return mount__interrupted(f->m) ? EINTR : 0;
+        if (!f->data_id)
+                f->data_id = x->data_id;
+        return !x->data_id || x->data_id == f->data_id ? 0 : ESTALE;
 }
 
-/* What is there from `at` on, or an error. */
-static int copy(struct file *f, char *p, size_t n, uint64_t at, size_t *ret_n)
-{
-        struct piece *x = find(f, at);
-        *ret_n = 0;
-        if (!x) {
-                x = take(f, at, length_at(f, at, n));
-                if (x)
-                        load(x);
-        }
-        if (!x || x->state == PIECE_LOADING)
-                return wait_for_change(f);
-        if (x->error) {
-                x->state = PIECE_NONE; /* the next who wants it asks again */
-                return x->error;
-        }
-        size_t from = (size_t)(at - x->at);
-        *ret_n = MIN(n, x->n - from);
-        memcpy(p, x->p + from, *ret_n);
-        x->used = ++f->clock;
-        return 0;
-}
-
-int mount__content_read(struct file *f, char *p, size_t n, uint64_t at, size_t *ret_n)
-{
-        size_t done = 0;
-        LOCK_SCOPE(&f->lock);
-        n = at < f->facts.size ? (size_t)MIN(n, f->facts.size - at) : 0;
-        while (done < n) {
-                size_t got;
-                int error = copy(f, p + done, n - done, at + done, &got);
-                if (error)
-                        return error;
-                done += got;
-        }
-        if (n > 0)
-                read_ahead(f, at + n, n);
-        if (n > 0 && at + n == f->facts.size)
-                f->node->whole = true;
-        *ret_n = n;
-        return 0;
-}
-
-/* Small contents come at once; else nothing but the head. */
-static bool load_small(struct file *f)
-{
-        LOCK_SCOPE(&f->lock);
-        bool wanted = f->facts.size > 0 && f->facts.size <= SMALL && !f->node->whole && !find(f, 0);
-        struct piece *x = wanted ? take(f, 0, (size_t)f->facts.size) : NULL;
-        if (x)
-                load(x);
-        return x != NULL;
-}
-
-int mount__content_open(struct file *f)
+/* Reads from `at` up to *end, which it may lower. It releases the lock meanwhile. */
+static int read_some(struct file *f, const char *path, char *p, uint64_t at, uint64_t *end)
 {
         struct mount *m = f->m;
-        struct facts now;
-        struct name name;
-        char first;
-        size_t n;
-        if (m->o.frozen)
-                return 0;
-        if (load_small(f))
-                return mount__content_read(f, &first, 1, 0, &n);
-        mount__name(m, f->node, &name);
-        int error = mount__head(m, name.text, &now);
-        if (error != ENOENT && (error || mount__same(&now, &f->facts)))
-                return error;
-        LOCK_SCOPE(&m->lock);
-        mount__leave(m, f->node);
-        return ESTALE;
+        struct piece *piece = find(f, at, end);
+        if (piece && !piece->loaded) {
+                *end = at;
+                return mount__wait_locked(m);
+        }
+        struct fetch x = { .m = m, .path = path, .facts = f->inode->stored, .at = at, .n = *end - at, .p = p };
+        if (!piece) {
+                mutex_unlock(&m->lock);
+                int error = fetch(&x);
+                mutex_lock(&m->lock);
+                return error ? error : check_data_id(f, &x);
+        }
+        piece->refs++;
+        mutex_unlock(&m->lock);
+        memcpy(p, piece->data + (at - piece->x.at), x.n);
+        mutex_lock(&m->lock);
+        int error = check_data_id(f, &piece->x);
+        piece->used_ns = clock_mono_ns();
+        piece->consumed += x.n;
+        piece_leave(piece, piece->consumed >= piece->x.n && !is_whole(piece));
+        return error;
 }
 
-void mount__content_close(struct file *f)
+int mount__content_read(struct file *f, const char *path, char *p, size_t n, uint64_t at)
 {
-        mutex_lock(&f->lock);
-        atomic_store(&f->ending, true);
-        for (unsigned i = 0; i < PIECES; i++) {
-                struct piece *x = &f->pieces[i];
-                while (x->state == PIECE_LOADING)
-                        cond_wait(&f->changed, &f->lock);
-                atomic_fetch_sub(&f->m->read_ahead, x->cap);
-                free(x->p);
+        if (f->retained_fd >= 0)
+                return mount__scratch_read(f->retained_fd, p, n, at);
+        LOCK_SCOPE(&f->m->lock);
+        int error = 0;
+        read_ahead(f, path, at, n);
+        for (uint64_t next = at, end; next < at + n && !error; next = end) {
+                end = at + n;
+                error = read_some(f, path, p + (next - at), next, &end);
         }
-        mutex_unlock(&f->lock);
+        if (error == ESTALE && f->state == FILE_CLEAN)
+                mount__outdate(f->inode);
+        if (!error && at + n == f->inode->size)
+                f->inode->was_read = true;
+        return error;
+}
+
+int mount__content_open(struct file *f, const char *path, bool reads)
+{
+        struct mount *m = f->m;
+        mutex_lock(&m->lock);
+        const struct fetch x = { .m = m, .path = path, .facts = f->inode->stored };
+        bool wanted = reads && x.facts.size > 0 && x.facts.size <= SMALL && !f->inode->was_read && list_empty(&f->pieces);
+        struct piece *piece = wanted ? piece_new(f, path, 0, x.facts.size) : NULL;
+        mutex_unlock(&m->lock);
+        if (!piece)
+                return confirm(&x);
+        int error = fetch(&piece->x);
+        LOCK_SCOPE(&m->lock);
+        piece_loaded(piece, error);
+        return error;
 }

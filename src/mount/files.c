@@ -1,223 +1,412 @@
-/* mount/files.c: files that are open: who reads, who writes. */
+/* mount/files.c: opening, using and closing files and symbolic links. */
 #include <fcntl.h>
-#include <unistd.h>
+#include <string.h>
 
 #include "mount/priv.h"
-#include "os/clock.h"
+
+#define OPEN_TRIES 20u
 
 static bool writes(int flags)
 {
-        return (flags & O_ACCMODE) != O_RDONLY;
+        return (flags & O_ACCMODE) != O_RDONLY || flags & (O_CREAT | O_TRUNC);
 }
 
-/* The mount's lock is held. Null: no memory. */
-static struct file *take(struct mount *m, struct mount_node *node, int flags)
+static bool reads(int flags)
 {
-        struct file *f = node->file;
-        if (!f) {
-                f = calloc(1, sizeof(*f));
-                if (!f)
-                        return NULL;
-                f->m = m;
-                f->node = node;
-                f->facts = node->facts;
-                atomic_init(&f->fd, -1);
-                mutex_init(&f->lock, "file", RANK_FLOW);
-                cond_init(&f->changed);
-                node->file = f;
+        return (flags & O_ACCMODE) != O_WRONLY;
+}
+
+void mount__step_locked(struct file *f, enum file_event event)
+{
+        f->state = mount__next_state(f->state, event);
+        ASSERT(f->state != FILE_STATES);
+        f->inode->abandoned = false;
+}
+
+/* ---- references ---- */
+
+static struct mount_handle *handle_new(struct mount *m, struct mount_inode *inode, int flags)
+{
+        LOCK_SCOPE(&m->lock);
+        struct mount_handle *h = malloc(sizeof(*h));
+        struct file *f = inode->file || !h ? inode->file : malloc(sizeof(*f));
+        if (!h || !f) {
+                free(h);
+                return NULL;
         }
-        f->handles++;
-        node->refs++;
-        if (writes(flags) && f->writers++ == 0)
-                list_append(&m->here, &node->here);
-        return f;
+        if (!inode->file) {
+                *f = (struct file){ .m = m, .inode = inode, .draft = { .fd = -1, .keep = inode->size, .id = ++m->tick }, .retained_fd = -1 };
+                list_init(&f->pieces);
+                list_init(&f->handles);
+                list_append(&m->files, &f->link);
+                inode->file = f;
+                inode->refs++;
+        }
+        *h = (struct mount_handle){ .file = f, .flags = flags };
+        list_append(&f->handles, &h->link);
+        f->refs++;
+        f->readers += reads(flags);
+        f->writers += writes(flags);
+        return h;
 }
 
-void mount__file_free(struct file *f)
+static void file_unref(struct file *f)
 {
-        int fd = atomic_load(&f->fd);
-        mount__content_close(f);
-        if (fd >= 0)
-                close(fd);
-        cond_fini(&f->changed);
-        mutex_fini(&f->lock);
+        struct mount *m = f->m;
+        mutex_lock(&m->lock);
+        bool last = --f->refs == 0;
+        if (last) {
+                f->inode->file = NULL;
+                list_remove(&f->link);
+                mount__content_drop_locked(f);
+        }
+        mutex_unlock(&m->lock);
+        if (!last)
+                return;
+        mount__draft_reset(f);
+        mount_forget(m, f->inode, 1);
         free(f);
 }
 
-void mount_close(struct mount *m, struct mount_node *node, int flags)
+static void handle_free(struct mount_handle *h)
 {
-        struct file *f = node->file;
-        if (writes(flags) && f->dirty && !f->failed)
-                (void)mount__draft_store(f); /* what was written by memory after the last close; it has said so if that failed */
-        mutex_lock(&m->lock);
-        if (writes(flags) && --f->writers == 0) {
-                list_remove(&node->here);
-                if (f->dirty && node->known)
-                        mount__leave(m, node); /* its name leads to what the server has */
+        struct file *f = h->file;
+        mutex_lock(&f->m->lock);
+        f->readers -= reads(h->flags);
+        f->writers -= writes(h->flags);
+        list_remove(&h->link);
+        mutex_unlock(&f->m->lock);
+        free(h);
+        file_unref(f);
+}
+
+void mount__file_abort(struct file *f)
+{
+        struct path path;
+        if (f->state == FILE_DIRTY && mount__path(f->m, f->inode->name, &path) == 0)
+                mount__say(f->m, "%s was not closed, and so it was not stored", path.text);
+        LIST_FOREACH_SAFE(l, next, &f->handles)
+                free(LIST_ENTRY(l, struct mount_handle, link));
+        f->refs = 1;
+        file_unref(f);
+}
+
+/* The next open file within the claim, with a reference. */
+static struct file *next_file(const struct claim *c, const struct list *after, struct path *ret_path)
+{
+        LOCK_SCOPE(&c->m->lock);
+        for (struct list *l = after->next; l != &c->m->files; l = l->next) {
+                struct file *f = LIST_ENTRY(l, struct file, link);
+                if (mount__is_within(f->inode->name, c->name) && mount__path(c->m, f->inode->name, ret_path) == 0) {
+                        f->refs++;
+                        return f;
+                }
         }
-        bool last = --f->handles == 0;
-        if (last)
-                node->file = NULL;
-        mutex_unlock(&m->lock);
-        if (last)
-                mount__file_free(f);
-        mount_forget(m, node, 1);
+        return NULL;
 }
 
-/* ESTALE means that another client has replaced the object, so nothing is left to retain. */
-static int retain(struct file *f)
+int mount__each_file(const struct claim *c, int (*fn)(struct file *f, const char *path))
 {
-        int error = mount__draft_fill(f);
-        return error == ESTALE ? 0 : error;
-}
-
-int mount__retain(struct mount *m, const char *name)
-{
-        mutex_lock(&m->lock);
-        struct mount_node *node = mount__find(m, name);
-        struct file *f = node && node->file ? take(m, node, O_RDONLY) : NULL;
-        mutex_unlock(&m->lock);
-        if (!f)
-                return 0;
-        int error = retain(f);
-        mount_close(m, node, O_RDONLY);
-        return error;
-}
-
-/* An object that others read is not emptied under their hands: they retain it, and the name gets a new node. */
-static int open_truncated(struct mount *m, struct file *f)
-{
-        mutex_lock(&m->lock);
-        bool is_read = f->handles > 1 && f->writers == 1 && atomic_load(&f->fd) < 0;
-        mutex_unlock(&m->lock);
-        if (!is_read)
-                return mount__draft_resize(f, 0);
-        int error = retain(f);
-        if (error)
-                return error;
-        LOCK_SCOPE(&m->lock);
-        mount__leave(m, f->node);
-        return ESTALE;
-}
-
-int mount_open(struct mount *m, struct mount_node *node, int flags)
-{
-        mutex_lock(&m->lock);
-        struct file *f = node->folder ? NULL : take(m, node, flags);
-        mutex_unlock(&m->lock);
+        struct path path;
         int error = 0;
-        if (!f)
-                return node->folder ? EISDIR : ENOMEM;
-        if (writes(flags) && (flags & O_TRUNC))
-                error = open_truncated(m, f);
-        else if (atomic_load(&f->fd) < 0)
-                error = mount__content_open(f);
-        if (error)
-                mount_close(m, node, flags);
-        return error;
-}
-
-int mount_create(struct mount *m, struct mount_node *folder, const char *name, int flags, struct mount_node **ret)
-{
-        const struct facts none = { .mtime_ns = clock_wall_ns() };
-        struct mount_node *node;
-        struct name full;
-        int error = mount__new_name(m, folder, name, &full);
-        if (error)
-                return error;
-        mutex_lock(&m->lock);
-        node = mount__enter(m, full.text, false, &none);
-        struct file *f = node ? take(m, node, flags | O_WRONLY) : NULL;
-        mutex_unlock(&m->lock);
-        error = f ? mount__draft_resize(f, 0) : ENOMEM;
-        if (f && !error)
-                f->fresh = true;
-        if (f && error)
-                mount_close(m, node, flags | O_WRONLY);
-        if (node && error)
-                mount_forget(m, node, 1);
-        if (!error)
-                *ret = node;
-        return error;
-}
-
-int mount_read(struct mount *m, struct mount_node *node, void *p, size_t n, uint64_t offset, size_t *ret_n)
-{
-        struct file *f = node->file;
-        int fd = atomic_load(&f->fd);
-        (void)m;
-        if (fd < 0) {
-                int error = mount__content_read(f, p, n, offset, ret_n);
-                fd = atomic_load(&f->fd); /* the object may have been retained and deleted meanwhile */
-                if (error != ESTALE || fd < 0)
-                        return error;
+        ASSERT(c->mode == CLAIM_EXCLUSIVE);
+        for (struct file *f = next_file(c, &c->m->files, &path), *next; f; f = next) {
+                error = fn(f, path.text);
+                next = error ? NULL : next_file(c, &f->link, &path);
+                file_unref(f);
         }
-        ssize_t got = pread(fd, p, n, (off_t)offset);
-        if (got < 0)
-                return errno;
-        *ret_n = (size_t)got;
+        return error;
+}
+
+/* ---- opening ---- */
+
+int mount__retain(struct file *f, const char *path)
+{
+        if (f->readers == 0 || f->inode->abandoned)
+                return 0;
+        int error = mount__draft_recall(f, path, 0, UINT64_MAX);
+        if (!error && f->retained_fd < 0 && f->draft.keep > 0)
+                error = mount__download(f->m, path, &f->inode->stored, f->draft.keep, &f->readers, &f->retained_fd);
+        return error == ESTALE ? 0 : error; /* the data or the readers are gone already */
+}
+
+/* Programs that only read the file retain its data, and the name gets another inode (ESTALE).
+ * A locked file is emptied in place, because locks belong to the inode. */
+static int open_emptied(const struct mount_handle *h, const char *path)
+{
+        struct file *f = h->file;
+        const struct mount_options *o = &f->m->o;
+        bool only_read = f->readers > reads(h->flags) && f->state == FILE_CLEAN && f->inode->size > 0;
+        mutex_lock(&f->m->lock);
+        LIST_FOREACH(l, &f->handles) {
+                const struct mount_handle *other = LIST_ENTRY(l, struct mount_handle, link);
+                if (other != h && writes(other->flags) && (!other->flushed || reads(other->flags)))
+                        only_read = false;
+        }
+        mutex_unlock(&f->m->lock);
+        if (!only_read || !path[0] || (o->is_locked && o->is_locked(f->inode->number)))
+                return mount__draft_resize(f, path, 0);
+        int error = mount__retain(f, path);
+        return error ? error : ESTALE;
+}
+
+static int open_claimed(const struct claim *c, struct mount_inode *inode, int flags, bool verify, struct mount_handle **ret)
+{
+        struct mount *m = c->m;
+        if (inode->kind == KIND_FOLDER)
+                return EISDIR;
+        struct mount_handle *h = handle_new(m, inode, flags);
+        if (!h)
+                return ENOMEM;
+        struct file *f = h->file;
+        mutex_lock(&m->lock);
+        /* A removed file can be opened through /proc while it has its data. */
+        bool usable = c->removed ? f->refs > 1 && (f->retained_fd >= 0 || f->draft.keep == 0) : c->name->inode == inode;
+        mutex_unlock(&m->lock);
+        int error = usable ? 0 : ESTALE;
+        if (!error && flags & O_TRUNC)
+                error = open_emptied(h, c->path.text);
+        else if (!error && verify && f->state == FILE_CLEAN && !c->removed && !m->o.frozen)
+                error = mount__content_open(f, c->path.text, reads(flags));
+        if (error == ESTALE) {
+                LOCK_SCOPE(&m->lock);
+                mount__outdate(inode);
+        }
+        if (error)
+                handle_free(h);
+        else
+                *ret = h;
+        return error;
+}
+
+int mount_open(struct mount *m, struct mount_inode *inode, int flags, struct mount_handle **ret)
+{
+        AUTO_CLAIM struct claim c;
+        int error = mount__claim(m, inode, flags & O_TRUNC ? CLAIM_EXCLUSIVE : CLAIM_SHARED, &c);
+        return error ? error : open_claimed(&c, inode, flags, true, ret);
+}
+
+static int create(const struct claim *c, enum kind kind, int flags, struct mount_inode **ret_inode, struct mount_handle **ret)
+{
+        struct mount *m = c->m;
+        if (mount__check_new(c))
+                return EINVAL;
+        mutex_lock(&m->lock);
+        struct mount_inode *inode = mount__enter(m, c->name, &(struct facts){ .mtime_ns = clock_wall_ns() });
+        mutex_unlock(&m->lock);
+        if (!inode)
+                return ENOMEM;
+        struct mount_handle *h = handle_new(m, inode, flags);
+        LOCK_SCOPE(&m->lock);
+        if (!h) {
+                mount__unref(m, inode, 1);
+                return ENOMEM;
+        }
+        inode->kind = kind;
+        if (flags & (O_EXCL | O_TRUNC))
+                h->file->draft.intent = flags & O_EXCL ? DRAFT_CREATES : DRAFT_REPLACES;
+        mount__step_locked(h->file, EVENT_EMPTIED);
+        mount__touch(c->name->parent);
+        *ret_inode = inode;
+        *ret = h;
         return 0;
 }
 
-int mount_write(struct mount *m, struct mount_node *node, const void *p, size_t n, uint64_t offset)
+static int open_name(const struct claim *c, enum kind kind, int flags, struct mount_inode **ret_inode, struct mount_handle **ret)
 {
-        (void)m;
-        return mount__draft_write(node->file, p, n, offset);
-}
-
-int mount_store(struct mount *m, struct mount_node *node)
-{
-        (void)m;
-        return mount__draft_store(node->file);
-}
-
-/* ---- attributes ---- */
-
-static int resize(struct mount *m, struct mount_node *node, uint64_t size)
-{
-        int error = mount_open(m, node, size > 0 ? O_WRONLY : O_WRONLY | O_TRUNC);
-        if (error)
-                return error;
-        error = size > 0 ? mount__draft_resize(node->file, size) : 0;
-        if (!error && node->file->writers == 1) /* else it is stored when they close */
-                error = mount__draft_store(node->file);
-        mount_close(m, node, O_WRONLY);
+        int error = ESTALE;
+        for (unsigned i = 1; i <= OPEN_TRIES && error == ESTALE; i++) {
+                struct mount_inode *inode;
+                error = mount__resolve(c, &inode);
+                if (error)
+                        return error == ENOENT && flags & O_CREAT ? create(c, kind, flags, ret_inode, ret) : error;
+                if (flags & O_CREAT && flags & O_EXCL)
+                        error = EEXIST;
+                else if (inode->kind != kind)
+                        error = inode->kind == KIND_FOLDER ? EISDIR : ELOOP;
+                else
+                        error = open_claimed(c, inode, flags, reads(flags) && i < OPEN_TRIES, ret);
+                if (error)
+                        mount_forget(c->m, inode, 1);
+                else
+                        *ret_inode = inode;
+        }
         return error;
 }
 
-/* The time of a file that is being written goes along with it. */
-static bool noted(struct mount *m, struct mount_node *node, int64_t mtime_ns)
+int mount_open_name(struct mount *m, struct mount_inode *folder, const char *leaf, int flags, struct mount_inode **ret_inode, struct mount_handle **ret)
 {
-        LOCK_SCOPE(&m->lock);
-        bool waits = node->file && node->file->dirty;
-        if (waits)
-                node->file->mtime_ns = mtime_ns;
-        return waits;
+        AUTO_CLAIM struct claim c;
+        int error = mount__claim_in(m, folder, leaf, flags & (O_CREAT | O_TRUNC) ? CLAIM_EXCLUSIVE : CLAIM_SHARED, &c);
+        return error ? error : open_name(&c, KIND_FILE, flags, ret_inode, ret);
 }
 
-static int set_time(struct mount *m, struct mount_node *node, int64_t mtime_ns)
+/* ---- data ---- */
+
+/* EAGAIN: it requires an exclusive claim. */
+static int read_as(struct file *f, enum claim_mode mode, void *p, size_t n, uint64_t offset, size_t *ret_n)
+{
+        AUTO_CLAIM struct claim c;
+        int error = mount__claim(f->m, f->inode, mode, &c);
+        if (error)
+                return error;
+        offset = MIN(offset, f->inode->size);
+        n = MIN(n, f->inode->size - offset);
+        if (mode == CLAIM_SHARED && mount__upload_is_evicted(f->draft.upload, offset, offset + n))
+                return EAGAIN;
+        error = mount__draft_recall(f, c.path.text, offset, offset + n);
+        if (!error)
+                error = mount__draft_read(f, c.path.text, p, n, offset);
+        if (!error)
+                *ret_n = n;
+        return error;
+}
+
+int mount_read(struct mount_handle *h, void *p, size_t n, uint64_t offset, size_t *ret_n)
+{
+        int error = read_as(h->file, CLAIM_SHARED, p, n, offset, ret_n);
+        return error == EAGAIN ? read_as(h->file, CLAIM_EXCLUSIVE, p, n, offset, ret_n) : error;
+}
+
+static int claim_to_change(struct mount_handle *h, struct claim *ret)
+{
+        int error = mount__claim(h->file->m, h->file->inode, CLAIM_EXCLUSIVE, ret);
+        if (!error)
+                h->flushed = false;
+        return error;
+}
+
+int mount_write(struct mount_handle *h, const void *p, size_t n, uint64_t offset)
+{
+        AUTO_CLAIM struct claim c;
+        int error = claim_to_change(h, &c);
+        return error ? error : mount__draft_write(h, c.path.text, p, n, offset);
+}
+
+int mount_resize(struct mount_handle *h, uint64_t size)
+{
+        AUTO_CLAIM struct claim c;
+        int error = claim_to_change(h, &c);
+        return error ? error : mount__draft_resize(h->file, c.path.text, size);
+}
+
+int mount_sync(struct mount_handle *h)
+{
+        AUTO_CLAIM struct claim c;
+        int error = claim_to_change(h, &c);
+        return error ? error : mount__store(h->file, c.path.text);
+}
+
+/* ---- closing ---- */
+
+/* The kernel releases a handle only after close() has returned. By then the name must not show the refused data. */
+static void abandon_if_closed(struct file *f)
+{
+        LOCK_SCOPE(&f->m->lock);
+        bool used = false;
+        LIST_FOREACH(l, &f->handles) {
+                const struct mount_handle *h = LIST_ENTRY(l, struct mount_handle, link);
+                if (writes(h->flags) && !h->flushed)
+                        return;
+                used = used || !h->flushed;
+        }
+        f->inode->abandoned = !used;
+        mount__outdate(f->inode);
+}
+
+int mount_flush(struct mount_handle *h)
+{
+        if (!writes(h->flags))
+                return 0;
+        AUTO_CLAIM struct claim c;
+        int error = claim_to_change(h, &c);
+        if (error)
+                return error;
+        h->flushed = true;
+        error = mount__store(h->file, c.path.text);
+        if (error)
+                abandon_if_closed(h->file);
+        return error;
+}
+
+/* A mapping can write after the last close(). Only the log can tell if those changes are lost. */
+static void close_claimed(struct mount_handle *h, const struct claim *c)
+{
+        struct file *f = h->file;
+        if (f->writers == 1 && f->state == FILE_DIRTY)
+                (void)mount__store(f, c->path.text);
+        if (f->writers == 1 && f->state != FILE_CLEAN && !c->removed) {
+                mutex_lock(&f->m->lock);
+                mount__step_locked(f, EVENT_DISCARDED);
+                mount__outdate(f->inode);
+                f->inode->abandoned = f->refs == 1;
+                mutex_unlock(&f->m->lock);
+        }
+        handle_free(h);
+}
+
+void mount_close(struct mount_handle *h)
+{
+        AUTO_CLAIM struct claim c = { .m = NULL };
+        if (!h)
+                return;
+        if (!writes(h->flags)) {
+                handle_free(h);
+                return;
+        }
+        int error;
+        while ((error = mount__claim(h->file->m, h->file->inode, CLAIM_EXCLUSIVE, &c)) == EINTR)
+                mount__release(&c);
+        if (error)
+                handle_free(h);
+        else
+                close_claimed(h, &c);
+}
+
+/* ---- symbolic links: small objects that contain their target ---- */
+
+int mount_symlink(struct mount *m, struct mount_inode *folder, const char *leaf, const char *target, struct mount_inode **ret)
+{
+        if (strcmp(m->o.bucket.provider, "ais") != 0) /* a cloud's listings lack the metadata */
+                return EPERM;
+        struct mount_inode *inode = NULL;
+        struct mount_handle *h = NULL;
+        AUTO_CLAIM struct claim c;
+        int error = mount__claim_in(m, folder, leaf, CLAIM_EXCLUSIVE, &c);
+        if (!error)
+                error = open_name(&c, KIND_LINK, O_WRONLY | O_CREAT | O_EXCL, &inode, &h);
+        if (error)
+                return error;
+        error = mount__draft_write(h, c.path.text, target, strlen(target), 0);
+        if (!error)
+                error = mount__store(h->file, c.path.text);
+        close_claimed(h, &c);
+        if (error)
+                mount_forget(m, inode, 1);
+        else
+                *ret = inode;
+        return error;
+}
+
+static bool add_to_target(void *arg, const void *p, size_t n)
+{
+        char *target = arg;
+        size_t used = strlen(target);
+        return str_copy(target + used, MOUNT_LINK_MAX - used, (struct str){ p, n });
+}
+
+int mount_readlink(struct mount *m, struct mount_inode *inode, char ret[static MOUNT_LINK_MAX])
 {
         struct backoff p = { .failures = 0 };
-        char pair[80];
-        const char *custom[] = { pair, NULL };
-        struct name name;
-        int error;
-        if (node->folder || noted(m, node, mtime_ns))
-                return 0;
-        mount__time_text(mtime_ns, pair);
-        mount__name(m, node, &name);
-        do
-                error = mount__errno(orlop_set_custom(m->h, &m->o.bucket, name.text, custom, false, NULL));
-        while (mount__again(m, &p, &error));
-        if (error)
-                return error;
-        LOCK_SCOPE(&m->lock);
-        node->facts.mtime_ns = mtime_ns;
-        return 0;
-}
-
-int mount_set(struct mount *m, struct mount_node *node, int64_t size, int64_t mtime_ns)
-{
-        int error = size >= 0 ? resize(m, node, (uint64_t)size) : 0;
-        return error || mtime_ns < 0 ? error : set_time(m, node, mtime_ns);
+        struct orlop_info info;
+        AUTO_CLAIM struct claim c;
+        int error = mount__claim(m, inode, CLAIM_SHARED, &c);
+        if (error || c.removed)
+                return error ? error : ESTALE;
+        do {
+                ret[0] = '\0';
+                error = mount__errno(orlop_get(m->h, &m->o.bucket, c.path.text, NULL, add_to_target, ret, &info, NULL));
+        } while (mount__again(m, &p, &error));
+        bool too_long = error == EINTR && !mount__interrupted(m);
+        return too_long || error == ENOENT || (!error && mount__facts(&info).kind != KIND_LINK) ? ESTALE : error;
 }

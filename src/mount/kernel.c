@@ -11,16 +11,31 @@
 #include <string.h>
 #include <sys/statvfs.h>
 
+#include "base/hash.h"
 #include "base/macros.h"
+#include "mount/reopen.h"
 #include "os/clock.h"
 #include "os/file.h"
+#include "os/thread.h"
 
 #define WRITE_MAX (1u << 20)
 #define THREADS 64u
+#define MISSING_S 1 /* how long the kernel caches a missing name */
+#define MISSES_UNCACHED 2u
 
 static _Thread_local fuse_req_t asking;
-static _Thread_local bool storing; /* `asking` is close() or fsync() */
+static _Thread_local bool storing; /* `asking` is write(), close() or fsync() */
 static struct fuse_session *session;
+static struct reopens *reopens;
+
+static struct {
+        struct mutex lock;
+        struct miss {
+                uint64_t name;
+                int64_t last_ns;
+                unsigned count;
+        } recent[4096];
+} misses;
 
 #define SIGNAL_BIT(number) (UINT64_C(1) << ((number) - 1))
 
@@ -55,26 +70,42 @@ bool kernel_interrupted(void *arg)
                (fuse_req_interrupted(asking) && (!storing || is_being_killed(fuse_req_ctx(asking)->pid)));
 }
 
+bool kernel_is_locked(uint64_t number)
+{
+        AUTO_BUF struct buf locks = BUF_INIT;
+        char field[32];
+        snprintf(field, sizeof(field), ":%llu ", (unsigned long long)number);
+        err_free(file_read_all(AT_FDCWD, "/proc/locks", 16 << 20, &locks));
+        const char *text = buf_cstr(&locks);
+        return text && strstr(text, field);
+}
+
 static const struct kernel_mount *of(fuse_req_t req)
 {
         asking = req;
         return fuse_req_userdata(req);
 }
 
-static struct mount_node *node_of(fuse_req_t req, fuse_ino_t ino)
+static struct mount_inode *node_of(fuse_req_t req, fuse_ino_t ino)
 {
         const struct kernel_mount *k = of(req);
-        return ino == FUSE_ROOT_ID ? mount_root(k->m) : (struct mount_node *)(uintptr_t)ino;
+        return ino == FUSE_ROOT_ID ? mount_root(k->m) : (struct mount_inode *)(uintptr_t)ino;
 }
 
-static struct fuse_entry_param entry_of(const struct kernel_mount *k, struct mount_node *node)
+static struct mount_handle *handle_of(fuse_req_t req, const struct fuse_file_info *fi)
+{
+        asking = req;
+        return (struct mount_handle *)(uintptr_t)fi->fh;
+}
+
+static struct fuse_entry_param entry_of(const struct kernel_mount *k, struct mount_inode *node)
 {
         struct fuse_entry_param e = { .ino = (uintptr_t)node, .attr_timeout = k->cache_s, .entry_timeout = k->cache_s };
         mount_stat(k->m, node, &e.attr);
         return e;
 }
 
-static void reply_node(fuse_req_t req, int error, struct mount_node *node)
+static void reply_node(fuse_req_t req, int error, struct mount_inode *node)
 {
         const struct kernel_mount *k = of(req);
         if (error) {
@@ -97,11 +128,27 @@ static void do_init(void *arg, struct fuse_conn_info *c)
         c->want &= ~(unsigned)(FUSE_CAP_READDIRPLUS_AUTO | FUSE_CAP_AUTO_INVAL_DATA);
 }
 
+/* Only a name that is missed repeatedly is cached. A program that checks for a file, waits for another host, and then
+ * opens the file still finds it. */
+static bool is_often_missed(fuse_ino_t parent, const char *name)
+{
+        uint64_t hash = hash_xxh64(name, strlen(name), parent);
+        int64_t now = clock_mono_ns();
+        LOCK_SCOPE(&misses.lock);
+        struct miss *x = &misses.recent[hash % ARRAY_LEN(misses.recent)];
+        bool again = x->name == hash && now - x->last_ns < NS_PER_SEC * 2 * MISSING_S;
+        *x = (struct miss){ hash, now, again ? x->count + 1 : 1 };
+        return x->count > MISSES_UNCACHED;
+}
+
 static void do_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
-        struct mount_node *folder = node_of(req, parent), *node = NULL;
-        int error = mount_lookup(of(req)->m, folder, name, &node);
-        reply_node(req, error, node);
+        struct mount_inode *folder = node_of(req, parent), *node = NULL;
+        int error = mount_reopens_lookup(reopens, fuse_req_ctx(req)->pid, folder, name, &node);
+        if (error == ENOENT && is_often_missed(parent, name))
+                fuse_reply_entry(req, &(struct fuse_entry_param){ .entry_timeout = MIN(of(req)->cache_s, (double)MISSING_S) });
+        else
+                reply_node(req, error, node);
 }
 
 static void do_forget(fuse_req_t req, fuse_ino_t ino, uint64_t n)
@@ -117,7 +164,7 @@ static void do_forget_multi(fuse_req_t req, size_t count, struct fuse_forget_dat
         fuse_reply_none(req);
 }
 
-static void reply_stat(fuse_req_t req, struct mount_node *node)
+static void reply_stat(fuse_req_t req, struct mount_inode *node)
 {
         struct stat st;
         mount_stat(of(req)->m, node, &st);
@@ -126,21 +173,36 @@ static void reply_stat(fuse_req_t req, struct mount_node *node)
 
 static void do_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
-        (void)fi;
-        reply_stat(req, node_of(req, ino));
+        if (!fi && mount_is_abandoned(of(req)->m, node_of(req, ino)))
+                fuse_reply_err(req, ESTALE); /* the kernel looks the name up again */
+        else
+                reply_stat(req, node_of(req, ino));
 }
 
-/* Owner and mode are those of the mount: who sets them is not disturbed. */
+static int truncate_by_name(fuse_req_t req, struct mount_inode *node, uint64_t size)
+{
+        struct mount_handle *h = NULL;
+        int error = mount_reopens_open(reopens, fuse_req_ctx(req)->pid, node, size > 0 ? O_WRONLY : O_WRONLY | O_TRUNC, &h);
+        if (!error)
+                error = mount_resize(h, size);
+        if (!error)
+                error = mount_flush(h);
+        mount_close(h);
+        return error;
+}
+
+/* The owner and mode are those of the mount. Setting them succeeds, so that cp -a and tar work. */
 static void do_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st, int set, struct fuse_file_info *fi)
 {
-        struct mount_node *node = node_of(req, ino);
-        int64_t size = set & FUSE_SET_ATTR_SIZE ? st->st_size : -1, mtime = -1;
-        (void)fi;
-        if (set & FUSE_SET_ATTR_MTIME_NOW)
-                mtime = clock_wall_ns();
-        else if (set & FUSE_SET_ATTR_MTIME && size < 0)
-                mtime = MAX(0, st->st_mtim.tv_sec * NS_PER_SEC + st->st_mtim.tv_nsec);
-        int error = mount_set(of(req)->m, node, size, size < 0 ? mtime : -1);
+        struct mount_inode *node = node_of(req, ino);
+        int64_t seconds = MIN(st->st_mtim.tv_sec, INT64_MAX / NS_PER_SEC - 1);
+        int error = 0;
+        if (set & FUSE_SET_ATTR_SIZE)
+                error = fi ? mount_resize(handle_of(req, fi), (uint64_t)st->st_size) : truncate_by_name(req, node, (uint64_t)st->st_size);
+        else if (set & FUSE_SET_ATTR_MTIME_NOW)
+                error = mount_set_time(of(req)->m, node, clock_wall_ns());
+        else if (set & FUSE_SET_ATTR_MTIME)
+                error = mount_set_time(of(req)->m, node, seconds < 0 ? 0 : seconds * NS_PER_SEC + st->st_mtim.tv_nsec);
         if (error)
                 fuse_reply_err(req, error);
         else
@@ -149,7 +211,7 @@ static void do_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st, int set,
 
 static void do_mkdir(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode)
 {
-        struct mount_node *folder = node_of(req, parent), *node = NULL;
+        struct mount_inode *folder = node_of(req, parent), *node = NULL;
         (void)mode;
         int error = mount_mkdir(of(req)->m, folder, name, &node);
         reply_node(req, error, node);
@@ -157,28 +219,39 @@ static void do_mkdir(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t
 
 static void do_rmdir(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
-        struct mount_node *folder = node_of(req, parent);
+        struct mount_inode *folder = node_of(req, parent);
         fuse_reply_err(req, mount_rmdir(of(req)->m, folder, name));
 }
 
 static void do_unlink(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
-        struct mount_node *folder = node_of(req, parent);
+        struct mount_inode *folder = node_of(req, parent);
         fuse_reply_err(req, mount_unlink(of(req)->m, folder, name));
 }
 
 static void do_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t to, const char *new_name,
                       unsigned flags)
 {
-        struct mount_node *from = node_of(req, parent);
+        struct mount_inode *from = node_of(req, parent);
         bool keep = flags == RENAME_NOREPLACE;
         fuse_reply_err(req, flags && !keep ? EINVAL : mount_rename(of(req)->m, from, name, node_of(req, to), new_name, keep));
 }
 
 static void do_symlink(fuse_req_t req, const char *link, fuse_ino_t parent, const char *name)
 {
-        (void)link, (void)parent, (void)name;
-        fuse_reply_err(req, EPERM);
+        struct mount_inode *folder = node_of(req, parent), *node = NULL;
+        int error = mount_symlink(of(req)->m, folder, name, link, &node);
+        reply_node(req, error, node);
+}
+
+static void do_readlink(fuse_req_t req, fuse_ino_t ino)
+{
+        char target[MOUNT_LINK_MAX];
+        int error = mount_readlink(of(req)->m, node_of(req, ino), target);
+        if (error)
+                fuse_reply_err(req, error);
+        else
+                fuse_reply_readlink(req, target);
 }
 
 static void do_link(fuse_req_t req, fuse_ino_t ino, fuse_ino_t parent, const char *name)
@@ -187,47 +260,54 @@ static void do_link(fuse_req_t req, fuse_ino_t ino, fuse_ino_t parent, const cha
         fuse_reply_err(req, EPERM);
 }
 
-/* ---- files: fi->fh has the flags with which it was opened ---- */
+/* ---- files ---- */
+
+/* The program was interrupted, and its request is freed already. */
+static void close_unwanted(struct mount_handle *h)
+{
+        asking = NULL;
+        mount_close(h);
+}
 
 static void do_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
-        struct mount_node *node = node_of(req, ino);
-        int error = mount_open(of(req)->m, node, fi->flags);
-        fi->fh = (unsigned)fi->flags;
+        struct mount_handle *h = NULL;
+        int error = mount_reopens_open(reopens, fuse_req_ctx(req)->pid, node_of(req, ino), fi->flags, &h);
+        fi->fh = (uintptr_t)h;
         fi->keep_cache = 1;
-        fi->noflush = (fi->flags & O_ACCMODE) == O_RDONLY;
+        fi->noflush = (fi->flags & (O_ACCMODE | O_TRUNC)) == O_RDONLY;
         if (error)
                 fuse_reply_err(req, error);
         else if (fuse_reply_open(req, fi) != 0)
-                mount_close(of(req)->m, node, fi->flags);
+                close_unwanted(h);
 }
 
 static void do_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, struct fuse_file_info *fi)
 {
         const struct kernel_mount *k = of(req);
-        struct mount_node *folder = node_of(req, parent), *node;
-        int flags = fi->flags | O_WRONLY, error = mount_create(k->m, folder, name, flags, &node);
+        struct mount_inode *node;
+        struct mount_handle *h;
+        int error = mount_open_name(k->m, node_of(req, parent), name, fi->flags | O_CREAT, &node, &h);
         (void)mode;
         if (error) {
-                fuse_reply_err(req, error);
+                fuse_reply_err(req, error == ELOOP ? ESTALE : error); /* the kernel must follow the link */
                 return;
         }
         struct fuse_entry_param e = entry_of(k, node);
-        fi->fh = (unsigned)flags;
+        fi->fh = (uintptr_t)h;
         fi->keep_cache = 1;
         if (fuse_reply_create(req, &e, fi) != 0) {
-                mount_close(k->m, node, flags);
+                close_unwanted(h);
                 mount_forget(k->m, node, 1);
         }
 }
 
 static void do_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset, struct fuse_file_info *fi)
 {
-        struct mount_node *node = node_of(req, ino);
         AUTO_FREE char *p = malloc(size);
         size_t n;
-        (void)fi;
-        int error = p ? mount_read(of(req)->m, node, p, size, (uint64_t)offset, &n) : ENOMEM;
+        (void)ino;
+        int error = p ? mount_read(handle_of(req, fi), p, size, (uint64_t)offset, &n) : ENOMEM;
         if (error)
                 fuse_reply_err(req, error);
         else
@@ -236,9 +316,10 @@ static void do_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset, s
 
 static void do_write(fuse_req_t req, fuse_ino_t ino, const char *p, size_t n, off_t offset, struct fuse_file_info *fi)
 {
-        struct mount_node *node = node_of(req, ino);
-        (void)fi;
-        int error = mount_write(of(req)->m, node, p, n, (uint64_t)offset);
+        (void)ino;
+        storing = true;
+        int error = mount_write(handle_of(req, fi), p, n, (uint64_t)offset);
+        storing = false;
         if (error)
                 fuse_reply_err(req, error);
         else
@@ -247,106 +328,103 @@ static void do_write(fuse_req_t req, fuse_ino_t ino, const char *p, size_t n, of
 
 static void do_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
-        struct mount_node *node = node_of(req, ino);
-        bool reader = ((int)fi->fh & O_ACCMODE) == O_RDONLY;
         storing = true;
-        int error = reader ? 0 : mount_store(of(req)->m, node);
+        int error = mount_flush(handle_of(req, fi));
         storing = false;
+        if (error) /* the cached size is that of the refused data */
+                (void)fuse_lowlevel_notify_inval_inode(session, ino, -1, 0);
         fuse_reply_err(req, error);
 }
 
 static void do_fsync(fuse_req_t req, fuse_ino_t ino, int datasync, struct fuse_file_info *fi)
 {
-        (void)datasync;
-        do_flush(req, ino, fi);
+        (void)ino, (void)datasync;
+        storing = true;
+        int error = mount_sync(handle_of(req, fi));
+        storing = false;
+        fuse_reply_err(req, error);
 }
 
 static void do_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
-        struct mount_node *node = node_of(req, ino);
-        mount_close(of(req)->m, node, (int)fi->fh);
+        (void)ino;
+        mount_close(handle_of(req, fi));
         fuse_reply_err(req, 0);
 }
 
-/* ---- folders: places 0 and 1 are "." and ".." ---- */
+/* ---- folders: fi->fh points to the listing, which each read from the start renews ---- */
 
 static void do_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
-        struct mount_folder *f;
-        struct mount_node *folder = node_of(req, ino);
-        int error = mount_folder_open(of(req)->m, folder, &f);
-        if (error) {
-                fuse_reply_err(req, error);
-                return;
-        }
-        fi->fh = (uintptr_t)f;
-        if (fuse_reply_open(req, fi) != 0)
-                mount_folder_close(f);
+        struct mount_folder **listing = calloc(1, sizeof(*listing));
+        (void)ino;
+        fi->fh = (uintptr_t)listing;
+        if (!listing)
+                fuse_reply_err(req, ENOMEM);
+        else if (fuse_reply_open(req, fi) != 0)
+                free(listing);
 }
 
-/* One entry; 0: there is no more, more than `room`: it did not fit. */
-static size_t add_entry(fuse_req_t req, const struct mount_folder *f, size_t place, char *p, size_t room, int *ret_error)
+/* Both return the size of the entry, or 0 if there is none or it does not fit. */
+typedef size_t add_entry_fn(fuse_req_t req, const struct mount_folder *f, size_t i, char *p, size_t room);
+
+static size_t add_name(fuse_req_t req, const struct mount_folder *f, size_t i, char *p, size_t room)
 {
-        const struct kernel_mount *k = of(req);
-        struct fuse_entry_param e = { .attr.st_mode = S_IFDIR };
-        struct mount_node *node = NULL;
-        const char *name = place == 0 ? "." : place == 1 ? ".." : mount_folder_name(f, place - 2, &e.attr);
-        if (!name)
+        struct stat st;
+        const char *name = mount_folder_name(f, i, &st);
+        size_t n = name ? fuse_add_direntry(req, p, room, name, &st, (off_t)i + 1) : 0;
+        return n <= room ? n : 0;
+}
+
+static size_t add_inode(fuse_req_t req, const struct mount_folder *f, size_t i, char *p, size_t room)
+{
+        struct fuse_entry_param e = { .ino = 0 };
+        const char *name = mount_folder_name(f, i, &e.attr);
+        if (!name || fuse_add_direntry_plus(req, NULL, 0, name, &e, 0) > room)
                 return 0;
-        if (place >= 2) {
-                *ret_error = mount_folder_node(k->m, f, place - 2, &node);
-                if (*ret_error)
-                        return 0;
-                e = entry_of(k, node);
+        struct mount_inode *node = mount_folder_inode(f, i);
+        if (node)
+                e = entry_of(of(req), node);
+        if (S_ISDIR(e.attr.st_mode) && e.attr.st_mtim.tv_sec == 0)
+                e.entry_timeout = 0; /* a lookup finds its time */
+        return fuse_add_direntry_plus(req, p, room, name, &e, (off_t)i + 1);
+}
+
+static void reply_entries(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset, const struct fuse_file_info *fi, add_entry_fn *add)
+{
+        struct mount_folder **listing = (struct mount_folder **)(uintptr_t)fi->fh;
+        AUTO_FREE char *p = malloc(size);
+        size_t done = 0;
+        int error = p ? 0 : ENOMEM;
+        if (!error && (offset == 0 || !*listing)) {
+                mount_folder_close(*listing);
+                *listing = NULL;
+                error = mount_folder_open(of(req)->m, node_of(req, ino), listing);
         }
-        size_t n = fuse_add_direntry_plus(req, p, room, name, &e, (off_t)place + 1);
-        if (n > room && node)
-                mount_forget(k->m, node, 1);
-        return n;
+        for (size_t i = (size_t)offset, n = 1; !error && n > 0; i++, done += n)
+                n = add(req, *listing, i, p + done, size - done);
+        if (error) /* readdir() takes ENOENT for the end of the folder */
+                fuse_reply_err(req, error == ENOENT ? ESTALE : error);
+        else
+                fuse_reply_buf(req, p, done);
 }
 
 static void do_readdirplus(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset, struct fuse_file_info *fi)
 {
-        const struct mount_folder *f = (const struct mount_folder *)(uintptr_t)fi->fh;
-        AUTO_FREE char *p = malloc(size);
-        size_t done = 0, n = 0;
-        int error = p ? 0 : ENOMEM;
-        (void)ino;
-        for (size_t place = (size_t)offset; !error; place++, done += n) {
-                n = add_entry(req, f, place, p + done, size - done, &error);
-                if (n == 0 || n > size - done)
-                        break;
-        }
-        if (error && done == 0)
-                fuse_reply_err(req, error);
-        else
-                fuse_reply_buf(req, p, done);
+        reply_entries(req, ino, size, offset, fi, add_inode);
 }
 
 static void do_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset, struct fuse_file_info *fi)
 {
-        const struct mount_folder *f = (const struct mount_folder *)(uintptr_t)fi->fh;
-        AUTO_FREE char *p = malloc(size);
-        size_t done = 0;
-        (void)ino;
-        for (size_t place = (size_t)offset; p; place++) {
-                struct stat st = { .st_mode = S_IFDIR };
-                const char *name = place == 0 ? "." : place == 1 ? ".." : mount_folder_name(f, place - 2, &st);
-                size_t n = name ? fuse_add_direntry(req, p + done, size - done, name, &st, (off_t)place + 1) : 0;
-                if (n == 0 || n > size - done)
-                        break;
-                done += n;
-        }
-        if (p)
-                fuse_reply_buf(req, p, done);
-        else
-                fuse_reply_err(req, ENOMEM);
+        reply_entries(req, ino, size, offset, fi, add_name);
 }
 
 static void do_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
+        struct mount_folder **listing = (struct mount_folder **)(uintptr_t)fi->fh;
         (void)ino;
-        mount_folder_close((struct mount_folder *)(uintptr_t)fi->fh);
+        mount_folder_close(*listing);
+        free(listing);
         fuse_reply_err(req, 0);
 }
 
@@ -372,6 +450,7 @@ static const struct fuse_lowlevel_ops ops = {
         .unlink = do_unlink,
         .rename = do_rename,
         .symlink = do_symlink,
+        .readlink = do_readlink,
         .link = do_link,
         .open = do_open,
         .create = do_create,
@@ -391,7 +470,9 @@ static void serve(void)
 {
         struct fuse_loop_config *c = fuse_loop_cfg_create();
         fuse_loop_cfg_set_max_threads(c, THREADS);
+        mutex_init(&misses.lock, "misses", RANK_LEAF);
         fuse_session_loop_mt(session, c);
+        mutex_fini(&misses.lock);
         fuse_loop_cfg_destroy(c);
 }
 
@@ -408,7 +489,8 @@ bool kernel_serve(struct fuse_args *args, const struct kernel_mount *k)
         session = fuse_session_new(args, &ops, sizeof(ops), (void *)(uintptr_t)k);
         if (!session)
                 return false;
-        bool ok = fuse_set_signal_handlers(session) == 0 && fuse_session_mount(session, k->at) == 0;
+        reopens = mount_reopens_new(k->m);
+        bool ok = reopens && fuse_set_signal_handlers(session) == 0 && fuse_session_mount(session, k->at) == 0;
         if (ok) {
                 k->ready(k->arg);
                 ok = fuse_daemonize(k->foreground) == 0;
@@ -417,6 +499,7 @@ bool kernel_serve(struct fuse_args *args, const struct kernel_mount *k)
                 ignore_signals();
                 fuse_session_unmount(session);
         }
+        mount_reopens_free(reopens);
         fuse_session_destroy(session);
         return ok;
 }

@@ -1,5 +1,6 @@
 /* mount/main.c: orlop-mount, which `orlop mount` and mount(8) start: options, and what is said to whom. */
 #include <errno.h>
+#include <malloc.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -17,7 +18,7 @@
 enum { FAILED = 1, USAGE = 2, NOT_FOUND = 3, NO_CONNECTION = 5 };
 
 struct settings {
-        char *endpoint, *token_file, *ca_file, *prefix, *cache, *wait, *scratch, *timeout;
+        char *endpoint, *token_file, *ca_file, *prefix, *cache, *wait, *scratch, *timeout, *file_mode, *dir_mode;
         int insecure, foreground, frozen, json, quiet, help, version, read_only;
         unsigned uid, gid;
         const char *source;
@@ -36,6 +37,8 @@ static const struct fuse_opt options[] = {
         OPTION("wait=%s", wait),
         OPTION("timeout=%s", timeout),
         OPTION("scratch=%s", scratch),
+        OPTION("file-mode=%s", file_mode),
+        OPTION("dir-mode=%s", dir_mode),
         OPTION("frozen", frozen),
         OPTION("uid=%u", uid),
         OPTION("gid=%u", gid),
@@ -91,6 +94,19 @@ static bool duration(const char *name, const char *text, int64_t *ns)
         return false;
 }
 
+static bool mode(const char *name, const char *text, mode_t *bits)
+{
+        char *end;
+        if (!text)
+                return true;
+        unsigned long value = strtoul(text, &end, 8);
+        *bits = (mode_t)value;
+        if (end > text && !*end && value <= 0777)
+                return true;
+        fprintf(stderr, "orlop-mount: %s: expected an octal mode from 0 to 777, not \"%s\"\n", name, text);
+        return false;
+}
+
 /* "a/b" and "a/b/" are the folder "a/b/"; below it the URI may name another one. */
 static bool make_prefix(const char *in_uri, const char *more, char ret[static ORLOP_OBJECT_MAX + 1])
 {
@@ -142,7 +158,10 @@ static int run(const struct settings *s, struct fuse_args *args)
                 .memory = MEMORY,
                 .uid = s->uid,
                 .gid = s->gid,
+                .file_mode = 0644,
+                .folder_mode = 0755,
                 .say = say,
+                .is_locked = kernel_is_locked,
         };
         if (orlop_uri_parse(s->source, &o.bucket, object, &error))
                 return fail(USAGE, s->source, error.message);
@@ -151,7 +170,8 @@ static int run(const struct settings *s, struct fuse_args *args)
         if (!make_prefix(object, s->prefix, prefix))
                 return fail(USAGE, "--prefix", "too long");
         if (!duration("--cache", s->cache, &cache) || !duration("--wait", s->wait, &wait) ||
-            !duration("--timeout", s->timeout, &timeout))
+            !duration("--timeout", s->timeout, &timeout) || !mode("--file-mode", s->file_mode, &o.file_mode) ||
+            !mode("--dir-mode", s->dir_mode, &o.folder_mode))
                 return USAGE;
         o.server.timeout_ms = (unsigned)MIN(timeout / NS_PER_MS + 1, (int64_t)INT32_MAX);
         o.patience_ms = (unsigned)MIN(wait / NS_PER_MS, (int64_t)INT32_MAX);
@@ -182,9 +202,11 @@ int main(int argc, char **argv)
                 return printf("usage: orlop-mount URI DIR [-o OPTIONS]\n\"orlop mount --help\" explains it.\n") < 0;
         if (!s.source || !s.at)
                 return fail(USAGE, "usage", "orlop-mount URI DIR [-o OPTIONS]; \"orlop mount --help\" explains it");
+        mallopt(M_ARENA_MAX, 1); /* otherwise each thread keeps its own freed buffers */
         openlog("orlop-mount", LOG_PID, LOG_DAEMON);
         int code = run(&s, &args);
-        char *const texts[] = { s.endpoint, s.token_file, s.ca_file, s.prefix, s.cache, s.wait, s.scratch, s.timeout, s.at };
+        char *const texts[] = { s.endpoint, s.token_file, s.ca_file, s.prefix, s.cache, s.wait, s.scratch, s.timeout, s.at,
+                                s.file_mode, s.dir_mode };
         for (size_t i = 0; i < ARRAY_LEN(texts); i++)
                 free(texts[i]);
         fuse_opt_free_args(&args);

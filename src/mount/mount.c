@@ -1,33 +1,34 @@
-/* mount/mount.c: the whole, and what a name stands for.
- *
- * Names become folders by '/'. Where an object and a folder have the same name, the folder is what is seen; so `a` can
- * not be taken for something in `a/`. */
-#include <search.h>
-#include <string.h>
-
+/* mount/mount.c: the life of a mount, lookups and attributes. A folder hides an object of the same name. */
+#include "meta/name.h"
 #include "mount/priv.h"
-#include "os/clock.h"
-
-#define AT_ONCE 16u /* parts that are read ahead */
+#include "os/random.h"
 
 enum orlop_code mount_new(const struct mount_options *o, struct mount **ret, struct orlop_error *ret_error)
 {
         struct mount *m = calloc(1, sizeof(*m));
-        const struct pool_limits limits = { .max_running[POOL_DATA] = AT_ONCE, .max_queued[POOL_DATA] = 256 };
+        const struct pool_limits limits = {
+                .max_running = { [POOL_CONTROL] = 1, [POOL_DATA] = 16, [POOL_UPLOAD] = 16 },
+                .max_queued = { [POOL_CONTROL] = 1, [POOL_DATA] = 256, [POOL_UPLOAD] = 256 },
+        };
         char *props = NULL;
         if (!m)
                 return ORLOP_NO_MEMORY;
         m->o = *o;
+        m->id = random_u64() >> 16;
+        m->last_number = m->id + 1; /* so that other file systems hardly have the same numbers */
         mutex_init(&m->lock, "mount", RANK_STORE);
-        list_init(&m->here);
-        list_init(&m->all);
-        m->root = (struct mount_node){ .name = strdup(o->prefix), .number = 1, .folder = true, .known = true };
-        m->root.facts.mtime_ns = clock_wall_ns(); /* of all folders: the server has none for them */
+        cond_init(&m->changed);
+        cond_init(&m->ended);
+        list_init(&m->inodes);
+        list_init(&m->files);
+        list_init(&m->notes);
+        m->top = (struct name){ .inode = &m->root, .refs = 1 };
+        m->root = (struct mount_inode){ .name = &m->top, .number = 1, .kind = KIND_FOLDER, .mtime_ns = clock_wall_ns() };
         struct orlop_options server = o->server;
         server.interrupted = mount__interrupted;
         server.interrupted_arg = m;
         struct err *e = pool_new(&limits, &m->pool);
-        enum orlop_code code = e || !m->root.name ? ORLOP_NO_MEMORY : orlop_open(&server, &m->h, ret_error);
+        enum orlop_code code = e ? ORLOP_NO_MEMORY : orlop_open(&server, &m->h, ret_error);
         err_free(e);
         if (!code)
                 orlop_set_retry(m->h, 0, ORLOP_RETRY_DISCOVER); /* ask.c does the waiting */
@@ -41,96 +42,106 @@ enum orlop_code mount_new(const struct mount_options *o, struct mount **ret, str
         return code;
 }
 
-static void leave_it(void *node)
-{
-        (void)node; /* it is in the list, too */
-}
-
-/* The kernel takes few references back when it unmounts. */
-static void free_nodes(struct mount *m)
-{
-        tdestroy(m->nodes, leave_it);
-        LIST_FOREACH_SAFE(l, next, &m->all) {
-                struct mount_node *node = LIST_ENTRY(l, struct mount_node, all);
-                if (node->file)
-                        mount__file_free(node->file);
-                free(node->name);
-                free(node);
-        }
-}
-
 void mount_free(struct mount *m)
 {
         if (!m)
                 return;
-        LIST_FOREACH(l, &m->here) {
-                const struct mount_node *node = LIST_ENTRY(l, struct mount_node, here);
-                if (node->file && node->file->dirty)
-                        mount__say(m, "%s was not closed, and so it was not stored", node->name);
+        m->ending = true;
+        LIST_FOREACH_SAFE(l, next, &m->files)
+                mount__file_abort(LIST_ENTRY(l, struct file, link));
+        mutex_lock(&m->lock);
+        LIST_FOREACH_SAFE(l, next, &m->notes)
+                mount__note(m, LIST_ENTRY(l, struct name, in_notes), NOTE_NONE);
+        LIST_FOREACH_SAFE(l, next, &m->inodes) { /* the kernel keeps its references when it unmounts */
+                struct mount_inode *inode = LIST_ENTRY(l, struct mount_inode, link);
+                mount__unref(m, inode, inode->refs);
         }
-        free_nodes(m);
+        cond_broadcast(&m->ended);
+        mutex_unlock(&m->lock);
         pool_free(m->pool);
+        ASSERT(!m->names && m->piece_bytes == 0);
         orlop_close(m->h);
-        free(m->root.name);
+        cond_fini(&m->changed);
+        cond_fini(&m->ended);
         mutex_fini(&m->lock);
         free(m);
 }
 
-struct mount_node *mount_root(struct mount *m)
+struct mount_inode *mount_root(struct mount *m)
 {
         return &m->root;
 }
 
-/* ---- what is behind a name ---- */
-
-int mount_lookup(struct mount *m, struct mount_node *folder, const char *name, struct mount_node **ret)
+int mount__check_new(const struct claim *c)
 {
-        struct facts facts;
-        struct name full;
-        bool is_folder;
-        int error = mount__name_in(m, folder, name, &full);
-        if (error)
-                return error;
-        mutex_lock(&m->lock);
-        struct mount_node *node = mount__find(m, full.text);
-        bool here = node && (node->kept || (node->file && node->file->writers > 0));
-        if (here)
-                node->refs++;
-        mutex_unlock(&m->lock);
-        if (!here) {
-                error = mount__ask(m, full.text, &is_folder, &facts);
-                if (error)
-                        return error;
-                LOCK_SCOPE(&m->lock);
-                node = mount__enter(m, full.text, is_folder, &facts);
-        }
-        if (!node)
-                return ENOMEM;
-        *ret = node;
-        return 0;
+        AUTO_ERR struct err *e = object_name_check(str_of(c->path.text));
+        return e ? EINVAL : 0;
 }
 
-void mount_stat(struct mount *m, struct mount_node *node, struct stat *ret)
+int mount__resolve(const struct claim *c, struct mount_inode **ret)
 {
-        struct stat draft;
+        struct mount *m = c->m;
+        struct name *name = c->name;
+        struct facts facts = { .kind = KIND_FOLDER };
+        mutex_lock(&m->lock);
+        uint64_t began = ++m->tick;
+        bool unsaved = mount__is_unsaved(name);
+        bool local_folder = name->note == NOTE_LOCAL_FOLDER || mount__has_local(m, name);
+        mutex_unlock(&m->lock);
+        int error = unsaved ? 0 : mount__ask(m, c->path.text, &facts);
+        if (error)
+                return error;
         LOCK_SCOPE(&m->lock);
-        struct facts facts = node->folder ? m->root.facts : node->facts;
-        int fd = node->file ? atomic_load(&node->file->fd) : -1;
-        if (fd >= 0 && fstat(fd, &draft) == 0) {
-                facts.size = (uint64_t)draft.st_size;
-                if (node->file->writers > 0)
-                        facts.mtime_ns = node->file->mtime_ns ? node->file->mtime_ns
-                                                              : draft.st_mtim.tv_sec * NS_PER_SEC + draft.st_mtim.tv_nsec;
+        if (name->inode && (unsaved || name->checked > began)) { /* a later lookup has overtaken this one */
+                name->inode->refs++;
+                *ret = name->inode;
+                return 0;
         }
-        *ret = (struct stat){ .st_ino = node->number,
-                              .st_mode = node->folder ? S_IFDIR | 0755 : S_IFREG | 0644,
-                              .st_nlink = 1,
+        ASSERT(!unsaved);
+        if (facts.kind == KIND_ABSENT && local_folder)
+                facts.kind = KIND_FOLDER;
+        if (facts.kind == KIND_ABSENT) {
+                if (name->inode)
+                        name->checked = began;
+                name->inode = NULL;
+                return ENOENT;
+        }
+        name->checked = began;
+        *ret = mount__enter(m, name, &facts);
+        return *ret ? 0 : ENOMEM;
+}
+
+int mount_lookup(struct mount *m, struct mount_inode *folder, const char *leaf, struct mount_inode **ret)
+{
+        AUTO_CLAIM struct claim c;
+        int error = mount__claim_in(m, folder, leaf, CLAIM_SHARED, &c);
+        return error ? error : mount__resolve(&c, ret);
+}
+
+void mount_forget(struct mount *m, struct mount_inode *inode, uint64_t n)
+{
+        LOCK_SCOPE(&m->lock);
+        mount__unref(m, inode, n);
+}
+
+void mount_stat(struct mount *m, struct mount_inode *inode, struct stat *ret)
+{
+        const mode_t modes[] = { [KIND_FILE] = S_IFREG | m->o.file_mode, [KIND_LINK] = S_IFLNK | 0777, [KIND_FOLDER] = S_IFDIR | m->o.folder_mode };
+        LOCK_SCOPE(&m->lock);
+        *ret = (struct stat){ .st_ino = inode->number,
+                              .st_mode = modes[inode->kind],
+                              .st_nlink = mount__is_within(inode->name, &m->top),
                               .st_uid = m->o.uid,
                               .st_gid = m->o.gid,
-                              .st_size = (off_t)facts.size,
-                              .st_blocks = (blkcnt_t)((facts.size + 511) / 512),
-                              .st_blksize = 64 << 10 };
-        ret->st_mtim.tv_sec = facts.mtime_ns / NS_PER_SEC;
-        ret->st_mtim.tv_nsec = facts.mtime_ns % NS_PER_SEC;
+                              .st_size = (off_t)inode->size,
+                              .st_blocks = (blkcnt_t)((inode->size + 511) / 512),
+                              .st_blksize = 64 << 10,
+                              .st_mtim = { inode->mtime_ns / NS_PER_SEC, inode->mtime_ns % NS_PER_SEC } };
         ret->st_atim = ret->st_ctim = ret->st_mtim;
+}
+
+bool mount_is_abandoned(struct mount *m, struct mount_inode *inode)
+{
+        LOCK_SCOPE(&m->lock);
+        return inode->abandoned;
 }

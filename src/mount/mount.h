@@ -1,86 +1,100 @@
-/* mount/mount.h: a bucket as a file system, all but the kernel: kernel.c hands its calls to these functions, tests do the same.
+/* mount/mount.h: a bucket as a file system, without the kernel. kernel.c and the tests call these functions.
+ * docs/design/mount.md explains names, inodes and handles.
  *
- * A node is what the kernel knows by a number: a folder, or one version of an object. An object that was replaced
- * elsewhere is another node from the next look at its name on; whoever has the old one open never gets bytes of the new
- * one. A file that is written lies in a scratch file, and is stored whole when it is closed.
- *
- * Threads: any. Every function may wait for the server, but mount_stat, mount_forget, and what reads a folder that is
- * open. Errors are those of errno.h, 0 is success; out-parameters are written only then. */
+ * Threads: any. Most functions can wait for the server.
+ * Errors are those of errno.h, and 0 is success. Out-parameters are written only on success. */
 #ifndef ORLOP_MOUNT_MOUNT_H
 #define ORLOP_MOUNT_MOUNT_H
 
 #include <sys/stat.h>
+#include <sys/types.h>
 
 #include "client/orlop.h"
 
 struct mount;
-struct mount_node;   /* referenced: each function that returns one adds a reference, which mount_forget takes back */
-struct mount_folder; /* open */
+struct mount_inode;  /* each function that returns an inode adds a reference; see mount_forget() */
+struct mount_handle; /* an open file */
+struct mount_folder; /* a listing */
+
+#define MOUNT_LINK_MAX 4096
 
 struct mount_options {
-        struct orlop_options server; /* its `interrupted` is asked while a call waits, and ends it with EINTR */
+        struct orlop_options server; /* its `interrupted` is polled during waits, and causes EINTR */
         struct orlop_bucket bucket;
-        const char *prefix;   /* names begin with it: "" or a folder that ends in '/' */
-        const char *scratch;  /* the folder for files that are being written */
-        bool frozen;          /* nothing changes while it is mounted: what was asked once is not asked again */
-        unsigned patience_ms; /* how long to try again while the server is away or busy */
-        size_t memory;        /* for reading ahead */
-        uid_t uid;            /* to whom everything belongs */
+        const char *prefix;   /* "" or a folder that ends in '/' */
+        const char *scratch;  /* the directory for files that are being written */
+        bool frozen;          /* other clients change nothing, so opening requires no request */
+        unsigned patience_ms; /* how long to retry while the server is unreachable or busy */
+        size_t memory;        /* for read-ahead */
+        uid_t uid;
         gid_t gid;
-        /* What no caller can be told. Any thread. */
+        mode_t file_mode, folder_mode;
+        /* Logs a message. Any thread. */
         void (*say)(const char *text);
+        /* Whether a program has locked the file with this inode number. May be null. */
+        bool (*is_locked)(uint64_t number);
 };
-/* Makes the file system, and looks whether the bucket is there: the error says what is wrong. */
+/* Creates the file system, and checks that the bucket exists. */
 enum orlop_code mount_new(const struct mount_options *o, struct mount **ret, struct orlop_error *ret_error);
-/* Ends it; no call may be in progress. Says which files were not closed, and so not stored. Null is fine. */
+/* Logs the files that were not stored, and frees everything. No call may be in progress. Null is allowed. */
 void mount_free(struct mount *m);
-/* The folder at the top; lives as long as the mount, without references. */
-struct mount_node *mount_root(struct mount *m);
+/* The top folder, which requires no reference. */
+struct mount_inode *mount_root(struct mount *m);
 
 /* ---- names ---- */
 
-/* What a name in a folder stands for. */
-int mount_lookup(struct mount *m, struct mount_node *folder, const char *name, struct mount_node **ret);
-/* Takes n references back. */
-void mount_forget(struct mount *m, struct mount_node *node, uint64_t n);
-/* Size, times, owner. */
-void mount_stat(struct mount *m, struct mount_node *node, struct stat *ret);
-/* Sets a file's length, its time of writing, or both: -1 leaves it. */
-int mount_set(struct mount *m, struct mount_node *node, int64_t size, int64_t mtime_ns);
-/* A folder that is there for this mount, until something lies in it. */
-int mount_mkdir(struct mount *m, struct mount_node *folder, const char *name, struct mount_node **ret);
-/* ENOTEMPTY if anything lies in it. */
-int mount_rmdir(struct mount *m, struct mount_node *folder, const char *name);
-/* Removes the object. */
-int mount_unlink(struct mount *m, struct mount_node *folder, const char *name);
-/* A file replaces another; a folder moves object by object. keep: EEXIST rather than replace. */
-int mount_rename(struct mount *m, struct mount_node *from, const char *name, struct mount_node *to, const char *new_name,
-                 bool keep);
+/* Finds the newest inode of a name in a folder. */
+int mount_lookup(struct mount *m, struct mount_inode *folder, const char *leaf, struct mount_inode **ret);
+/* Drops n references. */
+void mount_forget(struct mount *m, struct mount_inode *inode, uint64_t n);
+/* The attributes, without a request. */
+void mount_stat(struct mount *m, struct mount_inode *inode, struct stat *ret);
+/* Whether the attributes describe data that was never stored, and that no program has open. */
+bool mount_is_abandoned(struct mount *m, struct mount_inode *inode);
+/* Sets the modification time. */
+int mount_set_time(struct mount *m, struct mount_inode *inode, int64_t mtime_ns);
+/* Creates a folder and its marker. */
+int mount_mkdir(struct mount *m, struct mount_inode *folder, const char *leaf, struct mount_inode **ret);
+/* Creates a symbolic link. */
+int mount_symlink(struct mount *m, struct mount_inode *folder, const char *leaf, const char *target, struct mount_inode **ret);
+/* Reads the present target of a link. */
+int mount_readlink(struct mount *m, struct mount_inode *inode, char ret[static MOUNT_LINK_MAX]);
+/* Removes an empty folder. */
+int mount_rmdir(struct mount *m, struct mount_inode *folder, const char *leaf);
+/* Removes a file or a link. */
+int mount_unlink(struct mount *m, struct mount_inode *folder, const char *leaf);
+/* Renames a file, or a folder object by object. keep: EEXIST rather than replace.
+ * EIO: the last save of the file, or of a file in the folder, failed. */
+int mount_rename(struct mount *m, struct mount_inode *from, const char *leaf, struct mount_inode *to, const char *new_leaf, bool keep);
 
 /* ---- files ---- */
 
-/* Opens a file, by the flags of open(2). ESTALE: the name stands for another node by now, look it up again. */
-int mount_open(struct mount *m, struct mount_node *node, int flags);
-/* Makes a file and opens it for writing. */
-int mount_create(struct mount *m, struct mount_node *folder, const char *name, int flags, struct mount_node **ret);
-/* Up to n bytes; fewer at the end alone. ESTALE: the object was replaced or removed, and this part of it is gone. */
-int mount_read(struct mount *m, struct mount_node *node, void *p, size_t n, uint64_t offset, size_t *ret_n);
-/* All n bytes. The first one into an object that exists fetches it. */
-int mount_write(struct mount *m, struct mount_node *node, const void *p, size_t n, uint64_t offset);
-/* Stores what was written since the last time: at each close, and for fsync. */
-int mount_store(struct mount *m, struct mount_node *node);
-/* Ends one mount_open or mount_create, with the same flags. */
-void mount_close(struct mount *m, struct mount_node *node, int flags);
+/* Opens a file with the flags of open(2). ESTALE: the name has another inode by now. */
+int mount_open(struct mount *m, struct mount_inode *inode, int flags, struct mount_handle **ret);
+/* Looks a file up and opens it in one step, without ESTALE. O_CREAT and O_EXCL apply. */
+int mount_open_name(struct mount *m, struct mount_inode *folder, const char *leaf, int flags, struct mount_inode **ret_inode, struct mount_handle **ret);
+/* Reads n bytes, or fewer at the end. ESTALE: another client has replaced or deleted the object. */
+int mount_read(struct mount_handle *h, void *p, size_t n, uint64_t offset, size_t *ret_n);
+/* Writes all n bytes. After a failure, the file is not stored unless it is emptied first. */
+int mount_write(struct mount_handle *h, const void *p, size_t n, uint64_t offset);
+/* Sets the size. */
+int mount_resize(struct mount_handle *h, uint64_t size);
+/* Stores the file's changes, for fsync(). ESTALE: they would erase another client's write. */
+int mount_sync(struct mount_handle *h);
+/* The same for each close() of a descriptor. After a failure, the name shows the stored object. */
+int mount_flush(struct mount_handle *h);
+/* Frees the handle. Null is allowed. */
+void mount_close(struct mount_handle *h);
 
 /* ---- folders ---- */
 
-/* Reads all names of a folder. */
-int mount_folder_open(struct mount *m, struct mount_node *folder, struct mount_folder **ret);
-/* The i-th name in order, null past the end; in ret whether it is a folder (st_mode), and its number. */
+/* Lists a folder. */
+int mount_folder_open(struct mount *m, struct mount_inode *folder, struct mount_folder **ret);
+/* The i-th name, or null past the end. "." and ".." come first. *ret gets a type and a number. */
 const char *mount_folder_name(const struct mount_folder *f, size_t i, struct stat *ret);
-/* Its node. */
-int mount_folder_node(struct mount *m, const struct mount_folder *f, size_t i, struct mount_node **ret);
-/* Ends it. */
+/* Its inode, or null if only mount_lookup() can tell. A folder's time requires a lookup too. */
+struct mount_inode *mount_folder_inode(const struct mount_folder *f, size_t i);
+/* Null is allowed. */
 void mount_folder_close(struct mount_folder *f);
 
 #endif

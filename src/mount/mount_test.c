@@ -16,6 +16,8 @@
 #include "base/json.h"
 #include "base/test_assert.h"
 #include "mount/mount.h"
+#include "mount/ranges.h"
+#include "mount/state.h"
 #include "net/server.h"
 #include "os/clock.h"
 #include "os/thread.h"
@@ -34,7 +36,7 @@ static struct {
         struct mount *m;
         struct mutex lock; /* the objects, in order of their names, and what was asked */
         struct object objects[OBJECTS];
-        unsigned puts, gets, ids;
+        atomic_uint puts, gets, ids;
         atomic_bool away, refuses, impatient;
         atomic_uint said;
 } f;
@@ -152,6 +154,8 @@ static void answer_object(struct http_req *rq, struct http_resp *rs, struct str 
                 http_resp_status(rs, 404);
         } else if (rq->method == HTTP_DELETE) {
                 drop(o);
+        } else if (rq->method == HTTP_PATCH) {
+                assert_ok(http_req_read_all(rq, 1 << 20, &body));
         } else if (rq->method == HTTP_POST) {
                 assert_ok(http_req_read_all(rq, 1 << 20, &body));
                 assert_ok(json_parse(body, 1 << 20, &doc));
@@ -231,12 +235,12 @@ static int tear_down(void **state)
 /* ---- helpers ---- */
 
 /* The node of a path; it must be there. */
-static struct mount_node *at(const char *path)
+static struct mount_inode *at(const char *path)
 {
-        struct mount_node *node = mount_root(f.m);
+        struct mount_inode *node = mount_root(f.m);
         char part[80];
         for (size_t n; *path; path += n + (path[n] == '/')) {
-                struct mount_node *next;
+                struct mount_inode *next;
                 n = strcspn(path, "/");
                 snprintf(part, sizeof(part), "%.*s", (int)n, path);
                 assert_int_equal(mount_lookup(f.m, node, part, &next), 0);
@@ -247,7 +251,7 @@ static struct mount_node *at(const char *path)
         return node;
 }
 
-static void leave(struct mount_node *node)
+static void leave(struct mount_inode *node)
 {
         if (node != mount_root(f.m))
                 mount_forget(f.m, node, 1);
@@ -256,21 +260,21 @@ static void leave(struct mount_node *node)
 /* All names of a folder, each with a space, folders with a slash before it. */
 static const char *names_in(const char *path, char text[static 400])
 {
-        struct mount_node *folder = at(path);
+        struct mount_inode *folder = at(path);
         struct mount_folder *list;
         struct stat st;
         const char *name;
         size_t n = 0;
         text[0] = '\0';
         assert_int_equal(mount_folder_open(f.m, folder, &list), 0);
-        for (size_t i = 0; (name = mount_folder_name(list, i, &st)); i++)
+        for (size_t i = 2; (name = mount_folder_name(list, i, &st)); i++)
                 n += (size_t)snprintf(text + n, 400 - n, "%s%s ", name, S_ISDIR(st.st_mode) ? "/" : "");
         mount_folder_close(list);
         leave(folder);
         return text;
 }
 
-static off_t size_of(struct mount_node *node)
+static off_t size_of(struct mount_inode *node)
 {
         struct stat st;
         mount_stat(f.m, node, &st);
@@ -286,17 +290,18 @@ static void assert_stored(const char *name, const char *text)
         assert_memory_equal(o->p, text, o->n);
 }
 
-static void write_text(struct mount_node *node, const char *text, uint64_t offset)
+static void write_text(struct mount_handle *h, const char *text, uint64_t offset)
 {
-        assert_int_equal(mount_write(f.m, node, text, strlen(text), offset), 0);
+        assert_int_equal(mount_write(h, text, strlen(text), offset), 0);
 }
 
 /* ---- tests ---- */
 
 static void test_names(void **state)
 {
-        struct mount_node *node;
+        struct mount_inode *node;
         char text[400];
+        struct mount_handle *node_handle;
         (void)state;
         put_text("n/a", "an object");
         put_text("n/a/b", "in a folder of the same name");
@@ -309,12 +314,12 @@ static void test_names(void **state)
         assert_string_equal(names_in("n/a", text), "b ");
         assert_string_equal(names_in("n/marker", text), "");
         assert_int_equal(f.said, 1);
-        struct mount_node *folder = at("n");
+        struct mount_inode *folder = at("n");
         assert_int_equal(mount_rmdir(f.m, folder, "marker"), 0);
         assert_string_equal(names_in("n", text), "a/ a- ");
         assert_int_equal(mount_lookup(f.m, folder, "x", &node), ENOENT);
         assert_int_equal(mount_lookup(f.m, folder, "a", &node), 0);
-        assert_int_equal(mount_open(f.m, node, O_RDONLY), EISDIR);
+        assert_int_equal(mount_open(f.m, node, O_RDONLY, &node_handle), EISDIR);
         leave(node);
         leave(folder);
 }
@@ -325,6 +330,7 @@ static void test_versions(void **state)
         enum { N = 9 << 20 };
         static char old[N], new[N], p[N];
         size_t n;
+        struct mount_handle *again_handle, *large_handle, *small_handle;
         (void)state;
         for (unsigned i = 0; i < N; i++) {
                 old[i] = (char)(i * 7 + i / 251);
@@ -334,41 +340,41 @@ static void test_versions(void **state)
         put("v/large", old, N);
         put("v/small", "old", 3);
         mutex_unlock(&f.lock);
-        struct mount_node *small = at("v/small"), *large = at("v/large"), *again;
-        assert_int_equal(mount_open(f.m, small, O_RDONLY), 0);
-        assert_int_equal(mount_open(f.m, large, O_RDONLY), 0);
+        struct mount_inode *small = at("v/small"), *large = at("v/large"), *again;
+        assert_int_equal(mount_open(f.m, small, O_RDONLY, &small_handle), 0);
+        assert_int_equal(mount_open(f.m, large, O_RDONLY, &large_handle), 0);
         f.gets = 0;
         for (size_t i = 0; i < N; i += 128 << 10) {
-                assert_int_equal(mount_read(f.m, large, p + i, 128 << 10, i, &n), 0);
+                assert_int_equal(mount_read(large_handle, p + i, 128 << 10, i, &n), 0);
                 assert_int_equal(n, 128 << 10);
         }
         assert_memory_equal(p, old, N);
         assert_in_range(f.gets, 3, 12); /* not one by one */
-        assert_int_equal(mount_read(f.m, large, p, 10, N, &n), 0);
+        assert_int_equal(mount_read(large_handle, p, 10, N, &n), 0);
         assert_int_equal(n, 0);
         mutex_lock(&f.lock);
         put("v/large", new, N);
         put("v/small", "new", 3);
         mutex_unlock(&f.lock);
-        assert_int_equal(mount_read(f.m, small, p, 10, 0, &n), 0);
+        assert_int_equal(mount_read(small_handle, p, 10, 0, &n), 0);
         assert_int_equal(n, 3);
         assert_memory_equal(p, "old", 3);
         int error = 0;
         for (size_t i = 0; i < N && !error; i += 128 << 10) {
-                error = mount_read(f.m, large, p, 128 << 10, i, &n);
+                error = mount_read(large_handle, p, 128 << 10, i, &n);
                 if (!error)
                         assert_memory_equal(p, old + i, n);
         }
         assert_int_equal(error, ESTALE);
         again = at("v/large");
         assert_ptr_not_equal(again, large);
-        assert_int_equal(mount_open(f.m, again, O_RDONLY), 0);
-        assert_int_equal(mount_read(f.m, again, p, 1000, 5000, &n), 0);
+        assert_int_equal(mount_open(f.m, again, O_RDONLY, &again_handle), 0);
+        assert_int_equal(mount_read(again_handle, p, 1000, 5000, &n), 0);
         assert_memory_equal(p, new + 5000, 1000);
-        mount_close(f.m, again, O_RDONLY);
-        mount_close(f.m, large, O_RDONLY);
-        mount_close(f.m, small, O_RDONLY);
-        assert_int_equal(mount_open(f.m, small, O_RDONLY), ESTALE); /* look again */
+        mount_close(again_handle);
+        mount_close(large_handle);
+        mount_close(small_handle);
+        assert_int_equal(mount_open(f.m, small, O_RDONLY, &small_handle), ESTALE); /* look again */
         leave(again);
         leave(large);
         leave(small);
@@ -380,65 +386,69 @@ static void test_deleted_and_written_again(void **state)
         static char data[20 << 20];
         char byte;
         size_t n;
+        struct mount_handle *node_handle;
         (void)state;
         mutex_lock(&f.lock);
         put("v/again", data, sizeof(data));
         mutex_unlock(&f.lock);
-        struct mount_node *node = at("v/again");
-        assert_int_equal(mount_open(f.m, node, O_RDONLY), 0);
-        assert_int_equal(mount_read(f.m, node, &byte, 1, 0, &n), 0);
+        struct mount_inode *node = at("v/again");
+        assert_int_equal(mount_open(f.m, node, O_RDONLY, &node_handle), 0);
+        assert_int_equal(mount_read(node_handle, &byte, 1, 0, &n), 0);
         mutex_lock(&f.lock);
         drop(find(STR("v/again")));
         put("v/again", data, sizeof(data));
         mutex_unlock(&f.lock);
-        assert_int_equal(mount_read(f.m, node, &byte, 1, sizeof(data) - 1, &n), ESTALE);
-        mount_close(f.m, node, O_RDONLY);
+        assert_int_equal(mount_read(node_handle, &byte, 1, sizeof(data) - 1, &n), ESTALE);
+        mount_close(node_handle);
         leave(node);
 }
 
 /* One PUT for a file that is written and closed, whatever is written where. */
 static void test_write(void **state)
 {
-        struct mount_node *folder, *node, *other;
+        struct mount_inode *folder, *node, *other;
         char text[400];
         size_t n;
+        struct mount_handle *node_handle, *other_handle;
         (void)state;
         assert_int_equal(mount_mkdir(f.m, mount_root(f.m), "w", &folder), 0);
         assert_string_equal(names_in("w", text), "");
-        assert_int_equal(mount_create(f.m, folder, "x", O_RDWR, &node), 0);
+        assert_int_equal(mount_open_name(f.m, folder, "x", O_RDWR | O_CREAT, &node, &node_handle), 0);
         f.puts = 0;
-        write_text(node, "world", 6);
-        write_text(node, "hello ", 0);
+        write_text(node_handle, "world", 6);
+        write_text(node_handle, "hello ", 0);
         assert_int_equal(size_of(node), 11);
         assert_string_equal(names_in("w", text), "x ");
-        assert_int_equal(mount_read(f.m, node, text, 5, 4, &n), 0);
+        assert_int_equal(mount_read(node_handle, text, 5, 4, &n), 0);
         assert_memory_equal(text, "o wor", 5);
         assert_int_equal(f.puts, 0);
-        assert_int_equal(mount_store(f.m, node), 0);
-        mount_close(f.m, node, O_RDWR);
+        assert_int_equal(mount_flush(node_handle), 0);
+        mount_close(node_handle);
         assert_int_equal(f.puts, 1);
         assert_stored("w/x", "hello world");
         /* a part of one that exists */
-        assert_int_equal(mount_open(f.m, node, O_WRONLY), 0);
-        write_text(node, "W", 6);
-        assert_int_equal(mount_store(f.m, node), 0);
-        assert_int_equal(mount_store(f.m, node), 0);
-        mount_close(f.m, node, O_WRONLY);
+        assert_int_equal(mount_open(f.m, node, O_WRONLY, &node_handle), 0);
+        write_text(node_handle, "W", 6);
+        assert_int_equal(mount_flush(node_handle), 0);
+        assert_int_equal(mount_flush(node_handle), 0);
+        mount_close(node_handle);
         assert_int_equal(f.puts, 2);
         assert_stored("w/x", "hello World");
-        assert_int_equal(mount_set(f.m, node, 5, -1), 0);
+        assert_int_equal(mount_open(f.m, node, O_WRONLY, &node_handle), 0);
+        assert_int_equal(mount_resize(node_handle, 5), 0);
+        mount_close(node_handle);
         assert_stored("w/x", "hello");
         /* it is not emptied while somebody reads it: the name gets a new node */
-        assert_int_equal(mount_open(f.m, node, O_RDONLY), 0);
-        assert_int_equal(mount_open(f.m, node, O_WRONLY | O_TRUNC), ESTALE);
+        assert_int_equal(mount_open(f.m, node, O_RDONLY, &node_handle), 0);
+        assert_int_equal(mount_open(f.m, node, O_WRONLY | O_TRUNC, &node_handle), ESTALE);
         other = at("w/x");
-        assert_int_equal(mount_open(f.m, other, O_WRONLY | O_TRUNC), 0);
-        assert_int_equal(mount_store(f.m, other), 0);
+        assert_int_equal(mount_open(f.m, other, O_WRONLY | O_TRUNC, &other_handle), 0);
+        assert_int_equal(mount_flush(other_handle), 0);
         assert_stored("w/x", "");
-        assert_int_equal(mount_read(f.m, node, text, 10, 0, &n), 0);
+        assert_int_equal(mount_read(node_handle, text, 10, 0, &n), 0);
         assert_memory_equal(text, "hello", 5);
-        mount_close(f.m, other, O_WRONLY | O_TRUNC);
-        mount_close(f.m, node, O_RDONLY);
+        mount_close(other_handle);
+        mount_close(node_handle);
         leave(other);
         leave(node);
         leave(folder);
@@ -447,18 +457,19 @@ static void test_write(void **state)
 /* What could not be stored is what close() says, and then nobody sees it. */
 static void test_refused(void **state)
 {
-        struct mount_node *node;
+        struct mount_inode *node;
         char text[400];
+        struct mount_handle *node_handle;
         (void)state;
         put_text("r/x", "old");
         node = at("r/x");
         f.refuses = true;
         f.said = 0;
-        assert_int_equal(mount_open(f.m, node, O_WRONLY | O_TRUNC), 0);
-        write_text(node, "new text", 0);
-        assert_int_equal(mount_store(f.m, node), ENOSPC);
+        assert_int_equal(mount_open(f.m, node, O_WRONLY | O_TRUNC, &node_handle), 0);
+        write_text(node_handle, "new text", 0);
+        assert_int_equal(mount_flush(node_handle), ENOSPC);
         f.puts = 0;
-        mount_close(f.m, node, O_WRONLY | O_TRUNC);
+        mount_close(node_handle);
         assert_int_equal(f.puts, 0);
         assert_int_equal(f.said, 1);
         leave(node);
@@ -466,16 +477,19 @@ static void test_refused(void **state)
         node = at("r/x");
         assert_int_equal(size_of(node), 3);
         leave(node);
-        struct mount_node *folder = at("r");
-        assert_int_equal(mount_create(f.m, folder, "..", O_WRONLY, &node), EINVAL);
+        struct mount_inode *folder = at("r");
+        assert_int_equal(mount_open_name(f.m, folder, "..", O_WRONLY | O_CREAT, &node, &node_handle), EINVAL);
+        assert_int_equal(mount_rename(f.m, folder, "x", folder, "y", false), EIO);
+        assert_int_equal(mount_rename(f.m, mount_root(f.m), "r", mount_root(f.m), "s", false), EIO);
         leave(folder);
         assert_string_equal(names_in("r", text), "x ");
 }
 
 static void test_change(void **state)
 {
-        struct mount_node *top = mount_root(f.m), *from, *to, *file;
+        struct mount_inode *top = mount_root(f.m), *from, *to, *file;
         char text[400];
+        struct mount_handle *file_handle;
         (void)state;
         put_text("c/a", "1");
         put_text("c/b", "2");
@@ -491,8 +505,8 @@ static void test_change(void **state)
         assert_int_equal(mount_rename(f.m, top, "c", top, "e", false), 0);
         assert_stored("e/b", "1");
         assert_stored("e/deep/x", "3");
-        assert_int_equal(mount_open(f.m, file, O_RDONLY), 0); /* it went along */
-        mount_close(f.m, file, O_RDONLY);
+        assert_int_equal(mount_open(f.m, file, O_RDONLY, &file_handle), 0); /* it went along */
+        mount_close(file_handle);
         leave(file);
         leave(to);
         leave(from);
@@ -511,6 +525,7 @@ static void test_change(void **state)
 static void test_retained(void **state)
 {
         static char large[2 << 20]; /* too large to be read when it is opened */
+        struct mount_handle *node_handle;
         (void)state;
         memset(large, 'w', sizeof(large) - 1);
         for (unsigned how = 0; how < 3; how++) {
@@ -518,20 +533,20 @@ static void test_retained(void **state)
                 size_t n;
                 put_text(path, large);
                 put_text("k/new", "new");
-                struct mount_node *folder = at("k"), *node = at(path);
-                assert_int_equal(mount_open(f.m, node, O_RDONLY), 0);
+                struct mount_inode *folder = at("k"), *node = at(path);
+                assert_int_equal(mount_open(f.m, node, O_RDONLY, &node_handle), 0);
                 if (how == 0) {
                         assert_int_equal(mount_unlink(f.m, folder, path + 2), 0);
                 } else if (how == 1) {
                         assert_int_equal(mount_rename(f.m, folder, "new", folder, path + 2, false), 0);
                 } else {
-                        assert_int_equal(mount_open(f.m, node, O_WRONLY | O_TRUNC), ESTALE);
+                        assert_int_equal(mount_open(f.m, node, O_WRONLY | O_TRUNC, &node_handle), ESTALE);
                         put_text(path, "new");
                 }
-                assert_int_equal(mount_read(f.m, node, text, 4, 1 << 20, &n), 0);
+                assert_int_equal(mount_read(node_handle, text, 4, 1 << 20, &n), 0);
                 assert_memory_equal(text, "wwww", 4);
                 f.puts = 0;
-                mount_close(f.m, node, O_RDONLY);
+                mount_close(node_handle);
                 assert_int_equal(f.puts, 0);
                 leave(node);
                 leave(folder);
@@ -548,7 +563,7 @@ static void come_back(void *arg)
 /* Calls wait for a server that is away, as long as their callers do. */
 static void test_away(void **state)
 {
-        struct mount_node *node;
+        struct mount_inode *node;
         struct thread *t;
         (void)state;
         put_text("away", "here");
@@ -562,13 +577,49 @@ static void test_away(void **state)
         leave(node);
 }
 
+/* Only storing or discarding makes a file clean, and only emptying or discarding repairs it. */
+static void test_states(void **state)
+{
+        (void)state;
+        for (enum file_state from = 0; from < FILE_STATES; from++)
+                for (enum file_event event = 0; event < FILE_EVENTS; event++) {
+                        enum file_state to = mount__next_state(from, event);
+                        if (to == FILE_CLEAN)
+                                assert_true(event == EVENT_STORED || (event == EVENT_DISCARDED && from != FILE_DIRTY));
+                        if (from == FILE_BROKEN && to != FILE_BROKEN && to != FILE_STATES)
+                                assert_true(event == EVENT_EMPTIED || event == EVENT_DISCARDED);
+                }
+}
+
+static void test_ranges(void **state)
+{
+        struct ranges r = { .n = 0 };
+        bool model[300] = { false };
+        (void)state;
+        for (uint64_t i = 0; i < 2000; i++) {
+                uint64_t random = hash_xxh64(&i, sizeof(i), 0), start = random % 256, n = (random >> 8) % 12;
+                if (n == 11) {
+                        mount__ranges_cut(&r, start);
+                        memset(model + start, false, sizeof(model) - start);
+                } else {
+                        assert_true(mount__ranges_add(&r, start, start + n));
+                        memset(model + start, true, n);
+                }
+                for (uint64_t offset = 0; offset < sizeof(model); offset++)
+                        assert_int_equal(mount__ranges_next(&r, offset).start <= offset, model[offset]);
+                for (size_t k = 1; k < r.n; k++)
+                        assert_true(r.v[k - 1].end < r.v[k].start);
+        }
+        free(r.v);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_names),   cmocka_unit_test(test_versions),
                 cmocka_unit_test(test_deleted_and_written_again), cmocka_unit_test(test_write),
                 cmocka_unit_test(test_refused), cmocka_unit_test(test_change),   cmocka_unit_test(test_away),
-                cmocka_unit_test(test_retained),
+                cmocka_unit_test(test_retained), cmocka_unit_test(test_states), cmocka_unit_test(test_ranges),
         };
         return cmocka_run_group_tests(tests, set_up, tear_down);
 }

@@ -1,141 +1,209 @@
-/* mount/names.c: nodes, and which name leads to which. */
+/* mount/names.c: the tree of names, and their inodes. It makes no requests. */
 #include <search.h>
-#include <stdio.h>
 #include <string.h>
 
-#include "base/hash.h"
-#include "meta/name.h"
 #include "mount/priv.h"
 
-static int by_name(const void *a, const void *b)
+static int compare(const void *a, const void *b)
 {
-        return strcmp(((const struct mount_node *)a)->name, ((const struct mount_node *)b)->name);
+        const struct name *x = a, *y = b;
+        if (x->parent != y->parent)
+                return (uintptr_t)x->parent < (uintptr_t)y->parent ? -1 : 1;
+        return strcmp(x->leaf, y->leaf);
 }
 
-struct mount_node *mount__find(struct mount *m, const char *name)
+struct name *mount__name_get(struct mount *m, struct name *parent, const char *leaf)
 {
-        const struct mount_node key = { .name = (char *)(uintptr_t)name };
-        struct mount_node **at = tfind(&key, &m->nodes, by_name);
-        return at ? *at : NULL;
-}
-
-/* False: no memory. */
-static bool insert(struct mount *m, struct mount_node *node)
-{
-        node->known = tsearch(node, &m->nodes, by_name) != NULL;
-        return node->known;
-}
-
-void mount__leave(struct mount *m, struct mount_node *node)
-{
-        if (node->known)
-                tdelete(node, &m->nodes, by_name);
-        node->known = false;
-        mount__keep(m, node, false);
-}
-
-static struct mount_node *make(struct mount *m, const char *name, bool folder, const struct facts *facts)
-{
-        struct mount_node *node = calloc(1, sizeof(*node));
-        if (!node || !(node->name = strdup(name)))
-                return free(node), NULL;
-        node->number = hash_xxh64(name, strlen(name), 0);
-        node->folder = folder;
-        node->facts = *facts;
-        list_init(&node->here);
-        list_append(&m->all, &node->all);
-        return node;
-}
-
-struct mount_node *mount__enter(struct mount *m, const char *name, bool folder, const struct facts *facts)
-{
-        struct mount_node *old = mount__find(m, name);
-        if (old && old->folder == folder && (folder || mount__same(&old->facts, facts))) {
-                if (!folder)
-                        old->facts = *facts; /* its time may be another one */
-                old->refs++;
-                return old;
-        }
-        struct mount_node *node = make(m, name, folder, facts);
-        if (!node)
+        struct name *name = malloc(sizeof(*name));
+        if (!name)
                 return NULL;
-        if (old)
-                mount__leave(m, old);
-        node->refs = 1;
-        if (!insert(m, node)) {
-                mount__unref(m, node, 1);
-                return NULL;
-        }
-        return node;
-}
-
-int mount__move(struct mount *m, struct mount_node *node, const char *name)
-{
-        struct mount_node *old = mount__find(m, name);
-        char *copy = strdup(name);
-        if (!copy)
-                return ENOMEM;
-        if (old && old != node)
-                mount__leave(m, old);
-        if (node->known)
-                tdelete(node, &m->nodes, by_name);
-        free(node->name);
-        node->name = copy;
-        return insert(m, node) ? 0 : ENOMEM;
-}
-
-void mount__keep(struct mount *m, struct mount_node *folder, bool keep)
-{
-        if (folder->kept == keep || folder == &m->root)
-                return;
-        folder->kept = keep;
-        if (keep) {
-                folder->refs++;
-                list_append(&m->here, &folder->here);
+        *name = (struct name){ .parent = parent, .leaf = strdup(leaf) };
+        list_init(&name->in_notes);
+        struct name **slot = name->leaf ? tsearch(name, &m->names, compare) : NULL;
+        if (slot && *slot == name) {
+                parent->refs++;
         } else {
-                list_remove(&folder->here);
-                mount__unref(m, folder, 1);
+                free(name->leaf);
+                free(name);
+        }
+        if (!slot)
+                return NULL;
+        (*slot)->refs++;
+        return *slot;
+}
+
+void mount__name_unref(struct mount *m, struct name *name)
+{
+        while (name && --name->refs == 0) {
+                struct name *parent = name->parent;
+                ASSERT(name != &m->top && !name->inode && name->users == 0);
+                if (parent) {
+                        tdelete(name, &m->names, compare);
+                        parent->changed = MAX(parent->changed, name->checked);
+                }
+                free(name->leaf);
+                free(name);
+                name = parent;
         }
 }
 
-void mount__unref(struct mount *m, struct mount_node *node, uint64_t n)
+static void clear_notes(struct mount *m, const struct name *top)
 {
-        ASSERT(node->refs >= n);
-        node->refs -= n;
-        if (node->refs > 0 || node == &m->root)
+        LIST_FOREACH_SAFE(l, next, &m->notes) {
+                struct name *name = LIST_ENTRY(l, struct name, in_notes);
+                if (mount__is_within(name, top))
+                        mount__note(m, name, NOTE_NONE);
+        }
+}
+
+static void detach(struct mount *m, struct name *name)
+{
+        ASSERT(name->exclusive && name->users == 0);
+        tdelete(name, &m->names, compare);
+        name->parent->changed = ++m->tick;
+        mount__touch(name->parent);
+        mount__name_unref(m, name->parent);
+        name->parent = NULL;
+}
+
+void mount__name_remove(struct mount *m, struct name *name)
+{
+        detach(m, name);
+        clear_notes(m, name);
+}
+
+/* `from` takes over the other name's place in the search tree, so no allocation can fail. */
+void mount__name_move(struct mount *m, struct name *from, struct name *to)
+{
+        char *leaf = from->leaf;
+        detach(m, from);
+        struct name **slot = tfind(to, &m->names, compare);
+        ASSERT(slot && *slot == to && to->exclusive);
+        *slot = from;
+        from->parent = to->parent;
+        from->leaf = to->leaf;
+        from->checked = ++m->tick;
+        to->parent = NULL;
+        to->leaf = leaf;
+        mount__touch(from->parent);
+        clear_notes(m, to);
+}
+
+bool mount__is_within(const struct name *name, const struct name *top)
+{
+        while (name && name != top)
+                name = name->parent;
+        return name != NULL;
+}
+
+int mount__path(const struct mount *m, const struct name *name, struct path *ret)
+{
+        char text[sizeof(ret->text) + 1];
+        size_t at = sizeof(text) - 1;
+        text[at] = ret->text[0] = '\0';
+        for (; name != &m->top; name = name->parent) {
+                size_t n = strlen(name->leaf);
+                if (!name->parent)
+                        return ENOENT;
+                if (n + 1 > at)
+                        return ENAMETOOLONG;
+                at -= n;
+                memcpy(text + at, name->leaf, n);
+                if (name->parent != &m->top)
+                        text[--at] = '/';
+        }
+        return mount__join(ret, m->o.prefix, text + at) ? 0 : ENAMETOOLONG;
+}
+
+void mount__note(struct mount *m, struct name *name, enum note note)
+{
+        bool had = name->note != NOTE_NONE;
+        name->note = note;
+        if (!had && note != NOTE_NONE) {
+                name->refs++;
+                list_append(&m->notes, &name->in_notes);
+        } else if (had && note == NOTE_NONE) {
+                list_remove(&name->in_notes);
+                mount__name_unref(m, name);
+        }
+}
+
+bool mount__is_unsaved(const struct name *name)
+{
+        return name->inode && name->inode->file && name->inode->file->state != FILE_CLEAN;
+}
+
+bool mount__has_local(const struct mount *m, const struct name *folder)
+{
+        LIST_FOREACH(l, &m->files) {
+                const struct name *name = LIST_ENTRY(l, struct file, link)->inode->name;
+                if (mount__is_unsaved(name) && mount__is_within(name->parent, folder))
+                        return true;
+        }
+        LIST_FOREACH(l, &m->notes) {
+                const struct name *name = LIST_ENTRY(l, struct name, in_notes);
+                if (name->note == NOTE_LOCAL_FOLDER && mount__is_within(name->parent, folder))
+                        return true;
+        }
+        return false;
+}
+
+/* ---- inodes ---- */
+
+static void refresh(struct mount_inode *inode, const struct facts *facts)
+{
+        if (inode->kind != KIND_FOLDER) {
+                inode->stored = *facts;
+                inode->mtime_ns = facts->mtime_ns;
+        } else if (facts->mtime_ns != 0) { /* a listing has no times for folders */
+                inode->stored = *facts;
+                inode->mtime_ns = MAX(inode->mtime_ns, facts->mtime_ns);
+        }
+}
+
+struct mount_inode *mount__enter(struct mount *m, struct name *name, const struct facts *facts)
+{
+        struct mount_inode *inode = name->inode;
+        ASSERT(!mount__is_unsaved(name));
+        if (!inode || !mount__same(&inode->stored, facts)) {
+                inode = malloc(sizeof(*inode));
+                if (!inode)
+                        return NULL;
+                *inode = (struct mount_inode){ .name = name, .number = ++m->last_number, .kind = facts->kind == KIND_ABSENT ? KIND_FILE : facts->kind, .stored = *facts, .size = facts->size };
+                list_append(&m->inodes, &inode->link);
+                name->refs++;
+                name->inode = inode;
+        }
+        refresh(inode, facts);
+        inode->refs++;
+        if (name->note == NOTE_FAILED_SAVE && !mount__same(&name->noted, facts))
+                mount__note(m, name, NOTE_NONE);
+        return inode;
+}
+
+void mount__outdate(struct mount_inode *inode)
+{
+        if (inode->name->inode == inode)
+                inode->name->inode = NULL;
+}
+
+void mount__unref(struct mount *m, struct mount_inode *inode, uint64_t n)
+{
+        if (inode == &m->root)
                 return;
-        if (node->known)
-                tdelete(node, &m->nodes, by_name);
-        list_remove(&node->all);
-        free(node->name);
-        free(node);
+        ASSERT(inode->refs >= n);
+        inode->refs -= n;
+        if (inode->refs > 0)
+                return;
+        ASSERT(!inode->file);
+        mount__outdate(inode);
+        mount__name_unref(m, inode->name);
+        list_remove(&inode->link);
+        free(inode);
 }
 
-void mount_forget(struct mount *m, struct mount_node *node, uint64_t n)
+void mount__touch(struct name *folder)
 {
-        LOCK_SCOPE(&m->lock);
-        mount__unref(m, node, n);
-}
-
-void mount__name(struct mount *m, const struct mount_node *node, struct name *ret)
-{
-        LOCK_SCOPE(&m->lock);
-        snprintf(ret->text, sizeof(ret->text), "%s", node->name);
-}
-
-int mount__name_in(struct mount *m, const struct mount_node *folder, const char *name, struct name *ret)
-{
-        LOCK_SCOPE(&m->lock);
-        int n = snprintf(ret->text, sizeof(ret->text), "%s%s%s", folder->name, folder == &m->root ? "" : "/", name);
-        return n < (int)sizeof(ret->text) ? 0 : ENAMETOOLONG;
-}
-
-int mount__new_name(struct mount *m, const struct mount_node *folder, const char *name, struct name *ret)
-{
-        int error = mount__name_in(m, folder, name, ret);
-        struct err *e = error ? NULL : object_name_check(str_of(ret->text));
-        if (e)
-                error = EINVAL;
-        err_free(e);
-        return error;
+        if (folder->inode)
+                folder->inode->mtime_ns = clock_wall_ns();
 }

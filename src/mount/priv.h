@@ -1,6 +1,7 @@
 /* mount/priv.h: what the files of the mount share.
  *
- * Locks: that of a file is taken before the mount's, and neither is held while something is asked of the server. */
+ * The mount's lock guards all structures, and is never held during a request. An operation also holds a claim on its
+ * name, which keeps the path valid. A draft changes only under an exclusive claim, and so do a file's state and size. */
 #ifndef ORLOP_MOUNT_PRIV_H
 #define ORLOP_MOUNT_PRIV_H
 
@@ -9,161 +10,309 @@
 
 #include "base/list.h"
 #include "base/str.h"
+#include "client/edit.h"
+#include "meta/edit.h"
 #include "mount/mount.h"
+#include "mount/ranges.h"
+#include "mount/state.h"
 #include "os/backoff.h"
+#include "os/clock.h"
 #include "os/pool.h"
 #include "os/thread.h"
 
-/* An object's version, as far as it is told apart. */
+#define STREAMS 32u /* sequential readers of one file that get read-ahead */
+#define CKSUM_TEXT 132
+#define TIME_TEXT 80
+
+enum kind { KIND_ABSENT, KIND_FILE, KIND_LINK, KIND_FOLDER };
+
+/* What the server has under a name. */
 struct facts {
+        enum kind kind;
         uint64_t size;
-        uint64_t tag; /* digest of its checksum, else of its version; 0: not known */
+        uint64_t cksum, version; /* their digests; 0: not known */
         int64_t mtime_ns;
+        bool exact_time; /* the time is that of FILE_MTIME */
+        bool marked;     /* the folder has a marker */
+        bool unmatched;  /* no stored version has this data */
 };
 
-/* The name of an object, or of a folder without its last slash. */
-struct name {
+/* An object's name, or a folder's without the last slash. */
+struct path {
         char text[ORLOP_OBJECT_MAX + 1];
 };
 
-struct mount_node {
-        char *name;
+/* A place in the tree. A rename moves it, together with its inodes and the names below it. */
+struct name {
+        struct name *parent; /* null for the root, and after this mount has removed the name */
+        char *leaf;
+        struct mount_inode *inode; /* the newest; may be null */
+        uint64_t refs;
+        uint64_t checked, changed; /* ticks: the last news of this name; the last removal from this folder */
+        unsigned users;            /* shared claims on this name, and all claims below it */
+        bool exclusive;
+        enum note {
+                NOTE_NONE,
+                NOTE_FAILED_SAVE,  /* it must not be renamed while the server has `noted` */
+                NOTE_LOCAL_FOLDER, /* its marker could not be stored */
+        } note;
+        struct facts noted;
+        struct list in_notes; /* holds a reference */
+};
+
+/* What the kernel caches. Only this mount changes its data; another client's version is another inode. */
+struct mount_inode {
+        struct name *name;
         uint64_t number, refs;
-        bool folder;
-        bool known; /* its name leads to it: it was neither replaced nor removed */
-        bool kept;  /* a folder that is there though nothing may lie in it; has a reference of its own */
-        struct facts facts;
-        struct list all, here; /* in the mount's lists */
+        enum kind kind;
+        struct facts stored;
+        uint64_t size;
+        int64_t mtime_ns;
         struct file *file; /* while it is open */
-        atomic_bool whole; /* was read to its end: the kernel has it */
+        bool was_read;     /* the kernel probably has its data */
+        bool abandoned;    /* close() failed */
+        struct list link;
+};
+
+/* The changes since the file was last stored. */
+struct draft {
+        int fd; /* a sparse scratch file, or -1 */
+        struct ranges written;
+        uint64_t keep; /* other bytes before this offset are the object's; later ones are zero */
+        enum {
+                DRAFT_APPENDS,  /* to whatever the object is by then */
+                DRAFT_EDITS,    /* the version that was opened */
+                DRAFT_CREATES,  /* O_EXCL */
+                DRAFT_REPLACES, /* any version */
+        } intent;
+        uint64_t id;
+        struct facts sent; /* the last attempt, which may have taken effect */
+        struct upload *upload;
+};
+
+/* What all handles of an inode share. */
+struct file {
+        struct mount *m;
+        struct mount_inode *inode;
+        struct list link, handles;
+        unsigned refs;
+        atomic_uint readers, writers;
+        enum file_state state;
+        int error; /* of FILE_BROKEN */
+        struct draft draft;
+        int retained_fd; /* a copy of the object, or -1 */
+        /* content.c */
+        struct list pieces;
+        struct ranges delivered;
+        struct stream {
+                uint64_t end, run, used;
+        } streams[STREAMS];
+        uint64_t data_id; /* of earlier responses without a checksum */
+};
+
+struct mount_handle {
+        struct file *file;
+        int flags;
+        bool flushed; /* close() was its last use; the kernel's release follows later */
+        struct list link;
 };
 
 struct mount {
         struct mount_options o;
         struct orlop *h;
-        struct pool *pool;       /* reads ahead */
-        atomic_size_t read_ahead; /* bytes of memory */
-        atomic_bool told_of_names;
-        struct mutex lock;       /* the rest, and all nodes */
-        void *nodes;             /* those that are known, by name: a tree of search.h */
-        struct list all;         /* nodes but the root */
-        struct list here;        /* nodes that the server may not know of: kept folders, files being written */
-        struct mount_node root;
+        struct pool *pool;
+        uint64_t id;
+        atomic_bool can_edit, told_of_names, ending;
+        _Atomic uint64_t tick;
+        struct mutex lock;
+        struct cond changed, ended;
+        void *names; /* a tree of search.h, by parent and leaf */
+        struct list inodes, files, notes;
+        uint64_t last_number;
+        size_t piece_bytes;
+        struct pool_task sweep;
+        bool sweeping;
+        struct name top;
+        struct mount_inode root;
 };
 
-#define MOUNT_MTIME "x-amz-meta-mtime" /* the metadata that other tools have a file's time in, too */
-#define PIECES 6u
+/* ---- ask.c: requests ---- */
 
-/* A part of an object. */
-struct piece {
-        struct pool_task task;
-        struct file *file;
-        enum { PIECE_NONE, PIECE_LOADING, PIECE_THERE } state;
-        int error;
-        uint64_t at, used;
-        size_t n, cap;
-        char *p;
-};
-
-/* A node that is open, once for all who have it open. */
-struct file {
-        struct mount *m;
-        struct mount_node *node;
-        unsigned handles, writers; /* the mount's lock */
-        _Atomic int fd;            /* the scratch file; -1: the content is the server's */
-        atomic_bool ending;
-        _Atomic uint64_t seen;     /* without a checksum: digests of the name and the ETag of earlier reads */
-        struct mutex lock;         /* the rest */
-        struct cond changed;
-        struct facts facts;        /* of the content that is read */
-        struct piece pieces[PIECES];
-        uint64_t clock;
-        bool busy;        /* a thread changes the scratch file, or sends it */
-        bool failed;      /* to be stored: its writer was told */
-        atomic_bool dirty;         /* the scratch file has what the server has not */
-        atomic_bool fresh;         /* the server has nothing of this name */
-        _Atomic int64_t mtime_ns;  /* to be stored with it; 0: none */
-};
-
-/* ---- ask.c: the server ---- */
-
-/* After ETIMEDOUT: waits a little. False when it is final, or nobody wants to wait longer: then it may become EINTR. */
+/* After ETIMEDOUT, pauses and returns true while the patience lasts. The error can become EINTR. */
 bool mount__again(struct mount *m, struct backoff *p, int *error);
-/* What the kernel is told; ETIMEDOUT: the server is away or busy. */
+/* ETIMEDOUT: the server is unreachable or busy. EBUSY: a conflict. */
 int mount__errno(enum orlop_code code);
-/* Whether whoever waits for this thread has lost patience. */
+/* Whether the work of this thread is to stop. */
 bool mount__interrupted(void *m);
-/* Of a thread that reads ahead: ends its requests when it becomes true. */
+/* Set by a background thread, whose requests end when the flag becomes true. */
 extern _Thread_local const atomic_bool *mount__stop;
-/* Tells what no caller can be told. */
+/* Logs a message. */
 void mount__say(const struct mount *m, const char *fmt, ...) PRINTF_LIKE(2, 3);
-/* What an answer's head, or an entry of a list, says of an object. */
+/* The value of a metadata key, or "". */
+const char *mount__custom(const struct orlop_info *info, const char *key);
+/* From the headers of a response. */
 struct facts mount__facts(const struct orlop_info *info);
-/* See mount__facts. */
+/* From an entry of a listing. */
 struct facts mount__facts_listed(const struct orlop_entry *e);
-/* One text behind the other; false: too long for a name. */
-bool mount__join(struct name *ret, const char *a, const char *b);
-/* "key=value" of an object's metadata for this time. */
-void mount__time_text(int64_t mtime_ns, char ret[static 80]);
-/* Whether both may be the same content. */
+/* Concatenates. False: too long. */
+bool mount__join(struct path *ret, const char *a, const char *b);
+/* The "key=value" that stores a time. */
+void mount__time_text(int64_t mtime_ns, char ret[static TIME_TEXT]);
+/* Whether both have the same data, as far as that can be known. */
 bool mount__same(const struct facts *a, const struct facts *b);
-/* Of an object. */
-int mount__head(struct mount *m, const char *name, struct facts *ret);
-/* What a name stands for: a folder if anything lies in it, else an object; or ENOENT. */
-int mount__ask(struct mount *m, const char *name, bool *ret_folder, struct facts *ret);
-/* Whether anything lies in the folder of this name, and whether it has an object of its own, "folder/", as some S3 clients make. */
-int mount__look_in(struct mount *m, const char *folder, bool *ret_any, bool *ret_marker);
+/* Describes an object, or gives KIND_ABSENT. ret_info may be null. */
+int mount__head(struct mount *m, const char *path, struct facts *ret, struct orlop_info *ret_info);
+/* Describes a folder, or else an object, or gives KIND_ABSENT. */
+int mount__ask(struct mount *m, const char *path, struct facts *ret);
+/* Counts the first few objects in a folder, and tells whether it has a marker. */
+int mount__look_in(struct mount *m, const char *folder, unsigned *ret_objects, bool *ret_marker);
+/* ENOTSUP: the cluster is too old for client/edit.h. */
+int mount__require_edits(struct mount *m);
+/* Sets the time of an object. */
+int mount__store_time(struct mount *m, const char *path, int64_t mtime_ns);
 
-/* ---- names.c: nodes. The mount's lock is held, but where it says otherwise ---- */
+/* ---- names.c: names and inodes. The caller holds the lock ---- */
 
-/* The node that a name leads to; or null. */
-struct mount_node *mount__find(struct mount *m, const char *name);
-/* Makes a name lead to a node with these facts: the one that it leads to, if that has them, else a new one. Adds a
- * reference. Null: no memory. */
-struct mount_node *mount__enter(struct mount *m, const char *name, bool folder, const struct facts *facts);
-/* Its name leads to it no longer. */
-void mount__leave(struct mount *m, struct mount_node *node);
-/* Gives a node another name, in place of what has that. ENOMEM. */
-int mount__move(struct mount *m, struct mount_node *node, const char *name);
-/* A folder stays, whatever lies in it; or no longer. */
-void mount__keep(struct mount *m, struct mount_node *folder, bool keep);
-/* Takes references back. */
-void mount__unref(struct mount *m, struct mount_node *node, uint64_t n);
-/* Takes the lock: the name of a node. */
-void mount__name(struct mount *m, const struct mount_node *node, struct name *ret);
-/* Takes the lock: that of something in a folder; "": how all names in it begin. EINVAL, ENAMETOOLONG. */
-int mount__name_in(struct mount *m, const struct mount_node *folder, const char *name, struct name *ret);
-/* The same of something that is to be stored: EINVAL also where no object can have this name. */
-int mount__new_name(struct mount *m, const struct mount_node *folder, const char *name, struct name *ret);
+/* Finds or creates a name, and adds a reference. Null: out of memory. */
+struct name *mount__name_get(struct mount *m, struct name *parent, const char *leaf);
+/* Drops a reference. Null is allowed. */
+void mount__name_unref(struct mount *m, struct name *name);
+/* Takes a name out of the tree. Its open files are never stored again. */
+void mount__name_remove(struct mount *m, struct name *name);
+/* Puts `from` in the place of `to`, which is removed. */
+void mount__name_move(struct mount *m, struct name *from, struct name *to);
+/* Whether a name is `top`, or is below it. */
+bool mount__is_within(const struct name *name, const struct name *top);
+/* ENOENT: the name was removed. ENAMETOOLONG. */
+int mount__path(const struct mount *m, const struct name *name, struct path *ret);
+/* Sets or clears a name's note. */
+void mount__note(struct mount *m, struct name *name, enum note note);
+/* Whether the name's newest inode has changes that are not stored. */
+bool mount__is_unsaved(const struct name *name);
+/* Whether a folder contains something that the server may not have. */
+bool mount__has_local(const struct mount *m, const struct name *folder);
+/* The name's inode if it has these facts, or else a new one. Adds a reference. Null: out of memory. */
+struct mount_inode *mount__enter(struct mount *m, struct name *name, const struct facts *facts);
+/* Makes the next lookup of the name create another inode. This inode can still be stored. */
+void mount__outdate(struct mount_inode *inode);
+/* Drops references. */
+void mount__unref(struct mount *m, struct mount_inode *inode, uint64_t n);
+/* Sets the time of a folder whose entries have changed. */
+void mount__touch(struct name *folder);
 
-/* ---- content.c: reading what the server has ---- */
+/* ---- claim.c: a thread has one claim, or one pair, at a time ---- */
 
-/* Looks whether the server still has the version that is opened; what is small is here afterwards. ESTALE. */
-int mount__content_open(struct file *f);
-/* See mount_read. */
-int mount__content_read(struct file *f, char *p, size_t n, uint64_t at, size_t *ret_n);
-/* Reads a part of this very version, or ESTALE. */
-int mount__get(struct file *f, uint64_t at, uint64_t n, bool (*write)(void *arg, const void *p, size_t n), void *arg);
-/* Ends reading ahead, and frees its memory. */
-void mount__content_close(struct file *f);
+enum claim_mode { CLAIM_SHARED, CLAIM_EXCLUSIVE };
+struct claim {
+        struct mount *m; /* null: not held */
+        struct name *name, *counted;
+        enum claim_mode mode;
+        bool removed; /* then the path is empty */
+        struct path path;
+};
+/* Claims the name of an inode, even if the name was removed. EINTR. */
+int mount__claim(struct mount *m, const struct mount_inode *inode, enum claim_mode mode, struct claim *ret);
+/* Claims a name in a folder. */
+int mount__claim_in(struct mount *m, const struct mount_inode *folder, const char *leaf, enum claim_mode mode, struct claim *ret);
+/* Claims two names exclusively. EINVAL: one is within the other. */
+int mount__claim_pair(struct mount *m, const struct mount_inode *from, const char *leaf, const struct mount_inode *to, const char *new_leaf, struct claim *ret_from, struct claim *ret_to);
+/* Ends a claim. The functions above require this after a failure too. */
+void mount__release(struct claim *c);
+#define AUTO_CLAIM __attribute__((cleanup(mount__release)))
+/* Whether an exclusive claim covers the name. The caller holds the lock. */
+bool mount__is_covered(const struct name *name);
+/* Waits briefly for any change. EINTR. */
+int mount__wait_locked(struct mount *m);
+
+/* ---- mount.c ---- */
+
+/* As mount_lookup(), for a claimed name. */
+int mount__resolve(const struct claim *c, struct mount_inode **ret);
+/* EINVAL: no object can have this name. */
+int mount__check_new(const struct claim *c);
+
+/* ---- content.c: reading objects. Here and below, `path` is that of the caller's claim ---- */
+
+/* Checks that the server still has the inode's version, and may fetch a small file. ESTALE. */
+int mount__content_open(struct file *f, const char *path, bool reads);
+/* Reads exactly n bytes of the stored version. */
+int mount__content_read(struct file *f, const char *path, char *p, size_t n, uint64_t at);
+/* Copies the first n bytes of a version to a new scratch file. It stops if *wanted becomes 0. */
+int mount__download(struct mount *m, const char *path, const struct facts *facts, uint64_t n, const atomic_uint *wanted, int *ret_fd);
+/* Forgets what was read. */
+void mount__content_drop_locked(struct file *f);
 
 /* ---- files.c ---- */
 
-/* Ends what nobody has open. */
-void mount__file_free(struct file *f);
-/* Call before this mount deletes or replaces an object. If the object is open, it is copied to a scratch file, so that its
- * readers and memory mappings keep their data. */
-int mount__retain(struct mount *m, const char *name);
+/* Applies an event to the file's state. */
+void mount__step_locked(struct file *f, enum file_event event);
+/* Calls fn for each open file within an exclusively claimed name, until it fails. */
+int mount__each_file(const struct claim *c, int (*fn)(struct file *f, const char *path));
+/* Copies the object to the scratch directory if it has readers, before this mount deletes or replaces it. */
+int mount__retain(struct file *f, const char *path);
+/* Frees a file that is still open when the mount ends. */
+void mount__file_abort(struct file *f);
 
-/* ---- draft.c: the scratch file ---- */
+/* ---- scratch.c ---- */
 
-/* Copies the whole object into it, unless it exists. */
-int mount__draft_fill(struct file *f);
-/* Gives it a length. */
-int mount__draft_resize(struct file *f, uint64_t size);
-/* See mount_write. */
-int mount__draft_write(struct file *f, const char *p, size_t n, uint64_t at);
-/* See mount_store. */
-int mount__draft_store(struct file *f);
+/* Creates a file without a name. */
+int mount__scratch_new(const struct mount *m, int *ret_fd);
+/* Writes exactly n bytes. */
+int mount__scratch_write(int fd, const void *p, size_t n, uint64_t at);
+/* Reads exactly n bytes, with zeros beyond the end. */
+int mount__scratch_read(int fd, void *p, size_t n, uint64_t at);
+/* Ranges of a scratch file as the body of a request. */
+struct body {
+        int fd;
+        const struct byte_range *ranges;
+        size_t n;
+        bool framed;   /* as in meta/edit.h */
+        int64_t shift; /* is added to the offsets in the headers */
+        struct orlop_source source;
+        char cksum[CKSUM_TEXT];
+        size_t index;
+        uint64_t done;
+};
+/* Sets the source and the checksum. Call it before each request. */
+int mount__body_prepare(struct body *b);
+
+/* ---- draft.c ---- */
+
+/* Drops the changes, and starts from the inode's stored version. */
+void mount__draft_reset(struct file *f);
+/* See mount_resize(). */
+int mount__draft_resize(struct file *f, const char *path, uint64_t size);
+/* See mount_write(). */
+int mount__draft_write(const struct mount_handle *h, const char *path, const char *p, size_t n, uint64_t at);
+/* Reads exactly n bytes of the changed file. */
+int mount__draft_read(struct file *f, const char *path, char *p, size_t n, uint64_t at);
+/* Makes a range available that has left the scratch file, by storing the file. */
+int mount__draft_recall(struct file *f, const char *path, uint64_t start, uint64_t end);
+
+/* ---- store.c ---- */
+
+/* Stores the draft, unless the file is clean or its name was removed. */
+int mount__store(struct file *f, const char *path);
+/* Logs that the file was not stored, and keeps its name from being renamed. */
+void mount__save_failed(struct file *f, const char *path, const char *why);
+/* Whether an object is the result of a write with this size and time. */
+bool mount__is_result(const struct facts *object, const struct facts *sent);
+
+/* ---- upload.c: sending a file in parts while it is written. `u` may be null ---- */
+
+/* Sends the parts that a write has completed. */
+int mount__upload_advance(struct file *f, const char *path, uint64_t start, uint64_t end);
+/* Call before a range changes. Its parts are sent again at the end. */
+void mount__upload_revise(struct upload *u, uint64_t start, uint64_t end);
+/* Whether only the server has some of this range. */
+bool mount__upload_is_evicted(const struct upload *u, uint64_t start, uint64_t end);
+/* The end of the last part that was begun. */
+uint64_t mount__upload_extent(const struct upload *u);
+/* Waits for the parts in transit, and frees their scratch space. False: nothing was freed. */
+bool mount__upload_make_room(struct upload *u);
+/* Sends the rest, and creates the object that `draft.sent` describes. */
+int mount__upload_finish(struct file *f, const char *path, struct facts *ret, struct orlop_error *ret_error);
+/* Frees the draft's upload, and aborts it unless it is finished. */
+void mount__upload_drop(struct draft *d);
 
 #endif

@@ -6,6 +6,7 @@
 #include <limits.h>
 
 #include "api/api.h"
+#include "api/objects/edit.h"
 #include "api/objects/objects.h"
 #include "api/objects/slices.h"
 #include "api/request/bucket_find.h"
@@ -13,8 +14,8 @@
 #include "api/request/redirect.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
-#include "flow/crypt/plaintext.h"
 #include "base/log.h"
+#include "flow/crypt/plaintext.h"
 #include "flow/object/heat.h"
 #include "flow/object/range_only.h"
 #include "flow/object/nearby.h"
@@ -351,14 +352,8 @@ static void head_v2(struct api_req *r, const struct obj_meta *m, unsigned props)
         char text[32];
         if (props & P_LAST_MODIFIED)
                 http_resp_header(r->rs, "Last-Modified", str_of(clock_http_date(m->mtime_ns, text)));
-        if (props & P_ETAG) {
-                struct str etag = store_custom_get(m->custom, STR("ETag"));
-                if (etag.n > 0)
-                        http_resp_headerf(r->rs, "Etag", "\"" STR_FMT "\"", STR_ARG(etag));
-                else
-                        http_resp_headerf(r->rs, "Etag", "\"v1-" STR_FMT "-%s\"", STR_ARG(m->cksum),
-                                          str_base36((uint64_t)m->mtime_ns, text));
-        }
+        if (props & P_ETAG)
+                http_resp_header(r->rs, "Etag", api__object_etag(r, m));
 }
 
 /* Wire: who asks for the latest is told by the status that what lies here is not. */

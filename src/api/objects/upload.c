@@ -4,6 +4,7 @@
  * a failed complete keeps the upload. The id decides which target gets a request (request/redirect.c). */
 #include <stdio.h>
 
+#include "api/objects/edit.h"
 #include "api/objects/objects.h"
 #include "api/request/body.h"
 #include "api/request/count.h"
@@ -176,10 +177,12 @@ struct err *api__upload_complete(struct api_req *r)
         struct str id;
         unsigned *parts = NULL, n = 0, have_n;
         struct upload_part *have;
+        struct flow_put_options o;
+        TRY(api__edit_completion(r, &o));
         TRY(upload_id(r, &id));
         TRY(flow_upload_parts(r->node, r->bucket, r->object, id, r->arena, &have, &have_n));
         TRY(decode_parts(r, have_n, &parts, &n));
-        TRY(flow_upload_complete(r->node, r->bucket, r->object, id, parts, n, NULL, NULL));
+        TRY(flow_upload_complete(r->node, r->bucket, r->object, id, parts, n, &o, NULL));
         api__count_completed(r);
         api_reply_empty(r, 200);
         return NULL;

@@ -2,6 +2,7 @@
  *
  * The body streams from the socket into the store while its checksums are computed; nothing is
  * visible until the commit. A failure leaves the object as it was. */
+#include "api/objects/edit.h"
 #include "api/objects/objects.h"
 #include "api/request/access.h"
 #include "api/request/body.h"
@@ -79,13 +80,15 @@ static struct err *copy_object(struct api_req *r, struct str uname)
         return NULL;
 }
 
-enum put_kind { PUT_PART, PUT_RESTORE, PUT_APPEND, PUT_MEMBER, PUT_COPY, PUT_CONTENT };
+enum put_kind { PUT_PART, PUT_RESTORE, PUT_EDIT, PUT_APPEND, PUT_MEMBER, PUT_COPY, PUT_CONTENT };
 static enum put_kind kind_of(const struct api_req *r)
 {
         if (api_param(r, "uploadId").p != NULL || api_param(r, "partNumber").p != NULL)
                 return PUT_PART;
         if (str_eq(api_param(r, "append_type"), STR("restore")))
                 return PUT_RESTORE;
+        if (str_eq(api_param(r, "append_type"), STR("edit")))
+                return PUT_EDIT;
         if (api_param(r, "append_type").p != NULL)
                 return PUT_APPEND;
         if (api_param(r, "archpath").n > 0)
@@ -111,6 +114,8 @@ struct err *api__object_put_permit(struct api_req *r)
         switch (kind_of(r)) {
         case PUT_RESTORE:
                 return api_permit(r, &r->bck, ACCESS_ADMIN);
+        case PUT_EDIT:
+                return api_permit(r, &r->bck, api__edit_access(r));
         case PUT_APPEND:
                 return api_permit(r, &r->bck, ACCESS_APPEND);
         case PUT_MEMBER: /* a header says whether the archive is made anew */
@@ -135,6 +140,9 @@ struct err *api__object_put_any(struct api_req *r)
                 return api__upload_part(r);
         case PUT_RESTORE:
                 return api__object_restore(r);
+        case PUT_EDIT:
+                TRY(api_check_access(r, r->bucket, api__edit_access(r)));
+                return api__object_edit(r);
         case PUT_APPEND:
                 TRY(api_check_access(r, r->bucket, ACCESS_APPEND));
                 return api__object_append(r);

@@ -15,6 +15,7 @@
 #include "flow/object/condition.h"
 #include "flow/object/decrypt.h"
 #include "flow/object/tags.h"
+#include "meta/edit.h"
 
 struct appending {
         struct s3_intake in; /* the first: what takes the body knows it alone */
@@ -122,7 +123,7 @@ static struct err *choose_pairs(struct s3_req *q, struct str old, struct str *re
         while (store_custom_next(&rest, &key, &value)) {
                 bool of_data = store_custom_is_content(key) && !str_eq(key, STR(S3_PAIR_TAGS)) && !str_eq(key, STR(S3_PAIR_ACL)) &&
                                !str_eq(key, STR(BACKEND_PAIR_TAG_COUNT));
-                if (of_data || store_custom_is_origin(old, key))
+                if (of_data || edit_key_is_of_data(key) || store_custom_is_origin(old, key))
                         continue;
                 buf_add_lstr(&kept, key);
                 buf_add_lstr(&kept, value);

@@ -3,6 +3,7 @@
  * batch knows of a key, and how it changes it, is in batch_key.c.
  *
  * A decision that fails leaves the batch as it was: all that can fail comes before the first addition to it. */
+#include "meta/edit.h"
 #include "os/date.h"
 #include "store/commit/commit.h"
 #include "store/commit/commit_priv.h"
@@ -78,7 +79,8 @@ static void kept_custom(struct str old, bool merge, bool same_content, struct bu
 {
         struct str rest = old, key, value;
         while (store_custom_next(&rest, &key, &value))
-                if (store_custom_is_content(key) ? same_content : merge && (same_content || !store_custom_is_origin(old, key))) {
+                if (store_custom_is_content(key) ? same_content
+                    : merge && (same_content || !(store_custom_is_origin(old, key) || edit_key_is_of_data(key)))) {
                         buf_add_lstr(ret, key);
                         buf_add_lstr(ret, value);
                 }

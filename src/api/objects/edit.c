@@ -1,0 +1,134 @@
+/* api/objects/edit.c: see edit.h. */
+#include "api/objects/edit.h"
+
+#include "api/objects/objects.h"
+#include "api/request/body.h"
+#include "api/request/count.h"
+#include "api/request/reply.h"
+#include "flow/object/edit.h"
+#include "meta/edit.h"
+
+#define RESULT_MAX ((uint64_t)5 << 40)
+
+struct editing {
+        struct flow_edit edit;
+        struct edit_parser parser;
+        struct cksum_ctx *sum; /* of the body */
+        struct str expected;
+        uint64_t received;
+};
+
+struct str api__object_etag(struct api_req *r, const struct obj_meta *m)
+{
+        char text[32];
+        struct str own = store_custom_get(m->custom, STR("ETag"));
+        if (own.n > 0)
+                return str_printf(r->arena, "\"" STR_FMT "\"", STR_ARG(own));
+        return str_printf(r->arena, "\"v1-" STR_FMT "-%s\"", STR_ARG(m->cksum), str_base36((uint64_t)m->mtime_ns, text));
+}
+
+static bool creates(const struct api_req *r)
+{
+        return str_eq(api_param(r, "edit-if"), STR(EDIT_ABSENT));
+}
+
+/* The checksum of the result reveals the bytes that were kept, so an edit counts as a read. */
+uint32_t api__edit_access(const struct api_req *r)
+{
+        return creates(r) ? ACCESS_PUT : ACCESS_PUT | ACCESS_GET;
+}
+
+static struct err *check_level(const struct api_req *r)
+{
+        if (r->snap->feature_level < FEATURE_LEVEL_8)
+                return err_new(ERR_NOT_IMPLEMENTED, "edits require feature level 8: finish the upgrade of the cluster");
+        return NULL;
+}
+
+static struct err *open_old(struct api_req *r, struct flow_edit *edit)
+{
+        struct err *e = flow_open(r->node, r->bucket, r->object, FLOW_OPEN(.latest = true), r->arena, &edit->old);
+        if (err_code(e) == ERR_NOT_FOUND)
+                return err_recode(e, ERR_PRECONDITION, "edit: the object was deleted");
+        TRY(e);
+        edit->exists = true;
+        if (!str_eq(api__object_etag(r, &edit->old.meta), api_param(r, "edit-if")))
+                return err_new(ERR_PRECONDITION, "edit: the object's ETag differs from edit-if");
+        return NULL;
+}
+
+static struct err *begin(struct api_req *r, struct editing *x)
+{
+        enum cksum_type type = CKSUM_NONE;
+        struct str custom;
+        bool has;
+        TRY(check_level(r));
+        if (api_param(r, "edit-if").n == 0 || !str_u64(api_param(r, "edit-keep"), &x->edit.keep) ||
+            !str_u64(api_param(r, "edit-size"), &x->edit.size) || x->edit.size > RESULT_MAX)
+                return err_new(ERR_INVALID, "an edit requires edit-if, edit-keep, and an edit-size of at most 5 TiB");
+        if (x->edit.size > 0) /* a folder marker is empty */
+                TRY(object_name_check(r->object));
+        TRY(api__checksum_headers(r, &has, &type, &x->expected));
+        TRY(api__custom_headers(r, &has, &custom));
+        x->sum = cksum_new(type);
+        if (x->sum == NULL)
+                return err_static(ERR_NO_MEMORY);
+        if (!creates(r))
+                TRY(open_old(r, &x->edit));
+        x->parser = (struct edit_parser){ .size = x->edit.size, .write = flow_edit_write, .arg = &x->edit };
+        return flow_edit_begin(r->node, r->bucket, r->object, custom, &x->edit);
+}
+
+static struct err *take(void *arg, const void *p, size_t n)
+{
+        struct editing *x = arg;
+        cksum_update(x->sum, p, n);
+        x->received += n;
+        return edit_parse(&x->parser, (struct str){ p, n });
+}
+
+static struct err *commit(struct api_req *r, struct editing *x)
+{
+        char hex[CKSUM_HEX_MAX];
+        struct obj_meta m;
+        TRY(edit_parse_end(&x->parser));
+        cksum_final(x->sum, hex);
+        if (x->expected.n > 0 && !str_eq_nocase(str_of(hex), x->expected))
+                return err_new(ERR_BAD_CHECKSUM, "BAD CHECKSUM: edit: expected " STR_FMT ", got %s", STR_ARG(x->expected), hex);
+        TRY(flow_edit_commit(&x->edit, r->arena, &m));
+        api__count_done(r, API_OP_PUT, x->received);
+        api_reply_empty(r, 200);
+        api__object_headers(&m, &r->rs->head);
+        return NULL;
+}
+
+static struct err *end(struct api_req *r, void *arg, struct err *e)
+{
+        struct editing *x = arg;
+        if (e == NULL)
+                e = commit(r, x);
+        flow_edit_fini(&x->edit);
+        cksum_free(x->sum);
+        return e;
+}
+
+struct err *api__object_edit(struct api_req *r)
+{
+        struct editing *x = arena_new(r->arena, struct editing);
+        if (x == NULL)
+                return err_static(ERR_NO_MEMORY);
+        *x = (struct editing){ .sum = NULL };
+        struct err *e = begin(r, x);
+        return e != NULL ? end(r, x, e) : api__body_take(r, take, end, x);
+}
+
+struct err *api__edit_completion(struct api_req *r, struct flow_put_options *ret)
+{
+        *ret = (struct flow_put_options){ .cond.kind = creates(r) ? COND_ABSENT : COND_NONE };
+        if (api_param(r, "edit-if").p == NULL)
+                return NULL;
+        TRY(check_level(r));
+        if (!creates(r) && !str_eq(api_param(r, "edit-if"), STR("any")))
+                return err_new(ERR_INVALID, "edit-if of a completion must be \"absent\" or \"any\"");
+        return api__custom_headers(r, &ret->has_custom, &ret->custom);
+}

@@ -1,0 +1,16 @@
+/* api/objects/edit.h (inside api): the conditional writes of the mount (docs/design/mount.md). */
+#ifndef ORLOP_API_OBJECTS_EDIT_H
+#define ORLOP_API_OBJECTS_EDIT_H
+
+#include "api/request/request.h"
+
+/* The ETag of a native HEAD, in the request's arena. */
+struct str api__object_etag(struct api_req *r, const struct obj_meta *m);
+/* The rights that this edit requires. */
+uint32_t api__edit_access(const struct api_req *r);
+/* PUT with append_type=edit. */
+MUST_CHECK struct err *api__object_edit(struct api_req *r);
+/* The condition and metadata of a completion that has the parameter edit-if. */
+MUST_CHECK struct err *api__edit_completion(struct api_req *r, struct flow_put_options *ret);
+
+#endif

@@ -1,0 +1,112 @@
+/* mount/reopen.c: see reopen.h. */
+#include "mount/reopen.h"
+
+#include <fcntl.h>
+
+#include "mount/priv.h"
+
+#define ATTEMPTS_MAX 256u
+#define EXPIRY_NS (30 * NS_PER_SEC) /* the thread may have been killed */
+
+struct attempt {
+        pid_t thread;
+        int flags;
+        int64_t since_ns;
+        struct mount_handle *handle; /* null before the lookup */
+};
+
+/* Guarded by the mount's lock. */
+struct reopens {
+        struct mount *m;
+        size_t n;
+        struct attempt v[ATTEMPTS_MAX];
+};
+
+struct reopens *mount_reopens_new(struct mount *m)
+{
+        struct reopens *r = calloc(1, sizeof(*r));
+        if (r)
+                r->m = m;
+        return r;
+}
+
+void mount_reopens_free(struct reopens *r)
+{
+        free(r);
+}
+
+static void remember(struct reopens *r, pid_t thread, int flags, struct mount_handle *handle)
+{
+        mutex_lock(&r->m->lock);
+        bool fits = r->n < ATTEMPTS_MAX;
+        if (fits)
+                r->v[r->n++] = (struct attempt){ thread, flags, clock_mono_ns(), handle };
+        mutex_unlock(&r->m->lock);
+        if (!fits)
+                mount_close(handle);
+}
+
+static bool is_expired(const struct attempt *a)
+{
+        return clock_mono_ns() - a->since_ns > EXPIRY_NS;
+}
+
+static bool take_own_or_expired(struct reopens *r, pid_t thread, struct attempt *ret)
+{
+        LOCK_SCOPE(&r->m->lock);
+        for (size_t i = 0; i < r->n; i++)
+                if (r->v[i].thread == thread || is_expired(&r->v[i])) {
+                        *ret = r->v[i];
+                        r->v[i] = r->v[--r->n];
+                        return true;
+                }
+        return false;
+}
+
+static bool take(struct reopens *r, pid_t thread, struct attempt *ret)
+{
+        while (take_own_or_expired(r, thread, ret)) {
+                if (!is_expired(ret))
+                        return true;
+                mount_close(ret->handle);
+        }
+        return false;
+}
+
+int mount_reopens_lookup(struct reopens *r, pid_t thread, struct mount_inode *folder, const char *leaf, struct mount_inode **ret)
+{
+        struct attempt a;
+        if (!take(r, thread, &a))
+                return mount_lookup(r->m, folder, leaf, ret);
+        mount_close(a.handle);
+        a.handle = NULL;
+        int error = mount_open_name(r->m, folder, leaf, a.flags & ~(O_TRUNC | O_CREAT), ret, &a.handle);
+        if (error && error != ENOENT) /* a folder or a link on the way to the file */
+                error = mount_lookup(r->m, folder, leaf, ret);
+        if (!error)
+                remember(r, thread, a.flags, a.handle);
+        return error;
+}
+
+int mount_reopens_open(struct reopens *r, pid_t thread, struct mount_inode *inode, int flags, struct mount_handle **ret)
+{
+        struct attempt a;
+        bool second = take(r, thread, &a);
+        bool prepared = second && a.handle && a.handle->file->inode == inode && a.flags == flags;
+        if (!prepared || (flags & (O_ACCMODE | O_TRUNC)) == (O_RDONLY | O_TRUNC)) {
+                mount_close(second ? a.handle : NULL);
+                int error = mount_open(r->m, inode, flags, ret);
+                if (error == ESTALE && !second)
+                        remember(r, thread, flags, NULL);
+                return error;
+        }
+        mutex_lock(&r->m->lock);
+        a.handle->flags |= flags & O_TRUNC;
+        mutex_unlock(&r->m->lock);
+        int error = flags & O_TRUNC ? mount_resize(a.handle, 0) : 0;
+        if (error)
+                mount_close(a.handle);
+        else
+                *ret = a.handle;
+        return error;
+}

@@ -1,0 +1,211 @@
+/* mount/store.c: making a draft the object.
+ *
+ * A file that replaces its object is one PUT or one multipart upload. Any other draft is a conditional edit: look at the
+ * object, decide whether the changes apply to it, and send them on the condition that the object is still the same. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "mount/priv.h"
+#include "os/file.h"
+
+/* The last append of each recent mount, as "MOUNT.DRAFT.SIZE". It keeps an append whose response was lost from being repeated. */
+#define APPENDS "orlop-appends"
+#define APPENDS_TEXT 1000
+#define CONFLICTS_NS (60 * NS_PER_SEC)
+#define STEP ((size_t)1 << 20)
+
+struct storing {
+        struct file *file;
+        const char *path;
+        struct facts result;
+        struct orlop_error why;
+        char mtime[TIME_TEXT], appends[APPENDS_TEXT];
+        const char *custom[3];
+};
+
+bool mount__is_result(const struct facts *object, const struct facts *sent)
+{
+        return object->exact_time && sent->exact_time && object->mtime_ns == sent->mtime_ns && object->size == sent->size;
+}
+
+static void note_attempt(struct file *f)
+{
+        f->draft.sent = (struct facts){ .kind = f->inode->kind, .size = f->inode->size, .mtime_ns = f->inode->mtime_ns, .exact_time = true };
+}
+
+static int put(struct storing *s, int fd, uint64_t size)
+{
+        struct mount *m = s->file->m;
+        struct body body = { .fd = fd, .ranges = &(struct byte_range){ 0, size }, .n = 1 };
+        const struct orlop_put_options o = { CLIENT_EDIT_CKSUM, body.cksum, s->custom, false };
+        struct orlop_info info;
+        int error = mount__body_prepare(&body);
+        if (!error)
+                error = mount__errno(orlop_put(m->h, &m->o.bucket, s->path, &body.source, &o, &info, &s->why));
+        if (!error)
+                s->result = mount__facts(&info);
+        return error;
+}
+
+/* Applies an edit here, for a server that cannot. The check of the version and the write are two steps then. */
+static int rewrite(struct storing *s, const struct facts *old, const struct client_edit *edit, const struct body *changes)
+{
+        AUTO_FD int fd = -1;
+        AUTO_FREE char *p = malloc(STEP);
+        if (edit->keep == 0 && changes->shift == 0)
+                return put(s, changes->fd, edit->size);
+        int error = p ? mount__download(s->file->m, s->path, old, edit->keep, NULL, &fd) : ENOMEM;
+        for (size_t i = 0; i < changes->n; i++)
+                for (uint64_t at = changes->ranges[i].start; !error && at < changes->ranges[i].end; at += STEP) {
+                        size_t n = MIN(STEP, changes->ranges[i].end - at);
+                        error = mount__scratch_read(changes->fd, p, n, at);
+                        if (!error)
+                                error = mount__scratch_write(fd, p, n, (uint64_t)((int64_t)at + changes->shift));
+                }
+        if (error)
+                return error == ESTALE ? EAGAIN : error;
+        return put(s, fd, edit->size);
+}
+
+/* EAGAIN: the object is no longer `old`. */
+static int send_edit(struct storing *s, const struct facts *old, const struct client_edit *edit, struct body *changes)
+{
+        struct mount *m = s->file->m;
+        struct orlop_info info;
+        note_attempt(s->file);
+        int error = mount__require_edits(m);
+        if (!error)
+                error = mount__body_prepare(changes);
+        if (!error)
+                error = mount__errno(client_edit(m->h, &m->o.bucket, s->path, edit, &changes->source, &info, &s->why));
+        if (error == ENOTSUP)
+                return rewrite(s, old, edit, changes);
+        if (!error)
+                s->result = mount__facts(&info);
+        return error == EBUSY && s->why.status == 412 ? EAGAIN : error;
+}
+
+/* Writes the new list of appends. Returns the offset in the draft from which the object lacks its bytes. */
+static uint64_t record_append(struct storing *s, const char *old)
+{
+        const struct file *f = s->file;
+        uint64_t from = f->draft.keep, id, draft, size;
+        size_t n = (size_t)snprintf(s->appends, APPENDS_TEXT, APPENDS "=%" PRIu64 ".%" PRIu64 ".%" PRIu64, f->m->id, f->draft.id, f->inode->size);
+        for (struct str rest = str_of(old); rest.n > 0;) {
+                struct str entry = str_cut(&rest, '/'), fields = entry;
+                if (!str_u64(str_cut(&fields, '.'), &id) || !str_u64(str_cut(&fields, '.'), &draft) || !str_u64(fields, &size))
+                        continue;
+                if (id == f->m->id && draft == f->draft.id && size > from && size <= f->inode->size)
+                        from = size;
+                if (id != f->m->id && n + entry.n + 1 < APPENDS_TEXT)
+                        n += (size_t)snprintf(s->appends + n, APPENDS_TEXT - n, "/" STR_FMT, STR_ARG(entry));
+        }
+        s->custom[1] = f->inode->size > 0 ? s->appends : NULL;
+        return from;
+}
+
+static int edit_once(struct storing *s)
+{
+        struct file *f = s->file;
+        struct draft *d = &f->draft;
+        struct orlop_info info;
+        struct facts now;
+        int error = mount__head(f->m, s->path, &now, &info);
+        if (error)
+                return error;
+        bool exists = now.kind != KIND_ABSENT, same = mount__same(&now, &f->inode->stored);
+        struct body changes = { .fd = d->fd, .ranges = d->written.v, .n = d->written.n, .framed = true };
+        struct client_edit edit = { exists ? info.etag : EDIT_ABSENT, d->keep, f->inode->size, changes.cksum, s->custom };
+        if (d->intent != DRAFT_APPENDS || now.kind == KIND_LINK) {
+                /* An edit can be repeated on its own result. */
+                if (same || mount__is_result(&now, &d->sent))
+                        return send_edit(s, &now, &edit, &changes);
+                str_copy(s->why.message, sizeof(s->why.message), STR("another client has written or deleted it since it was opened"));
+                return d->intent == DRAFT_CREATES ? EEXIST : ESTALE;
+        }
+        const struct byte_range tail = { record_append(s, exists ? mount__custom(&info, APPENDS) : ""), f->inode->size };
+        changes.ranges = &tail;
+        changes.n = tail.end > tail.start;
+        changes.shift = (int64_t)now.size - (int64_t)tail.start;
+        edit.keep = now.size;
+        edit.size = now.size + tail.end - tail.start;
+        s->result = now;
+        if (changes.n > 0 || !exists)
+                error = send_edit(s, &now, &edit, &changes);
+        s->result.unmatched = !same && (now.size > 0 || tail.start > 0);
+        return error;
+}
+
+static int send_draft(struct storing *s)
+{
+        struct file *f = s->file;
+        struct draft *d = &f->draft;
+        struct backoff away = { .failures = 0 };
+        struct backoff conflict = { .first_ns = NS_PER_MS, .max_ns = 50 * NS_PER_MS, .jitter = true, .deadline_ns = clock_mono_ns() + CONFLICTS_NS + f->m->o.patience_ms * NS_PER_MS };
+        int error;
+        if (d->upload) {
+                note_attempt(f);
+                error = mount__upload_finish(f, s->path, &s->result, &s->why);
+                if (!error || mount__upload_is_evicted(d->upload, 0, UINT64_MAX))
+                        return error;
+                mount__upload_drop(d);
+                if (error == ETIMEDOUT || error == EINTR)
+                        return error;
+        }
+        do
+                error = d->intent == DRAFT_REPLACES ? put(s, d->fd, f->inode->size) : edit_once(s);
+        while (error == EAGAIN ? backoff_wait(&conflict) : mount__again(f->m, &away, &error));
+        return error == EAGAIN ? EBUSY : error;
+}
+
+void mount__save_failed(struct file *f, const char *path, const char *why)
+{
+        if (!path[0])
+                return;
+        mount__say(f->m, "%s was not stored: %s", path, why);
+        LOCK_SCOPE(&f->m->lock);
+        f->inode->name->noted = f->inode->stored;
+        mount__note(f->m, f->inode->name, NOTE_FAILED_SAVE);
+}
+
+static void stored(struct file *f, const struct facts *result)
+{
+        struct mount_inode *inode = f->inode;
+        LOCK_SCOPE(&f->m->lock);
+        inode->stored = *result;
+        inode->stored.kind = inode->kind;
+        inode->stored.size = inode->size;
+        mount__step_locked(f, EVENT_STORED);
+        mount__content_drop_locked(f);
+        mount__note(f->m, inode->name, NOTE_NONE);
+        if (!mount__is_unsaved(inode->name))
+                inode->name->inode = result->unmatched ? NULL : inode;
+}
+
+int mount__store(struct file *f, const char *path)
+{
+        if (f->state == FILE_CLEAN || !path[0])
+                return 0;
+        if (f->state == FILE_BROKEN)
+                return f->error;
+        struct storing s = { .file = f, .path = path };
+        mount__time_text(f->inode->mtime_ns, s.mtime);
+        s.custom[0] = s.mtime;
+        s.custom[1] = f->inode->kind == KIND_LINK ? FILE_LINK "=1" : NULL;
+        int error = send_draft(&s);
+        if (!error) {
+                stored(f, &s.result);
+                mount__draft_reset(f);
+                return 0;
+        }
+        mount__save_failed(f, path, s.why.message[0] ? s.why.message : strerror(error));
+        LOCK_SCOPE(&f->m->lock);
+        mount__step_locked(f, EVENT_STORE_FAILED);
+        if (error == ESTALE || error == EEXIST) { /* the name has the other client's complete file */
+                mount__outdate(f->inode);
+                mount__note(f->m, f->inode->name, NOTE_NONE);
+        }
+        return error;
+}

@@ -1,0 +1,64 @@
+"""Mounts of a bucket, for tests and benchmarks."""
+
+import concurrent.futures
+import contextlib
+import errno
+import os
+import pathlib
+import signal
+import subprocess
+
+from lib.loopfs import own_mounts
+from lib.orlop import BINARY, scratch, skip
+
+ENV = {k: v for k, v in os.environ.items() if not k.startswith(("ORLOP_", "AIS_", "AWS_"))}
+PIDS = {}  # of the running mounts, by directory
+
+
+def require_fuse():
+    try:
+        os.close(os.open("/dev/fuse", os.O_RDWR))
+    except OSError as e:
+        skip(f"/dev/fuse cannot be used here: {e.strerror}")
+    if os.geteuid() != 0:
+        skip("mounting requires root here")
+    own_mounts()
+
+
+@contextlib.contextmanager
+def mounted(url, bucket, *options):
+    at = scratch("orlop-mount-")
+    program = pathlib.Path(BINARY).with_name("orlop-mount")
+    command = [program, f"ais://{bucket}", at, f"--endpoint={url}", "--foreground", *options]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=ENV) as p:
+        try:
+            assert "mounted" in p.stdout.readline()
+            PIDS[at] = p.pid
+            yield at
+        finally:
+            if subprocess.run(["umount", at], check=False).returncode:
+                p.send_signal(signal.SIGINT)
+            assert p.wait(600) == 0  # the mount asserts that it has freed all names and buffers
+            at.rmdir()
+
+
+def outcome(call, *args):
+    """The result, or the name of the error."""
+    try:
+        return call(*args)
+    except OSError as e:
+        return errno.errorcode[e.errno]
+
+
+def in_parallel(call, items):
+    with concurrent.futures.ThreadPoolExecutor(len(items)) as pool:
+        return list(pool.map(call, items))
+
+
+def append(path, data):
+    with open(path, "ab") as f:
+        return f.write(data)
+
+
+def objects(wire, bucket):
+    return {name: wire.expect(wire.get(bucket, name))[2] for name in wire.names(bucket)}
