@@ -243,15 +243,27 @@ static PyObject *bucket_huge_pages(PyObject *self, PyObject *args)
         return Py_NewRef(Py_None);
 }
 
-/* fetch(path, query[, header]) -> bytearray: any GET; path and query are percent-encoded */
+static PyObject *bucket_token(PyObject *self, PyObject *unused)
+{
+        (void)unused;
+        char *token = orlop_token(((struct core_bucket *)self)->h);
+        PyObject *text = token ? PyUnicode_FromString(token) : PyErr_NoMemory();
+        free(token);
+        return text;
+}
+
+/* fetch(path, query, header=None, body=None) -> bytearray: a GET, or a POST of the body.
+ * The path and the query are percent-encoded. */
 static PyObject *bucket_fetch(PyObject *self, PyObject *args)
 {
         struct core_bucket *b = (struct core_bucket *)self;
         struct orlop_call c = { .method = "GET" };
         struct orlop_error e;
         enum orlop_code code;
-        if (!PyArg_ParseTuple(args, "ss|s:fetch", &c.path, &c.query, &c.header[0]))
+        if (!PyArg_ParseTuple(args, "ss|zz:fetch", &c.path, &c.query, &c.header[0], &c.json))
                 return NULL;
+        if (c.json)
+                c.method = "POST";
         struct target t = { .grown = PyByteArray_FromStringAndSize(NULL, 0) };
         if (!t.grown)
                 return NULL;
@@ -330,6 +342,7 @@ static PyObject *bucket_head(PyObject *self, PyObject *args)
 
 struct page {
         PyObject *list;
+        PyObject *times; /* may be null */
         Py_ssize_t left;
         bool bad;
 };
@@ -345,11 +358,17 @@ static bool on_entry(void *arg, const struct orlop_entry *x)
                                        : NULL;
                 page->bad = !entry || PyList_Append(page->list, entry) != 0;
                 Py_XDECREF(entry);
+                if (!page->bad && page->times) {
+                        PyObject *modified = PyUnicode_FromString(x->modified);
+                        page->bad = !modified || PyList_Append(page->times, modified) != 0;
+                        Py_XDECREF(modified);
+                }
         });
         return !page->bad && --page->left > 0;
 }
 
-/* list(prefix, after, recursive, most) -> [(name, size, is_dir, checksum)] */
+/* list(prefix, after, recursive, most[, times]) -> [(name, size, is_dir, checksum)]
+ * The list `times` gets the last write of each entry. */
 static PyObject *bucket_list(PyObject *self, PyObject *args)
 {
         struct core_bucket *b = (struct core_bucket *)self;
@@ -358,7 +377,8 @@ static PyObject *bucket_list(PyObject *self, PyObject *args)
         struct page page = { .list = NULL };
         struct orlop_error e;
         enum orlop_code code;
-        if (!PyArg_ParseTuple(args, "zzpn:list", &prefix, &after, &recursive, &page.left))
+        if (!PyArg_ParseTuple(args, "zzpn|O!:list", &prefix, &after, &recursive, &page.left,
+                              &PyList_Type, &page.times))
                 return NULL;
         page.list = PyList_New(0);
         if (!page.list)
@@ -605,6 +625,7 @@ static PyMethodDef methods[] = {
           "get(object, member=None, offset=0, length=0) -> bytearray" },
         { "get_into", bucket_get_into, METH_VARARGS, "get_into(object, offset, buffer) -> tuple" },
         { "huge_pages", bucket_huge_pages, METH_VARARGS, "huge_pages(buffer)" },
+        { "token", bucket_token, METH_NOARGS, "token() -> str" },
         { "fetch", bucket_fetch, METH_VARARGS, "fetch(path, query) -> bytearray" },
         { "upload_begin", core__upload_begin, METH_VARARGS, "upload_begin(object) -> upload" },
         { "upload_part", core__upload_part, METH_VARARGS, "upload_part(upload, number, buffer)" },

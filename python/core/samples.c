@@ -199,6 +199,18 @@ static bool fill(struct core_items *x, struct orlop_item *item, PyObject *name)
                 member = PyTuple_GetItem(name, 1);
                 name = PyTuple_GetItem(name, 0);
         }
+        if (member && PySlice_Check(member)) { /* a range of the object */
+                Py_ssize_t start, stop, step;
+                if (PySlice_Unpack(member, &start, &stop, &step) != 0)
+                        return false;
+                if (start < 0 || stop <= start || step != 1) {
+                        PyErr_SetString(PyExc_ValueError, "a range requires 0 <= start < stop");
+                        return false;
+                }
+                item->offset = start;
+                item->length = stop == PY_SSIZE_T_MAX ? -1 : stop - start;
+                member = NULL;
+        }
         item->object = text_of(x, name, ORLOP_OBJECT_MAX);
         if (item->object && member && member != Py_None)
                 item->member = text_of(x, member, 4096);

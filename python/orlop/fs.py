@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import atexit
 import logging
+import os
 import shutil
 import sys
 import warnings
@@ -20,17 +21,21 @@ from opcode import opmap
 from tempfile import SpooledTemporaryFile
 from types import FrameType
 from typing import Any, NamedTuple
+from urllib.parse import quote
 
 import fsspec
 from fsspec.caching import BaseCache
+from fsspec.callbacks import DEFAULT_CALLBACK
 from fsspec.mapping import FSMap
 from fsspec.spec import AbstractBufferedFile, AbstractFileSystem
 
-from . import _core, _streams
-from .bucket import Bucket, _raw, join_endpoints
-from .errors import Denied, NotFound
+from . import _core, _fs_bulk, _presign, _streams
+from ._fs_bulk import AWAY, Plan, chunks, each
+from .bucket import _PAGE, Bucket, Entry, _raw, join_endpoints
+from .errors import Denied, Error, Invalid, NotFound
 
 _ABSENT = (FileNotFoundError, IsADirectoryError)
+_BATCH, _SMALL = 128, 1 << 20  # objects in one get-batch request; the largest that get() puts there
 _MODES = ("rb", "wb", "ab", "xb")
 _IN_MEMORY = (
     64 << 20
@@ -124,8 +129,8 @@ class OrlopFileSystem(AbstractFileSystem):
         found = [
             _directory(f"{bucket}/{e.name.rstrip('/')}")
             if e.is_dir or e.name.endswith("/")
-            else _file(bucket, e)
-            for e in b.list(prefix, recursive=False)
+            else _file(bucket, e, modified)
+            for e, modified in _listing(b, prefix, recursive=False)
             if e.name != prefix
         ]
         if found or not name:
@@ -155,6 +160,7 @@ class OrlopFileSystem(AbstractFileSystem):
                     "etag": i.etag,
                     "version": i.version,
                     "last_modified": i.last_modified,
+                    "mtime": parsedate_to_datetime(i.last_modified).timestamp() if i.last_modified else None,
                 }
         if not b._has_prefix(name + "/" if name else "") and name:
             raise FileNotFoundError(path)
@@ -193,6 +199,7 @@ class OrlopFileSystem(AbstractFileSystem):
         maxdepth: int | None = None,
         withdirs: bool = False,
         detail: bool = False,
+        _marked: set[str] | None = None,
         **kwargs: Any,
     ) -> Any:
         """Everything below a path, by one recursive listing."""
@@ -204,11 +211,13 @@ class OrlopFileSystem(AbstractFileSystem):
         found: dict[str, dict[str, Any]] = {}
         empty = True
         try:
-            for e in self._bucket(bucket).list(prefix):
+            for e, modified in _listing(self._bucket(bucket), prefix, recursive=True):
                 empty = False
                 *folders, file = e.name[len(prefix) :].split("/")
                 if file and (maxdepth is None or len(folders) < maxdepth):
-                    found[f"{bucket}/{e.name}"] = _file(bucket, e)
+                    found[f"{bucket}/{e.name}"] = _file(bucket, e, modified)
+                if not file and _marked is not None:
+                    _marked.add(f"{bucket}/{e.name[:-1]}")
                 if withdirs:
                     folder = top
                     for word in folders[:maxdepth]:
@@ -232,6 +241,17 @@ class OrlopFileSystem(AbstractFileSystem):
         i = b.info(name)
         return f"{i.checksum_type}:{i.checksum}" if i.checksum else f"{i.version}:{i.size}"
 
+    def sign(self, path: str, expiration: int = 100, **kwargs: Any) -> str:
+        """A link that reads the object for this many seconds. If the cluster requires no credentials, it never expires."""
+        _check_options(path, kwargs)
+        b, name = self._object(path)
+        if not (s3 := _fs_bulk.s3_path(b)):
+            raise NotImplementedError(f"{b.uri}: sign() supports only ais:// buckets; use `orlop share`")
+        b.info(name)  # this also moves on to a node that responds
+        key = quote(_raw(name))
+        signed = _presign.link(b, f"{s3}/{key}", int(expiration))
+        return signed or f"{b._core.endpoint}/v1/objects/{self._split(path)[0]}/{key}"
+
     # ---- reading and writing ----
 
     def cat_file(
@@ -245,18 +265,95 @@ class OrlopFileSystem(AbstractFileSystem):
         first, last, _ = slice(start, end).indices(version.size)
         return version.read(first, last)
 
+    def _read_batch(self, wanted: Sequence[tuple[str, Any, Any]]) -> list[Any]:
+        """The data or the error of each (path, start, end). What get-batch cannot deliver is read singly."""
+        found: dict[int, Any] = {}
+        items: dict[str, dict[int, Any]] = {}
+        for i, (path, start, end) in enumerate(wanted):
+            bucket, name = self._split(path)
+            if name and not start and end is None:
+                items.setdefault(bucket, {})[i] = name
+            elif name and 0 <= (start or 0) < (sys.maxsize if end is None else end):
+                items.setdefault(bucket, {})[i] = name, slice(start, end)
+        for bucket, some in items.items():
+            try:
+                samples = self._bucket(bucket)._core.get_many(some.values(), True)
+            except AWAY as e:
+                found.update(dict.fromkeys(some, e))
+            except (Error, ValueError, MemoryError):
+                continue
+            else:
+                found.update((i, bytes(s)) for i, s in zip(some, samples, strict=True) if s is not None)
+
+        def read(i: int) -> None:
+            try:
+                found[i] = self.cat_file(*wanted[i])
+            except (OSError, ValueError) as e:
+                found[i] = e
+
+        each(read, (i for i in range(len(wanted)) if i not in found))
+        return [found[i] for i in range(len(wanted))]
+
+    def cat_ranges(
+        self, paths: Any, starts: Any, ends: Any, max_gap: Any = None, on_error: str = "return", **kwargs: Any
+    ) -> Any:
+        if max_gap is not None or not isinstance(paths, list):
+            return super().cat_ranges(paths, starts, ends, max_gap, on_error, **kwargs)
+        _check_options("cat", kwargs)
+        starts, ends = (x if isinstance(x, list) else [x] * len(paths) for x in (starts, ends))
+        found = []
+        for some in chunks(list(zip(paths, starts, ends, strict=True)), _BATCH):
+            for value in self._read_batch(some):
+                if on_error != "return" and isinstance(value, Exception):
+                    raise value
+                found.append(value)
+        return found
+
     def cat(self, path: Any, recursive: bool = False, on_error: str = "raise", **kwargs: Any) -> Any:
         # fsspec's mapper asks for "return" and then drops the errors itself; zarr fills such chunks with zeros.
         omits = on_error == "omit" or sys._getframe(1).f_globals.get("__name__") == FSMap.__module__
-        found = super().cat(path, recursive, "return" if on_error == "omit" else on_error, **kwargs)
-        if not omits or not isinstance(found, dict):
-            return found
-        for value in found.values():
-            if isinstance(value, Exception) and not isinstance(value, _ABSENT):
+        plan = Plan(self)
+        paths = plan.expand_path(path, recursive=recursive, maxdepth=kwargs.get("maxdepth"))
+        if not isinstance(path, list) and paths == [self._strip_protocol(path)] and paths[0] not in plan.marked:
+            return self.cat_file(paths[0], **kwargs)
+        paths = [p for p in paths if p not in plan.known or not plan.isdir(p)]
+        start, end = kwargs.pop("start", None), kwargs.pop("end", None)
+        values = self.cat_ranges(paths, start, end, None, "return" if on_error == "omit" else on_error, **kwargs)
+        for value in values:
+            if omits and isinstance(value, Exception) and not isinstance(value, _ABSENT):
                 raise value
-        if on_error == "omit":
-            return {p: value for p, value in found.items() if not isinstance(value, Exception)}
-        return found
+        return {p: v for p, v in zip(paths, values, strict=True) if on_error != "omit" or isinstance(v, bytes)}
+
+    def get(
+        self,
+        rpath: Any,
+        lpath: Any,
+        recursive: bool = False,
+        callback: Any = DEFAULT_CALLBACK,
+        maxdepth: int | None = None,
+        **kwargs: Any,
+    ) -> None:
+        plan = Plan(self)
+        plan.get(rpath, lpath, recursive=recursive, maxdepth=maxdepth)
+        callback.set_size(len(plan.pairs))
+        for some in chunks(plan.pairs, _BATCH):
+            each(plan.kind, (p for p, _ in some if p not in plan.known))
+            small = [p for p, _ in some if not kwargs and plan.kind(p) == "file" and plan.size(p) <= _SMALL]
+            data = dict(zip(small, self.cat_ranges(small, None, None, on_error="raise"), strict=True))
+            for path, local in callback.wrap(some):
+                with callback.branched(path, local) as child:
+                    if path in data and isinstance(local, (str, os.PathLike)):
+                        _write_local(local, data[path], child)
+                    elif plan.isdir(path):
+                        os.makedirs(local, exist_ok=True)
+                    else:
+                        self.get_file(path, local, callback=child, **kwargs)
+
+    def pipe(self, path: Any, value: Any = None, **kwargs: Any) -> None:
+        if isinstance(path, dict):
+            each(lambda p: self.pipe_file(p, path[p], **kwargs), path)
+        else:
+            super().pipe(path, value, **kwargs)
 
     def get_mapper(
         self, root: str = "", check: bool = False, create: bool = False, missing_exceptions: Any = None
@@ -321,7 +418,7 @@ class OrlopFileSystem(AbstractFileSystem):
         bucket, name = self._split(path)
         if name:  # a directory exists as long as it has an object or a folder marker
             b, marker = self._bucket(bucket), name + "/"
-            if [entry[0] for entry in b._core.list(marker, None, True, 1)] == [marker]:
+            if [entry[0] for entry in b._core.list(marker, None, True, 2)] == [marker]:
                 b.delete(marker, missing_ok=True)
             return
         if self._bucket(bucket)._has_prefix(""):
@@ -335,17 +432,61 @@ class OrlopFileSystem(AbstractFileSystem):
     def rm_file(self, path: str) -> None:
         self._rm(path)
 
-    def rm(self, path: Any, recursive: bool = False, maxdepth: int | None = None) -> None:
-        paths = [path] if isinstance(path, str) else path
-        named = {self._strip_protocol(p) for p in paths}
-        for p in reversed(self.expand_path(paths, recursive=recursive, maxdepth=maxdepth)):
-            kind = self._type(p)
-            if kind == "file":
-                self._rm(p)
-            elif kind == "directory" and not recursive and p in named and self.ls(p):
-                raise IsADirectoryError(f"{p} is a directory that is not empty: pass recursive=True")
-            elif kind == "directory" or not self._split(p)[1]:
+    def _remove(self, plan: Plan, paths: Sequence[str]) -> None:
+        """Deletes the files, and then the markers of the folders that have become empty, and such buckets."""
+        names: dict[str, list[str]] = {}
+        for p in paths:
+            if plan.kind(p) == "file":
+                bucket, name = self._split(p)
+                names.setdefault(bucket, []).append(name)
+        for bucket, some in names.items():
+            _fs_bulk.delete(self._bucket(bucket), some)
+        for p in sorted(paths, reverse=True):
+            if p in plan.marked or plan.isdir(p) or not self._split(p)[1]:
                 self.rmdir(p)
+
+    def rm(self, path: Any, recursive: bool = False, maxdepth: int | None = None) -> None:
+        plan = Plan(self)
+        named = [self._strip_protocol(p) for p in ([path] if isinstance(path, str) else path)]
+        paths = plan.expand_path(named, recursive=recursive, maxdepth=maxdepth)
+        named = sorted(set(named).intersection(paths))
+        for p in named:  # an object can have the name of a folder
+            plan.known.pop(p, None)
+        for p, kind in zip(named, each(plan.kind, named), strict=True):
+            if kind == "directory" and not recursive and self.ls(p):
+                raise IsADirectoryError(f"{p} is a directory that is not empty: pass recursive=True")
+        self._remove(plan, paths)
+
+    def mv(
+        self, path1: Any, path2: Any, recursive: bool = False, maxdepth: int | None = None, **kwargs: Any
+    ) -> None:
+        """Copies, and then deletes exactly what was copied."""
+        if self._strip_protocol(path1) == self._strip_protocol(path2):
+            return
+        plan = Plan(self)
+        plan.copy(path1, path2, recursive=recursive, maxdepth=maxdepth)
+        pairs = [(source, to) for source, to in plan.pairs if source != to]
+        sources, taken = {source for source, _ in plan.pairs}, set()
+        each(plan.kind, sources - plan.known.keys())
+        for source in sources or [self._strip_protocol(path1)]:
+            if not recursive and plan.isdir(source):
+                raise IsADirectoryError(f"{source} is a directory: pass recursive=True")
+        for source, to in pairs:
+            if plan.isdir(source):
+                if to.startswith(source + "/"):
+                    raise Invalid(f"cannot move {source} into itself, to {to}")
+            elif to in sources or to in taken:
+                raise Invalid(f"cannot move {source} to {to}: that would overwrite another file of this move")
+            taken.add(to)
+        each(lambda pair: self._copy_planned(plan, *pair), pairs)
+        self._remove(plan, [source for source, _ in pairs if source not in taken])
+
+    def _copy_planned(self, plan: Plan, source: str, to: str, **kwargs: Any) -> None:
+        if source not in plan.known or not plan.isdir(source):
+            self.cp_file(source, to, **kwargs)
+        if source in plan.marked and self._split(to)[1]:
+            (a, x), (b, y) = self._object(source), self._object(to)
+            a._core.copy(_raw(x + "/"), b._core, _raw(y + "/"))
 
     def copy(
         self,
@@ -356,8 +497,20 @@ class OrlopFileSystem(AbstractFileSystem):
         on_error: str | None = None,
         **kwargs: Any,
     ) -> None:
-        # fsspec's default for a recursive copy ignores FileNotFoundError, even that of a missing destination bucket.
-        super().copy(path1, path2, recursive, maxdepth, on_error or "raise", **kwargs)
+        def copy_one(pair: tuple[str, str]) -> None:
+            try:
+                self._copy_planned(plan, *pair, **kwargs)
+            except FileNotFoundError:
+                if on_error in (None, "raise"):  # fsspec's default would hide a missing destination bucket
+                    raise
+
+        plan = Plan(self)
+        plan.copy(path1, path2, recursive=recursive, maxdepth=maxdepth)
+        if len({path for pair in plan.pairs for path in pair}) == 2 * len(plan.pairs):
+            each(copy_one, plan.pairs)
+        else:  # the order matters
+            for pair in plan.pairs:
+                copy_one(pair)
 
     def cp_file(self, path1: str, path2: str, **kwargs: Any) -> None:
         _check_options(path1, kwargs)
@@ -373,8 +526,8 @@ class _Mapper(FSMap):
     """fsspec's own mapper hides every error of a deletion."""
 
     def clear(self) -> None:
-        for path in self.fs.find(self.root):
-            self.fs.rm_file(path)
+        plan = Plan(self.fs)
+        self.fs._remove(plan, sorted({*plan.find(self.root), *plan.marked}))
 
     def __delitem__(self, key: str) -> None:
         try:
@@ -400,8 +553,28 @@ def _directory(name: str) -> dict[str, Any]:
     return {"name": name, "size": 0, "type": "directory"}
 
 
-def _file(bucket: str, e: Any) -> dict[str, Any]:
-    return {"name": f"{bucket}/{e.name}", "size": e.size, "type": "file", "checksum": e.checksum}
+def _file(bucket: str, e: Entry, modified: str) -> dict[str, Any]:
+    mtime = datetime.fromisoformat(modified.replace("Z", "+00:00")).timestamp() if modified else None
+    return {"name": f"{bucket}/{e.name}", "size": e.size, "type": "file", "checksum": e.checksum, "mtime": mtime}
+
+
+def _listing(bucket: Bucket, prefix: str, recursive: bool) -> Iterator[tuple[Entry, str]]:
+    """As Bucket.list(), with the time of each entry."""
+    after = None
+    while True:
+        times: list[str] = []
+        page = bucket._core.list(prefix or None, after, recursive, _PAGE, times)
+        yield from zip((Entry(*entry) for entry in page), times, strict=True)
+        if len(page) < _PAGE:
+            return
+        after = page[-1][0]
+
+
+def _write_local(path: str | os.PathLike[str], data: bytes, callback: Any) -> None:
+    os.makedirs(os.path.dirname(path) or ".", exist_ok=True)
+    callback.set_size(len(data))
+    with open(path, "wb") as f:
+        callback.relative_update(f.write(data))
 
 
 def _raise_unless_absent(error: OSError) -> None:

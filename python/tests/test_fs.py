@@ -4,8 +4,11 @@ import contextlib
 import gc
 import io
 import itertools
+import re
 import subprocess
 import sys
+import urllib.error
+import urllib.request
 
 import fsspec
 import pytest
@@ -284,3 +287,67 @@ def test_a_file_that_is_open_when_the_program_ends(node, fs, end, stored):
     program = f"import orlop.fs; f = orlop.fs.OrlopFileSystem(endpoint='{node.url}').open('fs/open', 'wb'); f.write(b'new'); {end}"
     subprocess.run([sys.executable, "-c", program], capture_output=True)
     assert fs.cat_file("fs/open") == stored
+
+
+def test_a_move_never_deletes_the_only_copy(fs):
+    files = {"fs/own/a": b"1", "fs/own/b": b"2", "fs/own/sub/a": b"3"}
+    fs.pipe(files)
+    for source, to in ("fs/own/a", "fs/own/"), ("fs/own/a", "ais://fs/own/a"), ("fs/own", "fs"), ("fs/own/*", "fs/own/"):
+        fs.mv(source, to, recursive=True)
+    pair = ["fs/own/a", "fs/own/b"]
+    for source, to in ("fs/own", "fs/own/old"), (pair, pair[::-1]), (["fs/own/a", "fs/own/sub/a"], "fs/flat/"):
+        with pytest.raises(orlop.Invalid):
+            fs.mv(source, to, recursive=True)
+    with pytest.raises(IsADirectoryError):
+        fs.mv("fs/own", "fs/other")
+    assert fs.cat("fs/own", recursive=True) == files
+    fs.mv("fs/own", "fs/shallow", recursive=True, maxdepth=1)
+    assert fs.find("fs/own") == ["fs/own/sub/a"]
+
+
+def test_markers_are_folders(node, fs, tmp_path):
+    wire = node.wire()
+    for name in "m/", "m/empty/", "m/sub/", "m/sub/file":
+        wire.expect(wire.request("PUT", f"/s3/fs/{name}", b""))
+    fs.mv("fs/m", "fs/n", recursive=True)
+    assert not fs.exists("fs/m")
+    assert fs.ls("fs/n", detail=False) == ["fs/n/empty", "fs/n/sub"]
+    assert fs.isdir("fs/n/empty/") and fs.ls("fs/n/empty") == []
+    assert fs.find("fs/n") == list(fs.cat("fs/n", recursive=True)) == ["fs/n/sub/file"]
+    fs.get("fs/n", str(tmp_path), recursive=True)
+    assert (tmp_path / "n/empty").is_dir() and (tmp_path / "n/sub/file").is_file()
+    fs.get_mapper("fs/n").clear()
+    assert not fs.exists("fs/n")
+
+
+def test_bulk_calls_take_few_requests(node, fs, tmp_path):
+    def requests():
+        text = node.wire().request("GET", "/metrics")[2].decode()
+        return sum(map(int, re.findall(r"^orlop_http_requests_total\S* (\d+)$", text, re.M)))
+
+    files = {f"fs/bulk/<{i}&": b"%05d" % i for i in range(100)}
+    fs.pipe(files)
+    ranges = list(itertools.product((None, 0, 2, 5, 9, -2), (None, 0, 3, 99, -1)))
+    for start, end in ranges:
+        assert fs.cat_ranges(["fs/bulk/<12&"], start, end) == [b"00012"[start:end]]
+    listed = fs.ls("fs/bulk")[0]
+    assert listed["mtime"] == fs.info(listed["name"])["mtime"] == fs.modified(listed["name"]).timestamp()
+    before = requests()
+    assert fs.cat(list(files)) == files
+    assert fs.cat_ranges(list(files), 3, 5) == [data[3:] for data in files.values()]
+    fs.get("fs/bulk", str(tmp_path), recursive=True)
+    fs.rm("fs/bulk", recursive=True)
+    assert 0 < requests() - before < 40
+    assert {f"fs/bulk/{p.name}": p.read_bytes() for p in (tmp_path / "bulk").iterdir()} == files
+    assert not fs.exists("fs/bulk")
+
+
+def test_sign():
+    with Node(env={"ORLOP_ACCESS_KEY": "signer", "ORLOP_SECRET_KEY": "signer-secret"}) as node:
+        fs = OrlopFileSystem(endpoint=node.url, token="signer:signer-secret")
+        fs.mkdir("links")
+        fs.pipe_file("links/a b+ü", b"data")
+        link = fs.sign("links/a b+ü", expiration=3600)
+        assert urllib.request.urlopen(link).read() == b"data"
+        with pytest.raises(urllib.error.HTTPError, match="403"):
+            urllib.request.urlopen(link.replace("Expires=3600", "Expires=3601"))
