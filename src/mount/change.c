@@ -268,10 +268,15 @@ static int check_saved(const struct claim *c)
         return 0;
 }
 
-/* Without a checksum, a rename changes what identifies the data. */
-static int identify_again(struct file *f, const char *path)
+static int follow_rename(struct file *f, const char *path)
 {
         struct facts *stored = &f->inode->stored, now;
+        if (f->draft.upload) { /* it was refused, and would complete under the old name */
+                LOCK_SCOPE(&f->m->lock);
+                f->error = EIO;
+                mount__step_locked(f, EVENT_WRITE_FAILED);
+        }
+        /* Without a checksum, a rename changes what identifies the data. */
         if (stored->cksum || stored->unmatched || mount__head(f->m, path, &now, NULL) != 0)
                 return 0;
         LOCK_SCOPE(&f->m->lock);
@@ -326,5 +331,5 @@ int mount_rename(struct mount *m, struct mount_inode *from, const char *leaf, st
         mutex_lock(&m->lock);
         mount__name_move(m, old.name, new.name);
         mutex_unlock(&m->lock);
-        return mount__each_file(&old, identify_again);
+        return mount__each_file(&old, follow_rename);
 }

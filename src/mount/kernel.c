@@ -70,14 +70,19 @@ bool kernel_interrupted(void *arg)
                (fuse_req_interrupted(asking) && (!storing || is_being_killed(fuse_req_ctx(asking)->pid)));
 }
 
+/* The list can skip an entry if other locks are released while it is read, so it is read several times. */
 bool kernel_is_locked(uint64_t number)
 {
-        AUTO_BUF struct buf locks = BUF_INIT;
         char field[32];
         snprintf(field, sizeof(field), ":%llu ", (unsigned long long)number);
-        err_free(file_read_all(AT_FDCWD, "/proc/locks", 16 << 20, &locks));
-        const char *text = buf_cstr(&locks);
-        return text && strstr(text, field);
+        for (unsigned i = 0; i < 3; i++) {
+                AUTO_BUF struct buf locks = BUF_INIT;
+                err_free(file_read_all(AT_FDCWD, "/proc/locks", 16 << 20, &locks));
+                const char *text = buf_cstr(&locks);
+                if (text && strstr(text, field))
+                        return true;
+        }
+        return false;
 }
 
 static const struct kernel_mount *of(fuse_req_t req)
