@@ -515,7 +515,7 @@ static const struct cli_command commands[] = {
           .preview = cli__preview_fetch },
         { .name = "mount", .synopsis = "URI DIR", .summary = "mount a bucket as a directory",
           .details = "Requires the orlop-mount package. A \"/\" in an object name separates directories. A written file is\n"
-                     "uploaded when it is closed, and close() reports a failed upload. Unmount with \"fusermount3 -u DIR\".",
+                     "stored when it is closed, and close() reports a failed upload. Unmount with \"fusermount3 -u DIR\".",
           .examples = "  orlop mount ais://train /mnt/train --read-only\n"
                       "  orlop mount ais://runs/2026 ~/runs -o allow_other",
           .options = mount_options, .min_args = 2, .max_args = 2, .complete = CLI_URI, .offline = true, .run = cli__run_mount },

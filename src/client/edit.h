@@ -16,10 +16,16 @@ struct client_edit {
 /* UNSUPPORTED: the cluster does not accept edits and conditional completions yet. */
 enum orlop_code client_edit_probe(struct orlop *h, const struct orlop_bucket *b);
 /* Changes ranges of an object. meta/edit.h describes the body. */
-enum orlop_code client_edit(struct orlop *h, const struct orlop_bucket *b, const char *object, const struct client_edit *edit, const struct orlop_source *body, struct orlop_info *ret_info, struct orlop_error *ret_error);
+enum orlop_code client_edit(struct orlop *h, const struct orlop_bucket *b, const char *object,
+                            const struct client_edit *edit, const struct orlop_source *body,
+                            struct orlop_info *ret_info, struct orlop_error *ret_error);
 /* As orlop_upload_part(). The server verifies `cksum`, unless it is null. */
-enum orlop_code client_upload_part(struct orlop_upload *u, unsigned number, const struct orlop_source *body, const char *cksum, struct orlop_error *ret_error);
+enum orlop_code client_upload_part(struct orlop_upload *u, unsigned number,
+                                   const struct orlop_source *body, const char *cksum,
+                                   struct orlop_error *ret_error);
 /* As orlop_upload_complete(). With the condition EDIT_ABSENT or "any", the object gets `custom`. */
-enum orlop_code client_upload_complete(struct orlop_upload *u, unsigned nparts, const char *condition, const char *const *custom, struct orlop_error *ret_error);
+enum orlop_code client_upload_complete(struct orlop_upload *u, unsigned nparts,
+                                       const char *condition, const char *const *custom,
+                                       struct orlop_error *ret_error);
 
 #endif

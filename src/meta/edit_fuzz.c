@@ -19,7 +19,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         struct edit_parser p = { .size = SIZE, .write = check, .arg = &end };
         struct err *e = NULL;
         for (size_t at = 0; e == NULL && at < size; at += 7)
-                e = edit_parse(&p, (struct str){ (const char *)data + at, MIN(size - at, (size_t)7) });
+                e = edit_parse(&p,
+                               (struct str){ (const char *)data + at, MIN(size - at, (size_t)7) });
         err_free(e != NULL ? e : edit_parse_end(&p));
         return 0;
 }

@@ -16,7 +16,8 @@ static int remove_object(struct mount *m, const char *path)
         return error == ENOENT && p.failures > 0 ? 0 : error;
 }
 
-static int rename_object(struct mount *m, const char *from, const char *to, const struct facts *facts)
+static int rename_object(struct mount *m, const char *from, const char *to,
+                         const struct facts *facts)
 {
         struct backoff p = { .failures = 0 };
         struct facts now;
@@ -24,7 +25,8 @@ static int rename_object(struct mount *m, const char *from, const char *to, cons
         do
                 error = mount__errno(orlop_rename(m->h, &m->o.bucket, from, to, NULL));
         while (mount__again(m, &p, &error));
-        if (error == ENOENT && p.failures > 0 && mount__head(m, to, &now, NULL) == 0 && mount__same(&now, facts))
+        if (error == ENOENT && p.failures > 0 && mount__head(m, to, &now, NULL) == 0 &&
+            mount__same(&now, facts))
                 error = 0; /* only the response was lost */
         if (!error && !facts->exact_time && mount__store_time(m, to, facts->mtime_ns) != 0)
                 mount__say(m, "%s was renamed, but its modification time could not be kept", to);
@@ -48,7 +50,8 @@ static int create_marker(struct mount *m, const char *folder, int64_t mtime_ns)
                 return error;
         mount__time_text(mtime_ns, mtime);
         do
-                error = mount__errno(client_edit(m->h, &m->o.bucket, marker.text, &edit, NULL, &info, NULL));
+                error = mount__errno(
+                        client_edit(m->h, &m->o.bucket, marker.text, &edit, NULL, &info, NULL));
         while (mount__again(m, &p, &error));
         if (error != EBUSY)
                 return error;
@@ -56,7 +59,8 @@ static int create_marker(struct mount *m, const char *folder, int64_t mtime_ns)
         return error || now.mtime_ns == mtime_ns ? error : EEXIST;
 }
 
-int mount_mkdir(struct mount *m, struct mount_inode *folder, const char *leaf, struct mount_inode **ret)
+int mount_mkdir(struct mount *m, struct mount_inode *folder, const char *leaf,
+                struct mount_inode **ret)
 {
         struct facts facts = { .kind = KIND_FOLDER, .mtime_ns = clock_wall_ns() };
         AUTO_CLAIM struct claim c;
@@ -83,9 +87,11 @@ static void preserve(struct mount *m, struct mount_inode *folder, unsigned leavi
         unsigned objects;
         bool marked;
         mutex_lock(&m->lock);
-        bool safe = folder == &m->root || folder->stored.marked || mount__path(m, folder->name, &path) != 0;
+        bool safe = folder == &m->root || folder->stored.marked ||
+                    mount__path(m, folder->name, &path) != 0;
         mutex_unlock(&m->lock);
-        if (safe || mount__look_in(m, path.text, &objects, &marked) != 0 || (!marked && (objects == 0 || objects > leaving)))
+        if (safe || mount__look_in(m, path.text, &objects, &marked) != 0 ||
+            (!marked && (objects == 0 || objects > leaving)))
                 return;
         int error = marked ? 0 : create_marker(m, path.text, clock_wall_ns());
         LOCK_SCOPE(&m->lock);
@@ -104,7 +110,9 @@ static int remove_empty_folder(const struct claim *c)
         if (!error && (objects > 0 || mount__has_local(c->m, c->name)))
                 error = ENOTEMPTY;
         mutex_unlock(&c->m->lock);
-        return !error && marked && mount__join(&marker, c->path.text, "/") ? remove_object(c->m, marker.text) : error;
+        return !error && marked && mount__join(&marker, c->path.text, "/")
+                       ? remove_object(c->m, marker.text)
+                       : error;
 }
 
 int mount_rmdir(struct mount *m, struct mount_inode *folder, const char *leaf)
@@ -126,23 +134,29 @@ int mount_rmdir(struct mount *m, struct mount_inode *folder, const char *leaf)
 static int store_folder_time(struct mount *m, const char *folder, int64_t mtime_ns)
 {
         struct path marker;
-        int error = mount__join(&marker, folder, "/") ? mount__store_time(m, marker.text, mtime_ns) : ENAMETOOLONG;
+        int error = mount__join(&marker, folder, "/") ? mount__store_time(m, marker.text, mtime_ns)
+                                                      : ENAMETOOLONG;
         if (error == ENOENT)
                 error = create_marker(m, folder, mtime_ns);
-        return error == ENOTSUP || error == EACCES || error == EEXIST ? 0 : error; /* as in mount_mkdir() */
+        return error == ENOTSUP || error == EACCES || error == EEXIST
+                       ? 0
+                       : error; /* as in mount_mkdir() */
 }
 
 int mount_set_time(struct mount *m, struct mount_inode *inode, int64_t mtime_ns)
 {
         AUTO_CLAIM struct claim c;
-        int error = mount__claim(m, inode, inode->kind == KIND_FOLDER ? CLAIM_SHARED : CLAIM_EXCLUSIVE, &c);
+        int error = mount__claim(m, inode,
+                                 inode->kind == KIND_FOLDER ? CLAIM_SHARED : CLAIM_EXCLUSIVE, &c);
         if (error)
                 return error;
         mutex_lock(&m->lock);
-        bool local = c.removed || inode == &m->root || (inode->file && inode->file->state != FILE_CLEAN);
+        bool local =
+                c.removed || inode == &m->root || (inode->file && inode->file->state != FILE_CLEAN);
         mutex_unlock(&m->lock);
         if (!local)
-                error = (inode->kind == KIND_FOLDER ? store_folder_time : mount__store_time)(m, c.path.text, mtime_ns);
+                error = (inode->kind == KIND_FOLDER ? store_folder_time
+                                                    : mount__store_time)(m, c.path.text, mtime_ns);
         if (error)
                 return error;
         LOCK_SCOPE(&m->lock);
@@ -166,7 +180,8 @@ int mount_unlink(struct mount *m, struct mount_inode *folder, const char *leaf)
                 return error;
         mutex_lock(&m->lock);
         bool known = mount__is_unsaved(c.name) || c.name->note == NOTE_FAILED_SAVE;
-        bool never_sent = mount__is_unsaved(c.name) && c.name->inode->stored.kind == KIND_ABSENT && c.name->note == NOTE_NONE;
+        bool never_sent = mount__is_unsaved(c.name) && c.name->inode->stored.kind == KIND_ABSENT &&
+                          c.name->note == NOTE_NONE;
         mutex_unlock(&m->lock);
         if (!never_sent) {
                 preserve(m, folder, 1);
@@ -187,7 +202,7 @@ struct moving {
         struct moved {
                 char *suffix; /* begins with a slash */
                 struct facts facts;
-        } *v;
+        } * v;
         size_t n, cap;
         atomic_size_t next;
         atomic_int error;
@@ -221,8 +236,10 @@ static void move_some(void *arg)
         struct moving *x = arg;
         for (size_t i; !x->error && (i = x->next++) < x->n;) {
                 struct path from, to;
-                bool fits = mount__join(&from, x->from, x->v[i].suffix) && mount__join(&to, x->to, x->v[i].suffix);
-                int error = fits ? rename_object(x->m, from.text, to.text, &x->v[i].facts) : ENAMETOOLONG;
+                bool fits = mount__join(&from, x->from, x->v[i].suffix) &&
+                            mount__join(&to, x->to, x->v[i].suffix);
+                int error = fits ? rename_object(x->m, from.text, to.text, &x->v[i].facts)
+                                 : ENAMETOOLONG;
                 if (error)
                         x->error = error;
         }
@@ -239,7 +256,9 @@ static int rename_folder(const struct claim *from, const struct claim *to)
                 return error;
         do {
                 clear(&x);
-                error = mount__errno(orlop_list(m->h, &m->o.bucket, prefix.text, NULL, ORLOP_LIST_RECURSIVE | ORLOP_LIST_CONTENT, add, &x, NULL));
+                error = mount__errno(orlop_list(m->h, &m->o.bucket, prefix.text, NULL,
+                                                ORLOP_LIST_RECURSIVE | ORLOP_LIST_CONTENT, add, &x,
+                                                NULL));
         } while (mount__again(m, &p, &error));
         if (!error)
                 crew_run("rename", (unsigned)MIN(x.n + 1, AT_ONCE), move_some, &x);
@@ -258,10 +277,14 @@ static int check_saved(const struct claim *c)
 {
         struct path path;
         LOCK_SCOPE(&c->m->lock);
-        LIST_FOREACH(l, &c->m->notes) {
+        LIST_FOREACH (l, &c->m->notes) {
                 const struct name *name = LIST_ENTRY(l, struct name, in_notes);
-                if (name->note == NOTE_FAILED_SAVE && mount__is_within(name, c->name) && mount__path(c->m, name, &path) == 0) {
-                        mount__say(c->m, "%s was not renamed, because the last save of %s failed: write that file again, or touch and delete it", c->path.text, path.text);
+                if (name->note == NOTE_FAILED_SAVE && mount__is_within(name, c->name) &&
+                    mount__path(c->m, name, &path) == 0) {
+                        mount__say(c->m,
+                                   "%s was not renamed, because the last save of %s failed: write "
+                                   "that file again, or touch and delete it",
+                                   c->path.text, path.text);
                         return EIO;
                 }
         }
@@ -280,7 +303,8 @@ static int follow_rename(struct file *f, const char *path)
         if (stored->cksum || stored->unmatched || mount__head(f->m, path, &now, NULL) != 0)
                 return 0;
         LOCK_SCOPE(&f->m->lock);
-        if (f->inode->name->inode == f->inode && now.kind == stored->kind && now.size == stored->size) {
+        if (f->inode->name->inode == f->inode && now.kind == stored->kind &&
+            now.size == stored->size) {
                 *stored = now;
                 mount__content_drop_locked(f);
         }
@@ -299,7 +323,8 @@ static int describe(const struct claim *c, struct facts *ret)
         return 0;
 }
 
-static int prepare_rename(const struct claim *from, const struct claim *to, bool keep, struct facts *ret)
+static int prepare_rename(const struct claim *from, const struct claim *to, bool keep,
+                          struct facts *ret)
 {
         int error = keep ? describe(to, ret) : ENOENT;
         if (error != ENOENT)
@@ -314,7 +339,8 @@ static int prepare_rename(const struct claim *from, const struct claim *to, bool
         return error || ret->kind == KIND_FOLDER ? error : mount__each_file(to, mount__retain);
 }
 
-int mount_rename(struct mount *m, struct mount_inode *from, const char *leaf, struct mount_inode *to, const char *new_leaf, bool keep)
+int mount_rename(struct mount *m, struct mount_inode *from, const char *leaf,
+                 struct mount_inode *to, const char *new_leaf, bool keep)
 {
         struct facts facts = { .size = 0 };
         AUTO_CLAIM struct claim old, new;
@@ -325,7 +351,8 @@ int mount_rename(struct mount *m, struct mount_inode *from, const char *leaf, st
                 return error;
         if (from != to)
                 preserve(m, from, facts.kind == KIND_FOLDER ? ORLOP_FEW : 1);
-        error = facts.kind == KIND_FOLDER ? rename_folder(&old, &new) : rename_object(m, old.path.text, new.path.text, &facts);
+        error = facts.kind == KIND_FOLDER ? rename_folder(&old, &new)
+                                          : rename_object(m, old.path.text, new.path.text, &facts);
         if (error)
                 return error;
         mutex_lock(&m->lock);

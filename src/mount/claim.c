@@ -50,12 +50,15 @@ static int try_take(struct mount *m, const struct wanted *w, size_t n, enum clai
                 if (!names[i])
                         error = ENOMEM;
                 else
-                        error = mount__is_covered(names[i]) ? EAGAIN : mount__path(m, names[i], &w[i].claim->path);
+                        error = mount__is_covered(names[i])
+                                        ? EAGAIN
+                                        : mount__path(m, names[i], &w[i].claim->path);
                 w[i].claim->removed = error == ENOENT && !w[i].leaf;
                 if (w[i].claim->removed)
                         error = 0;
         }
-        if (!error && n == 2 && (mount__is_within(names[0], names[1]) || mount__is_within(names[1], names[0])))
+        if (!error && n == 2 &&
+            (mount__is_within(names[0], names[1]) || mount__is_within(names[1], names[0])))
                 error = EINVAL;
         for (size_t i = 0; i < n; i++)
                 if (error)
@@ -80,19 +83,24 @@ static int claim(struct mount *m, const struct wanted *w, size_t n, enum claim_m
         return error;
 }
 
-int mount__claim(struct mount *m, const struct mount_inode *inode, enum claim_mode mode, struct claim *ret)
+int mount__claim(struct mount *m, const struct mount_inode *inode, enum claim_mode mode,
+                 struct claim *ret)
 {
         return claim(m, &(struct wanted){ inode->name, NULL, ret }, 1, mode);
 }
 
-int mount__claim_in(struct mount *m, const struct mount_inode *folder, const char *leaf, enum claim_mode mode, struct claim *ret)
+int mount__claim_in(struct mount *m, const struct mount_inode *folder, const char *leaf,
+                    enum claim_mode mode, struct claim *ret)
 {
         return claim(m, &(struct wanted){ folder->name, leaf, ret }, 1, mode);
 }
 
-int mount__claim_pair(struct mount *m, const struct mount_inode *from, const char *leaf, const struct mount_inode *to, const char *new_leaf, struct claim *ret_from, struct claim *ret_to)
+int mount__claim_pair(struct mount *m, const struct mount_inode *from, const char *leaf,
+                      const struct mount_inode *to, const char *new_leaf, struct claim *ret_from,
+                      struct claim *ret_to)
 {
-        const struct wanted both[] = { { from->name, leaf, ret_from }, { to->name, new_leaf, ret_to } };
+        const struct wanted both[] = { { from->name, leaf, ret_from },
+                                       { to->name, new_leaf, ret_to } };
         return claim(m, both, 2, CLAIM_EXCLUSIVE);
 }
 

@@ -36,8 +36,10 @@ static bool check(void *arg, const struct orlop_info *info, uint64_t n)
         struct fetch *x = arg;
         struct facts facts = mount__facts(info);
         x->doubtful = !mount__same(&facts, &x->facts);
-        x->data_id = !facts.cksum && info->etag[0] ? hash_xxh3(info->etag, strlen(info->etag)) | 1 : 0;
-        if (n != x->n || facts.size != x->facts.size || (x->doubtful && (n == facts.size || facts.version != x->facts.version)))
+        x->data_id =
+                !facts.cksum && info->etag[0] ? hash_xxh3(info->etag, strlen(info->etag)) | 1 : 0;
+        if (n != x->n || facts.size != x->facts.size ||
+            (x->doubtful && (n == facts.size || facts.version != x->facts.version)))
                 x->error = ESTALE;
         return !x->error;
 }
@@ -65,11 +67,14 @@ static int confirm(const struct fetch *x)
 static int fetch_once(struct fetch *x)
 {
         /* A read without a range is verified against the checksum. */
-        const struct orlop_get_options o = { .offset = (int64_t)x->at, .length = x->n < x->facts.size ? (int64_t)x->n : 0, .on_info = check };
+        const struct orlop_get_options o = { .offset = (int64_t)x->at,
+                                             .length = x->n < x->facts.size ? (int64_t)x->n : 0,
+                                             .on_info = check };
         if (x->facts.unmatched || !x->path[0])
                 return ESTALE;
         x->done = 0;
-        enum orlop_code code = orlop_get(x->m->h, &x->m->o.bucket, x->path, &o, receive, x, NULL, NULL);
+        enum orlop_code code =
+                orlop_get(x->m->h, &x->m->o.bucket, x->path, &o, receive, x, NULL, NULL);
         if (code == ORLOP_NOT_FOUND || code == ORLOP_RANGE || code == ORLOP_CONFLICT)
                 return ESTALE;
         if (code)
@@ -89,7 +94,8 @@ static int fetch(struct fetch *x)
         return error;
 }
 
-int mount__download(struct mount *m, const char *path, const struct facts *facts, uint64_t n, const atomic_uint *wanted, int *ret_fd)
+int mount__download(struct mount *m, const char *path, const struct facts *facts, uint64_t n,
+                    const atomic_uint *wanted, int *ret_fd)
 {
         struct fetch x = { .m = m, .path = path, .facts = *facts, .n = n, .wanted = wanted };
         int error = mount__scratch_new(m, &x.fd);
@@ -152,10 +158,11 @@ static bool is_whole(const struct piece *piece)
 static void drop_idle(struct mount *m, int64_t idle_ns)
 {
         int64_t before = clock_mono_ns() - idle_ns;
-        LIST_FOREACH(file, &m->files)
-                LIST_FOREACH_SAFE(l, next, &LIST_ENTRY(file, struct file, link)->pieces) {
+        LIST_FOREACH (file, &m->files)
+                LIST_FOREACH_SAFE (l, next, &LIST_ENTRY(file, struct file, link)->pieces) {
                         struct piece *piece = LIST_ENTRY(l, struct piece, link);
-                        if (piece->loaded && piece->used_ns < before && (!is_whole(piece) || m->piece_bytes > m->o.memory / 4))
+                        if (piece->loaded && piece->used_ns < before &&
+                            (!is_whole(piece) || m->piece_bytes > m->o.memory / 4))
                                 piece_drop(piece);
                 }
 }
@@ -184,7 +191,12 @@ static struct piece *piece_new(struct file *f, const char *path, uint64_t at, ui
                 return NULL;
         memset(piece, 0, sizeof(*piece));
         piece->refs = 2;
-        piece->x = (struct fetch){ .m = m, .path = piece->path.text, .facts = f->inode->stored, .at = at, .n = n, .p = piece->data };
+        piece->x = (struct fetch){ .m = m,
+                                   .path = piece->path.text,
+                                   .facts = f->inode->stored,
+                                   .at = at,
+                                   .n = n,
+                                   .p = piece->data };
         (void)mount__join(&piece->path, path, "");
         list_append(&f->pieces, &piece->link);
         m->piece_bytes += n;
@@ -217,7 +229,7 @@ static void load_ahead(struct pool_task *task)
 /* The piece that has this offset, or null. Lowers *end to the end of that piece, or to the start of the next. */
 static struct piece *find(struct file *f, uint64_t at, uint64_t *end)
 {
-        LIST_FOREACH(l, &f->pieces) {
+        LIST_FOREACH (l, &f->pieces) {
                 struct piece *piece = LIST_ENTRY(l, struct piece, link);
                 if (piece->x.at > at) {
                         *end = MIN(*end, piece->x.at);
@@ -231,7 +243,7 @@ static struct piece *find(struct file *f, uint64_t at, uint64_t *end)
 
 void mount__content_drop_locked(struct file *f)
 {
-        LIST_FOREACH_SAFE(l, next, &f->pieces)
+        LIST_FOREACH_SAFE (l, next, &f->pieces)
                 piece_drop(LIST_ENTRY(l, struct piece, link));
         free(f->delivered.v);
         f->delivered = (struct ranges){ .n = 0 };
@@ -249,7 +261,8 @@ static const struct stream *advance(struct file *f, uint64_t at, size_t n)
 {
         struct stream *s = NULL, *oldest = f->streams;
         for (struct stream *x = f->streams; x < f->streams + STREAMS; x++) {
-                if (x->run > 0 && at <= x->end + MIN(NEAR, 2 * n) && at + 2 * NEAR >= x->end && (!s || x->used > s->used))
+                if (x->run > 0 && at <= x->end + MIN(NEAR, 2 * n) && at + 2 * NEAR >= x->end &&
+                    (!s || x->used > s->used))
                         s = x;
                 if (x->used < oldest->used)
                         oldest = x;
@@ -273,7 +286,8 @@ static void read_ahead(struct file *f, const char *path, uint64_t at, size_t n)
         (void)mount__ranges_add(&f->delivered, at, at + n);
         uint64_t window = MIN(s->run >= s->end ? s->run : s->run / 4, AHEAD_MAX);
         uint64_t limit = MIN(f->draft.keep, mount__ranges_next(&f->delivered, s->end).start);
-        for (uint64_t next = s->end, end; window >= NEAR && next < MIN(limit, s->end + window); next = end) {
+        for (uint64_t next = s->end, end; window >= NEAR && next < MIN(limit, s->end + window);
+             next = end) {
                 end = MIN(next + window, limit);
                 end = MIN(next + PIECE_MAX, end);
                 if (find(f, next, &end))
@@ -304,7 +318,9 @@ static int read_some(struct file *f, const char *path, char *p, uint64_t at, uin
                 *end = at;
                 return mount__wait_locked(m);
         }
-        struct fetch x = { .m = m, .path = path, .facts = f->inode->stored, .at = at, .n = *end - at, .p = p };
+        struct fetch x = {
+                .m = m, .path = path, .facts = f->inode->stored, .at = at, .n = *end - at, .p = p
+        };
         if (!piece) {
                 mutex_unlock(&m->lock);
                 int error = fetch(&x);
@@ -345,7 +361,8 @@ int mount__content_open(struct file *f, const char *path, bool reads)
         struct mount *m = f->m;
         mutex_lock(&m->lock);
         const struct fetch x = { .m = m, .path = path, .facts = f->inode->stored };
-        bool wanted = reads && x.facts.size > 0 && x.facts.size <= SMALL && !f->inode->was_read && list_empty(&f->pieces);
+        bool wanted = reads && x.facts.size > 0 && x.facts.size <= SMALL && !f->inode->was_read &&
+                      list_empty(&f->pieces);
         struct piece *piece = wanted ? piece_new(f, path, 0, x.facts.size) : NULL;
         mutex_unlock(&m->lock);
         if (!piece)

@@ -7,16 +7,6 @@
 
 #define FILE_MAX ((uint64_t)5 << 40)
 
-void mount__draft_reset(struct file *f)
-{
-        mount__upload_drop(&f->draft);
-        if (f->draft.fd >= 0)
-                close(f->draft.fd);
-        free(f->draft.written.v);
-        LOCK_SCOPE(&f->m->lock);
-        f->draft = (struct draft){ .fd = -1, .keep = f->inode->stored.size, .id = ++f->m->tick };
-}
-
 static void changed(struct file *f, uint64_t size, enum file_event event)
 {
         LOCK_SCOPE(&f->m->lock);
@@ -86,13 +76,15 @@ static int write_once(const struct mount_handle *h, const char *p, size_t n, uin
                 return ENOMEM;
         /* For "> file", a shell closes a duplicate of the descriptor first, which stores the empty file. */
         if (d->intent == DRAFT_APPENDS && !(h->flags & O_APPEND && at == f->inode->size))
-                d->intent = h->flags & O_TRUNC && f->inode->size == 0 ? DRAFT_REPLACES : DRAFT_EDITS;
+                d->intent =
+                        h->flags & O_TRUNC && f->inode->size == 0 ? DRAFT_REPLACES : DRAFT_EDITS;
         changed(f, MAX(f->inode->size, at + n), EVENT_WRITTEN);
         return 0;
 }
 
 /* Other files free their scratch space as their parts arrive, so a full disk gets a few seconds. */
-static int write_with_room(const struct mount_handle *h, const char *path, const char *p, size_t n, uint64_t at)
+static int write_with_room(const struct mount_handle *h, const char *path, const char *p, size_t n,
+                           uint64_t at)
 {
         struct file *f = h->file;
         struct backoff pause = { .first_ns = 20 * NS_PER_MS, .max_ns = NS_PER_SEC, .attempts = 9 };
@@ -107,19 +99,22 @@ static int write_with_room(const struct mount_handle *h, const char *path, const
                         continue;
                 /* What was added to the end of an object can be stored now without destroying anything. */
                 const struct ranges *written = &f->draft.written;
-                if (path[0] && !f->draft.upload && f->draft.intent != DRAFT_REPLACES && written->n > 0 &&
-                    f->draft.keep == f->inode->stored.size && written->v[0].start >= f->draft.keep) {
+                if (path[0] && !f->draft.upload && f->draft.intent != DRAFT_REPLACES &&
+                    written->n > 0 && f->draft.keep == f->inode->stored.size &&
+                    written->v[0].start >= f->draft.keep) {
                         error = mount__store(f, path);
                         if (error)
                                 return error;
                 } else if (!backoff_wait(&pause)) {
-                        mount__say(f->m, "%s is full: free space there, or use another --scratch", f->m->o.scratch);
+                        mount__say(f->m, "%s is full: free space there, or use another --scratch",
+                                   f->m->o.scratch);
                         return ENOSPC;
                 }
         }
 }
 
-int mount__draft_write(const struct mount_handle *h, const char *path, const char *p, size_t n, uint64_t at)
+int mount__draft_write(const struct mount_handle *h, const char *path, const char *p, size_t n,
+                       uint64_t at)
 {
         struct file *f = h->file;
         if (f->state == FILE_BROKEN)

@@ -16,13 +16,6 @@ static bool reads(int flags)
         return (flags & O_ACCMODE) != O_WRONLY;
 }
 
-void mount__step_locked(struct file *f, enum file_event event)
-{
-        f->state = mount__next_state(f->state, event);
-        ASSERT(f->state != FILE_STATES);
-        f->inode->abandoned = false;
-}
-
 /* ---- references ---- */
 
 static struct mount_handle *handle_new(struct mount *m, struct mount_inode *inode, int flags)
@@ -35,7 +28,10 @@ static struct mount_handle *handle_new(struct mount *m, struct mount_inode *inod
                 return NULL;
         }
         if (!inode->file) {
-                *f = (struct file){ .m = m, .inode = inode, .draft = { .fd = -1, .keep = inode->size, .id = ++m->tick }, .retained_fd = -1 };
+                *f = (struct file){ .m = m,
+                                    .inode = inode,
+                                    .draft = { .fd = -1, .keep = inode->size, .id = ++m->tick },
+                                    .retained_fd = -1 };
                 list_init(&f->pieces);
                 list_init(&f->handles);
                 list_append(&m->files, &f->link);
@@ -85,19 +81,21 @@ void mount__file_abort(struct file *f)
         struct path path;
         if (f->state == FILE_DIRTY && mount__path(f->m, f->inode->name, &path) == 0)
                 mount__say(f->m, "%s was not closed, and so it was not stored", path.text);
-        LIST_FOREACH_SAFE(l, next, &f->handles)
+        LIST_FOREACH_SAFE (l, next, &f->handles)
                 free(LIST_ENTRY(l, struct mount_handle, link));
         f->refs = 1;
         file_unref(f);
 }
 
 /* The next open file within the claim, with a reference. */
-static struct file *next_file(const struct claim *c, const struct list *after, struct path *ret_path)
+static struct file *next_file(const struct claim *c, const struct list *after,
+                              struct path *ret_path)
 {
         LOCK_SCOPE(&c->m->lock);
         for (struct list *l = after->next; l != &c->m->files; l = l->next) {
                 struct file *f = LIST_ENTRY(l, struct file, link);
-                if (mount__is_within(f->inode->name, c->name) && mount__path(c->m, f->inode->name, ret_path) == 0) {
+                if (mount__is_within(f->inode->name, c->name) &&
+                    mount__path(c->m, f->inode->name, ret_path) == 0) {
                         f->refs++;
                         return f;
                 }
@@ -126,7 +124,8 @@ int mount__retain(struct file *f, const char *path)
                 return 0;
         int error = mount__draft_recall(f, path, 0, UINT64_MAX);
         if (!error && f->retained_fd < 0 && f->draft.keep > 0)
-                error = mount__download(f->m, path, &f->inode->stored, f->draft.keep, &f->readers, &f->retained_fd);
+                error = mount__download(f->m, path, &f->inode->stored, f->draft.keep, &f->readers,
+                                        &f->retained_fd);
         return error == ESTALE ? 0 : error; /* the data or the readers are gone already */
 }
 
@@ -136,9 +135,10 @@ static int open_emptied(const struct mount_handle *h, const char *path)
 {
         struct file *f = h->file;
         const struct mount_options *o = &f->m->o;
-        bool only_read = f->readers > reads(h->flags) && f->state == FILE_CLEAN && f->inode->size > 0;
+        bool only_read =
+                f->readers > reads(h->flags) && f->state == FILE_CLEAN && f->inode->size > 0;
         mutex_lock(&f->m->lock);
-        LIST_FOREACH(l, &f->handles) {
+        LIST_FOREACH (l, &f->handles) {
                 const struct mount_handle *other = LIST_ENTRY(l, struct mount_handle, link);
                 if (other != h && writes(other->flags) && (!other->flushed || reads(other->flags)))
                         only_read = false;
@@ -150,7 +150,8 @@ static int open_emptied(const struct mount_handle *h, const char *path)
         return error ? error : ESTALE;
 }
 
-static int open_claimed(const struct claim *c, struct mount_inode *inode, int flags, bool verify, struct mount_handle **ret)
+static int open_claimed(const struct claim *c, struct mount_inode *inode, int flags, bool verify,
+                        struct mount_handle **ret)
 {
         struct mount *m = c->m;
         if (inode->kind == KIND_FOLDER)
@@ -161,7 +162,8 @@ static int open_claimed(const struct claim *c, struct mount_inode *inode, int fl
         struct file *f = h->file;
         mutex_lock(&m->lock);
         /* A removed file can be opened through /proc while it has its data. */
-        bool usable = c->removed ? f->refs > 1 && (f->retained_fd >= 0 || f->draft.keep == 0) : c->name->inode == inode;
+        bool usable = c->removed ? f->refs > 1 && (f->retained_fd >= 0 || f->draft.keep == 0)
+                                 : c->name->inode == inode;
         mutex_unlock(&m->lock);
         int error = usable ? 0 : ESTALE;
         if (!error && flags & O_TRUNC)
@@ -186,13 +188,15 @@ int mount_open(struct mount *m, struct mount_inode *inode, int flags, struct mou
         return error ? error : open_claimed(&c, inode, flags, true, ret);
 }
 
-static int create(const struct claim *c, enum kind kind, int flags, struct mount_inode **ret_inode, struct mount_handle **ret)
+static int create(const struct claim *c, enum kind kind, int flags, struct mount_inode **ret_inode,
+                  struct mount_handle **ret)
 {
         struct mount *m = c->m;
         if (mount__check_new(c))
                 return EINVAL;
         mutex_lock(&m->lock);
-        struct mount_inode *inode = mount__enter(m, c->name, &(struct facts){ .mtime_ns = clock_wall_ns() });
+        struct mount_inode *inode =
+                mount__enter(m, c->name, &(struct facts){ .mtime_ns = clock_wall_ns() });
         mutex_unlock(&m->lock);
         if (!inode)
                 return ENOMEM;
@@ -212,14 +216,17 @@ static int create(const struct claim *c, enum kind kind, int flags, struct mount
         return 0;
 }
 
-static int open_name(const struct claim *c, enum kind kind, int flags, struct mount_inode **ret_inode, struct mount_handle **ret)
+static int open_name(const struct claim *c, enum kind kind, int flags,
+                     struct mount_inode **ret_inode, struct mount_handle **ret)
 {
         int error = ESTALE;
         for (unsigned i = 1; i <= OPEN_TRIES && error == ESTALE; i++) {
                 struct mount_inode *inode;
                 error = mount__resolve(c, &inode);
                 if (error)
-                        return error == ENOENT && flags & O_CREAT ? create(c, kind, flags, ret_inode, ret) : error;
+                        return error == ENOENT && flags & O_CREAT
+                                       ? create(c, kind, flags, ret_inode, ret)
+                                       : error;
                 if (flags & O_CREAT && flags & O_EXCL)
                         error = EEXIST;
                 else if (inode->kind != kind)
@@ -234,17 +241,20 @@ static int open_name(const struct claim *c, enum kind kind, int flags, struct mo
         return error;
 }
 
-int mount_open_name(struct mount *m, struct mount_inode *folder, const char *leaf, int flags, struct mount_inode **ret_inode, struct mount_handle **ret)
+int mount_open_name(struct mount *m, struct mount_inode *folder, const char *leaf, int flags,
+                    struct mount_inode **ret_inode, struct mount_handle **ret)
 {
         AUTO_CLAIM struct claim c;
-        int error = mount__claim_in(m, folder, leaf, flags & (O_CREAT | O_TRUNC) ? CLAIM_EXCLUSIVE : CLAIM_SHARED, &c);
+        int error = mount__claim_in(
+                m, folder, leaf, flags & (O_CREAT | O_TRUNC) ? CLAIM_EXCLUSIVE : CLAIM_SHARED, &c);
         return error ? error : open_name(&c, KIND_FILE, flags, ret_inode, ret);
 }
 
 /* ---- data ---- */
 
 /* EAGAIN: it requires an exclusive claim. */
-static int read_as(struct file *f, enum claim_mode mode, void *p, size_t n, uint64_t offset, size_t *ret_n)
+static int read_as(struct file *f, enum claim_mode mode, void *p, size_t n, uint64_t offset,
+                   size_t *ret_n)
 {
         AUTO_CLAIM struct claim c;
         int error = mount__claim(f->m, f->inode, mode, &c);
@@ -304,7 +314,7 @@ static void abandon_if_closed(struct file *f)
 {
         LOCK_SCOPE(&f->m->lock);
         bool used = false;
-        LIST_FOREACH(l, &f->handles) {
+        LIST_FOREACH (l, &f->handles) {
                 const struct mount_handle *h = LIST_ENTRY(l, struct mount_handle, link);
                 if (writes(h->flags) && !h->flushed)
                         return;
@@ -365,7 +375,8 @@ void mount_close(struct mount_handle *h)
 
 /* ---- symbolic links: small objects that contain their target ---- */
 
-int mount_symlink(struct mount *m, struct mount_inode *folder, const char *leaf, const char *target, struct mount_inode **ret)
+int mount_symlink(struct mount *m, struct mount_inode *folder, const char *leaf, const char *target,
+                  struct mount_inode **ret)
 {
         if (strcmp(m->o.bucket.provider, "ais") != 0) /* a cloud's listings lack the metadata */
                 return EPERM;
@@ -405,8 +416,11 @@ int mount_readlink(struct mount *m, struct mount_inode *inode, char ret[static M
                 return error ? error : ESTALE;
         do {
                 ret[0] = '\0';
-                error = mount__errno(orlop_get(m->h, &m->o.bucket, c.path.text, NULL, add_to_target, ret, &info, NULL));
+                error = mount__errno(orlop_get(m->h, &m->o.bucket, c.path.text, NULL, add_to_target,
+                                               ret, &info, NULL));
         } while (mount__again(m, &p, &error));
         bool too_long = error == EINTR && !mount__interrupted(m);
-        return too_long || error == ENOENT || (!error && mount__facts(&info).kind != KIND_LINK) ? ESTALE : error;
+        return too_long || error == ENOENT || (!error && mount__facts(&info).kind != KIND_LINK)
+                       ? ESTALE
+                       : error;
 }

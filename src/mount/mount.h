@@ -19,7 +19,8 @@ struct mount_folder; /* a listing */
 #define MOUNT_LINK_MAX 4096
 
 struct mount_options {
-        struct orlop_options server; /* its `interrupted` is polled during waits, and causes EINTR */
+        struct orlop_options
+                server; /* its `interrupted` is polled during waits, and causes EINTR */
         struct orlop_bucket bucket;
         const char *prefix;   /* "" or a folder that ends in '/' */
         const char *scratch;  /* the directory for files that are being written */
@@ -35,7 +36,8 @@ struct mount_options {
         bool (*is_locked)(uint64_t number);
 };
 /* Creates the file system, and checks that the bucket exists. */
-enum orlop_code mount_new(const struct mount_options *o, struct mount **ret, struct orlop_error *ret_error);
+enum orlop_code mount_new(const struct mount_options *o, struct mount **ret,
+                          struct orlop_error *ret_error);
 /* Logs the files that were not stored, and frees everything. No call may be in progress. Null is allowed. */
 void mount_free(struct mount *m);
 /* The top folder, which requires no reference. */
@@ -44,7 +46,8 @@ struct mount_inode *mount_root(struct mount *m);
 /* ---- names ---- */
 
 /* Finds the newest inode of a name in a folder. */
-int mount_lookup(struct mount *m, struct mount_inode *folder, const char *leaf, struct mount_inode **ret);
+int mount_lookup(struct mount *m, struct mount_inode *folder, const char *leaf,
+                 struct mount_inode **ret);
 /* Drops n references. */
 void mount_forget(struct mount *m, struct mount_inode *inode, uint64_t n);
 /* The attributes, without a request. */
@@ -54,9 +57,11 @@ bool mount_is_abandoned(struct mount *m, struct mount_inode *inode);
 /* Sets the modification time. */
 int mount_set_time(struct mount *m, struct mount_inode *inode, int64_t mtime_ns);
 /* Creates a folder and its marker. */
-int mount_mkdir(struct mount *m, struct mount_inode *folder, const char *leaf, struct mount_inode **ret);
+int mount_mkdir(struct mount *m, struct mount_inode *folder, const char *leaf,
+                struct mount_inode **ret);
 /* Creates a symbolic link. */
-int mount_symlink(struct mount *m, struct mount_inode *folder, const char *leaf, const char *target, struct mount_inode **ret);
+int mount_symlink(struct mount *m, struct mount_inode *folder, const char *leaf, const char *target,
+                  struct mount_inode **ret);
 /* Reads the present target of a link. */
 int mount_readlink(struct mount *m, struct mount_inode *inode, char ret[static MOUNT_LINK_MAX]);
 /* Removes an empty folder. */
@@ -65,14 +70,16 @@ int mount_rmdir(struct mount *m, struct mount_inode *folder, const char *leaf);
 int mount_unlink(struct mount *m, struct mount_inode *folder, const char *leaf);
 /* Renames a file, or a folder object by object. keep: EEXIST rather than replace.
  * EIO: the last save of the file, or of a file in the folder, failed. */
-int mount_rename(struct mount *m, struct mount_inode *from, const char *leaf, struct mount_inode *to, const char *new_leaf, bool keep);
+int mount_rename(struct mount *m, struct mount_inode *from, const char *leaf,
+                 struct mount_inode *to, const char *new_leaf, bool keep);
 
 /* ---- files ---- */
 
 /* Opens a file with the flags of open(2). ESTALE: the name has another inode by now. */
 int mount_open(struct mount *m, struct mount_inode *inode, int flags, struct mount_handle **ret);
 /* Looks a file up and opens it in one step, without ESTALE. O_CREAT and O_EXCL apply. */
-int mount_open_name(struct mount *m, struct mount_inode *folder, const char *leaf, int flags, struct mount_inode **ret_inode, struct mount_handle **ret);
+int mount_open_name(struct mount *m, struct mount_inode *folder, const char *leaf, int flags,
+                    struct mount_inode **ret_inode, struct mount_handle **ret);
 /* Reads n bytes, or fewer at the end. ESTALE: another client has replaced or deleted the object. */
 int mount_read(struct mount_handle *h, void *p, size_t n, uint64_t offset, size_t *ret_n);
 /* Writes all n bytes. After a failure, the file is not stored unless it is emptied first. */

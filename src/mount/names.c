@@ -49,7 +49,7 @@ void mount__name_unref(struct mount *m, struct name *name)
 
 static void clear_notes(struct mount *m, const struct name *top)
 {
-        LIST_FOREACH_SAFE(l, next, &m->notes) {
+        LIST_FOREACH_SAFE (l, next, &m->notes) {
                 struct name *name = LIST_ENTRY(l, struct name, in_notes);
                 if (mount__is_within(name, top))
                         mount__note(m, name, NOTE_NONE);
@@ -135,12 +135,12 @@ bool mount__is_unsaved(const struct name *name)
 
 bool mount__has_local(const struct mount *m, const struct name *folder)
 {
-        LIST_FOREACH(l, &m->files) {
+        LIST_FOREACH (l, &m->files) {
                 const struct name *name = LIST_ENTRY(l, struct file, link)->inode->name;
                 if (mount__is_unsaved(name) && mount__is_within(name->parent, folder))
                         return true;
         }
-        LIST_FOREACH(l, &m->notes) {
+        LIST_FOREACH (l, &m->notes) {
                 const struct name *name = LIST_ENTRY(l, struct name, in_notes);
                 if (name->note == NOTE_LOCAL_FOLDER && mount__is_within(name->parent, folder))
                         return true;
@@ -169,7 +169,12 @@ struct mount_inode *mount__enter(struct mount *m, struct name *name, const struc
                 inode = malloc(sizeof(*inode));
                 if (!inode)
                         return NULL;
-                *inode = (struct mount_inode){ .name = name, .number = ++m->last_number, .kind = facts->kind == KIND_ABSENT ? KIND_FILE : facts->kind, .stored = *facts, .size = facts->size };
+                *inode = (struct mount_inode){ .name = name,
+                                               .number = ++m->last_number,
+                                               .kind = facts->kind == KIND_ABSENT ? KIND_FILE
+                                                                                  : facts->kind,
+                                               .stored = *facts,
+                                               .size = facts->size };
                 list_append(&m->inodes, &inode->link);
                 name->refs++;
                 name->inode = inode;
@@ -179,6 +184,13 @@ struct mount_inode *mount__enter(struct mount *m, struct name *name, const struc
         if (name->note == NOTE_FAILED_SAVE && !mount__same(&name->noted, facts))
                 mount__note(m, name, NOTE_NONE);
         return inode;
+}
+
+void mount__step_locked(struct file *f, enum file_event event)
+{
+        f->state = mount__next_state(f->state, event);
+        ASSERT(f->state != FILE_STATES);
+        f->inode->abandoned = false;
 }
 
 void mount__outdate(struct mount_inode *inode)

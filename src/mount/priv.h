@@ -48,8 +48,9 @@ struct name {
         char *leaf;
         struct mount_inode *inode; /* the newest; may be null */
         uint64_t refs;
-        uint64_t checked, changed; /* ticks: the last news of this name; the last removal from this folder */
-        unsigned users;            /* shared claims on this name, and all claims below it */
+        uint64_t checked,
+                changed; /* ticks: the last news of this name; the last removal from this folder */
+        unsigned users;  /* shared claims on this name, and all claims below it */
         bool exclusive;
         enum note {
                 NOTE_NONE,
@@ -195,6 +196,8 @@ bool mount__has_local(const struct mount *m, const struct name *folder);
 struct mount_inode *mount__enter(struct mount *m, struct name *name, const struct facts *facts);
 /* Makes the next lookup of the name create another inode. This inode can still be stored. */
 void mount__outdate(struct mount_inode *inode);
+/* Applies an event to the file's state. */
+void mount__step_locked(struct file *f, enum file_event event);
 /* Drops references. */
 void mount__unref(struct mount *m, struct mount_inode *inode, uint64_t n);
 /* Sets the time of a folder whose entries have changed. */
@@ -211,11 +214,15 @@ struct claim {
         struct path path;
 };
 /* Claims the name of an inode, even if the name was removed. EINTR. */
-int mount__claim(struct mount *m, const struct mount_inode *inode, enum claim_mode mode, struct claim *ret);
+int mount__claim(struct mount *m, const struct mount_inode *inode, enum claim_mode mode,
+                 struct claim *ret);
 /* Claims a name in a folder. */
-int mount__claim_in(struct mount *m, const struct mount_inode *folder, const char *leaf, enum claim_mode mode, struct claim *ret);
+int mount__claim_in(struct mount *m, const struct mount_inode *folder, const char *leaf,
+                    enum claim_mode mode, struct claim *ret);
 /* Claims two names exclusively. EINVAL: one is within the other. */
-int mount__claim_pair(struct mount *m, const struct mount_inode *from, const char *leaf, const struct mount_inode *to, const char *new_leaf, struct claim *ret_from, struct claim *ret_to);
+int mount__claim_pair(struct mount *m, const struct mount_inode *from, const char *leaf,
+                      const struct mount_inode *to, const char *new_leaf, struct claim *ret_from,
+                      struct claim *ret_to);
 /* Ends a claim. The functions above require this after a failure too. */
 void mount__release(struct claim *c);
 #define AUTO_CLAIM __attribute__((cleanup(mount__release)))
@@ -224,7 +231,7 @@ bool mount__is_covered(const struct name *name);
 /* Waits briefly for any change. EINTR. */
 int mount__wait_locked(struct mount *m);
 
-/* ---- mount.c ---- */
+/* ---- lookup.c ---- */
 
 /* As mount_lookup(), for a claimed name. */
 int mount__resolve(const struct claim *c, struct mount_inode **ret);
@@ -238,14 +245,13 @@ int mount__content_open(struct file *f, const char *path, bool reads);
 /* Reads exactly n bytes of the stored version. */
 int mount__content_read(struct file *f, const char *path, char *p, size_t n, uint64_t at);
 /* Copies the first n bytes of a version to a new scratch file. It stops if *wanted becomes 0. */
-int mount__download(struct mount *m, const char *path, const struct facts *facts, uint64_t n, const atomic_uint *wanted, int *ret_fd);
+int mount__download(struct mount *m, const char *path, const struct facts *facts, uint64_t n,
+                    const atomic_uint *wanted, int *ret_fd);
 /* Forgets what was read. */
 void mount__content_drop_locked(struct file *f);
 
 /* ---- files.c ---- */
 
-/* Applies an event to the file's state. */
-void mount__step_locked(struct file *f, enum file_event event);
 /* Calls fn for each open file within an exclusively claimed name, until it fails. */
 int mount__each_file(const struct claim *c, int (*fn)(struct file *f, const char *path));
 /* Copies the object to the scratch directory if it has readers, before this mount deletes or replaces it. */
@@ -278,12 +284,11 @@ int mount__body_prepare(struct body *b);
 
 /* ---- draft.c ---- */
 
-/* Drops the changes, and starts from the inode's stored version. */
-void mount__draft_reset(struct file *f);
 /* See mount_resize(). */
 int mount__draft_resize(struct file *f, const char *path, uint64_t size);
 /* See mount_write(). */
-int mount__draft_write(const struct mount_handle *h, const char *path, const char *p, size_t n, uint64_t at);
+int mount__draft_write(const struct mount_handle *h, const char *path, const char *p, size_t n,
+                       uint64_t at);
 /* Reads exactly n bytes of the changed file. */
 int mount__draft_read(struct file *f, const char *path, char *p, size_t n, uint64_t at);
 /* Makes a range available that has left the scratch file, by storing the file. */
@@ -291,6 +296,8 @@ int mount__draft_recall(struct file *f, const char *path, uint64_t start, uint64
 
 /* ---- store.c ---- */
 
+/* Drops the changes, and starts from the inode's stored version. */
+void mount__draft_reset(struct file *f);
 /* Stores the draft, unless the file is clean or its name was removed. */
 int mount__store(struct file *f, const char *path);
 /* Logs that the file was not stored, and keeps its name from being renamed. */
@@ -311,7 +318,8 @@ uint64_t mount__upload_extent(const struct upload *u);
 /* Waits for the parts in transit, and frees their scratch space. False: nothing was freed. */
 bool mount__upload_make_room(struct upload *u);
 /* Sends the rest, and creates the object that `draft.sent` describes. */
-int mount__upload_finish(struct file *f, const char *path, struct facts *ret, struct orlop_error *ret_error);
+int mount__upload_finish(struct file *f, const char *path, struct facts *ret,
+                         struct orlop_error *ret_error);
 /* Frees the draft's upload, and aborts it unless it is finished. */
 void mount__upload_drop(struct draft *d);
 

@@ -73,14 +73,16 @@ static bool take(struct reopens *r, pid_t thread, struct attempt *ret)
         return false;
 }
 
-int mount_reopens_lookup(struct reopens *r, pid_t thread, struct mount_inode *folder, const char *leaf, struct mount_inode **ret)
+int mount_reopens_lookup(struct reopens *r, pid_t thread, struct mount_inode *folder,
+                         const char *leaf, struct mount_inode **ret)
 {
         struct attempt a;
         if (!take(r, thread, &a))
                 return mount_lookup(r->m, folder, leaf, ret);
         mount_close(a.handle);
         a.handle = NULL;
-        int error = mount_open_name(r->m, folder, leaf, a.flags & ~(O_TRUNC | O_CREAT), ret, &a.handle);
+        int error =
+                mount_open_name(r->m, folder, leaf, a.flags & ~(O_TRUNC | O_CREAT), ret, &a.handle);
         if (error && error != ENOENT) /* a folder or a link on the way to the file */
                 error = mount_lookup(r->m, folder, leaf, ret);
         if (!error)
@@ -88,7 +90,8 @@ int mount_reopens_lookup(struct reopens *r, pid_t thread, struct mount_inode *fo
         return error;
 }
 
-int mount_reopens_open(struct reopens *r, pid_t thread, struct mount_inode *inode, int flags, struct mount_handle **ret)
+int mount_reopens_open(struct reopens *r, pid_t thread, struct mount_inode *inode, int flags,
+                       struct mount_handle **ret)
 {
         struct attempt a;
         bool second = take(r, thread, &a);

@@ -13,8 +13,10 @@ struct reopens *mount_reopens_new(struct mount *m);
 /* Leaves unused handles to mount_free(). Null is allowed. */
 void mount_reopens_free(struct reopens *r);
 /* As mount_lookup(), for a thread of a program. */
-int mount_reopens_lookup(struct reopens *r, pid_t thread, struct mount_inode *folder, const char *leaf, struct mount_inode **ret);
+int mount_reopens_lookup(struct reopens *r, pid_t thread, struct mount_inode *folder,
+                         const char *leaf, struct mount_inode **ret);
 /* As mount_open(), for a thread of a program. */
-int mount_reopens_open(struct reopens *r, pid_t thread, struct mount_inode *inode, int flags, struct mount_handle **ret);
+int mount_reopens_open(struct reopens *r, pid_t thread, struct mount_inode *inode, int flags,
+                       struct mount_handle **ret);
 
 #endif

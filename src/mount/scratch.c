@@ -21,7 +21,8 @@ int mount__scratch_new(const struct mount *m, int *ret_fd)
         }
         if (fd < 0) {
                 int error = errno;
-                mount__say(m, "cannot create a file in %s (--scratch): %s", m->o.scratch, strerror(error));
+                mount__say(m, "cannot create a file in %s (--scratch): %s", m->o.scratch,
+                           strerror(error));
                 return error == ENOSPC ? ENOSPC : EIO;
         }
         *ret_fd = fd;
@@ -40,7 +41,8 @@ int mount__scratch_read(int fd, void *p, size_t n, uint64_t at)
 {
         size_t done = 0;
         for (size_t got = 1; fd >= 0 && done < n && got > 0; done += got) {
-                AUTO_ERR struct err *e = file_pread(fd, (char *)p + done, n - done, (int64_t)(at + done), &got);
+                AUTO_ERR struct err *e =
+                        file_pread(fd, (char *)p + done, n - done, (int64_t)(at + done), &got);
                 if (e)
                         return EIO;
         }
@@ -55,7 +57,8 @@ static bool body_read(void *arg, void *p, size_t n, size_t *ret_n)
         if (b->index == b->n)
                 return true;
         struct byte_range r = b->ranges[b->index];
-        const struct edit_header header = { htole64((uint64_t)((int64_t)r.start + b->shift)), htole64(r.end - r.start) };
+        const struct edit_header header = { htole64((uint64_t)((int64_t)r.start + b->shift)),
+                                            htole64(r.end - r.start) };
         uint64_t head = b->framed ? sizeof(header) : 0, total = head + r.end - r.start;
         *ret_n = MIN(n, (b->done < head ? head : total) - b->done);
         if (b->done < head)

@@ -3,10 +3,10 @@
 #define ORLOP_MOUNT_STATE_H
 
 enum file_state {
-        FILE_CLEAN,   /* everything that was written is stored */
-        FILE_DIRTY,   /* changes wait for close or fsync */
+        FILE_CLEAN, /* everything that was written is stored */
+        FILE_DIRTY, /* changes wait for close or fsync */
         FILE_REFUSED, /* storing them failed; close or fsync tries again, the release of a handle does not */
-        FILE_BROKEN,  /* a write was lost, so the file must not be stored */
+        FILE_BROKEN, /* a write was lost, so the file must not be stored */
         FILE_STATES,
 };
 

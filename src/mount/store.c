@@ -27,12 +27,16 @@ struct storing {
 
 bool mount__is_result(const struct facts *object, const struct facts *sent)
 {
-        return object->exact_time && sent->exact_time && object->mtime_ns == sent->mtime_ns && object->size == sent->size;
+        return object->exact_time && sent->exact_time && object->mtime_ns == sent->mtime_ns &&
+               object->size == sent->size;
 }
 
 static void note_attempt(struct file *f)
 {
-        f->draft.sent = (struct facts){ .kind = f->inode->kind, .size = f->inode->size, .mtime_ns = f->inode->mtime_ns, .exact_time = true };
+        f->draft.sent = (struct facts){ .kind = f->inode->kind,
+                                        .size = f->inode->size,
+                                        .mtime_ns = f->inode->mtime_ns,
+                                        .exact_time = true };
 }
 
 static int put(struct storing *s, int fd, uint64_t size)
@@ -43,14 +47,16 @@ static int put(struct storing *s, int fd, uint64_t size)
         struct orlop_info info;
         int error = mount__body_prepare(&body);
         if (!error)
-                error = mount__errno(orlop_put(m->h, &m->o.bucket, s->path, &body.source, &o, &info, &s->why));
+                error = mount__errno(
+                        orlop_put(m->h, &m->o.bucket, s->path, &body.source, &o, &info, &s->why));
         if (!error)
                 s->result = mount__facts(&info);
         return error;
 }
 
 /* Applies an edit here, for a server that cannot. The check of the version and the write are two steps then. */
-static int rewrite(struct storing *s, const struct facts *old, const struct client_edit *edit, const struct body *changes)
+static int rewrite(struct storing *s, const struct facts *old, const struct client_edit *edit,
+                   const struct body *changes)
 {
         AUTO_FD int fd = -1;
         AUTO_FREE char *p = malloc(STEP);
@@ -58,11 +64,13 @@ static int rewrite(struct storing *s, const struct facts *old, const struct clie
                 return put(s, changes->fd, edit->size);
         int error = p ? mount__download(s->file->m, s->path, old, edit->keep, NULL, &fd) : ENOMEM;
         for (size_t i = 0; i < changes->n; i++)
-                for (uint64_t at = changes->ranges[i].start; !error && at < changes->ranges[i].end; at += STEP) {
+                for (uint64_t at = changes->ranges[i].start; !error && at < changes->ranges[i].end;
+                     at += STEP) {
                         size_t n = MIN(STEP, changes->ranges[i].end - at);
                         error = mount__scratch_read(changes->fd, p, n, at);
                         if (!error)
-                                error = mount__scratch_write(fd, p, n, (uint64_t)((int64_t)at + changes->shift));
+                                error = mount__scratch_write(
+                                        fd, p, n, (uint64_t)((int64_t)at + changes->shift));
                 }
         if (error)
                 return error == ESTALE ? EAGAIN : error;
@@ -70,7 +78,8 @@ static int rewrite(struct storing *s, const struct facts *old, const struct clie
 }
 
 /* EAGAIN: the object is no longer `old`. */
-static int send_edit(struct storing *s, const struct facts *old, const struct client_edit *edit, struct body *changes)
+static int send_edit(struct storing *s, const struct facts *old, const struct client_edit *edit,
+                     struct body *changes)
 {
         struct mount *m = s->file->m;
         struct orlop_info info;
@@ -79,7 +88,8 @@ static int send_edit(struct storing *s, const struct facts *old, const struct cl
         if (!error)
                 error = mount__body_prepare(changes);
         if (!error)
-                error = mount__errno(client_edit(m->h, &m->o.bucket, s->path, edit, &changes->source, &info, &s->why));
+                error = mount__errno(client_edit(m->h, &m->o.bucket, s->path, edit,
+                                                 &changes->source, &info, &s->why));
         if (error == ENOTSUP)
                 return rewrite(s, old, edit, changes);
         if (!error)
@@ -92,15 +102,19 @@ static uint64_t record_append(struct storing *s, const char *old)
 {
         const struct file *f = s->file;
         uint64_t from = f->draft.keep, id, draft, size;
-        size_t n = (size_t)snprintf(s->appends, APPENDS_TEXT, APPENDS "=%" PRIu64 ".%" PRIu64 ".%" PRIu64, f->m->id, f->draft.id, f->inode->size);
+        size_t n = (size_t)snprintf(s->appends, APPENDS_TEXT,
+                                    APPENDS "=%" PRIu64 ".%" PRIu64 ".%" PRIu64, f->m->id,
+                                    f->draft.id, f->inode->size);
         for (struct str rest = str_of(old); rest.n > 0;) {
                 struct str entry = str_cut(&rest, '/'), fields = entry;
-                if (!str_u64(str_cut(&fields, '.'), &id) || !str_u64(str_cut(&fields, '.'), &draft) || !str_u64(fields, &size))
+                if (!str_u64(str_cut(&fields, '.'), &id) ||
+                    !str_u64(str_cut(&fields, '.'), &draft) || !str_u64(fields, &size))
                         continue;
                 if (id == f->m->id && draft == f->draft.id && size > from && size <= f->inode->size)
                         from = size;
                 if (id != f->m->id && n + entry.n + 1 < APPENDS_TEXT)
-                        n += (size_t)snprintf(s->appends + n, APPENDS_TEXT - n, "/" STR_FMT, STR_ARG(entry));
+                        n += (size_t)snprintf(s->appends + n, APPENDS_TEXT - n, "/" STR_FMT,
+                                              STR_ARG(entry));
         }
         s->custom[1] = f->inode->size > 0 ? s->appends : NULL;
         return from;
@@ -116,16 +130,22 @@ static int edit_once(struct storing *s)
         if (error)
                 return error;
         bool exists = now.kind != KIND_ABSENT, same = mount__same(&now, &f->inode->stored);
-        struct body changes = { .fd = d->fd, .ranges = d->written.v, .n = d->written.n, .framed = true };
-        struct client_edit edit = { exists ? info.etag : EDIT_ABSENT, d->keep, f->inode->size, changes.cksum, s->custom };
+        struct body changes = {
+                .fd = d->fd, .ranges = d->written.v, .n = d->written.n, .framed = true
+        };
+        struct client_edit edit = { exists ? info.etag : EDIT_ABSENT, d->keep, f->inode->size,
+                                    changes.cksum, s->custom };
         if (d->intent != DRAFT_APPENDS || now.kind == KIND_LINK) {
                 /* An edit can be repeated on its own result. */
                 if (same || mount__is_result(&now, &d->sent))
                         return send_edit(s, &now, &edit, &changes);
-                str_copy(s->why.message, sizeof(s->why.message), STR("another client has written or deleted it since it was opened"));
+                str_copy(s->why.message, sizeof(s->why.message),
+                         STR("another client has written or deleted it since it was opened"));
                 return d->intent == DRAFT_CREATES ? EEXIST : ESTALE;
         }
-        const struct byte_range tail = { record_append(s, exists ? mount__custom(&info, APPENDS) : ""), f->inode->size };
+        const struct byte_range tail = {
+                record_append(s, exists ? mount__custom(&info, APPENDS) : ""), f->inode->size
+        };
         changes.ranges = &tail;
         changes.n = tail.end > tail.start;
         changes.shift = (int64_t)now.size - (int64_t)tail.start;
@@ -143,7 +163,11 @@ static int send_draft(struct storing *s)
         struct file *f = s->file;
         struct draft *d = &f->draft;
         struct backoff away = { .failures = 0 };
-        struct backoff conflict = { .first_ns = NS_PER_MS, .max_ns = 50 * NS_PER_MS, .jitter = true, .deadline_ns = clock_mono_ns() + CONFLICTS_NS + f->m->o.patience_ms * NS_PER_MS };
+        struct backoff conflict = { .first_ns = NS_PER_MS,
+                                    .max_ns = 50 * NS_PER_MS,
+                                    .jitter = true,
+                                    .deadline_ns = clock_mono_ns() + CONFLICTS_NS +
+                                                   f->m->o.patience_ms * NS_PER_MS };
         int error;
         if (d->upload) {
                 note_attempt(f);
@@ -168,6 +192,16 @@ void mount__save_failed(struct file *f, const char *path, const char *why)
         LOCK_SCOPE(&f->m->lock);
         f->inode->name->noted = f->inode->stored;
         mount__note(f->m, f->inode->name, NOTE_FAILED_SAVE);
+}
+
+void mount__draft_reset(struct file *f)
+{
+        mount__upload_drop(&f->draft);
+        if (f->draft.fd >= 0)
+                close(f->draft.fd);
+        free(f->draft.written.v);
+        LOCK_SCOPE(&f->m->lock);
+        f->draft = (struct draft){ .fd = -1, .keep = f->inode->stored.size, .id = ++f->m->tick };
 }
 
 static void stored(struct file *f, const struct facts *result)
@@ -203,7 +237,8 @@ int mount__store(struct file *f, const char *path)
         mount__save_failed(f, path, s.why.message[0] ? s.why.message : strerror(error));
         LOCK_SCOPE(&f->m->lock);
         mount__step_locked(f, EVENT_STORE_FAILED);
-        if (error == ESTALE || error == EEXIST) { /* the name has the other client's complete file */
+        if (error == ESTALE ||
+            error == EEXIST) { /* the name has the other client's complete file */
                 mount__outdate(f->inode);
                 mount__note(f->m, f->inode->name, NOTE_NONE);
         }

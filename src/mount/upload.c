@@ -45,7 +45,8 @@ static unsigned index_at(uint64_t offset)
         unsigned first = 0;
         while (start_of(first + PARTS_PER_SIZE) <= offset)
                 first += PARTS_PER_SIZE;
-        return first + (unsigned)((offset - start_of(first)) / (PART_MIN << (first / PARTS_PER_SIZE)));
+        return first +
+               (unsigned)((offset - start_of(first)) / (PART_MIN << (first / PARTS_PER_SIZE)));
 }
 
 static void send_part(struct pool_task *task)
@@ -61,7 +62,8 @@ static void send_part(struct pool_task *task)
         do {
                 error = mount__body_prepare(&body);
                 if (!error)
-                        error = mount__errno(client_upload_part(u->remote, part->index + 1, &body.source, body.cksum, &why));
+                        error = mount__errno(client_upload_part(u->remote, part->index + 1,
+                                                                &body.source, body.cksum, &why));
         } while (mount__again(m, &p, &error));
         mount__stop = NULL;
         LOCK_SCOPE(&m->lock);
@@ -109,7 +111,9 @@ static bool evict(struct upload *u)
         if (u->error || fstat(u->fd, &st) != 0)
                 return false;
         for (unsigned i = 1; i < u->parts && start_of(i + 1) <= (uint64_t)st.st_size; i++)
-                if (u->states[i] == PART_SENT && fallocate(u->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)start_of(i), (off_t)(start_of(i + 1) - start_of(i))) == 0) {
+                if (u->states[i] == PART_SENT &&
+                    fallocate(u->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)start_of(i),
+                              (off_t)(start_of(i + 1) - start_of(i))) == 0) {
                         u->states[i] = PART_EVICTED;
                         freed = true;
                 }
@@ -129,7 +133,8 @@ static struct upload *begin(struct file *f, const char *path)
         int error = mount__require_edits(m);
         if (!error) {
                 do
-                        error = mount__errno(orlop_upload_begin(m->h, &m->o.bucket, path, &u->remote, &u->why));
+                        error = mount__errno(
+                                orlop_upload_begin(m->h, &m->o.bucket, path, &u->remote, &u->why));
                 while (mount__again(m, &p, &error));
         }
         u->error = error;
@@ -140,7 +145,8 @@ int mount__upload_advance(struct file *f, const char *path, uint64_t start, uint
 {
         struct draft *d = &f->draft;
         struct statvfs disk;
-        if (d->intent != DRAFT_REPLACES && (f->inode->stored.kind != KIND_ABSENT || d->intent == DRAFT_APPENDS))
+        if (d->intent != DRAFT_REPLACES &&
+            (f->inode->stored.kind != KIND_ABSENT || d->intent == DRAFT_APPENDS))
                 return 0;
         for (unsigned i = index_at(start); start_of(i) < end; i++) {
                 struct byte_range written = mount__ranges_next(&d->written, start_of(i));
@@ -153,7 +159,9 @@ int mount__upload_advance(struct file *f, const char *path, uint64_t start, uint
                 int error = start_part(d->upload, i, start_of(i + 1));
                 if (error)
                         return mount__upload_is_evicted(d->upload, 0, UINT64_MAX) ? error : 0;
-                if (fstatvfs(d->fd, &disk) == 0 && disk.f_bavail * disk.f_frsize < MIN(SCRATCH_RESERVE, disk.f_blocks * disk.f_frsize / 2))
+                if (fstatvfs(d->fd, &disk) == 0 &&
+                    disk.f_bavail * disk.f_frsize <
+                            MIN(SCRATCH_RESERVE, disk.f_blocks * disk.f_frsize / 2))
                         (void)evict(d->upload);
         }
         return 0;
@@ -204,7 +212,8 @@ static int send_rest(struct upload *u, uint64_t size, struct orlop_error *ret_er
         return atomic_exchange(&u->error, 0); /* the next fsync() tries again */
 }
 
-int mount__upload_finish(struct file *f, const char *path, struct facts *ret, struct orlop_error *ret_error)
+int mount__upload_finish(struct file *f, const char *path, struct facts *ret,
+                         struct orlop_error *ret_error)
 {
         struct draft *d = &f->draft;
         struct upload *u = d->upload;
@@ -216,7 +225,9 @@ int mount__upload_finish(struct file *f, const char *path, struct facts *ret, st
                 return error;
         mount__time_text(d->sent.mtime_ns, mtime);
         do
-                error = mount__errno(client_upload_complete(u->remote, u->parts, d->intent == DRAFT_REPLACES ? "any" : EDIT_ABSENT, custom, ret_error));
+                error = mount__errno(client_upload_complete(
+                        u->remote, u->parts, d->intent == DRAFT_REPLACES ? "any" : EDIT_ABSENT,
+                        custom, ret_error));
         while (mount__again(f->m, &p, &error));
         if (!error)
                 u->remote = NULL;

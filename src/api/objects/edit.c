@@ -24,7 +24,8 @@ struct str api__object_etag(struct api_req *r, const struct obj_meta *m)
         struct str own = store_custom_get(m->custom, STR("ETag"));
         if (own.n > 0)
                 return str_printf(r->arena, "\"" STR_FMT "\"", STR_ARG(own));
-        return str_printf(r->arena, "\"v1-" STR_FMT "-%s\"", STR_ARG(m->cksum), str_base36((uint64_t)m->mtime_ns, text));
+        return str_printf(r->arena, "\"v1-" STR_FMT "-%s\"", STR_ARG(m->cksum),
+                          str_base36((uint64_t)m->mtime_ns, text));
 }
 
 static bool creates(const struct api_req *r)
@@ -41,13 +42,15 @@ uint32_t api__edit_access(const struct api_req *r)
 static struct err *check_level(const struct api_req *r)
 {
         if (r->snap->feature_level < FEATURE_LEVEL_8)
-                return err_new(ERR_NOT_IMPLEMENTED, "edits require feature level 8: finish the upgrade of the cluster");
+                return err_new(ERR_NOT_IMPLEMENTED,
+                               "edits require feature level 8: finish the upgrade of the cluster");
         return NULL;
 }
 
 static struct err *open_old(struct api_req *r, struct flow_edit *edit)
 {
-        struct err *e = flow_open(r->node, r->bucket, r->object, FLOW_OPEN(.latest = true), r->arena, &edit->old);
+        struct err *e = flow_open(r->node, r->bucket, r->object, FLOW_OPEN(.latest = true),
+                                  r->arena, &edit->old);
         if (err_code(e) == ERR_NOT_FOUND)
                 return err_recode(e, ERR_PRECONDITION, "edit: the object was deleted");
         TRY(e);
@@ -65,7 +68,9 @@ static struct err *begin(struct api_req *r, struct editing *x)
         TRY(check_level(r));
         if (api_param(r, "edit-if").n == 0 || !str_u64(api_param(r, "edit-keep"), &x->edit.keep) ||
             !str_u64(api_param(r, "edit-size"), &x->edit.size) || x->edit.size > RESULT_MAX)
-                return err_new(ERR_INVALID, "an edit requires edit-if, edit-keep, and an edit-size of at most 5 TiB");
+                return err_new(
+                        ERR_INVALID,
+                        "an edit requires edit-if, edit-keep, and an edit-size of at most 5 TiB");
         if (x->edit.size > 0) /* a folder marker is empty */
                 TRY(object_name_check(r->object));
         TRY(api__checksum_headers(r, &has, &type, &x->expected));
@@ -75,7 +80,9 @@ static struct err *begin(struct api_req *r, struct editing *x)
                 return err_static(ERR_NO_MEMORY);
         if (!creates(r))
                 TRY(open_old(r, &x->edit));
-        x->parser = (struct edit_parser){ .size = x->edit.size, .write = flow_edit_write, .arg = &x->edit };
+        x->parser = (struct edit_parser){ .size = x->edit.size,
+                                          .write = flow_edit_write,
+                                          .arg = &x->edit };
         return flow_edit_begin(r->node, r->bucket, r->object, custom, &x->edit);
 }
 
@@ -94,7 +101,8 @@ static struct err *commit(struct api_req *r, struct editing *x)
         TRY(edit_parse_end(&x->parser));
         cksum_final(x->sum, hex);
         if (x->expected.n > 0 && !str_eq_nocase(str_of(hex), x->expected))
-                return err_new(ERR_BAD_CHECKSUM, "BAD CHECKSUM: edit: expected " STR_FMT ", got %s", STR_ARG(x->expected), hex);
+                return err_new(ERR_BAD_CHECKSUM, "BAD CHECKSUM: edit: expected " STR_FMT ", got %s",
+                               STR_ARG(x->expected), hex);
         TRY(flow_edit_commit(&x->edit, r->arena, &m));
         api__count_done(r, API_OP_PUT, x->received);
         api_reply_empty(r, 200);
@@ -129,6 +137,7 @@ struct err *api__edit_completion(struct api_req *r, struct flow_put_options *ret
                 return NULL;
         TRY(check_level(r));
         if (!creates(r) && !str_eq(api_param(r, "edit-if"), STR("any")))
-                return err_new(ERR_INVALID, "edit-if of a completion must be \"absent\" or \"any\"");
+                return err_new(ERR_INVALID,
+                               "edit-if of a completion must be \"absent\" or \"any\"");
         return api__custom_headers(r, &ret->has_custom, &ret->custom);
 }

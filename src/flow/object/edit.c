@@ -12,14 +12,16 @@
 static void inherit(struct str old, struct buf *ret)
 {
         for (struct str rest = old, key, value; store_custom_next(&rest, &key, &value);)
-                if (!store_custom_is_content(key) && !store_custom_is_origin(old, key) && !edit_key_is_of_data(key) && !str_eq(key, STR("ETag"))) {
+                if (!store_custom_is_content(key) && !store_custom_is_origin(old, key) &&
+                    !edit_key_is_of_data(key) && !str_eq(key, STR("ETag"))) {
                         buf_add_lstr(ret, key);
                         buf_add_lstr(ret, value);
                 }
         flow__add_tags_and_acl(old, ret);
 }
 
-struct err *flow_edit_begin(struct node *n, const struct bucket *b, struct str name, struct str custom, struct flow_edit *edit)
+struct err *flow_edit_begin(struct node *n, const struct bucket *b, struct str name,
+                            struct str custom, struct flow_edit *edit)
 {
         AUTO_BUF struct buf inherited = BUF_INIT, all = BUF_INIT;
         AUTO_KEY struct data_key key = { .parts = false };
@@ -37,7 +39,8 @@ struct err *flow_edit_begin(struct node *n, const struct bucket *b, struct str n
                 .custom = buf_str(&all),
                 .has_custom = true,
                 .custom_replace = true,
-                .cond = edit->exists ? flow_unchanged(b, old) : (struct obj_cond){ .kind = COND_ABSENT },
+                .cond = edit->exists ? flow_unchanged(b, old)
+                                     : (struct obj_cond){ .kind = COND_ABSENT },
                 .key = &key,
         };
         return flow_put_begin(n, b, name, &o, &edit->put);

@@ -8,18 +8,21 @@
 struct flow_edit {
         struct flow_object old; /* opened by the caller if `exists` */
         bool exists;
-        uint64_t keep; /* unchanged bytes before this offset are the old ones; later ones are zero */
+        uint64_t
+                keep; /* unchanged bytes before this offset are the old ones; later ones are zero */
         uint64_t size;
         /* The rest starts as zero. */
         struct flow_put *put;
         uint64_t written;
 };
 /* Begins the write. The old metadata, tags, ACL and encryption stay, and `custom` is added. */
-MUST_CHECK struct err *flow_edit_begin(struct node *n, const struct bucket *b, struct str name, struct str custom, struct flow_edit *edit);
+MUST_CHECK struct err *flow_edit_begin(struct node *n, const struct bucket *b, struct str name,
+                                       struct str custom, struct flow_edit *edit);
 /* Adds changed data to a struct flow_edit. The offsets ascend. */
 MUST_CHECK struct err *flow_edit_write(void *edit, uint64_t offset, struct str data);
 /* PRECONDITION: the object was changed or created meanwhile. */
-MUST_CHECK struct err *flow_edit_commit(struct flow_edit *edit, struct arena *a, struct obj_meta *ret);
+MUST_CHECK struct err *flow_edit_commit(struct flow_edit *edit, struct arena *a,
+                                        struct obj_meta *ret);
 /* Closes the old object, and drops the write unless it was committed. */
 void flow_edit_fini(struct flow_edit *edit);
 

@@ -1,0 +1,82 @@
+/* mount/lookup.c: lookups and attributes. A folder hides an object of the same name. */
+#include "meta/name.h"
+#include "mount/priv.h"
+
+int mount__check_new(const struct claim *c)
+{
+        AUTO_ERR struct err *e = object_name_check(str_of(c->path.text));
+        return e ? EINVAL : 0;
+}
+
+int mount__resolve(const struct claim *c, struct mount_inode **ret)
+{
+        struct mount *m = c->m;
+        struct name *name = c->name;
+        struct facts facts = { .kind = KIND_FOLDER };
+        mutex_lock(&m->lock);
+        uint64_t began = ++m->tick;
+        bool unsaved = mount__is_unsaved(name);
+        bool local_folder = name->note == NOTE_LOCAL_FOLDER || mount__has_local(m, name);
+        mutex_unlock(&m->lock);
+        int error = unsaved ? 0 : mount__ask(m, c->path.text, &facts);
+        if (error)
+                return error;
+        LOCK_SCOPE(&m->lock);
+        if (name->inode &&
+            (unsaved || name->checked > began)) { /* a later lookup has overtaken this one */
+                name->inode->refs++;
+                *ret = name->inode;
+                return 0;
+        }
+        ASSERT(!unsaved);
+        if (facts.kind == KIND_ABSENT && local_folder)
+                facts.kind = KIND_FOLDER;
+        if (facts.kind == KIND_ABSENT) {
+                if (name->inode)
+                        name->checked = began;
+                name->inode = NULL;
+                return ENOENT;
+        }
+        name->checked = began;
+        *ret = mount__enter(m, name, &facts);
+        return *ret ? 0 : ENOMEM;
+}
+
+int mount_lookup(struct mount *m, struct mount_inode *folder, const char *leaf,
+                 struct mount_inode **ret)
+{
+        AUTO_CLAIM struct claim c;
+        int error = mount__claim_in(m, folder, leaf, CLAIM_SHARED, &c);
+        return error ? error : mount__resolve(&c, ret);
+}
+
+void mount_forget(struct mount *m, struct mount_inode *inode, uint64_t n)
+{
+        LOCK_SCOPE(&m->lock);
+        mount__unref(m, inode, n);
+}
+
+void mount_stat(struct mount *m, struct mount_inode *inode, struct stat *ret)
+{
+        const mode_t modes[] = { [KIND_FILE] = S_IFREG | m->o.file_mode,
+                                 [KIND_LINK] = S_IFLNK | 0777,
+                                 [KIND_FOLDER] = S_IFDIR | m->o.folder_mode };
+        LOCK_SCOPE(&m->lock);
+        *ret = (struct stat){ .st_ino = inode->number,
+                              .st_mode = modes[inode->kind],
+                              .st_nlink = mount__is_within(inode->name, &m->top),
+                              .st_uid = m->o.uid,
+                              .st_gid = m->o.gid,
+                              .st_size = (off_t)inode->size,
+                              .st_blocks = (blkcnt_t)((inode->size + 511) / 512),
+                              .st_blksize = 64 << 10,
+                              .st_mtim = { inode->mtime_ns / NS_PER_SEC,
+                                           inode->mtime_ns % NS_PER_SEC } };
+        ret->st_atim = ret->st_ctim = ret->st_mtim;
+}
+
+bool mount_is_abandoned(struct mount *m, struct mount_inode *inode)
+{
+        LOCK_SCOPE(&m->lock);
+        return inode->abandoned;
+}
