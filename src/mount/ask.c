@@ -171,6 +171,12 @@ bool mount__same(const struct facts *a, const struct facts *b)
         return a->version == b->version || !a->version || !b->version;
 }
 
+bool mount__is_result(const struct facts *object, const struct facts *sent)
+{
+        return object->exact_time && sent->exact_time && object->mtime_ns == sent->mtime_ns &&
+               object->size == sent->size;
+}
+
 /* ---- requests ---- */
 
 int mount__require_edits(struct mount *m)

@@ -12,7 +12,6 @@
 #define SMALL ((uint64_t)1 << 20) /* objects up to this size are fetched when they are opened */
 #define NEAR ((uint64_t)256 << 10)
 #define PIECE_MAX ((uint64_t)4 << 20)
-#define AHEAD_MAX ((uint64_t)8 << 20)
 #define DELIVERED_MAX 4096u /* ranges */
 #define IDLE_NS (10 * NS_PER_SEC)
 
@@ -256,25 +255,50 @@ void mount__content_drop_locked(struct file *f)
 
 /* ---- streams ---- */
 
-/* The kernel's own read-ahead arrives on several threads, and so not quite in order. */
+/* The kernel's own read-ahead arrives on several threads, and so not quite in order.
+ * A stream can also grow downward, because memcpy() copies some mappings from the end. */
+static bool continues(const struct stream *s, uint64_t at, size_t n)
+{
+        bool upward = at <= s->end + MIN(NEAR, 2 * n) && at + 2 * NEAR >= s->end;
+        return s->run > 0 && (upward || (at < s->start && at + n >= s->start));
+}
+
 static const struct stream *advance(struct file *f, uint64_t at, size_t n)
 {
         struct stream *s = NULL, *oldest = f->streams;
         for (struct stream *x = f->streams; x < f->streams + STREAMS; x++) {
-                if (x->run > 0 && at <= x->end + MIN(NEAR, 2 * n) && at + 2 * NEAR >= x->end &&
-                    (!s || x->used > s->used))
+                if (continues(x, at, n) && (!s || x->used > s->used))
                         s = x;
                 if (x->used < oldest->used)
                         oldest = x;
         }
         if (!s) {
                 s = oldest;
-                *s = (struct stream){ .run = 0 };
+                *s = (struct stream){ .start = at };
         }
+        s->start = MIN(s->start, at);
         s->end = MAX(s->end, at + n);
         s->run += n;
         s->used = ++f->m->tick;
         return s;
+}
+
+/* Starts loading those parts of a range that are neither buffered nor delivered. */
+static void prefetch(struct file *f, const char *path, uint64_t at, uint64_t limit)
+{
+        for (uint64_t end; at < limit; at = end) {
+                struct byte_range had = mount__ranges_next(&f->delivered, at);
+                end = had.start <= at ? had.end : MIN(had.start, limit);
+                end = MIN(end, at + PIECE_MAX);
+                if (had.start <= at || find(f, at, &end))
+                        continue;
+                struct piece *piece = piece_new(f, path, at, end - at);
+                if (!piece)
+                        return;
+                piece->task.run = load_ahead;
+                if (!pool_submit(f->m->pool, POOL_DATA, &piece->task))
+                        piece_loaded(piece, EAGAIN);
+        }
 }
 
 static void read_ahead(struct file *f, const char *path, uint64_t at, size_t n)
@@ -284,21 +308,16 @@ static void read_ahead(struct file *f, const char *path, uint64_t at, size_t n)
         if ((had.start <= at && had.end >= at + n) || f->delivered.n >= DELIVERED_MAX)
                 f->delivered.n = 0; /* the kernel has not kept the data */
         (void)mount__ranges_add(&f->delivered, at, at + n);
-        uint64_t window = MIN(s->run >= s->end ? s->run : s->run / 4, AHEAD_MAX);
-        uint64_t limit = MIN(f->draft.keep, mount__ranges_next(&f->delivered, s->end).start);
-        for (uint64_t next = s->end, end; window >= NEAR && next < MIN(limit, s->end + window);
-             next = end) {
-                end = MIN(next + window, limit);
-                end = MIN(next + PIECE_MAX, end);
-                if (find(f, next, &end))
-                        continue;
-                struct piece *piece = piece_new(f, path, next, end - next);
-                if (!piece)
-                        return;
-                piece->task.run = load_ahead;
-                if (!pool_submit(f->m->pool, POOL_DATA, &piece->task))
-                        piece_loaded(piece, EAGAIN);
-        }
+        uint64_t window = s->start == 0 ? s->run : s->run / 8, step = NEAR;
+        if (window < NEAR)
+                return;
+        /* The read-ahead ends at a multiple of the step, so that it advances by whole pieces. */
+        while (step < PIECE_MAX && 2 * step <= window)
+                step *= 2;
+        if (s->start == at && s->run > n)
+                prefetch(f, path, (at - MIN(at, step)) / step * step, at);
+        else
+                prefetch(f, path, s->end, MIN((s->end / step + 2) * step, f->draft.keep));
 }
 
 /* Without checksums, only the data ID reveals an object that was deleted and written again. */

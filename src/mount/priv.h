@@ -106,7 +106,7 @@ struct file {
         struct list pieces;
         struct ranges delivered;
         struct stream {
-                uint64_t end, run, used;
+                uint64_t start, end, run, used;
         } streams[STREAMS];
         uint64_t data_id; /* of earlier responses without a checksum */
 };
@@ -161,6 +161,8 @@ bool mount__join(struct path *ret, const char *a, const char *b);
 void mount__time_text(int64_t mtime_ns, char ret[static TIME_TEXT]);
 /* Whether both have the same data, as far as that can be known. */
 bool mount__same(const struct facts *a, const struct facts *b);
+/* Whether an object is the result of a write with this size and time. */
+bool mount__is_result(const struct facts *object, const struct facts *sent);
 /* Describes an object, or gives KIND_ABSENT. ret_info may be null. */
 int mount__head(struct mount *m, const char *path, struct facts *ret, struct orlop_info *ret_info);
 /* Describes a folder, or else an object, or gives KIND_ABSENT. */
@@ -302,8 +304,6 @@ void mount__draft_reset(struct file *f);
 int mount__store(struct file *f, const char *path);
 /* Logs that the file was not stored, and keeps its name from being renamed. */
 void mount__save_failed(struct file *f, const char *path, const char *why);
-/* Whether an object is the result of a write with this size and time. */
-bool mount__is_result(const struct facts *object, const struct facts *sent);
 
 /* ---- upload.c: sending a file in parts while it is written. `u` may be null ---- */
 

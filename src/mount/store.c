@@ -25,12 +25,6 @@ struct storing {
         const char *custom[3];
 };
 
-bool mount__is_result(const struct facts *object, const struct facts *sent)
-{
-        return object->exact_time && sent->exact_time && object->mtime_ns == sent->mtime_ns &&
-               object->size == sent->size;
-}
-
 static void note_attempt(struct file *f)
 {
         f->draft.sent = (struct facts){ .kind = f->inode->kind,
