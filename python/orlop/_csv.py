@@ -15,9 +15,12 @@ from .errors import Invalid
 
 Header = bool | Sequence[str] | None
 
-_NAME = re.compile(r"\.([ct]sv)(\.(gz|zst|zstd))?$", re.IGNORECASE)
+_NAME = re.compile(r"\.([ct]sv)(\.(gz|zst|zstd|bz2|xz))?$", re.IGNORECASE)
 _NUMBER = re.compile(r"\s*[-+]?\d*[.,]?\d+([eE][-+]?\d+)?\s*|\d{4}-\d\d-\d\d.*")
-_NO_FLOAT = r"^\s*[-+]?\d{16,}\s*$|[xX]"
+_NO_FLOAT = r"^\s*[-+]?\d{16,}\s*$"
+_IDENTIFIER = r"^\s*(0\d+|\+\d{7,})\s*$|[xX]"  # such as postal codes, phone numbers and hashes
+_ADVICE = "pass header=True if it has the names, else header=False or a list of names (--header yes, no or NAME,NAME)"
+_GUESSED = "its first row is taken for the column names"
 _PROBED_RECORDS = 200
 _LONGEST_NAME = 100
 
@@ -46,7 +49,21 @@ def _ends_in_quotes(line: bytes, quoted: bool, delimiter: bytes) -> bool:
     return quoted
 
 
-def records(lines: Iterable[bytes], delimiter: bytes, quotes: bool) -> Iterator[tuple[bytes, int]]:
+def _masked(text: bytes) -> bytes:
+    """Without the quotes that a backslash escapes."""
+    return re.sub(rb'\\[\\"]', b"_", text)
+
+
+def _unescaped(row: bytes, delimiter: bytes) -> bytes:
+    """Converts Spark's quoting to that of RFC 4180. Outside quotes, a backslash is text, unlike pyarrow's escape_char."""
+
+    def convert(value: re.Match[bytes]) -> bytes:
+        return b"\\".join(part.replace(b'\\"', b'""') for part in value[0].split(b"\\\\"))
+
+    return re.sub(rb'(?s)(?<![^%s])"(?:[^"\\]|\\.|"")*"' % re.escape(delimiter), convert, row)
+
+
+def records(lines: Iterable[bytes], delimiter: bytes, quotes: bool, escapes: bool) -> Iterator[tuple[bytes, int]]:
     """Each record that is not empty, without its line end, and the number of bytes read so far."""
     record, quoted, size = bytearray(), False, 0
     for line in chain.from_iterable(line.splitlines(True) for line in lines):
@@ -54,10 +71,10 @@ def records(lines: Iterable[bytes], delimiter: bytes, quotes: bool) -> Iterator[
         while not quoted and line.startswith(codecs.BOM_UTF8):
             line = line[len(codecs.BOM_UTF8) :]
         record += line
-        quoted = quotes and _ends_in_quotes(line, quoted, delimiter)
+        quoted = quotes and _ends_in_quotes(_masked(line) if escapes else line, quoted, delimiter)
         if not quoted:
             if text := bytes(record).rstrip(b"\r\n"):
-                yield text, size
+                yield _unescaped(text, delimiter) if quotes and escapes else text, size
             record.clear()
         elif len(record) > _formats.LONGEST_LINE:
             break
@@ -65,9 +82,13 @@ def records(lines: Iterable[bytes], delimiter: bytes, quotes: bool) -> Iterator[
         raise BadQuotes(f"a quote is not closed in {bytes(record[:80])!r}")
 
 
+def _lines(version: Version, file: File, start: int, stop: int) -> Iterator[bytes]:
+    return chain.from_iterable(piece for piece, _ in _formats._lines(version, file["codec"], start, stop))
+
+
 def _records(version: Version, file: File, start: int, stop: int) -> Iterator[tuple[bytes, int]]:
-    lines = chain.from_iterable(piece for piece, _ in _formats._lines(version, file["codec"], start, stop))
-    found = records(lines, file["delimiter"].encode(), file["quotes"])
+    lines = _lines(version, file, start, stop)
+    found = records(lines, file["delimiter"].encode(), file["quotes"], file.get("escapes", False))
     return islice(found, 0 if start else file["skip"], None)
 
 
@@ -100,9 +121,14 @@ def _types(rows: list[bytes], file: File) -> list[str]:
     compute = require("pyarrow.compute", "CSV")
     texts = _parse(rows, file, column_types=dict.fromkeys(file["columns"], "string"))
 
+    def has(name: str, pattern: str) -> bool:
+        return compute.any(compute.match_substring_regex(texts[name], pattern)).as_py()
+
     def exact(name: str, column: Any) -> str:
         kind = str(column.type)
-        if kind in ("int64", "double") and compute.any(compute.match_substring_regex(texts[name], _NO_FLOAT)).as_py():
+        if kind in ("int64", "double") and has(name, _IDENTIFIER):
+            return "string"
+        if kind in ("int64", "double") and has(name, _NO_FLOAT):
             return "long" if kind == "int64" else "string"
         return kind if kind in ("null", "bool", "int64", "double", "date32[day]") else "string"
 
@@ -115,6 +141,7 @@ def _find_delimiter(version: Version, file: File) -> None:
     if first and (declared := re.fullmatch(rb'"?sep=([\t !#-~])"?', first[0])):
         file.update(delimiter=declared[1].decode(), skip=1)
     elif kind_of(file["name"]) == "csv":
+        first = list(map(_masked, first)) if file["escapes"] else first
         bare = re.sub(rb'"[^"]*("|$)', b"", b"\n".join(first)).split(b"\n")[: _PROBED_RECORDS // 10]
 
         def fitness(delimiter: str) -> tuple[int, int]:
@@ -133,12 +160,11 @@ def _find_columns(first: list[bytes], file: File, header: Header, notes: list[st
         return
     columns = list(_parse(first, file, column_types=dict.fromkeys(numbered, "string")).to_pydict().values())
     names = [column[0] or default for column, default in zip(columns, numbered)]
-    advice = "pass header=True if it has the names, else header=False or a list of names (--header yes, no or NAME,NAME)"
     if header is None:
         if any(_NUMBER.fullmatch(n) or len(n) > _LONGEST_NAME or n in c[1:] for n, c in zip(names, columns)):
-            raise ValueError(f"its first row looks like data, not like column names ({names!r:.100}): {advice}")
-        if not any(len(column) > 1 and all(map(_NUMBER.fullmatch, column[1:])) for column in columns):
-            notes.append(f"its first row is taken for the column names ({names!r:.100}): {advice}")
+            raise ValueError(f"its first row looks like data, not like column names ({names!r:.100}): {_ADVICE}")
+        if not any(c[0] and any(c[1:]) and all(map(_NUMBER.fullmatch, filter(None, c[1:]))) for c in columns):
+            notes.append(f"{_GUESSED} ({names!r:.100}): {_ADVICE}")
     if len(set(names)) < len(names):
         raise ValueError(f"two columns have the same name ({names!r:.100}): rename one, or pass header=False")
     file.update(columns=names, skip=file["skip"] + 1)
@@ -173,22 +199,54 @@ def _scan(
         yield block(0, version.size, total, start)
 
 
+def _refuse_damaged_utf8(version: Version, file: File) -> None:
+    """Windows-1252 is seldom valid UTF-8 by chance. Reading UTF-8 as Windows-1252 would garble every line."""
+    valid, invalid, first = 0, 0, 0
+    for number, line in enumerate(_lines(version, file, 0, version.size), 1):
+        if not line.isascii():
+            text = line.decode(errors="ignore")
+            valid += len(text) - len(text.encode("ascii", "ignore"))
+            invalid += len(line) - len(text.encode())
+            if invalid and not first:
+                first = number
+    if valid >= invalid > 0:
+        raise Invalid(f"{version.uri}, line {first} is not valid UTF-8, unlike other text in the file: correct that line")
+
+
+def check_headers(bucket: str, results: Iterable[Any]) -> Iterator[Any]:
+    """Passes on the indexed files. Guessed column names that differ are probably data: Spark writes no header by default."""
+    first: File = {}
+    for result in results:
+        if any(note.startswith(_GUESSED) for note in result["notes"]):
+            file = result["file"]
+            first = first or file
+            if set(file["columns"]) != set(first["columns"]):
+                raise Invalid(f"{bucket}/{file['name']}: its first row differs from that of {first['name']!r}: {_ADVICE}")
+        yield result
+
+
 def index(
     version: Version, file: File, target: int, header: Header, found: Callable[[int], object], notes: list[str]
 ) -> list[tuple[Block, int]]:
     """Parses the whole file. Appends to `notes` what it had to guess."""
-    file.update(codec=_formats._compression(version), encoding="utf-8", quotes=True)
+    file.update(codec=_formats._compression(version), encoding="utf-8", quotes=True, escapes=False)
     while True:
         try:
-            return list(_scan(version, file, target, header, found, notes))
+            blocks = list(_scan(version, file, target, header, found, notes))
+            if file["escapes"]:
+                notes.append("a backslash within quotes is read as an escape character, as Spark writes it")
+            return blocks
         except Invalid:
             raise
         except ValueError as e:
             if isinstance(e, UnicodeError) and file["encoding"] == "utf-8":
+                _refuse_damaged_utf8(version, file)
                 file["encoding"] = "cp1252"
                 notes.append("it is not UTF-8, and is read as Windows-1252: convert any other encoding to UTF-8")
-            elif isinstance(e, BadQuotes) and file["delimiter"] == "\t":
-                file["quotes"] = False  # Many programs write TSV without quoting.
+            elif isinstance(e, BadQuotes) and not file["escapes"]:
+                file["escapes"] = True
+            elif file["escapes"] and file["delimiter"] == "\t":
+                file.update(quotes=False, escapes=False)  # Many programs write TSV without quoting.
             else:
                 why = "it is neither UTF-8 nor Windows-1252" if isinstance(e, UnicodeError) else str(e)
                 why = "".join(c if c.isprintable() else " " for c in why)

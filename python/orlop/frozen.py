@@ -410,7 +410,7 @@ def _tasks(bucket: Bucket, names: list[str], unit: str, engine: Any) -> tuple[li
 
 def _add_files(builder: _BlockBuilder, results: Iterator[Any], report: Callable[[int], object]) -> None:
     reported = set()
-    for result in results:
+    for result in _csv.check_headers(builder.bucket.uri, results):
         builder.add(result["file"], result["blocks"])
         for note in result["notes"]:
             if note not in reported:
@@ -493,7 +493,8 @@ def freeze(
             builder.add_shard(names[i], groups)
             report(len(builder))
     if len(builder) == 0:
-        raise NotFound(f"the shards of {where} have no {unit}")
+        hint = ": a table must be Parquet, or be named *.csv or *.tsv" if unit == "rows" and not names else ""
+        raise NotFound(f"the shards of {where} have no {unit}{hint}")
     stored = _store(builder, home, name)
     journal.remove()
     return stored

@@ -1,5 +1,6 @@
 """Tables and folders as people have them, and what reading them costs. These tests do not import PyTorch."""
 
+import bz2
 import csv
 import datetime
 import gzip
@@ -69,6 +70,34 @@ def test_csv_values(bucket):
     for data, message in (b'a,b\n1,"x\n2,y\n', "not closed"), (b"a,b\n1,2,3\n", "2 columns"), (b"a,a\n1,2", "same name"):
         with pytest.raises(orlop.Invalid, match=f"g/a.csv.*{message}"):
             frozen(bucket, "rows", {"a.csv": data}, "g")
+
+
+@pytest.mark.parametrize("name,delimiter", [("a.csv", ","), ("a.csv", ";"), ("a.tsv", "\t")])
+def test_csv_with_the_escapes_of_spark(bucket, name, delimiter, monkeypatch):
+    def written(text):
+        return '"' + text.replace("\\", "\\\\").replace('"', '\\"') + '"' if set(text) & {delimiter, '"', "\n"} else text
+
+    monkeypatch.setattr(_formats, "BLOCK_BYTES", 500)
+    rng = random.Random(1)
+    rows = [{key: "".join(rng.choices('"\\\nxy' + delimiter, k=4)) for key in "ab"} for _ in range(300)]
+    data = "\n".join(delimiter.join(map(written, row)) for row in ["ab", *map(dict.values, rows)])
+    assert list(load(frozen(bucket, "rows", {name: data.encode()}, header=True))) == rows
+
+
+def test_identifiers_in_csv_remain_text(bucket):
+    (row,) = load(frozen(bucket, "rows", {"a.csv": b"a,b,c,d,e,f\n01234,+4930123456,0x1F,0,0.5,+1\n"}))
+    assert list(row.values()) == ["01234", "+4930123456", "0x1F", 0, 0.5, 1]
+
+
+@pytest.mark.parametrize("files,message", [
+    ({"part-0.csv": b"a,b\nc,d\n", "part-1.csv": b"a,f\ng,h\n"}, "first row differs.*header=False"),
+    ({"a.csv": "n,text\n1,äö\n".encode() + b"2,\xc3\n"}, "line 3 is not valid UTF-8"),
+    ({"a.csv.bz2": bz2.compress(b"n\n1\n")}, "bzip2"),
+    ({"a.txt": "n\tm\n1\t2\n".encode("utf-16")}, "be named.*tsv"),
+])
+def test_csv_that_would_be_misread_is_refused(bucket, files, message):
+    with pytest.raises(orlop.Error, match=message):
+        frozen(bucket, "rows", files)
 
 
 def test_plain_text(bucket, monkeypatch):
