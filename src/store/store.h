@@ -422,8 +422,6 @@ struct scrub_report {
  * called after each content; false from it: CANCELLED. What is bad and has no other copy is said to the log. */
 MUST_CHECK struct err *store_scrub(struct store *s, uint64_t bid, bool (*go_on)(void *arg, const struct scrub_report *so_far),
                                    void *arg, struct scrub_report *ret);
-/* When all was read last, or when the store was made; ns since 1970. */
-MUST_CHECK struct err *store_scrubbed(struct store *s, int64_t *ret_ns);
 
 struct watermarks {
         int cleanup_pct, low_pct, high_pct, out_of_space_pct;
