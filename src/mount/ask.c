@@ -171,6 +171,22 @@ bool mount__same(const struct facts *a, const struct facts *b)
         return a->version == b->version || !a->version || !b->version;
 }
 
+bool mount__is_ambiguous(const struct mount *m, const struct facts *facts)
+{
+        return !facts->cksum && facts->size > 0 && strcmp(m->o.bucket.provider, "ais") == 0;
+}
+
+bool mount__unchanged(const struct mount *m, const struct facts *old, const struct facts *now)
+{
+        if (!mount__same(old, now))
+                return false;
+        if (!mount__is_ambiguous(m, old) && !mount__is_ambiguous(m, now))
+                return true;
+        if (old->etag && now->etag && old->path == now->path)
+                return old->etag == now->etag;
+        return now->exact_time || !old->exact_time; /* a write drops the stored time */
+}
+
 bool mount__is_result(const struct facts *object, const struct facts *sent)
 {
         return object->exact_time && sent->exact_time && object->mtime_ns == sent->mtime_ns &&
@@ -214,6 +230,8 @@ int mount__head(struct mount *m, const char *path, struct facts *ret, struct orl
                 error = mount__errno(orlop_head(m->h, &m->o.bucket, path, info, NULL));
         while (mount__again(m, &p, &error));
         *ret = error ? (struct facts){ .kind = KIND_ABSENT } : mount__facts(info);
+        ret->etag = error ? 0 : digest(info->etag);
+        ret->path = digest(path);
         return error == ENOENT ? 0 : error;
 }
 

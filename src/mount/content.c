@@ -375,6 +375,21 @@ int mount__content_read(struct file *f, const char *path, char *p, size_t n, uin
         return error;
 }
 
+/* As confirm(), and records the ETag for later opens and for the check for conflicts. */
+static int identify(struct file *f, const char *path)
+{
+        struct facts *stored = &f->inode->stored, now;
+        int error = mount__head(f->m, path, &now, NULL);
+        if (error)
+                return error;
+        LOCK_SCOPE(&f->m->lock);
+        if (!mount__unchanged(f->m, stored, &now))
+                return ESTALE;
+        stored->etag = now.etag;
+        stored->path = now.path;
+        return 0;
+}
+
 int mount__content_open(struct file *f, const char *path, bool reads)
 {
         struct mount *m = f->m;
@@ -385,8 +400,10 @@ int mount__content_open(struct file *f, const char *path, bool reads)
         struct piece *piece = wanted ? piece_new(f, path, 0, x.facts.size) : NULL;
         mutex_unlock(&m->lock);
         if (!piece)
-                return confirm(&x);
-        int error = fetch(&piece->x);
+                return identify(f, path);
+        int error = mount__is_ambiguous(m, &x.facts) ? identify(f, path) : 0;
+        if (!error)
+                error = fetch(&piece->x);
         LOCK_SCOPE(&m->lock);
         piece_loaded(piece, error);
         return error;

@@ -219,6 +219,7 @@ static int create(const struct claim *c, enum kind kind, int flags, struct mount
 static int open_name(const struct claim *c, enum kind kind, int flags,
                      struct mount_inode **ret_inode, struct mount_handle **ret)
 {
+        bool verify = reads(flags) || !(flags & O_APPEND);
         int error = ESTALE;
         for (unsigned i = 1; i <= OPEN_TRIES && error == ESTALE; i++) {
                 struct mount_inode *inode;
@@ -232,7 +233,7 @@ static int open_name(const struct claim *c, enum kind kind, int flags,
                 else if (inode->kind != kind)
                         error = inode->kind == KIND_FOLDER ? EISDIR : ELOOP;
                 else
-                        error = open_claimed(c, inode, flags, reads(flags) && i < OPEN_TRIES, ret);
+                        error = open_claimed(c, inode, flags, verify && i < OPEN_TRIES, ret);
                 if (error)
                         mount_forget(c->m, inode, 1);
                 else

@@ -153,7 +153,12 @@ bool mount__has_local(const struct mount *m, const struct name *folder)
 static void refresh(struct mount_inode *inode, const struct facts *facts)
 {
         if (inode->kind != KIND_FOLDER) {
+                const struct facts old = inode->stored;
                 inode->stored = *facts;
+                if (!facts->etag) { /* a listing has none */
+                        inode->stored.etag = old.etag;
+                        inode->stored.path = old.path;
+                }
                 inode->mtime_ns = facts->mtime_ns;
         } else if (facts->mtime_ns != 0) { /* a listing has no times for folders */
                 inode->stored = *facts;
@@ -165,7 +170,7 @@ struct mount_inode *mount__enter(struct mount *m, struct name *name, const struc
 {
         struct mount_inode *inode = name->inode;
         ASSERT(!mount__is_unsaved(name));
-        if (!inode || !mount__same(&inode->stored, facts)) {
+        if (!inode || !mount__unchanged(m, &inode->stored, facts)) {
                 inode = malloc(sizeof(*inode));
                 if (!inode)
                         return NULL;

@@ -31,6 +31,7 @@ struct facts {
         enum kind kind;
         uint64_t size;
         uint64_t cksum, version; /* their digests; 0: not known */
+        uint64_t etag, path;     /* digests from a HEAD. A rename can change the ETag */
         int64_t mtime_ns;
         bool exact_time; /* the time is that of FILE_MTIME */
         bool marked;     /* the folder has a marker */
@@ -161,6 +162,10 @@ bool mount__join(struct path *ret, const char *a, const char *b);
 void mount__time_text(int64_t mtime_ns, char ret[static TIME_TEXT]);
 /* Whether both have the same data, as far as that can be known. */
 bool mount__same(const struct facts *a, const struct facts *b);
+/* Whether a deleted and recreated object could have these facts too, except for its ETag and time. */
+bool mount__is_ambiguous(const struct mount *m, const struct facts *facts);
+/* As mount__same(), and the object was not recreated between `old` and `now`. */
+bool mount__unchanged(const struct mount *m, const struct facts *old, const struct facts *now);
 /* Whether an object is the result of a write with this size and time. */
 bool mount__is_result(const struct facts *object, const struct facts *sent);
 /* Describes an object, or gives KIND_ABSENT. ret_info may be null. */

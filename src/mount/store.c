@@ -123,7 +123,8 @@ static int edit_once(struct storing *s)
         int error = mount__head(f->m, s->path, &now, &info);
         if (error)
                 return error;
-        bool exists = now.kind != KIND_ABSENT, same = mount__same(&now, &f->inode->stored);
+        bool exists = now.kind != KIND_ABSENT;
+        bool same = mount__unchanged(f->m, &f->inode->stored, &now);
         struct body changes = {
                 .fd = d->fd, .ranges = d->written.v, .n = d->written.n, .framed = true
         };
