@@ -3,11 +3,19 @@
 #define ORLOP_CLUSTER_DATE_H
 
 #include "cluster/control.h"
+#include "os/clock.h"
 
 /* Once in a process, after cluster_open() and before the cluster port serves. */
 MUST_CHECK struct err *cluster_date_start(struct cluster *c);
 /* Before cluster_stop(). It is fine without a start. */
 void cluster_date_stop(void);
+
+/* A logical clock that leads the date by more than this was moved by a wrong clock. */
+#define CLUSTER_LEAD_NS (60 * NS_PER_SEC)
+/* A document {"time": NS}. Within seconds, the cluster's logical clock is at least that. */
+#define CLUSTER_FLOOR_DOC "clock/floor"
+/* A standalone node has no ceiling, so its logical clock resumes at its store's last timestamp. */
+void cluster_time_resume(struct cluster *c, uint64_t stamp);
 
 struct cluster_date_status {
         int64_t skew_ns; /* by how much this machine's clock is ahead of the date */

@@ -457,6 +457,7 @@ static struct err *open_store(struct service *v)
         for (unsigned i = 0; i < given; i++)
                 free((void *)(uintptr_t)paths[i]);
         TRY(e);
+        cluster_time_resume(v->node.cluster, store_clock_now(v->node.store));
         TRY(flow_start(&v->node)); /* not earlier: its background tasks read node.store */
         apply_watermarks(v->node.store, snap->config);
         TRY(publish_mountpaths(v, snap));

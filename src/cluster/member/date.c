@@ -11,6 +11,7 @@
 #include "base/hash.h"
 #include "base/log.h"
 #include "cluster/date.h"
+#include "cluster/document.h"
 #include "cluster/member/member.h"
 #include "cluster/rules/dates.h"
 #include "os/background.h"
@@ -32,6 +33,7 @@ static struct {
         struct mutex lock; /* guards dates */
         struct dates dates;
         _Atomic int64_t steady; /* of dates, or NO_DATE */
+        _Atomic int64_t floor;  /* the least logical time, minus half of clock_mono_ns() */
         struct task task;
         int64_t saved_ns; /* this and the rest belong to the task */
         struct cluster_date_status logged;
@@ -72,8 +74,38 @@ int64_t cluster__date_steady_ns(void)
                 return now;
         if (steady == NO_DATE)
                 return 0;
-        steady += clock_mono_ns();
-        return llabs(now - steady) <= keeper.jump_ns ? now : steady;
+        int64_t mono = clock_mono_ns(), least = keeper.floor + mono / 2;
+        steady += mono;
+        return MAX(llabs(now - steady) <= keeper.jump_ns ? now : steady, least);
+}
+
+/* The floor rises at half speed, so the date overtakes it. Repeating a call has no effect. */
+static void raise_floor(int64_t time_ns)
+{
+        LOCK_SCOPE(&keeper.lock);
+        int64_t half = clock_mono_ns() / 2;
+        if (is_date(time_ns) && time_ns - half > keeper.floor)
+                keeper.floor = time_ns - half;
+}
+
+void cluster_time_resume(struct cluster *c, uint64_t stamp)
+{
+        if (c->many == NULL && (int64_t)stamp > date_now_ns() + CLUSTER_LEAD_NS)
+                raise_floor((int64_t)stamp);
+}
+
+static struct err *read_floor(struct cluster *c)
+{
+        AUTO_ARENA struct arena a;
+        AUTO_JSON json_t *doc = NULL;
+        struct str text;
+        arena_init(&a, 256, 0);
+        TRY(cluster_doc_get(c, STR(CLUSTER_FLOOR_DOC), &a, &text));
+        if (text.n == 0)
+                return NULL;
+        TRY(json_parse(text, 256, &doc));
+        raise_floor(json_integer_value(json_object_get(doc, "time")));
+        return NULL;
 }
 
 struct cluster_date_status cluster_date_status(void)
@@ -254,8 +286,10 @@ static void log_changes(void)
 static struct err *step(void *arg)
 {
         struct cluster *c = arg;
-        if (c->many == NULL || atomic_load(&c->many->deciding))
+        if (c->many == NULL || atomic_load(&c->many->deciding)) {
                 take_vote(c);
+                log_err(LOG_WARN, LOG_FOLDER, read_floor(c), "read " CLUSTER_FLOOR_DOC);
+        }
         log_changes();
         return save(c->dir);
 }

@@ -1,6 +1,9 @@
 /* flow/site/message.c: see message.h. Every message can be repeated. */
+#define LOG_FOLDER "flow"
 #include "flow/site/message.h"
 
+#include "base/log.h"
+#include "cluster/date.h"
 #include "cluster/replication.h"
 #include "flow/changes/gap.h"
 #include "flow/site/checkpoint.h"
@@ -8,7 +11,9 @@
 #include "flow/site/sites.h"
 #include "flow/site/start.h"
 #include "flow/site/transfer.h"
+#include "os/date.h"
 
+#define FOLLOW_MAX_NS (25 * (3600 * NS_PER_SEC)) /* covers a wrong time zone or day */
 #define TURN_NS (30 * NS_PER_SEC)
 #define RECORD_EVERY_NS (60 * NS_PER_SEC) /* each record is a change of the cluster metadata */
 
@@ -44,8 +49,9 @@ static struct err *add_past(const struct site_link *l, json_t *message)
 static json_t *new_position(struct node *n)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        return json_pack("{s:I, s:I}", "index", (json_int_t)s->index, "time",
-                         (json_int_t)cluster_time_ns(n->cluster));
+        return json_pack("{s:I, s:I, s:I}", "index", (json_int_t)s->index, "time",
+                         (json_int_t)cluster_time_ns(n->cluster), "date",
+                         (json_int_t)date_now_ns());
 }
 
 struct err *flow__site_heartbeat(const struct site_link *l, bool fresh, json_t **ret)
@@ -208,6 +214,27 @@ static struct err *follow_in_turn(struct receiving *r)
         return e;
 }
 
+/* A source's logical clock stays ahead after its date is corrected. This site's logical clock
+ * follows, so that a promotion is still later than every received version. That affects all
+ * buckets, so it requires an administrator and is limited. */
+static struct err *follow_clock(const struct receiving *r)
+{
+        int64_t time = site_number(r->message, "time"), date = site_number(r->message, "date"),
+                now = date_now_ns();
+        bool corrected = date >= now - SITE_SKEW_MAX_NS && date <= now + SITE_SKEW_MAX_NS;
+        bool ahead = time > now + CLUSTER_LEAD_NS &&
+                     time > cluster_time_ns(r->node->cluster) + SITE_SKEW_MAX_NS / 2;
+        if (!corrected || !ahead || time > now + FOLLOW_MAX_NS || !r->by->admin ||
+            r->snapshot->feature_level < FEATURE_LEVEL_8 || site_flag(r->message, "dry"))
+                return NULL;
+        char text[48];
+        snprintf(text, sizeof(text), "{\"time\":%lld}", (long long)time);
+        TRY(cluster_doc_put(r->node->cluster, STR(CLUSTER_FLOOR_DOC), str_of(text)));
+        log_info("version IDs now follow the source of bucket %s, %lld s ahead of the date",
+                 r->bucket->bck.name, (long long)((time - now) / NS_PER_SEC));
+        return NULL;
+}
+
 static struct err *on_heartbeat(struct receiving *r)
 {
         json_t *config = json_object_get(r->message, "config");
@@ -219,6 +246,7 @@ static struct err *on_heartbeat(struct receiving *r)
         TRY(flow__site_config_parse(config, r->arena, &parsed));
         if (parsed.users && !r->by->admin)
                 return err_new(ERR_ACCESS, "only an administrator's key can replicate users");
+        TRY(follow_clock(r));
         if (json_object_get(r->message, "items") != NULL)
                 TRY(follow_in_turn(r));
         TRY(apply_removals(r));

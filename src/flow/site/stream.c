@@ -9,12 +9,14 @@
 #include <stdio.h>
 
 #include "base/log.h"
+#include "cluster/date.h"
 #include "flow/changes/gap.h"
 #include "flow/site/checkpoint.h"
 #include "flow/site/message.h"
 #include "flow/site/sync.h"
 #include "flow/site/unanswered.h"
 #include "flow/work.h"
+#include "os/date.h"
 
 #define TICK_NS (50 * NS_PER_MS)
 #define LOOK_EVERY_NS NS_PER_SEC /* for entries of other targets, and those that are to be tried again */
@@ -67,8 +69,10 @@ static struct err *assume_sent(struct running *r, const struct changed_name *ent
 {
         if (!r->config.to_orlop)
                 return flow__unanswered_add(&r->link, entries, n, r->takeover_ns);
-        int64_t age = MAX(cluster_time_ns(r->stream->node->cluster) - r->takeover_ns, 0);
-        int64_t until = clock_mono_ns() - age + SITE_DEADLINE_NS;
+        int64_t now = cluster_time_ns(r->stream->node->cluster);
+        int64_t left = SITE_DEADLINE_NS - MAX(now - r->takeover_ns, 0);
+        bool half_speed = now > date_now_ns() + CLUSTER_LEAD_NS; /* at both sites */
+        int64_t until = clock_mono_ns() + (half_speed ? 2 * left : left);
         if (until > atomic_load(&r->stream->flow.quiet_ns))
                 atomic_store(&r->stream->flow.quiet_ns, until);
         return NULL;

@@ -3,9 +3,11 @@
  * One request lists the destination's versions of many names. The differences then go as entries: small ones many to a
  * request, and a large one in a request of its own. Every entry has a deadline by the destination's clock, so that a
  * request which was held up cannot undo a later one. */
+#include "cluster/date.h"
 #include "flow/site/link.h"
 #include "flow/site/version.h"
 #include "os/clock.h"
+#include "os/date.h"
 
 #define SMALL_MAX ((uint64_t)256 << 10)
 #define REQUEST_BYTES ((size_t)1 << 20)
@@ -16,7 +18,9 @@
 
 struct sending {
         const struct site_link *link;
-        int64_t clock_offset; /* the destination's clock minus clock_mono; never too large */
+        int64_t clock_offset; /* the destination's clock minus clock_mono, at measured_ns */
+        int64_t measured_ns;
+        bool half_speed; /* that clock is ahead of the date */
         bool versioning, lock; /* of the destination */
         bool claim;
         /* The request that is being built: */
@@ -39,6 +43,13 @@ static int64_t allowance(const struct sending *s)
 static int64_t deadline(const struct sending *s)
 {
         return clock_mono_ns() + s->clock_offset + allowance(s);
+}
+
+/* The clock_mono by which the destination's clock has reached this time. */
+static int64_t reached_at(const struct sending *s, int64_t time)
+{
+        int64_t at = time - s->clock_offset;
+        return s->half_speed && at > s->measured_ns ? at + (at - s->measured_ns) : at;
 }
 
 /* ---- one request ---- */
@@ -94,8 +105,11 @@ static struct err *exchange(struct sending *s, struct buf *ret)
         TRY(buf_err(&s->entries));
         TRY(backend_s3_call(s->link->node->backends, &s->link->remote, &rq, &a, &reply));
         bool is_orlop = str_i64(http_reply_header(reply, STR(SITE_TIME)), &now) && now > 0 && now < INT64_MAX / 2;
-        if (is_orlop)
-                s->clock_offset = now - clock_mono_ns();
+        if (is_orlop) {
+                s->measured_ns = clock_mono_ns();
+                s->clock_offset = now - s->measured_ns;
+                s->half_speed = now > date_now_ns() + CLUSTER_LEAD_NS;
+        }
         s->versioning = str_eq(http_reply_header(reply, STR(SITE_VERSIONING)), STR("true"));
         s->lock = str_eq(http_reply_header(reply, STR(SITE_LOCK)), STR("true"));
         struct err *e = is_orlop ? http_reply_read_all(reply, RESPONSE_MAX, ret) : err_new(ERR_MALFORMED, "the destination is not Orlop");
@@ -116,7 +130,7 @@ static struct err *error_of(const struct s3_transfer_result *result)
 /* The outcome of a request is unknown. */
 static void stay_quiet(const struct sending *s)
 {
-        atomic_store(&s->link->flow->quiet_ns, clock_mono_ns() + allowance(s));
+        atomic_store(&s->link->flow->quiet_ns, reached_at(s, deadline(s)));
 }
 
 static struct err *flush(struct sending *s)
@@ -199,13 +213,15 @@ static struct err *send_version(struct sending *s, struct site_name *name, const
 /* A version from the destination's future would look like a write after a promotion (plan.h). */
 static struct err *await_clock(struct sending *s, struct site_name *name, uint64_t born)
 {
-        int64_t due = (int64_t)born - s->clock_offset, wait = due - clock_mono_ns();
+        int64_t wait = (int64_t)born - s->clock_offset - clock_mono_ns();
         if (wait > SITE_SKEW_MAX_NS && name->err == NULL)
                 name->err = err_new(ERR_INVALID,
                                     "the version is dated %ld seconds ahead of the destination's "
-                                    "clock, and cannot be sent before then: correct the clocks",
+                                    "clock, and cannot be sent before then: correct the clocks. If "
+                                    "they are right, use an administrator's key of the destination",
                                     (long)(wait / NS_PER_SEC));
-        if (wait <= 0 || name->err != NULL)
+        int64_t due = name->err == NULL ? reached_at(s, (int64_t)born) : 0;
+        if (due <= clock_mono_ns())
                 return NULL;
         TRY(flush(s));
         while ((wait = due - clock_mono_ns()) > 0 && !atomic_load(&s->link->flow->stopping))

@@ -368,8 +368,9 @@ static struct err *restore(struct applying *v, struct s3_transfer *t, struct obj
         char older[OBJECT_KEY_MAX];
         TRY(find_current(v, &current));
         if (as->born == 0) {
-                as->mtime_ns = cluster_time_ns(v->node->cluster);
-                t->born = as->born = MAX((uint64_t)as->mtime_ns, current.born + 1);
+                as->mtime_ns = date_latest_ns();
+                t->born = as->born =
+                        MAX((uint64_t)cluster_time_ns(v->node->cluster), current.born + 1);
         }
         TRY(check_change(v));
         if (current.born != 0)
