@@ -155,11 +155,20 @@ static struct err *tell_leases(struct many *m, const struct before *lead)
         return e;
 }
 
+/* A primary that stopped between the two steps of leave_first() is up, but not in the placement. */
+static bool is_left_out(const struct state *s, const struct cluster_member *m)
+{
+        return m->up && m->target[0] != '\0' &&
+               (m->target_flags & (NODE_MAINTENANCE | NODE_DECOMMISSION)) == 0 &&
+               !cluster__epochs_owns(&s->epochs, m->target);
+}
+
 /* Takes over what a member says of itself. With another label slices have other places (docs/design/erasure-coding.md): the next epoch
- * must begin, and its rebalance brings them there. Returns whether that is so. */
+ * must begin, and its rebalance brings them there. Returns whether an epoch must begin. */
 static bool describe(const struct state *s, struct member *x, const struct member *self)
 {
         bool moved = s->feature_level >= LEVEL_LABELS && strcmp(x->m.label, self->m.label) != 0;
+        bool returns = x->m.incarnation != self->m.incarnation && is_left_out(s, &x->m);
         x->m.incarnation = self->m.incarnation;
         x->voter_id = self->voter_id; /* another one: its log was lost */
         x->m.port = self->m.port;
@@ -169,7 +178,7 @@ static bool describe(const struct state *s, struct member *x, const struct membe
         memcpy(x->addr, self->addr, sizeof(x->addr));
         if (moved)
                 memcpy(x->m.label, self->m.label, sizeof(x->m.label));
-        return moved;
+        return moved || returns;
 }
 
 static struct err *take_over(struct many *m)
