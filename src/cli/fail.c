@@ -43,6 +43,8 @@ static const char *advice(const struct orlop_error *e)
                 return "ec.enabled needs D+P targets and one spare; add targets, use fewer slices, or skip the spare with \"bucket props set --force\"";
         if (strstr(e->message, "node ID") && strstr(e->message, "is too short"))
                 return "\"orlop cluster nodes\" lists the node IDs";
+        if (strstr(e->message, "fetch the issuer's keys") && strstr(e->message, "certificate:"))
+                return "if the issuer has a private CA, give its certificate with --issuer-ca";
         switch (e->code) {
         case ORLOP_CONNECTION:
                 if (strstr(e->message, "certificate:"))

@@ -205,6 +205,7 @@ def test_restores_respect_removals(tmp_path, issuer):
         old.orlop("backup", "--all", "--secrets", tmp_path / "late")
         code, said, works = restore(old, "early")
         assert (code, works) == (4, [False] * 3) and all(name in said for name in ["user leaver", "issuer corp", *dict(keys)]), said
+        assert "user leaver is not in the backup" not in said, said
         assert "no such" in restore(old, "early", "--revive", "laever")[1]
         assert restore(old, "early", "--revive", "leaver", "--revive", keys[0][0])[2] == [True, False, False]
 

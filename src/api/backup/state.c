@@ -85,7 +85,7 @@ static void write_differences(struct json_w *w, json_t *have, const json_t *save
         jw_array(w, "extra");
         json_object_foreach (have, key, doc)
                 if (json_object_get(saved, key) == NULL && !str_starts(str_of(key), STR("user/")) &&
-                    !flow_account_is_person(key))
+                    !str_starts(str_of(key), STR("authn/removed:")) && !flow_account_is_person(key))
                         jw_cstr(w, NULL, flow_account_text(key, text));
         jw_array_end(w);
 }

@@ -46,7 +46,8 @@ struct err *s3__put_object_lock(struct s3_req *q)
         struct str text;
         TRY(s3_read_all(q, S3_READ_MAX, &text));
         TRY(s3_judge(q, s3_read_object_lock(q->r->arena, text, &o, &q->fault)));
-        if (o.mode != S3_LOCK_NONE) /* the source itself enables Object Lock */
+        bool has_default = strchr(q->r->bucket->props.object_lock, ' ') != NULL;
+        if (o.mode != S3_LOCK_NONE || (has_default && s3_header(q, SITE_ENABLE).n == 0))
                 TRY(flow_check_own_setting(q->r->node->cluster, q->r->bucket->bid, "retention"));
         struct err *e = cluster_bucket_edit_props(q->r->node->cluster, &q->r->bck, set_lock, &o);
         if (err_code(e) == ERR_PRECONDITION) {

@@ -257,7 +257,9 @@ struct err *s3__put_versioning(struct s3_req *q)
         struct str text;
         TRY(s3_read_all(q, S3_READ_MAX, &text));
         TRY(s3_judge(q, s3_read_versioning(q->r->arena, text, &v, &q->fault)));
-        if (v == S3_VERSIONING_SUSPENDED && bucket_versions(&q->r->bucket->props) == VERSIONS_ON)
+        bool suspends = v == S3_VERSIONING_SUSPENDED;
+        if (bucket_versions(&q->r->bucket->props) == (suspends ? VERSIONS_ON : VERSIONS_SUSPENDED) &&
+            (suspends || s3_header(q, SITE_ENABLE).n == 0))
                 TRY(flow_check_own_setting(q->r->node->cluster, q->r->bucket->bid, "versioning"));
         struct err *e =
                 cluster_bucket_edit_props(q->r->node->cluster, &q->r->bck, set_versions, &v);

@@ -6,6 +6,8 @@
 
 #define LEDGER_DOC "replica-items/"
 #define HISTORY_DOC "replication-history/"
+/* Request header: another site enables versioning or Object Lock, because its objects require it. */
+#define SITE_ENABLE "x-orlop-enable"
 
 /* ACCESS if another site replicates this account document here. */
 MUST_CHECK struct err *flow_check_own_account(struct cluster *c, const char *key);

@@ -4,6 +4,7 @@
 #include "base/digest.h"
 #include "flow/crypt/data_key.h"
 #include "flow/object/versions.h"
+#include "flow/site/followed.h"
 #include "os/clock.h"
 
 #define PACE_STEP_NS (100 * NS_PER_MS)
@@ -54,12 +55,15 @@ struct err *flow__link_put_setting(const struct site_link *l, struct str key, st
         unsigned char sum[DIGEST_MAX];
         arena_init(&a, 64, 0);
         digest_of(DIGEST_MD5, xml.p, xml.n, sum);
-        const struct http_header md5 = { STR("content-md5"), str_base64(&a, sum, digest_size(DIGEST_MD5)) };
+        const struct http_header headers[] = {
+                { STR("content-md5"), str_base64(&a, sum, digest_size(DIGEST_MD5)) },
+                { STR(SITE_ENABLE), STR("true") }, /* only for a bucket's setting */
+        };
         return flow__link_call(l, &(struct backend_s3_call){ .method = "PUT",
                                                              .key = key,
                                                              .query = query,
-                                                             .headers = &md5,
-                                                             .nheaders = 1,
+                                                             .headers = headers,
+                                                             .nheaders = key.n > 0 ? 1 : 2,
                                                              .body = xml,
                                                              .ret_unanswered = ret_unanswered });
 }
