@@ -69,7 +69,9 @@ static void test_ranges(void **state)
         char got[10];
         assert_int_equal(pread(parts[0].fd, got, 10, parts[0].offset), 10);
         assert_memory_equal(got, data.p + (1 << 20) - 5, 10);
-        assert_true(content_range_ready(c, 100, 2 << 19));
+        assert_true(content_range_ready(c, (1 << 20) - CONTENT_BLOCK, 2 * CONTENT_BLOCK));
+        assert_false(content_range_ready(c, (1 << 20) - CONTENT_BLOCK - 1, 1));
+        assert_false(content_range_ready(c, (1 << 20) + CONTENT_BLOCK, 1));
         assert_false(content_range_ready(c, 100, 3 << 20));
         assert_ok(content_verify(c, 0, n));
         assert_true(content_range_ready(c, 0, n));
