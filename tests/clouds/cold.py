@@ -11,6 +11,7 @@ import re
 from typing import Any
 
 from double import Blob
+from lib.node import has_data
 from lib.orlop import until
 from lib.wire import JSON
 from place import Place
@@ -90,7 +91,7 @@ def broken(s: Place) -> None:
     s.cloud.put("broken", "o", Blob(new))
     s.cloud.go_on.set()
     assert reader.rest() is None, "two objects in one answer"
-    until("the end", lambda: s.wire.request("GET", s.at("broken", "o"))[2] == new)
+    until("the end", lambda: has_data(s.wire.request("GET", s.at("broken", "o")), new, data))
     s.evict("broken")
 
     s.cloud.cut = s.cloud.pause = 1 << 62

@@ -8,6 +8,7 @@ import pathlib
 from typing import Any
 
 from bed import Bed
+from lib.node import WrongResult
 from lib.orlop import Follower, until
 
 IMAGE = "bed/upper:1"
@@ -54,7 +55,8 @@ class Store:
     def transforms(self) -> bool:
         for name in NAMES:
             got = self.ask("GET", f"/v1/objects/data/{name}?etl_name=upper")
-            assert got == name.upper().encode(), (name, got)
+            if got != name.upper().encode():
+                raise WrongResult(name, got)
         return True
 
 

@@ -24,7 +24,7 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import IO, Any, NoReturn, TypeVar
 
 from lib import results
-from lib.wire import Access, Unavailable, Wire
+from lib.wire import Access, Reply, Unavailable, Wire
 
 T = TypeVar("T")
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -151,6 +151,10 @@ class Late(AssertionError):
     """What was waited for did not come: on a starved machine it may have been on its way."""
 
 
+class WrongResult(AssertionError):
+    """Wrong data, or a broken invariant. It ends every wait, whatever `despite` says."""
+
+
 def until(what: str, condition: Callable[[], T | None], timeout: float | None = None,
           every: float = 0.1, despite: type[AssertionError] = Unavailable) -> T:
     """Waits for condition() to give something true, and returns it.
@@ -166,12 +170,20 @@ def until(what: str, condition: Callable[[], T | None], timeout: float | None = 
             if last := condition():
                 return last
         except Exception as e:
-            if isinstance(e, AssertionError) and not isinstance(e, despite):
+            if isinstance(e, WrongResult) or (isinstance(e, AssertionError) and not isinstance(e, despite)):
                 raise
             last = e
         if time.monotonic() > end:
             raise Late(f"{what}: not within {timeout:.0f} s (last: {last!r})")
         time.sleep(every)
+
+
+def has_data(reply: Reply, want: bytes, *earlier: bytes) -> bool:
+    """A condition for until(). An error status and the `earlier` data count as false; other data fails."""
+    status, _, body = reply
+    if status == 200 and body not in (want, *earlier):
+        raise WrongResult(f"read {len(body)} bytes {body[:40]!r} instead of {len(want)} bytes {want[:40]!r}")
+    return status == 200 and body == want
 
 
 def _is_readable(pipe: IO[bytes], timeout_ms: int | None) -> bool:
