@@ -54,7 +54,15 @@ def _report_failure(kind: type[BaseException], error: BaseException, trace: Any)
     results.failed(error)
 
 
+def _report_thread_failure(args: threading.ExceptHookArgs) -> None:
+    """Other exceptions are left to the test: a thread may lose its connection when a node is killed."""
+    threading.__excepthook__(args)
+    if isinstance(args.exc_value, AssertionError) and not isinstance(args.exc_value, Unavailable):
+        results.failed(args.exc_value)
+
+
 sys.excepthook = _report_failure
+threading.excepthook = _report_thread_failure
 # A test that is stopped takes its daemons, mounts and directories with it.
 signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
 # The runner asks a test that hangs for the stacks of its threads.
@@ -309,7 +317,7 @@ class Node:
     def _ended(self, status: int) -> int:
         self.reader.join()
         _running.discard(self)
-        if status < 0 and status != -signal.SIGKILL:  # so that a crash is not retried as a broken connection
+        if status < 0 and status not in {-signal.SIGKILL, *self.allowed_exits}:  # also if the test ignores the status
             results.failed(ChildProcessError(f"a daemon was ended by signal {-status}"))
         return status
 

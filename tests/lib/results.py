@@ -25,6 +25,11 @@ def _write(kind: str, message: str) -> None:
 def failed(error: BaseException) -> None:
     """The type of the error decides whether a second try is allowed (tests/runner/verdict.py)."""
     _write("failure", f"{type(error).__name__}: {error}")
+    earlier = error.__context__
+    while earlier:  # a timeout in the clean-up must not earn a wrong result a second try
+        if type(earlier).__name__ in ("AssertionError", "WrongResult", "Crashed"):
+            _write("failure", f"{type(earlier).__name__}: {earlier}")
+        earlier = earlier.__context__
 
 
 def skipped(reason: str) -> None:

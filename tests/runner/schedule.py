@@ -36,7 +36,7 @@ class Attempt:
         judged = os.environ.get("CI") == "true" and self.status in (0, SKIPPED)
         self.unexpected_skips = [s for s in self.skips if judged and not verdict.is_expected(s)]
         # A skip is a failed set-up: a loop device was busy, for example.
-        self.excuse = "it skipped" if self.unexpected_skips else verdict.excuse(self.failures)
+        self.excuse = "it skipped" if self.unexpected_skips and not self.failures else verdict.excuse(self.failures)
 
     def lines(self) -> list[str]:
         return self.log.read_text(errors="replace").strip().splitlines()
@@ -50,7 +50,7 @@ class Result:
 
     @property
     def outcome(self) -> str:
-        if self.attempts and self.attempts[-1].unexpected_skips:
+        if self.attempts and (self.attempts[-1].unexpected_skips or self.attempts[-1].failures):
             return "FAIL"
         status = self.attempts[-1].status if self.attempts else SKIPPED
         return {0: "ok", SKIPPED: "skip"}.get(status, "FAIL")
