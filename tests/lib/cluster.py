@@ -250,6 +250,8 @@ class Cluster:
     def close(self) -> None:
         """Each running daemon must stop with 0, unless the test is failing already."""
         failure = sys.exc_info()[1]
+        if isinstance(failure, SystemExit) and not failure.code:
+            failure = None
         try:
             if failure is None:
                 self.heal()

@@ -270,7 +270,8 @@ class Node:
                                 stderr=subprocess.PIPE, env=self.env)
 
     def start(self, timeout: float = PATIENCE) -> Node:
-        self.crash()
+        if self.crash() and self.proc:
+            self._report_signal(self.proc.poll() or 0)
         self.proc, self.allowed_exits = None, {0}
         self.lines.clear()
         self.url = ""
@@ -317,9 +318,12 @@ class Node:
     def _ended(self, status: int) -> int:
         self.reader.join()
         _running.discard(self)
+        self._report_signal(status)
+        return status
+
+    def _report_signal(self, status: int) -> None:
         if status < 0 and status not in {-signal.SIGKILL, *self.allowed_exits}:  # also if the test ignores the status
             results.failed(ChildProcessError(f"a daemon was ended by signal {-status}"))
-        return status
 
     def log(self) -> str:
         """What it has said since its last start, including what is still in the pipe."""
@@ -370,6 +374,7 @@ class Node:
             return self._ended(self.proc.wait(timeout))
         except subprocess.TimeoutExpired:
             self.first_crash = self.first_crash or f"did not stop within {timeout:.0f} s:\n{self.log()[-4000:]}"
+            results.failed(ChildProcessError(f"a daemon did not stop within {timeout:.0f} s"))
             self.kill()
             return None
 
