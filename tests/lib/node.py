@@ -33,6 +33,7 @@ BINARY = str(pathlib.Path(os.environ.get("ORLOPD", ROOT / "build/release/orlopd"
 PATIENCE = float(os.environ.get("PATIENCE", "60"))
 READY = re.compile(r"ready (https?://\S+?)/?$")
 DECLARED_DOWN = "is down: it has stopped or sends no heartbeats"
+LEAVES = re.compile(r"was asked to leave the cluster|was removed from its cluster")
 WITHDRAWS = re.compile(r"stopping \(signal|this node leaves service")
 
 faults: list[float] = []  # the times of note_fault()
@@ -245,7 +246,7 @@ class Node:
         self.access: Access | None = None
         self.proc: Any = None
         self.url = ""
-        self.allowed_exits = {0}  # until its next start
+        self.allowed_exits: set[int] = set()  # until its next start
         self.first_crash = ""
         self.declared_down: list[tuple[float, str]] = []  # the time and the line of its log
         self.lines: collections.deque[str] = collections.deque(maxlen=100_000)
@@ -272,7 +273,7 @@ class Node:
     def start(self, timeout: float = PATIENCE) -> Node:
         if self.crash() and self.proc:
             self._report_signal(self.proc.poll() or 0)
-        self.proc, self.allowed_exits = None, {0}
+        self.proc, self.allowed_exits = None, (set() if self.binary == BINARY else {0})  # released versions log other words
         self.lines.clear()
         self.url = ""
         options = [*os.environ.get("ORLOPD_ARGS", "").split(), *self.args, *self.dirs]
@@ -309,6 +310,8 @@ class Node:
                         heard.set()
                     elif DECLARED_DOWN in text:
                         self.declared_down.append((time.monotonic(), text))
+                    elif LEAVES.search(text):
+                        self.allowed_exits.add(0)
                     elif WITHDRAWS.search(text):
                         note_fault()
                 self.reading.notify_all()
@@ -348,6 +351,8 @@ class Node:
     def crash(self) -> str:
         """Describes its first exit that the test did not intend. A refusal to start is StartFailed instead."""
         status = self.proc.poll() if self.proc else None
+        if status == 0 and status not in self.allowed_exits:
+            self.log()  # the reason may still be in the pipe
         if not self.first_crash and status is not None and status not in self.allowed_exits and (self.url or status < 0):
             self.first_crash = f"exited with status {status}:\n{self.log()[-4000:]}"
         return self.first_crash
@@ -366,10 +371,15 @@ class Node:
                 self.proc.kill()
             self._ended(self.proc.wait())
 
+    def terminate(self) -> None:
+        """Sends SIGTERM, and does not wait."""
+        if self.alive():
+            self.allowed_exits.add(0)
+            self.proc.terminate()
+
     def stop(self, timeout: float = PATIENCE) -> int | None:
         """SIGTERM; the exit status, or None when it had to be killed."""
-        if self.alive():
-            self.proc.terminate()
+        self.terminate()
         try:
             return self._ended(self.proc.wait(timeout))
         except subprocess.TimeoutExpired:

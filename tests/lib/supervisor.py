@@ -1,6 +1,6 @@
 """Compares what the daemons of a cluster do with what the test intends.
 
-A daemon may exit with 0, which it does only after SIGTERM, a shutdown request or its removal.
+A daemon may exit with 0 only after stop(), or after it has logged a shutdown request or its removal.
 Any other exit that the test did not cause is a crash. Until the test injects its first fault or
 changes the membership, no node may be declared down."""
 
@@ -52,7 +52,7 @@ class Supervisor:
         running = [node for node in self.names if node.alive() and node.binary == BINARY]
         for node in running:
             node.proc.send_signal(signal.SIGCONT)
-            node.proc.terminate()
+            node.terminate()
         for node in running:
             node.stop()
 
