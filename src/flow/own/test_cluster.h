@@ -227,6 +227,7 @@ static struct fake_snapshot *snapshot_for(unsigned self)
         s->node_count = s->target_count = TARGETS;
         s->members = f->members;
         s->member_count = TARGETS;
+        s->member_id = f->members[self].id;
         s->target = &f->nodes[self];
         s->tombstones = w.tombstones;
         s->settled_hlc = w.settled_hlc;
