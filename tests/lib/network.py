@@ -55,6 +55,7 @@ class Network:
     def __init__(self, number: int, net: int, mtu: int = 1500):
         self.number, self.bridge, self.mtu = number, f"orl{number}", ["mtu", str(mtu)]
         self.hosts: list[Host] = []
+        self.isolated: list[str] = []
         self.cuts: set[tuple[Host, Host]] = set()
         run("ip", "link", "add", self.bridge, *self.mtu, "type", "bridge")
         run("ip", "addr", "add", f"10.77.{net}.1/24", "dev", self.bridge)
@@ -76,7 +77,14 @@ class Network:
             self.cuts.add((frm, to))
             run(*rule("-A", frm, to))
 
+    def isolate(self, host: Host) -> None:
+        """Drops all packets from and to a host, also those of clients."""
+        self.isolated.append(veth := f"v{self.number}-{host.number}")
+        run("ip", "link", "set", veth, "nomaster")
+
     def heal(self) -> None:
+        while self.isolated:
+            run("ip", "link", "set", self.isolated.pop(), "master", self.bridge)
         for frm, to in self.cuts:
             fails(*rule("-D", frm, to))
         self.cuts.clear()
