@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <linux/fs.h>
+#include <stdio.h>
 #include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/syscall.h>
@@ -110,18 +111,17 @@ struct err *file_pread_full(int fd, void *p, size_t n, int64_t offset)
         return NULL;
 }
 
-struct err *file_read_direct(int fd, void *p, size_t n)
+/* The file is opened again, because O_DIRECT would also apply to the descriptor's other users. */
+struct err *file_read_direct(int fd, void *p, size_t n, int64_t offset)
 {
-        int flags = fcntl(fd, F_GETFL);
+        char path[32];
         size_t got = 0;
 
-        if (flags >= 0 && fcntl(fd, F_SETFL, flags | O_DIRECT) == 0) {
-                /* A disk with larger blocks refuses; what else is wrong shows again below. */
-                err_free(file_pread(fd, p, file_direct_room(n), 0, &got));
-                if (fcntl(fd, F_SETFL, flags) != 0)
-                        return err_sys(errno, "fcntl");
-        }
-        return got >= n ? NULL : file_pread_full(fd, (char *)p + got, n - got, (int64_t)got);
+        (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+        AUTO_FD int direct = open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
+        if (direct >= 0) /* A disk with larger blocks refuses. Other errors show again below. */
+                err_free(file_pread(direct, p, file_direct_room(n), offset, &got));
+        return got >= n ? NULL : file_pread_full(fd, (char *)p + got, n - got, offset + (int64_t)got);
 }
 
 struct err *file_read(int fd, void *p, size_t n, size_t *ret_n)

@@ -37,9 +37,9 @@ static inline size_t file_direct_room(size_t n)
 {
         return (n + FILE_ALIGN - 1) / FILE_ALIGN * FILE_ALIGN;
 }
-/* Reads the first n bytes past the page cache, or through it where the file system can not do that.
- * p begins at a multiple of FILE_ALIGN. Nobody else uses the open file meanwhile. */
-MUST_CHECK struct err *file_read_direct(int fd, void *p, size_t n);
+/* Reads exactly n bytes past the page cache, or through it where that is impossible.
+ * p and offset are multiples of FILE_ALIGN. */
+MUST_CHECK struct err *file_read_direct(int fd, void *p, size_t n, int64_t offset);
 /* Reads up to n bytes at offset; *ret_n = 0 at the end. */
 MUST_CHECK struct err *file_pread(int fd, void *p, size_t n, int64_t offset, size_t *ret_n);
 /* Reads up to n bytes at the position; 0 at the end. */

@@ -46,7 +46,7 @@ struct content {
         struct content **spares; /* the same content of other mountpaths, by index, once one was needed; under lock */
         bool is_spare;           /* it is one of those */
         bool may_mend;           /* read for others, with no lock held: what no copy has may be made anew */
-        bool may_pass;           /* its one file is opened as passing, if it is cold */
+        bool may_pass;           /* its bucket is larger than memory: see content_passing() */
         uint64_t nblocks;
         _Atomic uint64_t *verified;       /* a bit per block */
         _Atomic uint64_t verified_blocks; /* how many are set */

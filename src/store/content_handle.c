@@ -335,7 +335,7 @@ struct err *content__open_slot(struct content *c, struct content_slot *s, struct
 {
         struct store *st = c->store;
         /* The first footer is awaited, so that a failed disk shows while the reader can still choose another holder. */
-        enum content_opening how = s != c->slots ? CONTENT_DEFERRED : c->may_pass ? CONTENT_PASSING : CONTENT_CHECKED;
+        enum content_opening how = s != c->slots ? CONTENT_DEFERRED : c->may_pass && c->nslots == 1 ? CONTENT_PASSING : CONTENT_CHECKED;
         struct err *e = NULL;
         if (atomic_fetch_add(&st->content_files, 1) >= st->content_files_max)
                 e = err_new(ERR_BUSY, "%u data files are already open", st->content_files_max);
@@ -383,6 +383,12 @@ static struct err *open_slot(struct content_slot *s, struct content_file **ret)
                 return NULL;
         LOCK_SCOPE(&s->content->lock);
         return open_slot_locked(s->content, s, ret);
+}
+
+uint64_t content_window(const struct content *c)
+{
+        uint64_t share = READ_AHEAD_WINDOW / (1 + atomic_load_explicit(&c->mp->reading, memory_order_relaxed));
+        return MAX(share / READ_AHEAD_STEP, 1) * READ_AHEAD_STEP;
 }
 
 void content_will_need(struct content *c, uint64_t offset, uint64_t length)
@@ -639,24 +645,28 @@ struct err *content_verify(struct content *c, uint64_t offset, uint64_t length)
 /* One of so many goes through it after all: what is asked for again and again gets in, and an epoch
  * hardly displaces anything. */
 #define KEEP_EACH 32u
+#define PASS_MAX (STORE_WINDOW_MAX / 4)
 
-size_t content_passing(const struct content *c, uint64_t wanted)
+size_t content_passing(const struct content *c, uint64_t offset, uint64_t length)
 {
-        bool worth = c->may_pass && wanted > c->record.size / 2;
-        return worth ? content_file_passing(atomic_load(&c->slots[0].file)) : 0;
+        if (!c->may_pass || length == 0 || length > PASS_MAX || offset >= c->record.size || content_is_streamed(c))
+                return 0;
+        const struct content_slot *s = &c->slots[slot_at(c, offset)];
+        const struct content_file *f = atomic_load(&s->file);
+        size_t room = f && offset + length <= s->offset + s->size ? content_file_passing(f, offset - s->offset, length) : 0;
+        return length > room / 2 ? room : 0;
 }
 
-bool content_pass(struct content *c, char *to)
+char *content_pass(struct content *c, uint64_t offset, uint64_t length, char *to)
 {
+        const struct content_slot *s = &c->slots[slot_at(c, offset)];
         bool keep = hash_mix(c->digest ^ (uint64_t)clock_mono_ns()) % KEEP_EACH == 0;
-        struct err *e = content_file_pass(atomic_load(&c->slots[0].file), keep, to);
-        if (e) {
-                err_free(e);
-                return false;
-        }
-        atomic_fetch_add(&c->store->stat_verify_bytes, c->record.size);
+        AUTO_ERR struct err *e = content_file_pass(atomic_load(&s->file), offset - s->offset, length, keep, to);
+        if (e)
+                return NULL;
+        atomic_fetch_add(&c->store->stat_verify_bytes, length);
         atomic_fetch_add(&c->store->stat_passed, 1);
-        return true;
+        return to + (offset - s->offset) % CONTENT_BLOCK;
 }
 
 /* ---- the time of the last read ---- */

@@ -68,6 +68,7 @@ struct mountpath {
         struct counts counts;
         _Atomic int state;      /* enum mountpath_state; FAILED: reads go on, writes are refused */
         _Atomic unsigned users; /* scans, puts in progress, background: close waits for them */
+        _Atomic unsigned reading; /* threads that read its data files now */
         _Atomic uint64_t unrepaired; /* see mountpath_info */
         _Atomic int64_t scrubbed_ns; /* the date of the last whole scrub; 0: not read yet */
         _Atomic bool closing;   /* disabled: closed when the last user leaves */

@@ -48,6 +48,13 @@ static bool exceeds_memory(const struct mp_set *set, struct mountpath *mp, uint6
         return mp->store->o.page_cache > 0 && held.bytes > mp->store->o.page_cache / set->n;
 }
 
+/* Such a content has nothing that is worth a place in the cache. */
+static bool is_unread(const struct content *c)
+{
+        const struct content_file *f = c->may_pass && c->nslots == 1 ? atomic_load(&c->slots[0].file) : NULL;
+        return f && content_file_is_unread(f);
+}
+
 static struct err *load(struct store *s, struct mp_set *set, const struct obj_key *key, uint64_t digest, bool ahead,
                         struct content **ret)
 {
@@ -64,7 +71,7 @@ static struct err *load(struct store *s, struct mp_set *set, const struct obj_ke
                 spread(set, key, &b, &r, &mp);
                 if (r.layout == RECORD_DEFERRED)
                         return err_new(ERR_CONFLICT, "the object's data has not been copied to this target yet");
-                bool may_pass = r.where == RECORD_FILE && exceeds_memory(set, mp, key->bid);
+                bool may_pass = (r.where == RECORD_FILE || r.where == RECORD_CHUNKS) && !r.layout && exceeds_memory(set, mp, key->bid);
                 struct err *e = content__load(mp, key, &r, may_pass, ret, &stale);
                 if (!e && stale && last_mp && last_mp == mp && stamp_cmp(r.stamp, last) == 0 &&
                     content_id_eq(record_first_id(&r), last_id))
@@ -72,7 +79,7 @@ static struct err *load(struct store *s, struct mp_set *set, const struct obj_ke
                 TRY(e ? mirror__open_other(set, mp, key, r.stamp, e, ret) : NULL);
                 if (e || !stale) {
                         (*ret)->may_mend = !(key->bid & BID_SLICES);
-                        if (!content_passing(*ret, r.size))
+                        if (!is_unread(*ret))
                                 cache_insert(s->cache, *ret, ticket, ahead);
                         return NULL;
                 }

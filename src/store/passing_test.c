@@ -11,7 +11,6 @@
 #include "store/test_store.h"
 
 #define LARGEST ((size_t)256 * 1024)
-#define ALL UINT64_MAX
 #define ROOM (2 * LARGEST)
 
 static struct test_store t;
@@ -56,6 +55,16 @@ static int put_it(size_t size)
         return file_of_it();
 }
 
+static size_t room_of(const struct content *c)
+{
+        return content_passing(c, 0, c->record.size);
+}
+
+static bool pass_all(struct content *c)
+{
+        return content_pass(c, 0, c->record.size, room) == room;
+}
+
 static int setup(void **state)
 {
         (void)state;
@@ -84,23 +93,22 @@ static void test_sizes(void **state)
         for (unsigned i = 0; i < ARRAY_LEN(sizes); i++) {
                 AUTO_FD int fd = put_it(sizes[i]);
                 struct content *c = open_cold(fd);
-                size_t n = content_passing(c, ALL);
-                assert_int_equal(content_passing(c, sizes[i] / 2), 0);
+                size_t n = room_of(c);
+                assert_int_equal(content_passing(c, 0, sizes[i] / 2), 0);
                 assert_in_range(n, sizes[i], sizes[i] + 2 * FILE_ALIGN);
                 memset(room, 'x', ROOM);
-                assert_true(content_pass(c, room));
+                assert_true(pass_all(c));
                 assert_memory_equal(room, data, sizes[i]);
                 assert_int_equal(room[n], 'x');
                 assert_null(cache_peek(t.s->cache, &key, obj_key_digest(&key)));
                 assert_ok(content_read(c, 1, room + 1, 100)); /* the descriptor is as it was */
-                assert_int_equal(content_passing(c, ALL), 0);
                 content_unref(c);
         }
 }
 
 static bool passes(struct content *c)
 {
-        bool yes = content_passing(c, ALL) > 0;
+        bool yes = room_of(c) > 0;
         content_unref(c);
         return yes;
 }
@@ -109,7 +117,7 @@ static void test_which_pass(void **state)
 {
         (void)state;
         AUTO_FD int large = put_it(LARGEST + 1);
-        assert_false(passes(open_cold(large)));
+        assert_true(passes(open_cold(large)));
         AUTO_FD int fd = put_it(LARGEST);
         cache_drop_all(t.s->cache);
         assert_false(passes(open_it())); /* the page cache has it */
@@ -126,8 +134,8 @@ static void test_often_read_stays(void **state)
         (void)state;
         for (unsigned round = 0; round < 20; round++) {
                 struct content *c = open_cold(fd);
-                for (; content_passing(c, ALL); c = open_it()) {
-                        assert_true(content_pass(c, room));
+                for (; room_of(c); c = open_it()) {
+                        assert_true(pass_all(c));
                         assert_true(++reads < 10000);
                         content_unref(c);
                 }
@@ -154,11 +162,33 @@ static void test_damage(void **state)
         for (unsigned i = 0; i < ARRAY_LEN(places); i++) {
                 flip(fd, places[i]);
                 struct content *c = open_cold(fd);
-                assert_true(content_passing(c, ALL) > 0);
-                assert_false(content_pass(c, room));
+                assert_true(room_of(c) > 0);
+                assert_false(pass_all(c));
                 assert_err(content_read(c, 0, room, 100000), ERR_CORRUPT);
                 content_unref(c);
                 flip(fd, places[i]);
+        }
+}
+
+static void test_ranges(void **state)
+{
+        (void)state;
+        for (size_t size = LARGEST - 5; size < ROOM; size += LARGEST - FILE_ALIGN) {
+                AUTO_FD int fd = put_it(size);
+                for (size_t n = 140000, at = (size - n) % 20011; at + n <= size; at += 20011) {
+                        struct content *c = open_cold(fd);
+                        size_t taken = content_passing(c, at, n);
+                        assert_in_range(taken, n, n + 2 * CONTENT_BLOCK);
+                        memset(room, 'x', ROOM);
+                        const char *first = content_pass(c, at, n, room);
+                        assert_non_null(first);
+                        assert_memory_equal(first, data + at, n);
+                        assert_int_equal(room[taken], 'x');
+                        flip(fd, (int64_t)(at + n - 1));
+                        assert_null(content_pass(c, at, n, room));
+                        flip(fd, (int64_t)(at + n - 1));
+                        content_unref(c);
+                }
         }
 }
 
@@ -171,7 +201,7 @@ static void test_refused(void **state)
         for (unsigned tries = 0; !read && tries < 10; tries++) { /* some are no direct reads */
                 struct content *c = open_cold(fd);
                 assert_ok(fault_set(STR("pread:1:EINVAL")));
-                read = content_pass(c, room);
+                read = pass_all(c);
                 assert_ok(fault_set(STR_NONE));
                 content_unref(c);
         }
@@ -185,7 +215,7 @@ static void test_replaced_meanwhile(void **state)
         (void)state;
         struct content *c = open_cold(fd);
         assert_ok(test_put(t.s, "o", STR("another")));
-        assert_true(content_pass(c, room));
+        assert_true(pass_all(c));
         assert_memory_equal(room, data, 100000);
         content_unref(c);
 }
@@ -269,6 +299,7 @@ int main(void)
                 cmocka_unit_test_setup_teardown(test_which_pass, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_often_read_stays, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_damage, setup, teardown),
+                cmocka_unit_test_setup_teardown(test_ranges, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_refused, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_replaced_meanwhile, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_time_of_the_read, setup, teardown),

@@ -17,11 +17,15 @@ struct read_ahead {
         uint64_t requested; /* the disk was asked for the bytes before this offset */
 };
 
+/* How far a reader may be ahead. The readers that wait for a disk share one window, so that small
+ * requests do not queue behind a whole window of each stream. */
+uint64_t content_window(const struct content *c);
+
 /* The reader is at `offset`. Starts the reads of the next window, and does not wait for them. */
 static inline void content_read_ahead(struct content *c, struct read_ahead *a, uint64_t offset)
 {
         uint64_t from = MAX(a->requested, offset);
-        uint64_t to = MIN(a->end, offset / READ_AHEAD_STEP * READ_AHEAD_STEP + READ_AHEAD_WINDOW);
+        uint64_t to = MIN(a->end, offset / READ_AHEAD_STEP * READ_AHEAD_STEP + content_window(c));
         if (from >= to)
                 return;
         content_will_need(c, from, to - from);

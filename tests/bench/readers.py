@@ -45,8 +45,9 @@ def orlop(s: Set) -> Iterator[Any]:
     import orlop
 
     bucket = orlop.Bucket(s["bucket"], endpoint=s["url"])
+    names = [tuple(n) if isinstance(n, list) else n for n in s["names"]]
     for epoch in itertools.count():
-        yield from bucket.epoch(s["names"], seed=s.get("seed", 1), epoch=epoch, batch=s["batch"])
+        yield from bucket.epoch(names, seed=s.get("seed", 1), epoch=epoch, batch=s["batch"])
 
 
 def orlop_gets(s: Set) -> Iterator[Any]:

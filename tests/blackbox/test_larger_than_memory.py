@@ -96,7 +96,26 @@ def test_packed_batch_and_ranges(cold):
              {"objname": "o1191", "start": 7, "length": 10}, *list(some)[2:]]
     want = [DATA["o1190"][7:39_007], DATA["o1191"][7:17], *list(some.values())[2:]]
     assert [body for _, body in cold.batch("b", items, mime=".zip")] == want
-    assert cold.passed() == 50
+    assert cold.passed() == 52
+
+
+@pytest.mark.parametrize("props", [{}, {"mirror": {"enabled": True, "copies": 2}, "durability": "durable"}], ids=["single", "mirror"])
+def test_members(cold, props):
+    members, shard = {f"m{i}": random.Random(i).randbytes(110_000) for i in range(200)}, io.BytesIO()
+    with tarfile.open(fileobj=shard, mode="w") as tar:
+        for name, body in members.items():
+            info = tarfile.TarInfo(name)
+            info.size = len(body)
+            tar.addfile(info, io.BytesIO(body))
+    cold.fill("b", {"s.tar": shard.getvalue()}, **props)
+    names = random.Random(1).sample(list(members)[::2], 100)
+    items = [{"objname": "s.tar", "archpath": n} for n in names]
+    cold.batch("b", items[:1])  # builds the index
+    cold.node.stop()
+    cold.cool()
+    cold.node.start()
+    assert [body for _, body in cold.batch("b", items)] == [members[n] for n in names]
+    assert cold.passed() >= 50
 
 
 def test_single_reads(cold):

@@ -14,7 +14,7 @@ import tarfile
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 
-from lib.node import Node, until
+from lib.orlop import Follower, until
 
 MIB, SAMPLE = 1 << 20, 110 << 10
 SOURCE = r"""
@@ -95,8 +95,10 @@ class ModelDisk:
 
     def evict(self) -> None:
         subprocess.run(["sync", "-f", self.path], check=True)
-        for file in self.path.glob("**/content/*/*"):
-            with file.open("rb") as f:
+        for file in self.path.rglob("*"):
+            if "records" in file.parts or not file.is_file():
+                continue
+            with contextlib.suppress(FileNotFoundError), file.open("rb") as f:
                 os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
     @contextlib.contextmanager
@@ -124,8 +126,27 @@ class ModelDisk:
         return sum(size for _, size in self.reads())
 
 
-def uncached_work(disk: ModelDisk, node: Node) -> dict[str, Callable[[], int]]:
-    """Fills the node, and returns requests whose data is not in memory. Each checks its response and
+class Store:
+    """The bucket "data" of a server with the native API."""
+
+    objects, batches = "/v1/objects/data/", "/v1/ml/moss/data?provider=ais"
+
+    def __init__(self, port: int, props: dict[str, object] | None = None):
+        self.port, self.props = port, props
+
+    def request(self, method: str, path: str, body: str | bytes | None = None, **headers: str) -> bytes:
+        with Follower(self.port, 200) as w:
+            return w.expect(w.request(method, path, body, headers), 200, 206)[2]
+
+    def create_bucket(self) -> None:
+        self.request("POST", "/v1/buckets/data?provider=ais", json.dumps({"action": "create-bck", "value": self.props}))
+
+    def index_shards(self) -> None:
+        """Orlop indexes a shard at its first read."""
+
+
+def uncached_work(disk: ModelDisk, store: Store) -> dict[str, Callable[[], int]]:
+    """Fills the store, and returns requests whose data is not in memory. Each checks its response and
     returns the size. The metadata is in memory, and the table and the shard are open."""
     rng = random.Random(1)
     members, shard = {f"m{i}": rng.randbytes(SAMPLE) for i in range(200)}, io.BytesIO()
@@ -138,16 +159,12 @@ def uncached_work(disk: ModelDisk, node: Node) -> dict[str, Callable[[], int]]:
     objects = {"shard.tar": shard.getvalue(), "table": large, "model": large, "clip": large[:MIB],
                **{f"sample{i}": rng.randbytes(SAMPLE) for i in range(32)}}
 
-    def fetch(path: str, body: str | None = None, **headers: str) -> bytes:
-        with node.wire(200) as w:
-            return w.expect(w.request("GET", path, body, headers), 200, 206)[2]
-
     def get(name: str) -> int:
-        assert fetch(f"/v1/objects/data/{name}") == objects[name]
+        assert store.request("GET", store.objects + name) == objects[name]
         return len(objects[name])
 
     def get_range(at: int) -> int:
-        assert fetch("/s3/data/table", Range=f"bytes={at}-{at + SAMPLE - 1}") == large[at:at + SAMPLE]
+        assert store.request("GET", store.objects + "table", Range=f"bytes={at}-{at + SAMPLE - 1}") == large[at:at + SAMPLE]
         return SAMPLE
 
     def ranges() -> int:
@@ -156,20 +173,20 @@ def uncached_work(disk: ModelDisk, node: Node) -> dict[str, Callable[[], int]]:
 
     def batch(names: list[str]) -> int:
         items = [{"objname": "shard.tar", "archpath": n} if n in members else {"objname": n} for n in names]
-        body = fetch("/v1/ml/moss/data", json.dumps({"in": items, "strm": True}))
+        body = store.request("GET", store.batches, json.dumps({"in": items, "strm": True}))
         with tarfile.open(fileobj=io.BytesIO(body)) as tar:
             assert [body[m.offset_data:m.offset_data + m.size] for m in tar] == [(members | objects)[n] for n in names]
         return len(names) * SAMPLE
 
-    with node.wire(200) as w:
-        w.expect(w.create_bucket("data"))
-        for name, data in objects.items():
-            w.expect(w.put("data", name, data))
+    store.create_bucket()
+    for name, data in objects.items():
+        store.request("PUT", store.objects + name, data)
     get_range(0)
-    batch(["m0"])
+    work: dict[str, Callable[[], int]] = {}
+    if store.batches:
+        store.index_shards()
+        batch(["m0"])
+        work = {"batch of 32 samples": lambda: batch([f"sample{i}" for i in range(32)]),
+                "batch of 32 members": lambda: batch(rng.sample(list(members)[40::2], 32))}
     disk.evict()
-    return {"16 ranges of one object": ranges,
-            "batch of 32 samples": lambda: batch([f"sample{i}" for i in range(32)]),
-            "batch of 32 members": lambda: batch(rng.sample(list(members)[40::2], 32)),
-            "GET of 1 MiB": lambda: get("clip"),
-            "GET of 64 MiB": lambda: get("model")}
+    return {"16 ranges of one object": ranges, **work, "GET of 1 MiB": lambda: get("clip"), "GET of 64 MiB": lambda: get("model")}

@@ -146,7 +146,7 @@ static void release_bulk(void *p)
 /* False: it was not read, and is sent as any other. */
 static bool send_passing(struct api_req *r, struct content *c, uint64_t offset, uint64_t length)
 {
-        size_t room = content_passing(c, length);
+        size_t room = content_passing(c, offset, length);
         if (room == 0)
                 return false;
         AUTO_ERR struct err *refused = api__reserve_held(r, MAX(room, BULK_SIZE));
@@ -154,11 +154,12 @@ static bool send_passing(struct api_req *r, struct content *c, uint64_t offset, 
                 return false;
         char *p = room <= BULK_SIZE ? bulk_take() : aligned_alloc(FILE_ALIGN, room);
         void (*release)(void *) = room <= BULK_SIZE ? release_bulk : free;
-        if (p == NULL || !content_pass(c, p)) {
+        const char *first = p != NULL ? content_pass(c, offset, length, p) : NULL;
+        if (first == NULL) {
                 release(p);
                 return false;
         }
-        http_resp_mem(r->rs, (struct str){ p + offset, length }, release, p);
+        http_resp_mem(r->rs, (struct str){ first, length }, release, p);
         return true;
 }
 

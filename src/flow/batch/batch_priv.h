@@ -33,7 +33,7 @@ struct batch_entry {
         struct batch_stream *stream; /* it comes from there */
         bool unpacked;               /* a member that does not lie in its shard as it is: read by `member` when it is due */
         bool passing;                /* it waits for a window */
-        char *mem;                   /* the whole content, in the window */
+        char *mem;                   /* its place in the window; once read, its first byte */
         uint64_t offset, size;       /* the range that was asked for */
         struct read_ahead ahead;     /* of local data; its end is 0 until the disk was asked */
         uint32_t requested;          /* bytes that were read ahead before it was due */

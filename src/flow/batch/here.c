@@ -53,7 +53,7 @@ static void request_more(struct flow_batch *b)
 void flow__batch_adopt(struct flow_batch *b, unsigned i, const struct flow_object *o)
 {
         struct batch_entry *x = &b->entries[i];
-        if (o->content && b->items[i].member.n == 0)
+        if (o->content)
                 flow__batch_window_expect(b, x, o->content);
         b->held++;
         b->held_bytes += bytes_held(o);
@@ -231,6 +231,8 @@ struct err *flow__batch_take_here(struct flow_batch *b, struct flow_parts *to, u
                 return flow__batch_unpack(b, to, ret_n);
         if (!x->content && !x->reader.ops)
                 TRY(flow__batch_reopen(b, b->cur));
+        if (x->passing && x->content)
+                flow__batch_window_fill(b);
         request_more(b);
         struct flow_object away = { .reader = x->reader };
         if (!x->content && b->at == 0)
@@ -239,8 +241,6 @@ struct err *flow__batch_take_here(struct flow_batch *b, struct flow_parts *to, u
                 return take_read(&away, at, n, to, ret_n);
         if (b->at == 0)
                 content_touch(x->content);
-        if (x->passing)
-                flow__batch_window_fill(b);
         if (b->cur + 1 == b->window.end)
                 to->must_leave = true; /* so that the window is free for the next ones */
         const char *mem = x->mem ? x->mem : content_mem(x->content).p;
@@ -248,7 +248,7 @@ struct err *flow__batch_take_here(struct flow_batch *b, struct flow_parts *to, u
                 return take_read(&(struct flow_object){ .content = x->content }, at, n, to, ret_n);
         if (!mem)
                 return take_files(b, x->content, at, n, to, ret_n);
-        to->list[to->n++] = (struct body_part){ -1, 0, (int64_t)n, mem + at };
+        to->list[to->n++] = (struct body_part){ -1, 0, (int64_t)n, mem + (x->mem ? b->at : at) };
         to->bytes += n;
         *ret_n = n;
         return NULL;

@@ -1,4 +1,4 @@
-/* flow/batch/window.c: passing contents (store.h) of a batch come from the disks side by side, some
+/* flow/batch/window.c: passing ranges (store.h) of a batch come from the disks side by side, some
  * megabytes at a time, and leave from the memory into which they were read.
  *
  * No helper outlives the call, so a reader who stops holds the memory alone. What does not get into
@@ -6,8 +6,7 @@
 #include "flow/batch/batch_priv.h"
 #include "os/helpers.h"
 
-#define READERS 12u
-#define EACH_AT_LEAST 3u /* contents for a reader: waking one costs about as much as a read */
+#define READERS 16u
 
 struct filling {
         struct flow_batch *b;
@@ -16,7 +15,7 @@ struct filling {
 
 void flow__batch_window_expect(struct flow_batch *b, struct batch_entry *x, const struct content *c)
 {
-        size_t room = content_passing(c, x->size);
+        size_t room = content_passing(c, x->offset, x->size);
         x->passing = room > 0;
         if (x->passing && !b->window.mem)
                 b->window.size = MIN(b->window.size + room, STORE_WINDOW_MAX);
@@ -33,7 +32,7 @@ static unsigned share_out(struct flow_batch *b)
                         continue;
                 if (!x->content && !x->reader.ops)
                         err_free(flow__batch_reopen(b, i)); /* told when it is due */
-                size_t room = x->content ? content_passing(x->content, x->size) : 0;
+                size_t room = x->content ? content_passing(x->content, x->offset, x->size) : 0;
                 if (room > b->window.size - used && count > 0)
                         break;
                 x->passing = false;
@@ -52,20 +51,17 @@ static void read_some(void *arg)
         struct filling *f = arg;
         for (unsigned i; (i = atomic_fetch_add(&f->next, 1)) < f->b->window.end;) {
                 struct batch_entry *x = &f->b->entries[i];
-                if (x->mem && !content_pass(x->content, x->mem))
-                        x->mem = NULL;
+                if (x->mem)
+                        x->mem = content_pass(x->content, x->offset, x->size, x->mem);
         }
 }
 
 /* The kernel reads them side by side then. */
 static void do_without(struct flow_batch *b)
 {
-        for (unsigned i = b->cur; i < b->count; i++) {
-                struct batch_entry *x = &b->entries[i];
-                if (x->passing && x->content)
-                        content_will_need(x->content, 0, content_meta(x->content)->size);
-                x->passing = false;
-        }
+        for (unsigned i = b->cur; i < b->count; i++)
+                b->entries[i].passing = false;
+        b->unrequested = b->cur;
 }
 
 void flow__batch_window_fill(struct flow_batch *b)
@@ -80,7 +76,7 @@ void flow__batch_window_fill(struct flow_batch *b)
         }
         unsigned count = share_out(b);
         struct filling f = { b, b->cur };
-        struct helpers *readers = helpers_start(b->node->pool, POOL_DATA, MIN(count / EACH_AT_LEAST, READERS - 1), read_some, &f);
+        struct helpers *readers = helpers_start(b->node->pool, POOL_DATA, MIN(count / 2, READERS - 1), read_some, &f);
         read_some(&f);
         helpers_join(readers);
 }

@@ -25,6 +25,7 @@ void content_dir_stop_by(struct content_dir *d, const _Atomic bool *stop);
 struct content_io {
         struct err *(*open)(void *arg, int dirfd, const char *path, int *ret_fd);
         struct err *(*pread)(void *arg, int fd, void *p, size_t n, int64_t offset);
+        struct err *(*read_direct)(void *arg, int fd, void *p, size_t n, int64_t offset);
         void (*will_need)(void *arg, int fd, int64_t offset, int64_t n);
         void *arg;
 };
@@ -99,11 +100,13 @@ uint64_t content_file_size(const struct content_file *f);
 MUST_CHECK struct err *content_file_verify(struct content_file *f, uint64_t offset, uint64_t length);
 /* Reads and checks; exactly n bytes. */
 MUST_CHECK struct err *content_file_read(struct content_file *f, uint64_t offset, void *p, size_t n);
-/* The memory that content_file_pass takes; 0: the file is not passing. */
-size_t content_file_passing(const struct content_file *f);
-/* Reads and checks all of a passing file by one read past the page cache, or (keep) through it.
- * `to` begins at a multiple of FILE_ALIGN. Nobody else uses the file meanwhile. */
-MUST_CHECK struct err *content_file_pass(struct content_file *f, bool keep, char *to);
+/* Whether not even the footer has been read. */
+bool content_file_is_unread(const struct content_file *f);
+/* The memory that content_file_pass() takes for a range. 0: the page cache has the range. */
+size_t content_file_passing(const struct content_file *f, uint64_t offset, uint64_t length);
+/* Reads and checks the blocks of a range by one read past the page cache, or (keep) through it.
+ * `to` is a multiple of FILE_ALIGN, and gets the first block from its start. */
+MUST_CHECK struct err *content_file_pass(struct content_file *f, uint64_t offset, uint64_t length, bool keep, char *to);
 /* The self-description, in b: the replaced one if there is one. Only while the content_dir is open. */
 MUST_CHECK struct err *content_file_self(struct content_file *f, struct buf *b);
 /* The same for the footer of a copy. A long list of chunks, which does not fit there, is left out. */

@@ -315,20 +315,37 @@ struct err *content_file_read(struct content_file *f, uint64_t offset, void *p, 
         return NULL;
 }
 
-size_t content_file_passing(const struct content_file *f)
+bool content_file_is_unread(const struct content_file *f)
 {
-        return atomic_load(&f->footer) ? 0 : file_direct_room((size_t)f->size + f->footer_n);
+        return !atomic_load(&f->footer);
 }
 
-struct err *content_file_pass(struct content_file *f, bool keep, char *to)
+/* Where one read for the bytes before `end` stops. It includes the footer of a small file. */
+static uint64_t pass_end(const struct content_file *f, uint64_t end)
 {
-        const char *footer = to + f->size;
-        size_t n = (size_t)f->size + f->footer_n;
-        struct err *e = keep ? read_at(f, to, n, 0) : file_read_direct(f->fd, to, n);
+        return f->size <= READ_WHOLE ? f->size + f->footer_n : MIN(content__blocks(end) * CONTENT_BLOCK, f->size);
+}
 
-        TRY(in_its_file(f, e));
-        TRY(in_its_file(f, check_footer(f, footer)));
-        return check_blocks(f, footer, 0, to, (size_t)f->size);
+size_t content_file_passing(const struct content_file *f, uint64_t offset, uint64_t length)
+{
+        uint64_t from = offset - offset % CONTENT_BLOCK, n = pass_end(f, offset + length) - from;
+
+        return content_file_is_unread(f) || !file_is_cached(f->fd, (int64_t)from, (int64_t)n) ? file_direct_room((size_t)n) : 0;
+}
+
+struct err *content_file_pass(struct content_file *f, uint64_t offset, uint64_t length, bool keep, char *to)
+{
+        uint64_t from = offset - offset % CONTENT_BLOCK, end = pass_end(f, offset + length);
+        size_t n = (size_t)(end - from), data = (size_t)(MIN(end, f->size) - from);
+
+        ASSERT(in_file(f, offset, length));
+        if (keep)
+                start_reading(f, from, n);
+        TRY(in_its_file(f, keep                ? read_at(f, to, n, (int64_t)from)
+                           : f->io.read_direct ? f->io.read_direct(f->io.arg, f->fd, to, n, (int64_t)from)
+                                               : file_read_direct(f->fd, to, n, (int64_t)from)));
+        TRY(n > data ? in_its_file(f, check_footer(f, to + data)) : need_footer(f));
+        return check_blocks(f, n > data ? to + data : atomic_load(&f->footer), from / CONTENT_BLOCK, to, data);
 }
 
 struct err *content_file_self(struct content_file *f, struct buf *b)

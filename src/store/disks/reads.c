@@ -8,11 +8,12 @@
 #define BATCH_ROWS_MAX 1024u
 #define BATCH_BYTES ((size_t)128 * 1024)
 
-/* The arguments and results of a read. It owns fd, value, out and rows. */
+/* The arguments and results of a read. It owns fd, aligned, value, out and rows. */
 struct read {
         struct disk_call base;
         int dirfd, fd;
         int64_t offset, length;
+        char *aligned;
         struct content_id id;
         struct err *(*read_self)(struct content_file *f, struct buf *b);
         enum records_family family;
@@ -28,6 +29,7 @@ static void discard(void *call, bool succeeded)
         struct read *r = call;
         (void)succeeded;
         cleanup_fd(&r->fd);
+        free(r->aligned);
         records_value_release(&r->value);
         buf_fini(&r->out);
         records_iter_free(r->rows);
@@ -82,7 +84,7 @@ static struct err *load_page(struct mountpath *mp, int fd, int64_t offset)
         return e;
 }
 
-static struct err *read_file(void *mp, int fd, void *p, size_t n, int64_t offset)
+static struct err *read_pages(void *mp, int fd, void *p, size_t n, int64_t offset)
 {
         char *to = p;
         for (bool loaded = false; disk_hands_over(mp); loaded = true) {
@@ -97,6 +99,39 @@ static struct err *read_file(void *mp, int fd, void *p, size_t n, int64_t offset
                 TRY(load_page(mp, fd, offset));
         }
         return file_pread_full(fd, to, n, offset);
+}
+
+static struct err *read_file(void *arg, int fd, void *p, size_t n, int64_t offset)
+{
+        struct mountpath *mp = arg;
+        atomic_fetch_add_explicit(&mp->reading, 1, memory_order_relaxed);
+        struct err *e = read_pages(mp, fd, p, n, offset);
+        atomic_fetch_sub_explicit(&mp->reading, 1, memory_order_relaxed);
+        return e;
+}
+
+static struct err *perform_direct(void *call)
+{
+        struct read *r = call;
+        return file_read_direct(r->fd, r->aligned, (size_t)r->length, r->offset);
+}
+
+/* A helper gets its own buffer, because the disk may still fill it after the caller has left. */
+static struct err *read_direct(void *mp, int fd, void *p, size_t n, int64_t offset)
+{
+        if (!disk_hands_over(mp))
+                return file_read_direct(fd, p, n, offset);
+        struct read r = { .fd = fcntl(fd, F_DUPFD_CLOEXEC, 0),
+                          .aligned = aligned_alloc(FILE_ALIGN, file_direct_room(n)),
+                          .offset = offset,
+                          .length = (int64_t)n };
+        struct err *e = r.fd >= 0 && r.aligned != NULL ? run(mp, perform_direct, STR_NONE, &r)
+                                                       : err_static(ERR_NO_MEMORY);
+        if (e == NULL && r.aligned != NULL)
+                memcpy(p, r.aligned, n);
+        free(r.aligned);
+        cleanup_fd(&r.fd);
+        return e;
 }
 
 static struct err *perform_will_need(void *call)
@@ -121,8 +156,8 @@ static void will_need(void *mp, int fd, int64_t offset, int64_t n)
 
 void disk_guard_files(struct mountpath *mp)
 {
-        content_dir_read_by(mp->contents,
-                            (struct content_io){ open_file, read_file, will_need, mp });
+        struct content_io io = { open_file, read_file, read_direct, will_need, mp };
+        content_dir_read_by(mp->contents, io);
 }
 
 static struct err *perform_self(void *call)
