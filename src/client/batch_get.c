@@ -39,7 +39,7 @@ struct work {
 };
 
 /* From its target, or from any. */
-static enum orlop_code get_part(const struct work *w, const struct client_part *x, bool any,
+static enum orlop_code get_part(const struct work *w, const struct client_part *x, bool any, bool *ret_cut_off,
                                 struct orlop_error *ret_error)
 {
         AUTO_REPLY struct http_reply *r = NULL;
@@ -55,6 +55,7 @@ static enum orlop_code get_part(const struct work *w, const struct client_part *
                                            .sums = !w->o.etl };
         enum orlop_code code = client__batch_ask(w->h, w->b, &q, &r, ret_error);
         struct err *e = code ? NULL : client__batch_answer(r, w->b, x);
+        *ret_cut_off = err_code(e) == ERR_CLOSED;
         return e ? client__error_of(ret_error, e) : code;
 }
 
@@ -79,10 +80,11 @@ static void do_parts(struct work *w)
         for (unsigned i; !w->quit && (i = atomic_fetch_add(&w->next, 1)) < w->nparts;) {
                 const struct client_part *x = &w->parts[i];
                 struct orlop_error error;
-                enum orlop_code code = get_part(w, x, false, &error);
-                if (x->target && !is_final(code) && !w->quit) {
+                bool cut_off;
+                enum orlop_code code = get_part(w, x, false, &cut_off, &error);
+                if ((x->target ? !is_final(code) : cut_off) && !w->quit) {
                         client__owners_forget(w->h);
-                        code = get_part(w, x, true, &error);
+                        code = get_part(w, x, true, &cut_off, &error);
                 }
                 if (code)
                         fail(w, code, &error);
@@ -242,11 +244,15 @@ enum orlop_code orlop_batch_get_through(struct orlop *h, const struct orlop_buck
 {
         const struct client_batch_options o = { missing_ok, etl, args, NULL };
         struct backoff retry = { .failures = 0 };
-        enum orlop_code code;
-        do
-                code = client__batch_get(h, b, items, n, &o, ret, ret_error);
-        while (client__retry(h, &retry, &code, ret_error));
-        return code;
+        for (bool awaited = false;;) {
+                int64_t began = clock_mono_ns();
+                enum orlop_code code = client__batch_get(h, b, items, n, &o, ret, ret_error);
+                if (!code && awaited)
+                        client__failover_done(h);
+                awaited = client__is_transient(code) && h->target_lost_ns >= began && client__await_failover(h);
+                if (!awaited && !client__retry(h, &retry, &code, ret_error))
+                        return code;
+        }
 }
 
 enum orlop_code client__batch_get(struct orlop *h, const struct orlop_bucket *b,

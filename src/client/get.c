@@ -169,7 +169,7 @@ static enum orlop_code follow_plan(struct get *g, struct http_reply *r, char *pi
         if (!e)
                 e = client__plan_parse(buf_str(&text), &plan);
         if (!e)
-                e = client__plan_open(&plan, g->h->http, MIN(g->h->timeout_ns, SLICE_SILENCE_NS));
+                e = client__plan_open(&plan, g->h, MIN(g->h->timeout_ns, SLICE_SILENCE_NS));
         if (!e) {
                 enum orlop_code code = first_head(g, r, &plan, ret_error);
                 return code ? code : read_body(g, client__plan_read, &plan, piece, ret_error);

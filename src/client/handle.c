@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "client/priv.h"
+#include "client/watch.h"
 #include "os/clock.h"
 #include "os/tls.h"
 #include "orlop_version.h"
@@ -93,6 +94,7 @@ enum orlop_code orlop_open(const struct orlop_options *o, struct orlop **ret, st
         if (!h)
                 return client__error(ret_error, ORLOP_NO_MEMORY, "out of memory");
         mutex_init(&h->lock, "handle", RANK_LEAF);
+        h->wait_for_failover = true;
         h->interrupted = o->interrupted;
         h->interrupted_arg = o->interrupted_arg;
         h->user_agent = str_dup(str_of(o->user_agent ? o->user_agent : "orlop/" ORLOP_VERSION));
@@ -118,6 +120,7 @@ void orlop_close(struct orlop *h)
         if (h->link.next)
                 client__handle_remove(h);
         http_client_free(h->http);
+        client__watches_free(h);
         tls_ctx_free(h->tls);
         client__endpoints_close(h->endpoints);
         free(h->token_file);

@@ -105,8 +105,8 @@ char *orlop_token(struct orlop *h);
 #define ORLOP_RETRY_FIRST 2u    /* also wait for endpoints that have never responded; otherwise a wrong address fails at once */
 #define ORLOP_RETRY_FAILOVER 4u /* if a redirect leads to a dead node, wait up to 10 s for its failover, whatever the patience */
 /* While the cluster is unreachable or busy, calls are repeated for patience_ms. Reads, puts, copies, deletes and upload parts
- * are always safe to repeat; other calls are repeated only if they had no effect. The default is 0 without flags, or the
- * duration in ORLOP_RETRY ("2m") with both flags. */
+ * are always safe to repeat; other calls are repeated only if they had no effect. The default is 0 with
+ * ORLOP_RETRY_FAILOVER, or the duration in ORLOP_RETRY ("2m") with the other two flags. */
 void orlop_set_retry(struct orlop *h, unsigned patience_ms, unsigned flags);
 /* From now on, gets, copies and lists compare cached copies with their cloud, and never return a stale one. This costs one
  * request to the cloud for each cached object that is read. It has no effect on other buckets. */

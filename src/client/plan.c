@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "client/watch.h"
+
 #define OBJECT_MAX (UINT64_C(1) << 56) /* so that no offset in a slice overflows */
 
 struct err *client__plan_parse(struct str text, struct plan *ret)
@@ -31,7 +33,7 @@ struct err *client__plan_parse(struct str text, struct plan *ret)
         return NULL;
 }
 
-static struct err *open_slice(struct plan_slice *s, uint64_t end, struct http_client *http,
+static struct err *open_slice(struct plan_slice *s, uint64_t end, struct orlop *h,
                               int64_t timeout_ns)
 {
         char range[80];
@@ -44,7 +46,8 @@ static struct err *open_slice(struct plan_slice *s, uint64_t end, struct http_cl
                                           .head = str_of(range),
                                           .idle_timeout_ns = timeout_ns };
         TRY(http_endpoint_parse((struct str){ s->url.p, (size_t)path }, &rq.endpoint));
-        TRY(http_client_send(http, &rq, &s->reply));
+        client__watch(h, WATCH_READ, &rq);
+        TRY(http_client_send(h->http, &rq, &s->reply));
         int status = http_reply_status(s->reply);
         if (status != 206 || http_reply_length(s->reply) != (int64_t)(end - s->at))
                 return err_new(status == 404 ? ERR_NOT_FOUND : ERR_UNAVAILABLE,
@@ -52,7 +55,7 @@ static struct err *open_slice(struct plan_slice *s, uint64_t end, struct http_cl
         return NULL;
 }
 
-struct err *client__plan_open(struct plan *p, struct http_client *http, int64_t timeout_ns)
+struct err *client__plan_open(struct plan *p, struct orlop *h, int64_t timeout_ns)
 {
         struct position first = ec_position_of(&p->segments, p->offset);
         struct position last = ec_position_of(&p->segments, p->end - 1);
@@ -60,7 +63,7 @@ struct err *client__plan_open(struct plan *p, struct http_client *http, int64_t 
                 uint64_t end = ec_slice_offset(&last, i) + (i == last.slice);
                 p->slices[i].at = ec_slice_offset(&first, i);
                 if (p->slices[i].at < end)
-                        TRY(open_slice(&p->slices[i], end, http, timeout_ns));
+                        TRY(open_slice(&p->slices[i], end, h, timeout_ns));
         }
         return NULL;
 }

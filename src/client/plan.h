@@ -9,6 +9,7 @@
 #define PLAN_BYTES_MAX ((size_t)1 << 20)
 #define PLAN_SLICES_MAX 16u
 
+struct orlop;
 struct plan {
         uint64_t size;        /* of the object */
         uint64_t offset, end; /* what is still to be read */
@@ -22,8 +23,7 @@ struct plan {
 /* Parses a plan, and borrows its URLs. Call client__plan_fini() also after an error. MALFORMED. */
 MUST_CHECK struct err *client__plan_parse(struct str text, struct plan *ret);
 /* Requests all slices, which then arrive in parallel. NOT_FOUND: a slice is not where the plan says. */
-MUST_CHECK struct err *client__plan_open(struct plan *p, struct http_client *http,
-                                         int64_t timeout_ns);
+MUST_CHECK struct err *client__plan_open(struct plan *p, struct orlop *h, int64_t timeout_ns);
 /* A source_fn over an open plan. */
 MUST_CHECK struct err *client__plan_read(void *plan, void *to, size_t n, size_t *ret_n);
 /* Closes its responses. All zero is fine. */

@@ -24,6 +24,7 @@ struct orlop {
         atomic_bool discover;
         atomic_bool wait_for_failover;
         _Atomic int64_t failover_ns; /* when the last wait for a failover began */
+        _Atomic int64_t target_lost_ns; /* when a request last lost the target of its redirect */
         atomic_bool latest;         /* orlop_set_latest() */
         int64_t timeout_ns;         /* the longest wait for the next byte */
         char *user_agent;
@@ -36,6 +37,7 @@ struct orlop {
         char *token;
         struct owners *owners; /* owners.c; may be null */
         int64_t owners_until_ns;
+        struct watch *watches[64]; /* watch.c */
 };
 
 struct client_request {
@@ -49,6 +51,8 @@ struct client_request {
         bool deletes;    /* NOT_FOUND after an unknown outcome counts as success */
         bool no_wait;    /* other endpoints are tried, but the caller does the waiting and repeating */
         bool was_spread; /* set by send.c: the last attempt followed the redirect of a hot object */
+        bool lost_target; /* the same: its target disconnected, or is dead */
+        bool was_refused; /* the same: its target refused the connection, so it had no effect */
         int64_t work_ns; /* how much longer than the timeout the server may be silent */
         /* Null, or where the answers to such requests come from, as "http://host:port": if it is known already, the
          * request goes there; else it is noted when a redirect tells. Unless a token goes along: that is the endpoint's. */
@@ -97,6 +101,8 @@ bool client__is_transient(enum orlop_code code);
 bool client__retry(struct orlop *h, struct backoff *r, enum orlop_code *code, struct orlop_error *ret_error);
 /* Pauses and returns true if a call that was redirected to a dead node is to be repeated (ORLOP_RETRY_FAILOVER). */
 bool client__await_failover(struct orlop *h);
+/* A call has succeeded after that wait, so the next failure gets a whole wait again. */
+void client__failover_done(struct orlop *h);
 
 /* ---- process.c ---- */
 
@@ -115,6 +121,9 @@ void client__memory_give(struct buf *b);
 
 /* Of a thread of liborlop's own: ends its requests when it becomes true. Null on the caller's threads. */
 extern _Thread_local const atomic_bool *client__stop;
+
+/* Set during a request inside another request, which must not consume the caller's interruption. */
+extern _Thread_local bool client__nested;
 
 /* Whether whoever waits for this thread has lost patience. */
 bool client__interrupted(void *h);

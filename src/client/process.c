@@ -128,11 +128,12 @@ void client__memory_give(struct buf *b)
 }
 
 _Thread_local const atomic_bool *client__stop;
+_Thread_local bool client__nested;
 
 bool client__interrupted(void *arg)
 {
         const struct orlop *h = arg;
         if (client__stop)
                 return atomic_load(client__stop);
-        return h->interrupted && h->interrupted(h->interrupted_arg);
+        return !client__nested && h->interrupted && h->interrupted(h->interrupted_arg);
 }

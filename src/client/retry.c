@@ -42,6 +42,11 @@ bool client__await_failover(struct orlop *h)
         return true;
 }
 
+void client__failover_done(struct orlop *h)
+{
+        h->failover_ns = 0;
+}
+
 /* The last attempt's message alone reads as if one address had been tried once. */
 static void note_waiting(const struct orlop *h, struct orlop_error *error)
 {

@@ -4,10 +4,13 @@
  * first redirected body every later one is announced too. The token goes to the endpoint's host alone.
  *
  * When the endpoint fails, the next one is tried at once; after that the request is repeated as long as the handle's patience lasts. A request
- * that is not idempotent is repeated only after 429 and 503, which mean that it had no effect. It is sent once an endpoint has shown that it is up. */
+ * that is not idempotent is repeated only after 429, 503 and a target that refuses the connection,
+ * which mean that it had no effect. It is sent once an endpoint has shown that it is up. */
+#include <errno.h>
 #include <stdio.h>
 
 #include "client/priv.h"
+#include "client/watch.h"
 #include "os/clock.h"
 
 #define REDIRECTS_MAX 5
@@ -92,6 +95,30 @@ static bool is_spread(const struct hop *hop)
         return hop->location && str_find_str(hop->target, STR("?orlop-hot=1&")) >= 0;
 }
 
+static bool is_read(const struct client_request *rq)
+{
+        return strcmp(rq->method, "GET") == 0 || strcmp(rq->method, "HEAD") == 0;
+}
+
+static bool is_idempotent(const struct client_request *rq)
+{
+        return rq->idempotent || is_read(rq);
+}
+
+static enum watch_kind watch_kind_of(const struct client_request *rq)
+{
+        if (!is_idempotent(rq) || (rq->source && !rq->source->rewind))
+                return WATCH_OTHER;
+        return is_read(rq) ? WATCH_READ : WATCH_REPEATABLE;
+}
+
+static bool is_refusal(const struct err *e)
+{
+        while (e && e->sys != ECONNREFUSED)
+                e = e->cause;
+        return e != NULL;
+}
+
 static struct err *send_once(struct orlop *h, const struct client_request *rq, const struct hop *hop, struct feed *feed, struct http_reply **ret)
 {
         AUTO_BUF struct buf head = BUF_INIT;
@@ -119,6 +146,8 @@ static struct err *send_once(struct orlop *h, const struct client_request *rq, c
                 out.body_length = rq->source->length;
                 out.expect_continue = rq->source->length != 0 && (!repeatable || atomic_load(&h->redirects));
         }
+        if (hop->at.port != hop->endpoint->at.port || !str_eq(hop->at.host, hop->endpoint->at.host))
+                client__watch(h, watch_kind_of(rq), &out);
         return http_client_send(h->http, &out, ret);
 }
 
@@ -231,6 +260,11 @@ static enum orlop_code send_to(struct orlop *h, const struct endpoint *x, struct
                 note_place(rq->place, hop.location);
         *ret_elsewhere = place || hop.location;
         rq->was_spread = is_spread(&hop);
+        rq->was_refused = *ret_elsewhere && is_refusal(e);
+        rq->lost_target = *ret_elsewhere && (err_code(e) == ERR_IO || err_code(e) == ERR_CLOSED ||
+                                             (err_code(e) == ERR_TIMEOUT && client__is_dead(h, &hop.at)));
+        if (rq->lost_target)
+                h->target_lost_ns = clock_mono_ns();
         free(hop.location);
         if (e) {
                 /* Headers were checked before, and bodies count as started: what is invalid now is the address. */
@@ -249,11 +283,6 @@ static enum orlop_code send_to(struct orlop *h, const struct endpoint *x, struct
         }
         *ret = r;
         return ORLOP_OK;
-}
-
-static bool is_idempotent(const struct client_request *rq)
-{
-        return rq->idempotent || strcmp(rq->method, "GET") == 0 || strcmp(rq->method, "HEAD") == 0;
 }
 
 /* Notes a response from an endpoint, and reads the cluster map when that is due. OK or CANCELLED. */
@@ -277,7 +306,7 @@ static enum orlop_code send_with_retries(struct orlop *h, struct client_request 
 {
         struct feed feed = { rq->source, false };
         struct backoff retry = { .failures = 0 };
-        bool reloaded = false, unknown = false, at_owner = false;
+        bool reloaded = false, unknown = false, at_owner = false, awaited = false;
         for (unsigned failovers = 0;;) {
                 const struct endpoint *x = client__endpoint(h->endpoints);
                 bool elsewhere;
@@ -288,6 +317,8 @@ static enum orlop_code send_with_retries(struct orlop *h, struct client_request 
                         http_reply_close(code ? NULL : *ret);
                         return client__error(error, ORLOP_CANCELLED, "cancelled");
                 }
+                if (!code && awaited)
+                        client__failover_done(h);
                 if (!code || (code == ORLOP_NOT_FOUND && rq->deletes && unknown))
                         return ORLOP_OK;
                 if (error->status == 401 && can_resend && !reloaded && h->token_file) {
@@ -301,12 +332,13 @@ static enum orlop_code send_with_retries(struct orlop *h, struct client_request 
                         continue;
                 }
                 bool moved = (lost || error->status == 503) && !elsewhere && client__endpoint_failed(h, x);
-                if (!can_resend || (lost && !is_idempotent(rq)))
+                if (!can_resend || (lost && !is_idempotent(rq) && !rq->was_refused))
                         return code;
                 unknown = unknown || lost;
                 if (lost && moved && ++failovers < client__endpoints_count(h->endpoints))
                         continue;
-                if (code == ORLOP_CONNECTION && elsewhere && !rq->no_wait && client__await_failover(h))
+                awaited = rq->lost_target && !rq->no_wait && client__await_failover(h);
+                if (awaited)
                         continue;
                 if (rq->no_wait || !client__retry(h, &retry, &code, error))
                         return code;

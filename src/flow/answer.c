@@ -9,7 +9,7 @@
 #include "base/log.h"
 #include "flow/batch/batch_priv.h"
 #include "flow/crypt/data_key.h"
-#include "flow/object/cloud_holders.h"
+#include "flow/cloud/holders.h"
 #include "flow/object/upload_quota.h"
 #include "flow/object/upload_records.h"
 #include "flow/object/write_ids.h"

@@ -1,7 +1,7 @@
 /* flow/census.c: see census.h. */
 #include "flow/census.h"
 
-#include "flow/object/cloud_cache.h"
+#include "flow/cloud/cache.h"
 #include "flow/protocol/table.h"
 #include "flow/replica/spare.h"
 

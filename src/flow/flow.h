@@ -39,7 +39,12 @@ struct flow_fetch_options;
 struct flow_open_options {
         bool stored;   /* the bytes as they are stored, also if they are encrypted (CUSTOM_SEALED) */
         bool anywhere; /* also at a node that is not the owner */
+        bool download; /* for a client: slices that are read often go through the memory cache */
+        /* These two are for a target that is not the owner. NOT_OWNER: send the request to the owner instead. */
+        bool nearby; /* if that saves a transfer: it has a copy or a slice of a large object, or reads the object often */
+        bool hot;    /* in any case, and it caches what it does not store */
         /* In a cloud bucket: */
+        bool range_only; /* a partial read caches nothing, unless checksum.validate_cold_get requires the whole object */
         bool latest;    /* the cloud's current object, even if the bucket disables cold reads */
         bool cached;    /* NOT_FOUND unless it is cached */
         bool unaliased; /* the name is a stored one (own/alias.h) */
@@ -48,7 +53,8 @@ struct flow_open_options {
         const struct flow_fetch_options *arriving;
 };
 #define FLOW_OPEN(...) (&(const struct flow_open_options){ __VA_ARGS__ })
-/* Opens an object. With null options, it opens the plaintext at the owner. Errors: NOT_FOUND with the AIStore API's
+/* Opens an object from the best source: a local copy, a cache, another holder, its slices or its cloud.
+ * With null options, it opens the plaintext at the owner. Errors: NOT_FOUND with the AIStore API's
  * text; those of flow_object_decrypt(); NOT_OWNER and UNAVAILABLE, here and below, as in flow/own/owner.h. */
 MUST_CHECK struct err *flow_open(struct node *n, const struct bucket *b, struct str name, const struct flow_open_options *o,
                                  struct arena *a, struct flow_object *ret);

@@ -13,7 +13,7 @@
 #include "flow/layout/sweep.h"
 #include "flow/list/cursors.h"
 #include "flow/object/heat.h"
-#include "flow/object/kept_index.h"
+#include "flow/own/kept_index.h"
 #include "flow/object/upload_sweep.h"
 #include "flow/object/write_ids.h"
 #include "flow/object/cloud.h"

@@ -3,6 +3,7 @@
  * X(id, wire name, wire kind, roles): roles P proxy, T target. Kinds: counter, size, total (ns), latency (average over the period, computed from the total and
  * the counter), bw. Prometheus names are made from these by api/admin/metrics.c.
  * Rows without a role are told by the kind of cloud, under Prometheus' names.
+ * Rows with role O are Orlop's own metrics, which the AIStore API does not show.
  * Rows of one name and role are shown as one sum. The node's counters exist once for each lane (os/lane.h).
  * So do the first STAT_HOT counters of a busy bucket: those of GET and PUT.
  *
@@ -123,6 +124,17 @@
         X(AUTH_INVALIDISS_N, "auth.invalidiss.n", "counter", "P")                                                      \
         X(AUTH_INVALIDKID_N, "auth.invalidkid.n", "counter", "P")                                                      \
         X(AUTH_EXPIREDTOKEN_N, "auth.expiredtoken.n", "counter", "P")                                                  \
+        X(READ_HOT, "read_hot", "counter", "O")                                                                        \
+        X(READ_DIRECT, "read_direct", "counter", "O")                                                                  \
+        X(READ_PLANNED, "read_planned", "counter", "O")                                                                \
+        X(READ_RELAYED, "read_relayed", "counter", "O")                                                                \
+        X(READ_CONTINUED, "read_continued", "counter", "O")                                                            \
+        X(WRITE_DIRECT, "write_direct", "counter", "O")                                                                \
+        X(WRITE_RELAYED, "write_relayed", "counter", "O")                                                              \
+        X(FALLBACK_BUSY, "fallback_busy", "counter", "O")                                                              \
+        X(FALLBACK_SPACE, "fallback_space", "counter", "O")                                                            \
+        X(FALLBACK_PLACEMENT, "fallback_placement", "counter", "O")                                                    \
+        X(FALLBACK_PEER, "fallback_peer", "counter", "O")                                                              \
         X(ACL_TOTAL_N, "acl.total.n", "counter", "P")                                                                  \
         X(ACL_DENIED_N, "acl.denied.n", "counter", "P")
 

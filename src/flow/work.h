@@ -45,9 +45,9 @@ struct flow_work {
         uint64_t name_bytes_max; /* replica/name_limit.h */
         struct flow_pace pace;
         atomic_int stream_slots; /* replica/chain.h */
-        _Atomic uint64_t range_bytes; /* in buffers of object/cloud_read.c */
+        _Atomic uint64_t range_bytes; /* in buffers of cloud/read.c */
         struct flow_grant grants[FLOW_GRANTS]; /* by the index in the placement */
-        _Atomic uint64_t cache_reserved; /* object/cloud_cache.c, as are the next two members */
+        _Atomic uint64_t cache_reserved; /* cloud/cache.c, as are the next two members */
         atomic_bool cache_refused;
         struct flow_cache_use {
                 _Atomic uint64_t reserved, refused_bid, refused_size;

@@ -127,8 +127,8 @@ class Load:
                       if cell[1:] != (S3, batch)}
 
     def __enter__(self):
-        for cell in self.waits:
-            self.start(self.repeat, *cell)
+        for bucket, connect, request in self.waits:
+            self.start(self.repeat, bucket, connect, request, [connect(m, bucket) for m in self.members])
         return self
 
     def __exit__(self, kind, *_):
@@ -151,9 +151,9 @@ class Load:
         except Exception as e:
             self.failures.append(Failure(cell, is_write, e))
 
-    def repeat(self, bucket, connect, request):
+    def repeat(self, bucket, connect, request, clients):
         cell = f"{bucket} {connect.__name__} {request.__name__}"
-        rng, clients = random.Random(f"{self.seed} {cell}"), [connect(m, bucket) for m in self.members]
+        rng = random.Random(f"{self.seed} {cell}")
         while not self.ended.wait(rng.uniform(0, 2 * PAUSE)):
             began = time.monotonic()
             with self.judged(cell, request in WRITES):

@@ -31,7 +31,7 @@ class Liborlop:
     """One handle and one bucket. Errors that may pass are Unavailable, others AssertionError."""
 
     def __init__(self, endpoint: str, bucket: str):
-        self.lib = c.CDLL(str(pathlib.Path(BINARY).with_name("liborlop.so")))
+        self.lib = c.CDLL(str(pathlib.Path(BINARY).parent / "src/client/liborlop.so"))
         self.lib.orlop_source_memory.restype = _Source
         self.lib.orlop_batch_item.restype = c.c_void_p
         self.handle, self.bucket = c.c_void_p(), c.create_string_buffer(256)

@@ -25,11 +25,12 @@ ALLOWED = {
     "flow/protocol/table.c": "the commit of flow_delete() and flow_set_custom()",
     "flow/object/put.c": "small writes on the event loop",
     "flow/object/change.c": "renames, and changes that no client sees",
+    "flow/object/chunks.c": "another split into chunks, which no client sees",
     "flow/object/versions.c": "delete markers and deleted versions",
     "flow/object/upload.c": "multipart uploads that are not replicated",
     "flow/object/complete.c": "completed multipart uploads",
     "flow/object/append.c": "appends",
-    "flow/object/cloud_copy.c": "the way of cloud buckets",
+    "flow/cloud/copy.c": "the way of cloud buckets",
     "flow/coded/": "the way of erasure-coded buckets",
     "flow/changes/record.c": "entries of the change log",
     "flow/replica/install.c": "changes that the owner has decided",
@@ -40,8 +41,8 @@ ALLOWED = {
     "flow/rebalance.c": "copies that another target has taken over",
     "flow/answer.c": "objects that a rebalance brings",
     "flow/on_change.c": "tombstones and removed buckets",
-    "flow/object/pieces.c": "cached ranges, which are no objects",
-    "flow/object/kept_index.c": "shard indexes, which are no objects",
+    "flow/cloud/pieces.c": "cached ranges, which are no objects",
+    "flow/own/kept_index.c": "shard indexes, which are no objects",
     "flow/shard/": "shard indexes and temporary data, which are no objects",
 }
 
@@ -50,7 +51,7 @@ BRANCHES = {
     "authoritative": re.compile(r"\bflow_is_authoritative\("),  # the same question, as jobs ask it
     "coded": re.compile(r"\b(?:flow__|bucket_)is_coded(?:_now)?\(|\bcoding\.id\b|\bec\.enabled\b"),
 }
-OWN_MODULES = ("backend/", "ec/", "meta/", "flow/coded", "flow/object/cloud", "flow/protocol/",
+OWN_MODULES = ("backend/", "ec/", "meta/", "flow/coded", "flow/cloud/", "flow/object/cloud", "flow/protocol/",
                "flow/object/commit.c", "flow/list/cloud_list.c",
                "api/buckets/cloud.c", "api/buckets/ec.c", "jobs/kinds/cloud.c", "jobs/kinds/ec.c",
                "cluster/state/coding_state.c")

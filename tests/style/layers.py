@@ -41,7 +41,7 @@ ROOMS = {
     "store": ["records", "content", "commit disks mirror upload .", "fsck"],
     "cluster": ["raft rules", "state", "member", "."],
     "backend": ["common", "aws ais azure gcp hf oci", "."],
-    "flow": ["crypt", "own", "single", "replica layout", "coded", "protocol", "list", "object changes",
+    "flow": ["crypt", "own", "single", "replica layout", "coded", "protocol", "list", "cloud", "object changes",
              "site", "hub", "shard", "batch", "."],
 }
 

@@ -8,6 +8,7 @@
 #include "api/admin/wire_json.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
+#include "net/http_client.h"
 #include "os/clock.h"
 
 static bool knows_primary(const struct api_req *r)
@@ -27,10 +28,23 @@ bool api__is_ready(const struct api_req *r)
         return knows_primary(r) && takes_part(r);
 }
 
+/* For a client whose target is silent. Its token may lack the right to read the whole map. */
+static bool is_in_map(const struct snapshot *s, struct str host, uint64_t port)
+{
+        for (unsigned i = 0; i < s->node_count; i++) {
+                struct http_endpoint at;
+                AUTO_ERR struct err *e = http_endpoint_parse(str_of(s->nodes[i].addr[CLUSTER_NET_PUBLIC].url), &at);
+                if (e == NULL && at.port == port && str_eq(at.host, host))
+                        return true;
+        }
+        return false;
+}
+
 struct err *api__health_get(struct api_req *r)
 {
         int64_t up = clock_mono_ns() - r->api->start_mono_ns;
         bool cii, prr, readiness;
+        uint64_t port;
 
         TRY(api_param_bool(r, "cii", &cii));
         TRY(api_param_bool(r, "prr", &prr));
@@ -39,6 +53,8 @@ struct err *api__health_get(struct api_req *r)
                 return err_new(ERR_INVALID, "invalid health request: 'cii' and 'prr' exclude each other");
         http_resp_headerf(r->rs, "Ais-Cluster-Uptime", "%ld", (long)up);
         http_resp_headerf(r->rs, "Ais-Node-Uptime", "%ld", (long)up);
+        if (str_u64(api_param(r, "orlop-port"), &port))
+                http_resp_headerf(r->rs, "Orlop-In-Map", "%s", is_in_map(r->snap, api_param(r, "orlop-host"), port) ? "true" : "false");
         if (cii) {
                 AUTO_BUF struct buf b = BUF_INIT;
                 struct json_w w;

@@ -359,6 +359,32 @@ static void write_events(struct api *a, struct buf *b)
         own(b, "events_lag_seconds", "gauge", "Age of the oldest bucket notification that a webhook has failed to accept", lag_s);
 }
 
+static void write_transfers(struct flow_stats *stats, struct buf *b)
+{
+        static const struct {
+                const char *name, *label, *help;
+                struct {
+                        const char *value;
+                        enum flow_stat id;
+                } rows[5];
+        } families[] = {
+                { "read_transfers_total", "path", "Reads that did not go straight from the owner to the client: hot, direct, planned or relayed",
+                  { { "hot", STAT_READ_HOT }, { "direct", STAT_READ_DIRECT }, { "planned", STAT_READ_PLANNED }, { "relayed", STAT_READ_RELAYED } } },
+                { "write_transfers_total", "path", "Writes that this node streamed to their holders (direct), or got from another node as their owner (relayed)",
+                  { { "direct", STAT_WRITE_DIRECT }, { "relayed", STAT_WRITE_RELAYED } } },
+                { "write_fallbacks_total", "reason", "Large writes that could not be streamed to their holders: busy, space, placement or peer",
+                  { { "busy", STAT_FALLBACK_BUSY }, { "space", STAT_FALLBACK_SPACE }, { "placement", STAT_FALLBACK_PLACEMENT }, { "peer", STAT_FALLBACK_PEER } } },
+        };
+        for (size_t i = 0; i < ARRAY_LEN(families); i++) {
+                own_head(b, families[i].name, "counter", families[i].help);
+                for (size_t k = 0; families[i].rows[k].value != NULL; k++)
+                        buf_printf(b, "orlop_%s{%s=\"%s\"} %lld\n", families[i].name, families[i].label, families[i].rows[k].value,
+                                   (long long)stat_get(stats, families[i].rows[k].id));
+        }
+        own(b, "reads_continued_total", "counter", "Reads that continued from another source after theirs had failed",
+            (uint64_t)stat_get(stats, STAT_READ_CONTINUED));
+}
+
 static void own_metrics(struct api_req *r, struct buf *b)
 {
         struct http_server_stats hs = { 0 };
@@ -381,6 +407,7 @@ static void own_metrics(struct api_req *r, struct buf *b)
         if (r->api->audit != NULL)
                 own(b, "audit_lost_total", "counter", "Requests whose audit record could not be written", audit_lost(r->api->audit));
         write_events(r->api, b);
+        write_transfers(&r->node->stats, b);
         trace_totals(&exported, &dropped);
         own(b, "trace_spans_exported_total", "counter", "Spans that the receiver of traces accepted", exported);
         own(b, "trace_spans_dropped_total", "counter", "Spans lost because the receiver of traces was slow or unreachable, or refused them", dropped);

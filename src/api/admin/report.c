@@ -17,7 +17,7 @@
 #include "api/request/reply.h"
 #include "api/state.h"
 #include "cluster/coding.h"
-#include "flow/object/cloud_cache.h"
+#include "flow/cloud/cache.h"
 #include "flow/replica/health.h"
 #include "flow/replica/spare.h"
 #include "flow/site/sites.h"

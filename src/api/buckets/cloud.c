@@ -10,7 +10,7 @@
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "base/log.h"
-#include "flow/object/pieces.h"
+#include "flow/cloud/pieces.h"
 #include "meta/hub.h"
 
 /* With its metadata kept it is another bucket of the same name and properties, so that what lies

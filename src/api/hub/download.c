@@ -9,7 +9,6 @@
 #include "api/request/count.h"
 #include "api/request/redirect.h"
 #include "flow/object/heat.h"
-#include "flow/object/nearby.h"
 
 static struct str range_of(const struct api_req *r)
 {
@@ -81,7 +80,9 @@ static struct err *redirect_to(struct api_req *r, const struct cluster_node *tar
 static struct err *serve_hot(struct api_req *r, struct str name, uint64_t digest)
 {
         struct flow_object o;
-        AUTO_ERR struct err *e = flow_open_hot_unaliased(r->node, r->bucket, name, r->arena, &o) ? send_object(r, &o, false) : err_static(ERR_NOT_OWNER);
+        AUTO_ERR struct err *e = flow_open(r->node, r->bucket, name, FLOW_OPEN(.stored = true, .hot = true, .unaliased = true), r->arena, &o);
+        if (e == NULL)
+                e = send_object(r, &o, false);
         if (e == NULL)
                 return NULL;
         http_resp_reset(r->rs);
@@ -120,7 +121,6 @@ struct err *hub__serve_place(struct api_req *r, struct str name)
                 flow_object_close(&o);
                 return redirect_to(r, next, name, ROUTE_HOT);
         }
-        flow_cache_if_warm(r->node, r->bucket, name, &o);
         return send_object(r, &o, suspect);
 }
 

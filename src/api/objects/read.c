@@ -17,8 +17,6 @@
 #include "base/log.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/object/heat.h"
-#include "flow/object/range_only.h"
-#include "flow/object/nearby.h"
 #include "flow/object/protection.h"
 #include "flow/site/sites.h"
 #include "jobs/kinds/kinds.h"
@@ -151,28 +149,6 @@ static struct err *get(struct api_req *r, struct flow_object *o)
         return NULL;
 }
 
-/* Closes the object. */
-static struct err *get_stored(struct api_req *r, struct flow_object *o)
-{
-        flow_cache_if_warm(r->node, r->bucket, r->object, o);
-        struct err *e = flow_object_decrypt(r->node, r->bucket, r->object, o);
-        if (e == NULL)
-                e = get(r, o);
-        flow_object_close(o);
-        return e;
-}
-
-/* Serves a hot object of another owner. After any failure the client is redirected to the owner, which also
- * computes the checksums of ranges. */
-static struct err *get_hot(struct api_req *r, bool partial)
-{
-        struct flow_object o;
-        if ((partial && r->bucket->props.checksum.enable_read_range) || !flow_open_hot(r->node, r->bucket, r->object, r->arena, &o))
-                return err_static(ERR_NOT_OWNER);
-        AUTO_ERR struct err *e = get_stored(r, &o);
-        return e != NULL ? err_static(ERR_NOT_OWNER) : NULL;
-}
-
 /* Of a bucket that lives in a cloud: what lies here may have changed there. With validate_warm_get, every open checks that. */
 static struct err *refresh(struct api_req *r)
 {
@@ -196,16 +172,21 @@ struct err *api__object_get(struct api_req *r)
         TRY(api__archive_query(r, &query, &from_archive));
         if (from_archive)
                 return api__archive_send(r, &query);
-        if (flow_can_spread(r->snap) && !snapshot_owns(r->snap, snapshot_digest(r->bucket, r->object)))
-                return get_hot(r, how.partial);
+        struct flow_open_options options = { .download = true, .arriving = &how };
         struct flow_object o;
-        bool range_only;
-        TRY(api_param_bool(r, "range-only", &range_only));
-        TRY(range_only ? flow_open_range_only(r->node, r->bucket, r->object, &how, r->arena, &o)
-                       : flow_open(r->node, r->bucket, r->object, FLOW_OPEN(.stored = true, .arriving = &how), r->arena, &o));
-        if (how.above > 0)
-                log_err(LOG_INFO, "api", job_show_fetch(r->api->jobs, r->bucket, r->object, &o), "a blob download is not shown as a job");
-        return get_stored(r, &o);
+        TRY(api_param_bool(r, "range-only", &options.range_only));
+        /* Only the owner computes the checksums of ranges. */
+        options.hot = flow_can_spread(r->snap) && !snapshot_owns(r->snap, snapshot_digest(r->bucket, r->object));
+        if (options.hot && how.partial && r->bucket->props.checksum.enable_read_range)
+                return err_static(ERR_NOT_OWNER);
+        struct err *e = flow_open(r->node, r->bucket, r->object, &options, r->arena, &o);
+        if (e == NULL) {
+                if (how.above > 0 && !options.hot)
+                        log_err(LOG_INFO, "api", job_show_fetch(r->api->jobs, r->bucket, r->object, &o), "a blob download is not shown as a job");
+                e = get(r, &o);
+                flow_object_close(&o);
+        }
+        return e != NULL && options.hot ? err_recode(e, ERR_NOT_OWNER, "only the owner can serve this object") : e;
 }
 
 /* ---- HEAD ---- */

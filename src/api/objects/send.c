@@ -5,6 +5,7 @@
 #include "api/objects/objects.h"
 #include "api/request/loop.h"
 #include "api/request/request.h"
+#include "flow/object/peer_reader.h"
 #include "meta/hub.h"
 #include "os/bulk.h"
 #include "os/file.h"
@@ -52,6 +53,9 @@ struct reading {
         struct read_ahead ahead;
         struct body_part part;
         struct buf piece;
+        struct node *node;
+        struct obj_key key;     /* bid 0: no other target has a copy */
+        struct content *failed; /* the local copy, after the read has left it */
 };
 
 static struct err *read_next(void *arg, struct buf *out, bool *ret_end)
@@ -63,7 +67,16 @@ static struct err *read_next(void *arg, struct buf *out, bool *ret_end)
                 return err_static(ERR_NO_MEMORY);
         if (v->object.content != NULL)
                 content_read_ahead(v->object.content, &v->ahead, v->at);
-        TRY(flow_object_next(&v->object, v->at, p, n, &n));
+        size_t wanted = n;
+        struct err *e = flow_object_next(&v->object, v->at, p, wanted, &n);
+        if (e != NULL && v->key.bid != 0 && flow_object_fail_over(v->node, &v->key, &v->object, &v->failed)) {
+                AUTO_ERR struct err *elsewhere = flow_object_next(&v->object, v->at, p, wanted, &n);
+                if (elsewhere != NULL)
+                        return e;
+                err_free(e);
+        } else if (e != NULL) {
+                return e;
+        }
         out->n += n;
         v->at += n;
         *ret_end = v->at == v->end;
@@ -120,6 +133,8 @@ static void read_release(void *arg)
         struct reading *v = arg;
         buf_fini(&v->piece);
         flow_object_close(&v->object);
+        if (v->failed != NULL)
+                content_unref(v->failed);
 }
 
 static struct err *send_pieces(struct api_req *r, const struct flow_object *o, uint64_t offset,
@@ -130,6 +145,9 @@ static struct err *send_pieces(struct api_req *r, const struct flow_object *o, u
         if (v == NULL)
                 return err_static(ERR_NO_MEMORY);
         *v = (struct reading){ .object = *o, .at = offset, .end = offset + length, .ahead.end = offset + length, .piece = BUF_INIT };
+        v->node = r->node;
+        if (r->bucket != NULL && r->bucket->props.redundancy > 1 && r->object.n > 0)
+                v->key = (struct obj_key){ r->bucket->bid, r->object };
         /* Many machines read the same large files of a hub, so verifying them once pays. */
         if (flow_object_reader(o).ops->file != NULL || (o->content != NULL && r->bucket != NULL && bck_is_hub(&r->bucket->bck)))
                 http_resp_parts(r->rs, follow_next, (int64_t)length, read_release, v);

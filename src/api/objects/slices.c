@@ -69,6 +69,7 @@ bool api__reply_plan(struct api_req *r, const struct flow_object *o, uint64_t of
         struct str body = e == NULL ? str_arena(r->arena, buf_str(&plan)) : STR_NONE;
         if (body.p == NULL)
                 return false;
+        stat_add(&r->node->stats, STAT_READ_PLANNED, 1);
         http_resp_status(r->rs, 203);
         http_resp_head_raw(r->rs, STR("Orlop-Plan: 1\r\nCache-Control: no-store\r\n"));
         http_resp_mem(r->rs, body, NULL, NULL);

@@ -19,14 +19,13 @@
 #include "os/clock.h"
 
 #define ELECTION_NS (8 * NS_PER_SEC) /* how long a request waits for a leader */
+#define SUCCESSOR_NS (2 * NS_PER_SEC)
 #define AGAIN_NS (50 * NS_PER_MS)
 #define LONELY_NS (3 * NS_PER_SEC)   /* so long after the end of its lease a node does not hope for one any more */
 #define NO_PRIMARY "the primary does not respond"
 #define ASK_NS (5 * NS_PER_SEC)     /* one of several questions */
 #define VISIBLE_NS (5 * NS_PER_SEC) /* until a change that the leader made is here too */
 #define ANSWER_MAX ((size_t)1 << 20)
-#define WHOLE_MAX ((int64_t)1024 * 1024)
-#define STREAM_STEP ((size_t)124 * 1024) /* what a node sends at a time */
 
 /* ---- the side that asks ---- */
 
@@ -75,10 +74,10 @@ static struct err *whole_body(struct api_req *r, struct str *ret)
 static struct err *stream_next(void *arg, struct buf *out, bool *ret_end)
 {
         size_t n;
-        char *p = buf_reserve(out, STREAM_STEP);
+        char *p = buf_reserve(out, API_RELAY_STEP);
         if (p == NULL)
                 return err_static(ERR_NO_MEMORY);
-        TRY(http_reply_read(arg, p, STREAM_STEP, &n));
+        TRY(http_reply_read(arg, p, API_RELAY_STEP, &n));
         out->n += n;
         *ret_end = n == 0;
         return NULL;
@@ -101,11 +100,9 @@ struct err *api__take_answer(struct api_req *r, struct http_reply *reply, uint64
         return api__take_reply(r, (int)status, reply, false);
 }
 
-struct err *api__take_reply(struct api_req *r, int status, struct http_reply *reply, bool whole)
+struct err *api__take_head(struct api_req *r, int status, const struct http_reply *reply)
 {
-        AUTO_REPLY struct http_reply *own = reply;
         struct str name, value;
-        int64_t length = http_reply_length(reply);
         http_resp_status(r->rs, status);
         for (unsigned i = 0; http_reply_header_at(reply, i, &name, &value); i++)
                 if (comes_back(name)) {
@@ -114,17 +111,25 @@ struct err *api__take_reply(struct api_req *r, int status, struct http_reply *re
                                 return err_static(ERR_NO_MEMORY);
                         http_resp_header(r->rs, n.p, value);
                 }
+        return NULL;
+}
+
+struct err *api__take_reply(struct api_req *r, int status, struct http_reply *reply, bool whole)
+{
+        AUTO_REPLY struct http_reply *own = reply;
+        int64_t length = http_reply_length(reply);
+        TRY(api__take_head(r, status, reply));
         if (r->rq->method == HTTP_HEAD) {
                 http_resp_head_length(r->rs, MAX(length, 0));
                 return NULL;
         }
-        if (!whole && (length < 0 || length > WHOLE_MAX)) {
+        if (!whole && (length < 0 || length > API_RELAY_WHOLE_MAX)) {
                 http_resp_gen(r->rs, stream_next, length, stream_end, own);
                 own = NULL;
                 return NULL;
         }
         AUTO_BUF struct buf b = BUF_INIT;
-        struct err *e = http_reply_read_all(reply, (size_t)WHOLE_MAX, &b);
+        struct err *e = http_reply_read_all(reply, (size_t)API_RELAY_WHOLE_MAX, &b);
         if (err_code(e) == ERR_CLOSED || err_code(e) == ERR_TIMEOUT) /* theirs, not the client's */
                 return err_recode(e, ERR_UNAVAILABLE, "the other node's response was cut off");
         TRY(e);
@@ -180,15 +185,27 @@ bool api__did_nothing(enum err_code code, bool answered)
         return code == ERR_IO || code == ERR_FOREIGN;
 }
 
+static bool has_new_map(const struct api_req *r)
+{
+        AUTO_SNAPSHOT const struct snapshot *now = cluster_pin(r->node->cluster);
+        return now->smap_version != r->snap->smap_version;
+}
+
 struct err *api__do_at(struct api_req *r, api_attempt_fn *attempt, void *arg, const char *nobody)
 {
-        struct backoff retry = { .first_ns = AGAIN_NS, .deadline_ns = clock_mono_ns() + ELECTION_NS };
+        int64_t began = clock_mono_ns();
+        struct backoff retry = { .first_ns = AGAIN_NS, .deadline_ns = began + ELECTION_NS };
         bool has_bucket = r->bucket != NULL;
-        for (;;) {
+        for (bool extended = false;;) {
                 bool again = false;
                 struct err *e = attempt(arg, &again);
                 if (e == NULL || !again)
                         return e;
+                /* Waiting for a silent node can take all the time, and its successor must still be tried. */
+                if (!extended && has_new_map(r)) {
+                        retry.deadline_ns = MAX(retry.deadline_ns, clock_mono_ns() + SUCCESSOR_NS);
+                        extended = clock_mono_ns() > began + ELECTION_NS;
+                }
                 if (!backoff_retry(&retry, &e))
                         return err_recode(e, ERR_UNAVAILABLE, "%s", nobody);
                 http_resp_reset(r->rs);

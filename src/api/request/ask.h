@@ -48,6 +48,10 @@ MUST_CHECK struct err *api__take_answer(struct api_req *r, struct http_reply *re
 /* Makes what somebody else answered, of this status, the answer of this request: status, headers and body. whole: the body is
  * here when this returns, else a long one follows as it comes. Takes the reply, also on error. */
 MUST_CHECK struct err *api__take_reply(struct api_req *r, int status, struct http_reply *reply, bool whole);
+/* Copies only the status and the headers. */
+MUST_CHECK struct err *api__take_head(struct api_req *r, int status, const struct http_reply *reply);
+#define API_RELAY_WHOLE_MAX (1 << 20)         /* a longer body is streamed */
+#define API_RELAY_STEP ((size_t)124 * 1024) /* what a node sends at a time */
 
 /* One of several questions asked at once. */
 struct api_ask {

@@ -50,6 +50,8 @@ static void answer_edge(struct s3_req *q, struct err *e)
         bool not_owner = q->fault.code == S3_OK && err_code(e) == ERR_NOT_OWNER;
         if (e != NULL)
                 s3_reply_err(q, e);
+        else if (q->t.op == S3_OP_PUT_OBJECT || q->t.op == S3_OP_UPLOAD_PART)
+                stat_add(&q->r->node->stats, STAT_WRITE_RELAYED, 1);
         if (not_owner)
                 http_resp_headerf(rs, "Orlop-Not-Owner", "yes");
         AUTO_SNAPSHOT const struct snapshot *after = cluster_pin(q->r->node->cluster);

@@ -9,10 +9,10 @@
 #include "api/s3/find.h"
 #include "api/s3/headers.h"
 #include "api/s3/ops.h"
+#include "api/s3/relay.h"
 #include "api/s3/request.h"
 #include "api/s3/rules.h"
 #include "flow/object/decrypt.h"
-#include "flow/object/nearby.h"
 #include "flow/object/tags.h"
 #include "flow/site/sites.h"
 #include "os/clock.h"
@@ -97,7 +97,7 @@ static struct err *answer_object(struct s3_req *q, struct flow_object *o)
         TRY(judge_range(q, m, &w));
         TRY(s3_seal_of(q, "", m->custom, &key));
         if (q->r->rq->method == HTTP_GET)
-                flow_cache_if_warm(q->r->node, q->r->bucket, q->r->object, o);
+                s3_relay_describe(q, m, w.offset, w.length);
         TRY(flow_object_decrypt_with(o, &key));
         TRY(flow_object_select(o, w.offset, w.length));
         http_resp_status(rs, w.partial ? 206 : 200);

@@ -20,10 +20,10 @@
 #include "api/s3/body.h"
 #include "api/s3/ops.h"
 #include "api/s3/outside.h"
+#include "api/s3/relay.h"
 #include "api/s3/request.h"
 #include "api/state.h"
 #include "base/log.h"
-#include "flow/object/nearby.h"
 #include "flow/object/writer.h"
 #include "net/rpc.h"
 #include "os/clock.h"
@@ -268,7 +268,11 @@ static struct err *call(struct s3_req *q, const struct cluster_member *m, bool *
         }
         if (is_plain_get(q) && http_reply_length(reply) > 0 && str_starts(http_reply_header(reply, STR("Orlop-Status")), STR("2")))
                 api__count_heat(q->r->api, q->r->snap, q->r->rq, q->r->bucket, q->r->object, (uint64_t)http_reply_length(reply), 0);
-        return api__take_answer(q->r, reply, ret_index);
+        if (q->t.op != S3_OP_GET_OBJECT)
+                return api__take_answer(q->r, reply, ret_index);
+        e = s3_relay(q, reply);
+        *ret_answered = err_code(e) != ERR_UNAVAILABLE;
+        return *ret_answered ? e : err_recode(e, ERR_IO, "%s has disconnected", peer.id);
 }
 
 /* Finds the node that serves the request: the primary, an upload's target, or the owner of the key. For a
@@ -299,8 +303,9 @@ static struct err *place(struct s3_req *q, const struct cluster_member **ret)
 static struct err *get_nearby(struct s3_req *q)
 {
         struct flow_object o;
-        if (!is_plain_get(q) || !flow_open_nearby(q->r->node, q->r->bucket, q->r->object, q->r->arena, &o))
+        if (!is_plain_get(q))
                 return err_static(ERR_NOT_OWNER);
+        TRY(flow_open(q->r->node, q->r->bucket, q->r->object, FLOW_OPEN(.stored = true, .nearby = true), q->r->arena, &o));
         size_t head = q->r->rs->head.n;
         q->opened = &o;
         struct err *e = s3_handle(q);

@@ -10,7 +10,7 @@
 #include "api/request/rate.h"
 #include "api/s3/ask.h"
 #include "backend/backend.h"
-#include "flow/object/cloud_repeat.h"
+#include "flow/cloud/repeat.h"
 #include "meta/features.h"
 #include "net/http_client.h"
 #include "net/rpc.h"

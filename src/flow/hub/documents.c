@@ -7,7 +7,7 @@
  *   POST /data/hub/document?bid&name=REPO&kind&what&age&brief&offline&pinned, with the seed → a document as it is stored */
 #include "flow/hub/priv.h"
 
-#include "flow/object/cloud_copy.h"
+#include "flow/cloud/copy.h"
 #include "flow/own/claim.h"
 #include "os/backoff.h"
 #include "os/date.h"

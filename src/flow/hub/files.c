@@ -13,8 +13,8 @@
 
 #include "flow/object/heat.h"
 #include "flow/object/nearby.h"
-#include "flow/object/cloud_copy.h"
-#include "flow/object/cold_range.h"
+#include "flow/cloud/copy.h"
+#include "flow/cloud/range.h"
 #include "flow/object/peer_reader.h"
 #include "flow/own/claim.h"
 #include "flow/replica/holders.h"
@@ -299,7 +299,8 @@ struct err *flow_hub_open_place(struct node *n, const struct bucket *b, struct s
         if (how == NULL || suspect) /* nothing is sent before it is verified */
                 e = flow_fetch(n, b, name, &stream);
         if (e == NULL)
-                e = flow_open(n, b, name, FLOW_OPEN(.stored = true, .unaliased = true, .arriving = how == NULL || suspect ? NULL : &stream), a, ret);
+                e = flow_open(n, b, name, FLOW_OPEN(.stored = true, .unaliased = true, .download = how != NULL,
+                                                    .arriving = how == NULL || suspect ? NULL : &stream), a, ret);
         if (err_code(e) == ERR_NO_SPACE)
                 e = bypass_cache(n, b, name, e, a, ret);
         return err_code(e) == ERR_NOT_FOUND ? err_recode(e, ERR_CONFLICT, "the file has just been evicted") : without_name(e, b, name);
@@ -460,7 +461,7 @@ static struct err *open_once(const struct hub_repo *r, const struct hub_entry *f
                 struct heat_read read = { .digest = snapshot_digest(r->bucket, place.name),
                                           .length = how != NULL && how->partial ? MIN(file->size, HUB_LARGE) : file->size };
                 flow_heat_count(r->node, &read, clock_mono_ns());
-                if (flow_heat_of(r->node, read.digest, clock_mono_ns()).warm && flow_open_hot_unaliased(r->node, r->bucket, place.name, a, ret))
+                if (flow_heat_of(r->node, read.digest, clock_mono_ns()).warm && flow__open_hot(r->node, r->bucket, place.name, true, a, ret))
                         return NULL;
         }
         e = flow__open_at(r->node, place.member, r->bucket, place.name, a, ret);

@@ -158,7 +158,7 @@ static bool read_slice(struct slice_reader *r, unsigned slice, uint64_t from, vo
         struct input *in = &r->in[slice];
         bool streaming = in->stream != NULL;
         struct err *e = try_slice(r, slice, from, p, length);
-        if (e != NULL && streaming) { /* a slow client may have let the stream time out */
+        if (e != NULL && streaming && !flow__peer_is_down(r->node, &in->peer)) { /* a slow client may have let the stream time out */
                 err_free(e);
                 disconnect(in);
                 e = try_slice(r, slice, from, p, length);

@@ -7,7 +7,7 @@
 
 #include "flow/flow.h"
 
-/* As flow_fetch(). With options, a full cache refuses the copy with NO_SPACE (cloud_cache.h). Writes pass none. */
+/* As flow_fetch(). With options, a full cache refuses the copy with NO_SPACE (cloud/cache.h). Writes pass none. */
 MUST_CHECK struct err *flow__arrival_wait(struct node *n, const struct bucket *b, struct str name, const struct flow_fetch_options *o);
 /* Opens it while it arrives. If it is cached by then, *ret is left as it is. Closing the reader does not stop the fetch.
  * Reads fail with the error of the fetch, or with CONFLICT if the copy has been dropped again. */

@@ -141,7 +141,7 @@ static struct err *fetch(struct block_reader *r, struct fetch f)
                 AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(r->node->cluster);
                 const struct bucket *b = snapshot_bucket_by_id(s, r->key.bid);
                 if ((b != NULL && flow__is_replicated(s, b) && fetch_at_least_busy(r, &f, s, b)) ||
-                    fetch_at(r, &f, &r->owner))
+                    (!flow__peer_is_down(r->node, &r->owner) && fetch_at(r, &f, &r->owner)))
                         return NULL;
                 if (b == NULL)
                         return err_new(ERR_BUCKET_NOT_FOUND, "the bucket was removed");

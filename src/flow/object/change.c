@@ -7,7 +7,7 @@
 #include "flow/object/commit.h"
 #include "flow/object/condition.h"
 #include "flow/object/direct.h"
-#include "flow/object/kept_index.h"
+#include "flow/own/kept_index.h"
 #include "flow/object/tags.h"
 #include "flow/object/versions.h"
 #include "flow/object/write.h"
@@ -235,12 +235,6 @@ struct err *flow_rename(struct node *n, const struct bucket *b, struct str from,
 }
 
 /* ---- changes that no client sees ---- */
-
-struct err *flow_repack(struct node *n, const struct bucket *b, struct str name, uint64_t chunk_size)
-{
-        bool changed;
-        return store_repack(n->store, &(struct obj_key){ b->bid, name }, chunk_size, b->props.fast, &changed);
-}
 
 struct err *flow_drop_all_data(struct node *n, const struct snapshot *s)
 {

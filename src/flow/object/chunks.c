@@ -17,6 +17,14 @@ struct splitting {
         char name[OBJECT_KEY_MAX + 1];
 };
 
+struct err *flow_repack(struct node *n, const struct bucket *b, struct str name,
+                        uint64_t chunk_size)
+{
+        bool changed;
+        return store_repack(n->store, &(struct obj_key){ b->bid, name }, chunk_size, b->props.fast,
+                            &changed);
+}
+
 /* The object and the properties may have changed since the write. */
 static void split(struct node *n, uint64_t bid, struct str name)
 {

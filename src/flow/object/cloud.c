@@ -9,10 +9,10 @@
 
 #include "base/log.h"
 #include "flow/object/arrival.h"
-#include "flow/object/cloud_cache.h"
-#include "flow/object/cloud_repeat.h"
+#include "flow/cloud/cache.h"
+#include "flow/cloud/repeat.h"
 #include "flow/object/condition.h"
-#include "flow/object/kept_index.h"
+#include "flow/own/kept_index.h"
 #include "flow/object/tags.h"
 #include "flow/object/write.h"
 #include "flow/own/alias.h"

@@ -2,7 +2,7 @@
 #ifndef ORLOP_FLOW_OBJECT_CLOUD_H
 #define ORLOP_FLOW_OBJECT_CLOUD_H
 
-#include "flow/object/cloud_copy.h"
+#include "flow/cloud/copy.h"
 
 /* Returns the cloud's modification time from an object's metadata, or 0 if the metadata has none. */
 int64_t flow__cloud_mtime(struct str custom);

@@ -6,7 +6,7 @@
 #include "flow/object/block_reader.h"
 #include "flow/object/current.h"
 #include "flow/object/heat.h"
-#include "flow/object/cloud_cache.h"
+#include "flow/cloud/cache.h"
 #include "flow/object/peer_reader.h"
 #include "flow/own/alias.h"
 #include "flow/own/ask.h"
@@ -56,20 +56,21 @@ bool flow__open_described_hot(struct node *n, const struct bucket *b, struct str
         if (e != NULL)
                 flow_object_close(&o);
         *ret = o;
+        stat_add(&n->stats, STAT_READ_HOT, e == NULL);
         return e == NULL;
 }
 
-bool flow_open_hot_unaliased(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct flow_object *ret)
+static bool open_hot_unaliased(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct flow_object *ret)
 {
         struct flow_question *q = n->store != NULL ? flow__question_join(n, b, name) : NULL;
         struct obj_meta current;
         return q != NULL && flow__question_finish(n, b, q, a, &current) && flow__open_described_hot(n, b, name, &current, ret);
 }
 
-bool flow_open_hot(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct flow_object *ret)
+bool flow__open_hot(struct node *n, const struct bucket *b, struct str name, bool unaliased, struct arena *a, struct flow_object *ret)
 {
-        if (!bck_is_hub(&b->bck))
-                return flow_open_hot_unaliased(n, b, name, a, ret);
+        if (unaliased || !bck_is_hub(&b->bck))
+                return open_hot_unaliased(n, b, name, a, ret);
         struct obj_meta present; /* the owner serves a file that is still arriving */
         AUTO_ERR struct err *e = flow__aliases(n)->head(n, b, name, ALIAS_PRESENT, a, &present);
         if (e == NULL)
@@ -82,7 +83,7 @@ static bool is_warm(struct node *n, const struct snapshot *s, const struct bucke
         return n->store != NULL && flow_can_spread(s) && flow_heat_of(n, snapshot_digest(b, name), clock_mono_ns()).warm;
 }
 
-void flow_cache_if_warm(struct node *n, const struct bucket *b, struct str name, struct flow_object *o)
+void flow__cache_if_warm(struct node *n, const struct bucket *b, struct str name, struct flow_object *o)
 {
         if (o->content != NULL || o->meta.layout == 0)
                 return;
@@ -111,13 +112,13 @@ static bool is_worth_asking(struct node *n, const struct bucket *b, struct str n
         return e == NULL ? here.size > store_small_max(n->store) : b->props.data_slices > 0 && has_slice(n, b, name);
 }
 
-bool flow_open_nearby(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct flow_object *ret)
+bool flow__open_nearby(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct flow_object *ret)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         const struct cluster_member *owner;
         struct obj_meta current;
         if (is_warm(n, s, b, name))
-                return flow_open_hot(n, b, name, a, ret);
+                return flow__open_hot(n, b, name, false, a, ret);
         if (b->props.lru.enabled || flow_is_cache(b)) /* eviction goes by the reads that the owner sees */
                 return false;
         if (n->store == NULL || !flow__is_replicated(s, b) || !is_worth_asking(n, b, name, a))
@@ -125,7 +126,9 @@ bool flow_open_nearby(struct node *n, const struct bucket *b, struct str name, s
         AUTO_ERR struct err *e = flow__owner_of(s, b, name, &owner);
         if (e == NULL)
                 e = flow__peer_stat(n, owner, b, name, a, &current);
-        return e == NULL && flow__open_described(n, b, name, &current, ret);
+        bool opened = e == NULL && flow__open_described(n, b, name, &current, ret);
+        stat_add(&n->stats, STAT_READ_DIRECT, opened);
+        return opened;
 }
 
 struct err *flow__open_away(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct flow_object *ret)

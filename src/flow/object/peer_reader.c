@@ -4,7 +4,8 @@
  * continues from this node's disk or from any other target that has the same data. */
 #include "flow/object/peer_reader.h"
 
-#include "flow/object/cloud_fallback.h"
+#include "flow/cloud/fallback.h"
+#include "flow/object/decrypt.h"
 #include "flow/own/ask.h"
 #include "flow/own/pins.h"
 #include "flow/replica/sources.h"
@@ -17,6 +18,8 @@ struct peer_reader {
         uint64_t at;
         struct content *local;
         struct flow_pin pin;
+        bool local_failed;
+        char failed[RPC_ID_MAX + 1]; /* a peer that accepts requests, but cannot send the data */
         char key[OBJECT_KEY_MAX];
 };
 
@@ -48,7 +51,7 @@ static struct err *use_target(void *reader, const struct cluster_member *at,
 static bool use_local(struct peer_reader *r)
 {
         struct content *c;
-        if (r->node->store == NULL)
+        if (r->node->store == NULL || r->local_failed)
                 return false;
         AUTO_ERR struct err *e =
                 store_open_object(r->node->store, &(struct obj_key){ r->row.bid, r->row.name }, &c);
@@ -59,16 +62,32 @@ static bool use_local(struct peer_reader *r)
         return r->local != NULL;
 }
 
+static struct err *use_other_target(void *reader, const struct cluster_member *at,
+                                    const struct parcel *there)
+{
+        const struct peer_reader *r = reader;
+        return strcmp(at->id, r->failed) == 0 ? err_static(ERR_UNAVAILABLE)
+                                              : use_target(reader, at, there);
+}
+
+static struct err *change_source(struct peer_reader *r)
+{
+        const struct parcel wanted = r->row;
+        if (!use_local(r))
+                TRY(flow__try_sources(r->node, &wanted, use_other_target, r));
+        stat_add(&r->node->stats, STAT_READ_CONTINUED, 1);
+        return NULL;
+}
+
 static struct err *seek(struct peer_reader *r, uint64_t offset)
 {
         if (r->local != NULL || (r->reply != NULL && r->at == offset))
                 return NULL;
         disconnect(r);
         r->at = offset;
-        AUTO_ERR struct err *e = request(r, false);
-        const struct parcel wanted = r->row;
-        return e == NULL || use_local(r) ? NULL
-                                         : flow__try_sources(r->node, &wanted, use_target, r);
+        AUTO_ERR struct err *e = flow__peer_is_down(r->node, &r->peer) ? err_static(ERR_UNAVAILABLE)
+                                                                       : request(r, false);
+        return e == NULL ? NULL : change_source(r);
 }
 
 static struct err *receive(struct peer_reader *r, uint64_t offset, char *p, size_t n)
@@ -95,6 +114,16 @@ static struct err *read_peer(void *reader, uint64_t offset, void *p, size_t n)
                 return NULL;
         disconnect(r);
         TRY(seek(r, offset));
+        struct err *again = receive(r, offset, p, n);
+        if (again == NULL || r->local != NULL)
+                return again;
+        disconnect(r);
+        r->at = offset;
+        memcpy(r->failed, r->peer.id, sizeof(r->failed));
+        AUTO_ERR struct err *nowhere = change_source(r);
+        if (nowhere != NULL)
+                return again;
+        err_free(again);
         return receive(r, offset, p, n);
 }
 
@@ -139,6 +168,40 @@ struct err *flow__read_anywhere(struct node *n, const struct bucket *b, struct s
         err_free(e);
         o->reader = flow_content_reader(r.local);
         return NULL;
+}
+
+struct err *flow_reopen(struct node *n, uint64_t bid, struct str name, struct flow_object *o)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        const struct bucket *b = snapshot_bucket_by_id(s, bid);
+        ASSERT(o->content == NULL && o->reader.ops == NULL);
+        if (b == NULL)
+                return err_new(ERR_BUCKET_NOT_FOUND, "the bucket was removed");
+        TRY(flow__read_anywhere(n, b, name, o));
+        stat_add(&n->stats, STAT_READ_CONTINUED, 1);
+        return NULL;
+}
+
+bool flow_object_fail_over(struct node *n, const struct obj_key *key, struct flow_object *o,
+                           struct content **ret_failed)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        const struct bucket *b = snapshot_bucket_by_id(s, key->bid);
+        struct flow_object *stored = flow__object_source(o);
+        if (b == NULL || stored->content == NULL)
+                return false;
+        struct flow_object other = { .meta = *content_meta(stored->content) };
+        AUTO_ERR struct err *e = other.meta.layout == 0
+                                         ? flow__read_from(n, NULL, b, key->name, &other)
+                                         : err_static(ERR_UNSUPPORTED);
+        if (e != NULL)
+                return false;
+        ((struct peer_reader *)other.reader.arg)->local_failed = true;
+        *ret_failed = stored->content;
+        stored->content = NULL;
+        stored->reader = other.reader;
+        stat_add(&n->stats, STAT_READ_CONTINUED, 1);
+        return true;
 }
 
 struct err *flow__open_at(struct node *n, const struct cluster_member *from, const struct bucket *b,

@@ -1,4 +1,4 @@
-/* flow/object/peer_reader.h (inside flow): reading a version whose data is on other targets. Threads: workers. */
+/* flow/object/peer_reader.h: reading a version whose data is on other targets. Threads: workers. */
 #ifndef ORLOP_FLOW_OBJECT_PEER_READER_H
 #define ORLOP_FLOW_OBJECT_PEER_READER_H
 
@@ -17,5 +17,13 @@ MUST_CHECK struct err *flow__read_anywhere(struct node *n, const struct bucket *
 MUST_CHECK struct err *flow__open_at(struct node *n, const struct cluster_member *from,
                                      const struct bucket *b, struct str key, struct arena *a,
                                      struct flow_object *ret);
+
+/* Sets o->reader for the stored version in o->meta, whose transfer from its owner has broken. */
+MUST_CHECK struct err *flow_reopen(struct node *n, uint64_t bid, struct str name,
+                                   struct flow_object *o);
+/* After a failed read of a local copy, makes `o` read the same version from another target. The caller releases *ret_failed
+ * after closing `o`. False: nothing has changed. */
+bool flow_object_fail_over(struct node *n, const struct obj_key *key, struct flow_object *o,
+                           struct content **ret_failed);
 
 #endif

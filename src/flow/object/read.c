@@ -2,46 +2,20 @@
  *
  * A failure keeps the store's code and gets the text that clients parse: `<provider>://<bucket>/<object> does not
  * exist`. */
-#include "flow/object/arrival.h"
-#include "flow/object/cloud_cache.h"
-#include "flow/object/cold_range.h"
+#include "flow/cloud/cache.h"
+#include "flow/object/cloud_open.h"
 #include "flow/object/nearby.h"
 #include "flow/object/peer_reader.h"
-#include "flow/object/pieces.h"
-#include "flow/object/range_only.h"
 #include "flow/own/alias.h"
 #include "flow/own/ask.h"
 #include "flow/own/damage.h"
 #include "flow/replica/txn.h"
 #include "flow/replica/holders.h"
-#include "meta/features.h"
 #include "meta/validation.h"
 #include "os/clock.h"
 #include "store/slices.h"
 
 #define FETCHES_MAX 5u /* of one read: each time somebody else has dropped it again */
-
-/* Whether a read of what is not here (e) is to bring it, of a bucket that lives in a cloud. */
-static bool may_bring(const struct bucket *b, unsigned *times, const struct err *e)
-{
-        return err_code(e) == ERR_NOT_FOUND && bck_is_remote(&b->bck) && ++*times <= FETCHES_MAX &&
-               !(b->props.features & FEATURE_DISABLE_COLD_GET);
-}
-
-/* Whether the cloud stands in for a disk of this target that is away and may have the cached copy. */
-static bool bypasses_disk(struct node *n, const struct bucket *b, const struct err *e)
-{
-        char path[STORE_PATH_MAX];
-        return err_code(e) == ERR_UNAVAILABLE && flow_is_cache(b) &&
-               !(b->props.features & FEATURE_DISABLE_COLD_GET) && cluster_has_lease(n->cluster, clock_mono_ns()) &&
-               store_away(n->store, path);
-}
-
-/* Whether a read must compare a cached copy with the cloud's object first. A copy that this read has just fetched is current. */
-static bool validates(const struct bucket *b, unsigned fetches)
-{
-        return bucket_validates_reads(&b->props) && fetches == 0;
-}
 
 /* Drops a stale copy of a cloud's object. That is also checked while a target is down, which may have changed the object. */
 static struct err *check_copy(struct node *n, const struct bucket *b, struct str name, const struct flow_ownership *o, bool validate)
@@ -145,45 +119,8 @@ static struct err *open_stored(struct node *n, const struct bucket *b, struct st
         }
 }
 
-static struct err *open_uncached(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct flow_object *ret)
-{
-        struct obj_meta m;
-        TRY(flow_cloud_head(n, b, name, a, &m));
-        return flow__cold_range_open(n, b, name, &m, ret);
-}
-
-/* Takes `e`, the result of an attempt to cache the object. A full cache is bypassed. */
-static struct err *unless_full(struct node *n, const struct bucket *b, struct str name, struct err *e, struct arena *a,
-                               struct flow_object *ret)
-{
-        if (!flow__cache_is_bypassed(b, e))
-                return e;
-        err_free(e);
-        return open_uncached(n, b, name, a, ret);
-}
-
-/* Opens an object that is not cached. If *ret has no reader afterwards, the object is cached now. */
-static struct err *open_cold(struct node *n, const struct bucket *b, struct str name, const struct flow_fetch_options *how,
-                             struct arena *a, struct flow_object *ret)
-{
-        *ret = (struct flow_object){ .content = NULL };
-        if (how != NULL && how->partial && (flow_keeps_pieces(b) || strcmp(b->props.extra.cold_range, "none") == 0))
-                return open_uncached(n, b, name, a, ret);
-        if (flow__cache_is_tight(n, b)) { /* one HEAD request then serves both the decision and the reader */
-                struct obj_meta m;
-                TRY(flow_cloud_head(n, b, name, a, &m));
-                AUTO_ERR struct err *full = flow__cache_reserve(n, b, name, m.size);
-                if (full != NULL)
-                        return flow__cold_range_open(n, b, name, &m, ret);
-                flow__cache_release(n, b, m.size);
-        }
-        struct err *e = how != NULL ? flow__object_err(flow__arrival_open(n, b, name, how, ret), b, name)
-                                    : flow_fetch(n, b, name, &(struct flow_fetch_options){ .above = 0 });
-        return unless_full(n, b, name, e, a, ret);
-}
-
 static struct err *open_owned(struct node *n, const struct bucket *b, struct str name, const struct flow_open_options *o,
-                              bool range_only, struct arena *a, struct flow_object *ret)
+                              struct arena *a, struct flow_object *ret)
 {
         if (o->latest) {
                 TRY(flow_refresh(n, b, name));
@@ -191,20 +128,14 @@ static struct err *open_owned(struct node *n, const struct bucket *b, struct str
         }
         if (bck_is_hub(&b->bck) && !o->unaliased)
                 return flow__aliases(n)->open(n, b, name, o->arriving, a, ret);
-        for (unsigned times = 0;;) {
-                struct err *e = open_stored(n, b, name, !o->cached && validates(b, times), a, ret);
+        for (unsigned fetches = 0;; fetches++) {
+                /* A copy that this read has just fetched is current. */
+                struct err *e = open_stored(n, b, name, !o->cached && fetches == 0 && bucket_validates_reads(&b->props), a, ret);
                 if (e == NULL)
                         flow__cache_hit(n, b, name, &ret->meta);
-                if (!o->cached && bypasses_disk(n, b, e)) {
-                        err_free(e);
-                        return open_uncached(n, b, name, a, ret);
-                }
-                if (o->cached || !may_bring(b, &times, e))
+                if (e == NULL || o->cached || fetches == FETCHES_MAX)
                         return e;
-                err_free(e);
-                if (range_only)
-                        return open_uncached(n, b, name, a, ret);
-                TRY(open_cold(n, b, name, o->arriving, a, ret));
+                TRY(flow__cloud_open(n, b, name, o, e, a, ret));
                 if (ret->reader.ops != NULL)
                         return NULL;
         }
@@ -214,11 +145,11 @@ static struct err *open_anywhere(struct node *n, const struct bucket *b, struct 
                                  struct arena *a, struct flow_object *ret)
 {
         for (int64_t deadline = 0;;) {
-                struct err *e = open_owned(n, b, name, o, false, a, ret);
+                struct err *e = open_owned(n, b, name, o, a, ret);
                 if (err_code(e) != ERR_NOT_OWNER)
                         return e;
                 err_free(e);
-                e = unless_full(n, b, name, flow__open_away(n, b, name, a, ret), a, ret);
+                e = flow__bypass_full_cache(n, b, name, flow__open_away(n, b, name, a, ret), a, ret);
                 if (!flow__ask_again(&deadline, &e))
                         return e;
         }
@@ -230,18 +161,17 @@ struct err *flow_open(struct node *n, const struct bucket *b, struct str name, c
         static const struct flow_open_options defaults;
         if (o == NULL)
                 o = &defaults;
-        TRY(o->anywhere ? open_anywhere(n, b, name, o, a, ret) : open_owned(n, b, name, o, false, a, ret));
+        ASSERT(o->anywhere + o->nearby + o->hot <= 1);
+        if (!o->nearby && !o->hot)
+                TRY((o->anywhere ? open_anywhere : open_owned)(n, b, name, o, a, ret));
+        else if (!(o->hot ? flow__open_hot(n, b, name, o->unaliased, a, ret) : flow__open_nearby(n, b, name, a, ret)))
+                return err_static(ERR_NOT_OWNER);
+        if (o->download)
+                flow__cache_if_warm(n, b, name, ret);
         struct err *e = o->stored ? NULL : flow_object_decrypt(n, b, name, ret);
         if (e != NULL)
                 flow_object_close(ret);
         return e;
-}
-
-struct err *flow_open_range_only(struct node *n, const struct bucket *b, struct str name, const struct flow_fetch_options *how,
-                                 struct arena *a, struct flow_object *ret)
-{
-        bool range_only = how->partial && !b->props.checksum.validate_cold_get;
-        return open_owned(n, b, name, FLOW_OPEN(.stored = true, .arriving = how), range_only, a, ret);
 }
 
 struct err *flow_head_present(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct obj_meta *ret)
@@ -268,10 +198,10 @@ struct err *flow_head(struct node *n, const struct bucket *b, struct str name, s
 {
         if (bck_is_hub(&b->bck))
                 return flow__aliases(n)->head(n, b, name, ALIAS_ANY, a, ret);
-        struct err *e = b->bid != 0 && validates(b, 0) ? flow_refresh(n, b, name) : NULL;
+        struct err *e = b->bid != 0 && bucket_validates_reads(&b->props) ? flow_refresh(n, b, name) : NULL;
         if (e == NULL)
                 e = b->bid != 0 ? flow_head_present(n, b, name, a, ret) : err_static(ERR_NOT_FOUND); /* 0: a cloud's that is only looked at */
-        if ((err_code(e) != ERR_NOT_FOUND || !bck_is_remote(&b->bck)) && !bypasses_disk(n, b, e))
+        if ((err_code(e) != ERR_NOT_FOUND || !bck_is_remote(&b->bck)) && !flow__cloud_replaces_disk(n, b, e))
                 return e;
         err_free(e);
         return flow_cloud_head(n, b, name, a, ret);

@@ -6,7 +6,7 @@
 #include "flow/crypt/data_key.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/object/etag.h"
-#include "flow/object/kept_index.h"
+#include "flow/own/kept_index.h"
 #include "flow/object/versions.h"
 #include "flow/object/write.h"
 #include "flow/own/cause.h"

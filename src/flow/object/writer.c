@@ -123,10 +123,30 @@ static struct err *begin(struct flow_stream *x, const struct write_plan *plan)
         return flow__slice_stream_begin(x->node, x->snap, into, &x->ref, x->size, &x->slices);
 }
 
+static enum flow_stat counter_of_begin(enum err_code code)
+{
+        switch (code) {
+        case ERR_NONE:
+                return STAT_WRITE_DIRECT;
+        case ERR_BUSY:
+        case ERR_NO_MEMORY:
+                return STAT_FALLBACK_BUSY;
+        case ERR_NO_SPACE:
+        case ERR_QUOTA:
+                return STAT_FALLBACK_SPACE;
+        case ERR_NOT_OWNER:
+        case ERR_CONFLICT:
+                return STAT_FALLBACK_PLACEMENT;
+        default:
+                return STAT_FALLBACK_PEER;
+        }
+}
+
 struct flow_stream *flow__writer_begin(struct node *n, const struct write_plan *plan)
 {
         struct flow_stream *x = malloc(sizeof(*x) + plan->key.name.n);
         if (x == NULL || !flow__stream_slot_take(n)) {
+                stat_add(&n->stats, STAT_FALLBACK_BUSY, 1);
                 free(x);
                 return NULL;
         }
@@ -136,6 +156,7 @@ struct flow_stream *flow__writer_begin(struct node *n, const struct write_plan *
                                    .ref.name = { x->name, plan->key.name.n } };
         memcpy(x->name, plan->key.name.p, plan->key.name.n);
         AUTO_ERR struct err *e = begin(x, plan);
+        stat_add(&n->stats, counter_of_begin(err_code(e)), 1);
         if (e == NULL)
                 return x;
         flow__writer_free(x);

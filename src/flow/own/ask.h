@@ -70,6 +70,8 @@ MUST_CHECK struct err *flow__peer_shard_index(struct node *n, const struct clust
 /* As flow__peer_stat() for a stored name, but the owner treats it as a read and retains the data. Feature level 7. */
 MUST_CHECK struct err *flow__peer_current(struct node *n, const struct cluster_member *m, const struct bucket *b,
                                           struct str name, struct arena *a, struct obj_meta *ret);
+/* Whether the peer has been declared down, so that a call would probably wait for its timeout. */
+bool flow__peer_is_down(struct node *n, const struct rpc_peer *peer);
 /* As flow__peer_open() for `length` bytes. Feature level 7. */
 MUST_CHECK struct err *flow__peer_open_range(struct node *n, const struct rpc_peer *peer, const struct obj_key *key,
                                              struct stamp stamp, uint64_t offset, uint64_t length, struct http_reply **ret);

@@ -3,7 +3,7 @@
 #define ORLOP_FLOW_SHARD_CACHE_H
 
 #include "base/list.h"
-#include "flow/object/kept_index.h"
+#include "flow/own/kept_index.h"
 #include "flow/shard/shard.h"
 #include "net/rpc.h"
 #include "os/lane_lock.h"

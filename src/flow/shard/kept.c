@@ -1,5 +1,5 @@
 /* flow/shard/kept.c: indexes of shards as others see them: members that ask for one, jobs that count them and clean up. */
-#include "flow/object/pieces.h"
+#include "flow/cloud/pieces.h"
 #include "flow/own/ask.h"
 #include "flow/own/begin.h"
 #include "flow/shard/cache.h"

@@ -477,7 +477,7 @@ static struct err *read_nearby(struct cluster *c, const struct bucket *b, struct
         struct flow_object o;
         int told_before = h->told;
         arena_init(&a, 4096, 0);
-        if (snapshot_owns(&c->view->pub, snapshot_digest(b, h->name)) || !flow_open_nearby(&c->node, b, h->name, &a, &o))
+        if (snapshot_owns(&c->view->pub, snapshot_digest(b, h->name)) || !flow__open_nearby(&c->node, b, h->name, &a, &o))
                 return err_static(ERR_NOT_OWNER);
         tell(h, state_with(h, o.meta.stamp), told_before);
         struct err *e = check_data(&o);
@@ -498,7 +498,7 @@ static struct err *read_hot(struct cluster *c, const struct bucket *b, struct hi
         if (asking)
                 return err_static(ERR_NOT_OWNER);
         asking = true;
-        bool opened = flow_open_hot(&c->node, b, h->name, &a, &o);
+        bool opened = flow__open_hot(&c->node, b, h->name, false, &a, &o);
         asking = false;
         if (!opened)
                 return err_static(ERR_NOT_OWNER);

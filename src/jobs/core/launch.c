@@ -15,7 +15,7 @@
 #include <stdio.h>
 
 #include "base/log.h"
-#include "flow/object/cloud_repeat.h"
+#include "flow/cloud/repeat.h"
 #include "jobs/core/ask.h"
 #include "jobs/core/attempt.h"
 #include "jobs/core/core.h"

@@ -8,14 +8,14 @@
  * Two walks: the first counts sizes by age for each disk, and finds from which age on enough would go; the second
  * removes what is as old, until enough is gone. Starts by itself when a disk is that full.
  *
- * Cached copies of cloud objects are also evicted below that mark, by the same walks (flow/object/cloud_cache.h): unused
+ * Cached copies of cloud objects are also evicted below that mark, by the same walks (flow/cloud/cache.h): unused
  * ones for copies that were refused, and any when writes are about to run out of space or a quota is exceeded. */
 #include "jobs/kinds/lru_plan.h"
 
 #include "flow/hub/hub.h"
-#include "flow/object/cloud_cache.h"
-#include "flow/object/cloud_holders.h"
-#include "flow/object/pieces.h"
+#include "flow/cloud/cache.h"
+#include "flow/cloud/holders.h"
+#include "flow/cloud/pieces.h"
 #include "flow/replica/health.h"
 #include "jobs/core/launch.h"
 #include "jobs/core/walk.h"

@@ -2,7 +2,7 @@
  * gone, and cached pieces that no bucket uses. These belong to no bucket. It never removes misplaced objects. */
 #include "base/log.h"
 #include "flow/layout/sweep.h"
-#include "flow/object/pieces.h"
+#include "flow/cloud/pieces.h"
 #include "flow/shard/shard.h"
 #include "jobs/core/job.h"
 #include "jobs/core/launch.h"

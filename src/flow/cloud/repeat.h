@@ -1,10 +1,10 @@
-/* flow/object/cloud_repeat.h: obj_cond.since in cloud buckets, for jobs that repeat their work.
+/* flow/cloud/repeat.h: obj_cond.since in cloud buckets, for jobs that repeat their work.
  *
  * A cloud has no tombstones, and dates its objects by its own clock. So the cluster metadata
  * records whether anything was deleted from the bucket, and a date counts only if it is far from
  * the job's start. In doubt, the object stays as it is. Threads: workers. */
-#ifndef ORLOP_FLOW_OBJECT_CLOUD_REPEAT_H
-#define ORLOP_FLOW_OBJECT_CLOUD_REPEAT_H
+#ifndef ORLOP_FLOW_CLOUD_REPEAT_H
+#define ORLOP_FLOW_CLOUD_REPEAT_H
 
 #include "flow/own/source.h"
 

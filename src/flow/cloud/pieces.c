@@ -1,10 +1,10 @@
-/* flow/object/pieces.c: see pieces.h. Key: "piece-", bucket id, digest of the name, digest of the version, index; all in hexadecimal. */
-#include "flow/object/pieces.h"
+/* flow/cloud/pieces.c: see pieces.h. Key: "piece-", bucket id, digest of the name, digest of the version, index; all in hexadecimal. */
+#include "flow/cloud/pieces.h"
 
 #include <stdio.h>
 
 #include "base/digest.h"
-#include "flow/object/kept_index.h"
+#include "flow/own/kept_index.h"
 
 #define KEY_MAX 96
 #define BUCKET_STEM (sizeof(FLOW_PIECE_PREFIX) - 1 + 16)

@@ -1,10 +1,10 @@
-/* flow/object/pieces.h: cached pieces of cloud objects, for buckets with extra.cold_range=pieces (docs/design/clouds.md).
+/* flow/cloud/pieces.h: cached pieces of cloud objects, for buckets with extra.cold_range=pieces (docs/design/clouds.md).
  *
  * A piece is a record in the node's own scratch bucket, not an object: it is not listed, mirrored or rebalanced. Its key includes the
  * object's ETag and size, so it can never be taken for a part of another version. Losing one costs a request to the cloud, so
  * failures to read or keep one are not errors. Threads: workers. */
-#ifndef ORLOP_FLOW_OBJECT_PIECES_H
-#define ORLOP_FLOW_OBJECT_PIECES_H
+#ifndef ORLOP_FLOW_CLOUD_PIECES_H
+#define ORLOP_FLOW_CLOUD_PIECES_H
 
 #include "flow/flow.h"
 

@@ -1,15 +1,17 @@
-/* flow/object/cold_range.c: see cold_range.h. */
-#include "flow/object/cold_range.h"
+/* flow/cloud/range.c: see range.h. */
+#include "flow/cloud/range.h"
 
 #include "backend/hub.h"
-#include "flow/object/cloud_cache.h"
-#include "flow/object/cloud_read.h"
-#include "flow/object/pieces.h"
+#include "flow/cloud/cache.h"
+#include "flow/cloud/read.h"
+#include "flow/cloud/pieces.h"
 #include "meta/hub.h"
 #include "os/clock.h"
 
 #define RUN_MAX 256u /* the most missing pieces that one request fetches */
-#define WINDOW ((uint64_t)1 << 20) /* the least that is requested without a selection, and the most that is skipped */
+#define WINDOW                                                                                     \
+        ((uint64_t)1                                                                               \
+         << 20) /* the least that is requested without a selection, and the most that is skipped */
 #define WINDOW_GROWTH 4u
 
 struct flow_cold_range {
@@ -20,28 +22,32 @@ struct flow_cold_range {
         struct str name;
         struct obj_meta meta;
         struct cloud_read *in;
-        struct str received;      /* data from `in` that has not been consumed */
-        uint64_t bid, start, at;  /* start, at and end are offsets of the open request */
+        struct str received;     /* data from `in` that has not been consumed */
+        uint64_t bid, start, at; /* start, at and end are offsets of the open request */
         uint64_t end;
         int64_t begun_ns;
-        uint64_t wanted_end;      /* 0: no range has been selected */
-        struct cksum_ctx *sum;    /* with checksum.validate_cold_get, or of a hub's file: of all bytes before `at` */
-        bool keeps;               /* pieces that are fetched are cached */
+        uint64_t wanted_end; /* 0: no range has been selected */
+        struct cksum_ctx *
+                sum; /* with checksum.validate_cold_get, or of a hub's file: of all bytes before `at` */
+        bool keeps; /* pieces that are fetched are cached */
         struct flow_pieces pieces;
-        char *piece;              /* null: nothing is cached */
-        uint64_t index;           /* of the piece that `piece` holds */
+        char *piece;    /* null: nothing is cached */
+        uint64_t index; /* of the piece that `piece` holds */
 };
 
 /* The client set no condition, so a changed object must not reach it as 412. */
 static struct err *changed(struct err *e)
 {
-        return err_code(e) == ERR_PRECONDITION ? err_recode(e, ERR_UNAVAILABLE, "cannot read the range from the cloud") : e;
+        return err_code(e) == ERR_PRECONDITION
+                       ? err_recode(e, ERR_UNAVAILABLE, "cannot read the range from the cloud")
+                       : e;
 }
 
 static void end_request(struct flow_cold_range *r)
 {
         if (r->in != NULL)
-                stat_remote(&r->node->stats, r->bid, STAT_REMOTE_GET_N, r->at - r->start, clock_mono_ns() - r->begun_ns);
+                stat_remote(&r->node->stats, r->bid, STAT_REMOTE_GET_N, r->at - r->start,
+                            clock_mono_ns() - r->begun_ns);
         cloud_read_close(r->in);
         r->in = NULL;
 }
@@ -50,15 +56,19 @@ static void end_request(struct flow_cold_range *r)
 static struct err *restart_checksum(struct flow_cold_range *r, bool whole)
 {
         if (!whole)
-                return err_new(ERR_NO_SPACE, "the cache has no room for the object, and checksum.validate_cold_get cannot verify a part of it");
-        r->sum = bck_is_hub(&r->bucket->bck) ? backend_hub_hash_new(r->name, r->meta.size) : cksum_new(r->meta.cksum_type);
+                return err_new(ERR_NO_SPACE,
+                               "the cache has no room for the object, and "
+                               "checksum.validate_cold_get cannot verify a part of it");
+        r->sum = bck_is_hub(&r->bucket->bck) ? backend_hub_hash_new(r->name, r->meta.size)
+                                             : cksum_new(r->meta.cksum_type);
         return r->sum != NULL ? NULL : err_static(ERR_NO_MEMORY);
 }
 
 /* A hub's file is compared with its hash whenever all of it is read. */
 static bool validates(const struct flow_cold_range *r, bool whole)
 {
-        return (whole && bck_is_hub(&r->bucket->bck)) || (r->bucket->props.checksum.validate_cold_get && r->meta.cksum.n > 0);
+        return (whole && bck_is_hub(&r->bucket->bck)) ||
+               (r->bucket->props.checksum.validate_cold_get && r->meta.cksum.n > 0);
 }
 
 /* A large object then comes in parallel ranges. */
@@ -69,12 +79,15 @@ static struct err *request_whole(struct flow_cold_range *r, struct str etag)
         if (o->size == r->meta.size && str_eq(store_custom_get(o->custom, STR("ETag")), etag))
                 return NULL;
         end_request(r);
-        return err_new(ERR_UNAVAILABLE, "the object changed in the cloud while it was being opened");
+        return err_new(ERR_UNAVAILABLE,
+                       "the object changed in the cloud while it was being opened");
 }
 
 static struct err *request(struct flow_cold_range *r, uint64_t offset, uint64_t end)
 {
-        struct backend_object of = { .size = r->meta.size, .etag = store_custom_get(r->meta.custom, STR("ETag")), .custom = r->meta.custom };
+        struct backend_object of = { .size = r->meta.size,
+                                     .etag = store_custom_get(r->meta.custom, STR("ETag")),
+                                     .custom = r->meta.custom };
         end_request(r);
         r->start = r->at = offset;
         r->end = end;
@@ -87,7 +100,8 @@ static struct err *request(struct flow_cold_range *r, uint64_t offset, uint64_t 
                 TRY(restart_checksum(r, whole));
         if (whole && r->piece == NULL)
                 return request_whole(r, of.etag);
-        return changed(cloud_read_open_range(r->node, r->bucket, r->name, &of, offset, end - offset, &r->in));
+        return changed(cloud_read_open_range(r->node, r->bucket, r->name, &of, offset, end - offset,
+                                             &r->in));
 }
 
 /* Whether the open request delivers this byte next. */
@@ -115,7 +129,9 @@ static struct err *receive(struct flow_cold_range *r, void *p, size_t n, size_t 
         if (bck_is_hub(&r->bucket->bck))
                 return backend_hub_verify(r->node->backends, r->bucket, r->name, r->sum);
         cksum_final(r->sum, hex);
-        return str_eq(str_of(hex), r->meta.cksum) ? NULL : err_new(ERR_BAD_CHECKSUM, "the data does not match the cloud's checksum");
+        return str_eq(str_of(hex), r->meta.cksum)
+                       ? NULL
+                       : err_new(ERR_BAD_CHECKSUM, "the data does not match the cloud's checksum");
 }
 
 /* Makes this byte the next one. Requests grow while the reader moves forward. */
@@ -124,7 +140,9 @@ static struct err *seek(struct flow_cold_range *r, uint64_t offset)
         bool ahead = r->in != NULL && offset >= r->at && offset - r->at <= WINDOW;
         if (!ahead || offset >= r->end) {
                 uint64_t length = MAX(WINDOW, ahead ? (r->end - r->start) * WINDOW_GROWTH : 0);
-                return request(r, offset, validates(r, offset == 0) ? r->meta.size : MIN(offset + length, r->meta.size));
+                return request(r, offset,
+                               validates(r, offset == 0) ? r->meta.size
+                                                         : MIN(offset + length, r->meta.size));
         }
         for (size_t n; r->at < offset;)
                 TRY(receive(r, NULL, (size_t)(offset - r->at), &n));
@@ -147,7 +165,8 @@ static struct err *load_piece(struct flow_cold_range *r, uint64_t index)
         if (!is_next(r, offset)) {
                 if (flow__piece_read(&r->pieces, index, r->piece, size))
                         return NULL;
-                while (next < index + RUN_MAX && next * FLOW_PIECE_SIZE < r->wanted_end && !flow__piece_is_here(&r->pieces, next))
+                while (next < index + RUN_MAX && next * FLOW_PIECE_SIZE < r->wanted_end &&
+                       !flow__piece_is_here(&r->pieces, next))
                         next++;
                 TRY(request(r, offset, MIN(next * FLOW_PIECE_SIZE, r->meta.size)));
         }
@@ -176,7 +195,8 @@ static struct err *select_range(struct flow_object *o, uint64_t offset, uint64_t
                 flow__cache_release(r->node, r->bucket, length);
         flow__pieces_init(&r->pieces, r->node, r->bucket, r->name, &r->meta);
         r->piece = malloc(FLOW_PIECE_SIZE);
-        return r->piece != NULL ? load_piece(r, offset / FLOW_PIECE_SIZE) : err_static(ERR_NO_MEMORY);
+        return r->piece != NULL ? load_piece(r, offset / FLOW_PIECE_SIZE)
+                                : err_static(ERR_NO_MEMORY);
 }
 
 static struct err *read_range(void *reader, uint64_t offset, void *p, size_t n, size_t *ret_n)
@@ -211,13 +231,18 @@ static void close_range(void *reader)
 static struct stamp stamp_of(uint64_t bid, struct str name, const struct obj_meta *m)
 {
         struct str etag = store_custom_get(m->custom, STR("ETag"));
-        uint64_t key = hash_xxh64(name.p, name.n, bid), version = hash_mix(key ^ m->size) ^ (uint64_t)m->mtime_ns;
-        return (struct stamp){ hash_xxh64(etag.p, etag.n, version) | UINT64_C(1) << 63, (uint32_t)key };
+        uint64_t key = hash_xxh64(name.p, name.n, bid),
+                 version = hash_mix(key ^ m->size) ^ (uint64_t)m->mtime_ns;
+        return (struct stamp){ hash_xxh64(etag.p, etag.n, version) | UINT64_C(1) << 63,
+                               (uint32_t)key };
 }
 
-struct err *flow__cold_range_open(struct node *n, const struct bucket *b, struct str name, const struct obj_meta *m, struct flow_object *ret)
+struct err *flow__cold_range_open(struct node *n, const struct bucket *b, struct str name,
+                                  const struct obj_meta *m, struct flow_object *ret)
 {
-        static const struct flow_reader_ops ops = { .next = read_range, .select = select_range, .close = close_range };
+        static const struct flow_reader_ops ops = { .next = read_range,
+                                                    .select = select_range,
+                                                    .close = close_range };
         struct flow_cold_range *r = calloc(1, sizeof(*r));
         if (r == NULL)
                 return err_static(ERR_NO_MEMORY);
@@ -234,7 +259,9 @@ struct err *flow__cold_range_open(struct node *n, const struct bucket *b, struct
         bool gone = r->bucket == NULL;
         if (gone || r->name.p == NULL || r->meta.custom.p == NULL || r->meta.cksum.p == NULL) {
                 close_range(r);
-                return gone ? err_new(ERR_BUCKET_NOT_FOUND, "bucket \"%s\" does not exist", b->bck.name) : err_static(ERR_NO_MEMORY);
+                return gone ? err_new(ERR_BUCKET_NOT_FOUND, "bucket \"%s\" does not exist",
+                                      b->bck.name)
+                            : err_static(ERR_NO_MEMORY);
         }
         *ret = (struct flow_object){ .reader = { &ops, r }, .meta = r->meta };
         return NULL;

@@ -1,7 +1,7 @@
-/* flow/object/cloud_fallback.h (inside flow): a read of cached slices continues from the cloud if
+/* flow/cloud/fallback.h (inside flow): a read of cached slices continues from the cloud if
  * too few of them are available. Threads: as flow/own/reader.h. */
-#ifndef ORLOP_FLOW_OBJECT_CLOUD_FALLBACK_H
-#define ORLOP_FLOW_OBJECT_CLOUD_FALLBACK_H
+#ifndef ORLOP_FLOW_CLOUD_FALLBACK_H
+#define ORLOP_FLOW_CLOUD_FALLBACK_H
 
 #include "flow/flow.h"
 

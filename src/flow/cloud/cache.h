@@ -1,10 +1,10 @@
-/* flow/object/cloud_cache.h: how much this target caches of cloud buckets.
+/* flow/cloud/cache.h: how much this target caches of cloud buckets.
  *
  * A full cache admits nothing, and reads bypass it. Replacing copies at each miss would be the worst
  * policy for epochs over a larger data set. The job lru makes room for what was refused, but only
  * by evicting unused copies. The hub's buckets are exempt. Threads: workers. */
-#ifndef ORLOP_FLOW_OBJECT_CLOUD_CACHE_H
-#define ORLOP_FLOW_OBJECT_CLOUD_CACHE_H
+#ifndef ORLOP_FLOW_CLOUD_CACHE_H
+#define ORLOP_FLOW_CLOUD_CACHE_H
 
 #include "flow/flow.h"
 

@@ -1,10 +1,10 @@
-/* flow/object/cloud_read.h (inside flow): the bytes of a cloud's object, from the first to the last.
+/* flow/cloud/read.h (inside flow): the bytes of a cloud's object, from the first to the last.
  *
  * A small one is one stream. A large one comes by ranges that are asked for side by side, and handed out in order.
  * What breaks off is asked for again from there on, if it is still the same object: two versions never mix.
  * Threads: one worker reads; the ranges have workers of their own. */
-#ifndef ORLOP_FLOW_OBJECT_CLOUD_READ_H
-#define ORLOP_FLOW_OBJECT_CLOUD_READ_H
+#ifndef ORLOP_FLOW_CLOUD_READ_H
+#define ORLOP_FLOW_CLOUD_READ_H
 
 #include "flow/flow.h"
 

@@ -1,8 +1,8 @@
-/* flow/object/cloud_read.c: see cloud_read.h.
+/* flow/cloud/read.c: see read.h.
  *
  * Worker i of n fetches the ranges i, i + n, i + 2n …, each into its one buffer, and waits until the reader has taken
  * that. So memory is bounded by n ranges, and a range is handed out while it still comes. */
-#include "flow/object/cloud_read.h"
+#include "flow/cloud/read.h"
 
 #include "flow/work.h"
 #include "net/http_client.h"

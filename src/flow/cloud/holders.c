@@ -1,14 +1,14 @@
-/* flow/object/cloud_holders.c: see cloud_holders.h. Both calls require feature level 7, as
+/* flow/cloud/holders.c: see holders.h. Both calls require feature level 7, as
  * replicated caches do.
  *
  *   GET  /data/cache/room?bid&size  → nothing, or NO_SPACE
  *   POST /data/cache/evict?bid&name → nothing */
-#include "flow/object/cloud_holders.h"
+#include "flow/cloud/holders.h"
 
 #include "flow/layout/layout.h"
-#include "flow/object/cloud_cache.h"
-#include "flow/object/cloud_copy.h"
-#include "flow/object/kept_index.h"
+#include "flow/cloud/cache.h"
+#include "flow/cloud/copy.h"
+#include "flow/own/kept_index.h"
 #include "flow/own/ask.h"
 #include "flow/own/begin.h"
 #include "flow/replica/holders.h"

@@ -1,7 +1,7 @@
-/* flow/object/kept_index.h (inside flow): where the index of an object that is an archive is
+/* flow/own/kept_index.h (inside flow): where the index of an object that is an archive is
  * kept on disk, so that it goes with the object. What is in it: shard/cache.c. */
-#ifndef ORLOP_FLOW_OBJECT_KEPT_INDEX_H
-#define ORLOP_FLOW_OBJECT_KEPT_INDEX_H
+#ifndef ORLOP_FLOW_OWN_KEPT_INDEX_H
+#define ORLOP_FLOW_OWN_KEPT_INDEX_H
 
 #include "flow/flow.h"
 

@@ -1,5 +1,5 @@
-/* flow/object/cloud_repeat.c: see cloud_repeat.h. docs/format/jobs.md describes the document. */
-#include "flow/object/cloud_repeat.h"
+/* flow/cloud/repeat.c: see repeat.h. docs/format/jobs.md describes the document. */
+#include "flow/cloud/repeat.h"
 
 #include <stdio.h>
 

@@ -1,10 +1,10 @@
-/* flow/object/cloud_fallback.c: see cloud_fallback.h. */
-#include "flow/object/cloud_fallback.h"
+/* flow/cloud/fallback.c: see fallback.h. */
+#include "flow/cloud/fallback.h"
 
 #include "flow/layout/read.h"
 #include "flow/layout/repair.h"
-#include "flow/object/cloud_copy.h"
-#include "flow/object/cold_range.h"
+#include "flow/cloud/copy.h"
+#include "flow/cloud/range.h"
 
 struct fallback {
         struct node *node;

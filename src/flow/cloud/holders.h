@@ -1,8 +1,8 @@
-/* flow/object/cloud_holders.h: the space that a replicated cache takes on targets other than an
+/* flow/cloud/holders.h: the space that a replicated cache takes on targets other than an
  * object's owner. Only the owner caches and evicts an object, but any holder can be the one whose
  * disks are full. Threads: workers. */
-#ifndef ORLOP_FLOW_OBJECT_CLOUD_HOLDERS_H
-#define ORLOP_FLOW_OBJECT_CLOUD_HOLDERS_H
+#ifndef ORLOP_FLOW_CLOUD_HOLDERS_H
+#define ORLOP_FLOW_CLOUD_HOLDERS_H
 
 #include "flow/flow.h"
 #include "net/rpc.h"

@@ -1,8 +1,8 @@
-/* flow/object/cloud_copy.c: see cloud_copy.h. */
-#include "flow/object/cloud_copy.h"
+/* flow/cloud/copy.c: see copy.h. */
+#include "flow/cloud/copy.h"
 
 #include "base/log.h"
-#include "flow/object/pieces.h"
+#include "flow/cloud/pieces.h"
 #include "flow/own/install.h"
 #include "flow/protocol/table.h"
 #include "flow/replica/install.h"

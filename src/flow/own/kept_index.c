@@ -1,5 +1,5 @@
-/* flow/object/kept_index.c: see kept_index.h. */
-#include "flow/object/kept_index.h"
+/* flow/own/kept_index.c: see kept_index.h. */
+#include "flow/own/kept_index.h"
 
 #include <stdio.h>
 

@@ -1,8 +1,8 @@
-/* flow/object/cloud_cache.c: see cloud_cache.h. */
-#include "flow/object/cloud_cache.h"
+/* flow/cloud/cache.c: see cache.h. */
+#include "flow/cloud/cache.h"
 
 #include "flow/layout/layout.h"
-#include "flow/object/cloud_holders.h"
+#include "flow/cloud/holders.h"
 #include "flow/own/limits.h"
 #include "flow/own/limits_priv.h"
 #include "flow/replica/holders.h"

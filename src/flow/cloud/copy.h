@@ -1,7 +1,7 @@
-/* flow/object/cloud_copy.h (inside flow): the cached copy of a cloud's object, with any redundancy
+/* flow/cloud/copy.h (inside flow): the cached copy of a cloud's object, with any redundancy
  * (docs/design/clouds.md). Nothing here changes the cloud. Errors are bare. Threads: workers. */
-#ifndef ORLOP_FLOW_OBJECT_CLOUD_COPY_H
-#define ORLOP_FLOW_OBJECT_CLOUD_COPY_H
+#ifndef ORLOP_FLOW_CLOUD_COPY_H
+#define ORLOP_FLOW_CLOUD_COPY_H
 
 #include "flow/own/protocol.h"
 

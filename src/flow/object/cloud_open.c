@@ -1,0 +1,74 @@
+/* flow/object/cloud_open.c: see cloud_open.h. */
+#include "flow/object/cloud_open.h"
+
+#include "flow/cloud/cache.h"
+#include "flow/cloud/range.h"
+#include "flow/cloud/pieces.h"
+#include "flow/object/arrival.h"
+#include "flow/own/begin.h"
+#include "meta/features.h"
+#include "os/clock.h"
+#include "store/slices.h"
+
+bool flow__cloud_replaces_disk(struct node *n, const struct bucket *b, const struct err *e)
+{
+        char path[STORE_PATH_MAX];
+        return err_code(e) == ERR_UNAVAILABLE && flow_is_cache(b) &&
+               !(b->props.features & FEATURE_DISABLE_COLD_GET) &&
+               cluster_has_lease(n->cluster, clock_mono_ns()) && store_away(n->store, path);
+}
+
+static struct err *open_uncached(struct node *n, const struct bucket *b, struct str name,
+                                 struct arena *a, struct flow_object *ret)
+{
+        struct obj_meta m;
+        TRY(flow_cloud_head(n, b, name, a, &m));
+        return flow__cold_range_open(n, b, name, &m, ret);
+}
+
+struct err *flow__bypass_full_cache(struct node *n, const struct bucket *b, struct str name,
+                                    struct err *e, struct arena *a, struct flow_object *ret)
+{
+        if (!flow__cache_is_bypassed(b, e))
+                return e;
+        err_free(e);
+        return open_uncached(n, b, name, a, ret);
+}
+
+static struct err *open_cold(struct node *n, const struct bucket *b, struct str name,
+                             const struct flow_fetch_options *how, struct arena *a,
+                             struct flow_object *ret)
+{
+        *ret = (struct flow_object){ .content = NULL };
+        if (how != NULL && how->partial &&
+            (flow_keeps_pieces(b) || strcmp(b->props.extra.cold_range, "none") == 0))
+                return open_uncached(n, b, name, a, ret);
+        if (flow__cache_is_tight(
+                    n, b)) { /* one HEAD request then serves both the decision and the reader */
+                struct obj_meta m;
+                TRY(flow_cloud_head(n, b, name, a, &m));
+                AUTO_ERR struct err *full = flow__cache_reserve(n, b, name, m.size);
+                if (full != NULL)
+                        return flow__cold_range_open(n, b, name, &m, ret);
+                flow__cache_release(n, b, m.size);
+        }
+        struct err *e =
+                how != NULL ? flow__object_err(flow__arrival_open(n, b, name, how, ret), b, name)
+                            : flow_fetch(n, b, name, &(struct flow_fetch_options){ .above = 0 });
+        return flow__bypass_full_cache(n, b, name, e, a, ret);
+}
+
+struct err *flow__cloud_open(struct node *n, const struct bucket *b, struct str name,
+                             const struct flow_open_options *o, struct err *miss, struct arena *a,
+                             struct flow_object *ret)
+{
+        bool disk_away = flow__cloud_replaces_disk(n, b, miss);
+        if (!disk_away && (miss->code != ERR_NOT_FOUND || !bck_is_remote(&b->bck) ||
+                           (b->props.features & FEATURE_DISABLE_COLD_GET)))
+                return miss;
+        err_free(miss);
+        bool partial = o->arriving != NULL && o->arriving->partial;
+        if (disk_away || (o->range_only && partial && !b->props.checksum.validate_cold_get))
+                return open_uncached(n, b, name, a, ret);
+        return open_cold(n, b, name, o->arriving, a, ret);
+}
