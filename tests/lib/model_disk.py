@@ -96,7 +96,7 @@ class ModelDisk:
     def evict(self) -> None:
         subprocess.run(["sync", "-f", self.path], check=True)
         for file in self.path.rglob("*"):
-            if "records" in file.parts or not file.is_file():
+            if not file.is_file() or ("orlop" in file.relative_to(self.path).parts and "content" not in file.parts):
                 continue
             with contextlib.suppress(FileNotFoundError), file.open("rb") as f:
                 os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)

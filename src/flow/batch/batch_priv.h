@@ -33,6 +33,8 @@ struct batch_entry {
         struct batch_stream *stream; /* it comes from there */
         bool unpacked;               /* a member that does not lie in its shard as it is: read by `member` when it is due */
         bool passing;                /* it waits for a window */
+        bool gathered;               /* a window's helper reads it by a reader of its own, from slices or ciphertext */
+        uint64_t member_at;          /* then: where it begins in its shard, if it is a member */
         char *mem;                   /* its place in the window; once read, its first byte */
         uint64_t offset, size;       /* the range that was asked for */
         struct read_ahead ahead;     /* of local data; its end is 0 until the disk was asked */
@@ -114,9 +116,8 @@ bool flow__batch_open_offered(struct flow_batch *b, unsigned i, const struct bat
 
 /* ---- window.c ---- */
 
-/* Notes whether an entry that was found as this content is for a window. */
-void flow__batch_window_expect(struct flow_batch *b, struct batch_entry *x,
-                               const struct content *c);
+/* Notes whether an entry that was found is for a window. */
+void flow__batch_window_expect(struct flow_batch *b, struct batch_entry *x);
 /* Reads the entries that wait for it, from the one that is due on, as far as there is room. */
 void flow__batch_window_fill(struct flow_batch *b);
 /* Frees its memory. */
@@ -126,7 +127,7 @@ void flow__batch_window_end(struct flow_batch *b);
 
 /* As flow_open() for a member of a shard that lies here: *ret_size bytes from *ret_at of the object on; ret->content is null when
  * they must be unpacked. */
-MUST_CHECK struct err *flow__batch_member(struct flow_batch *b, const struct flow_batch_item *it, struct flow_object *ret, uint64_t *ret_at,
+MUST_CHECK struct err *flow__batch_member(struct flow_batch *b, const struct flow_batch_item *it, struct batch_entry *x, struct flow_object *ret, uint64_t *ret_at,
                                           uint64_t *ret_size);
 /* The next bytes of an unpacked member that is due. */
 MUST_CHECK struct err *flow__batch_unpack(struct flow_batch *b, struct flow_parts *to, uint64_t *ret_n);

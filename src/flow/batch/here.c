@@ -53,12 +53,11 @@ static void request_more(struct flow_batch *b)
 void flow__batch_adopt(struct flow_batch *b, unsigned i, const struct flow_object *o)
 {
         struct batch_entry *x = &b->entries[i];
-        if (o->content)
-                flow__batch_window_expect(b, x, o->content);
         b->held++;
         b->held_bytes += bytes_held(o);
         x->content = o->content;
         x->reader = o->reader;
+        flow__batch_window_expect(b, x);
         request(b, x);
 }
 
@@ -80,10 +79,11 @@ static struct err *find(struct flow_batch *b, const struct flow_batch_item *it, 
 {
         uint64_t at = 0, all, offset, size;
         if (it->member.n > 0) {
-                TRY(flow__batch_member(b, it, ret, &at, &all));
+                TRY(flow__batch_member(b, it, x, ret, &at, &all));
         } else {
                 TRY(flow_open(b->node, it->bucket, it->name, NULL, &b->scratch, ret));
                 all = ret->meta.size;
+                x->gathered = !ret->content && ret->meta.layout != 0;
         }
         struct err *e = flow__batch_range(it->start, it->length, all, &offset, &size);
         if (!e)
@@ -116,8 +116,10 @@ void flow__batch_find(struct flow_batch *b, const struct snapshot *s, unsigned i
                 flow__batch_fail(x, e);
                 return;
         }
-        if (x->unpacked)
+        if (x->unpacked) {
+                flow__batch_window_expect(b, x);
                 return;
+        }
         if (b->o.offers && flow__batch_accept(b, i, &o)) {
                 flow_object_close(&o);
                 return;
@@ -227,29 +229,28 @@ struct err *flow__batch_take_here(struct flow_batch *b, struct flow_parts *to, u
 {
         struct batch_entry *x = &b->entries[b->cur];
         uint64_t at = x->offset + b->at, n = x->size - b->at;
-        if (x->unpacked)
-                return flow__batch_unpack(b, to, ret_n);
-        if (!x->content && !x->reader.ops)
+        if (!x->unpacked && !x->mem && !x->content && !x->reader.ops)
                 TRY(flow__batch_reopen(b, b->cur));
-        if (x->passing && x->content)
+        if (x->passing && b->at == 0)
                 flow__batch_window_fill(b);
         request_more(b);
-        struct flow_object away = { .reader = x->reader };
-        if (!x->content && b->at == 0)
-                TRY(flow_object_select(&away, at, n));
-        if (!x->content)
-                return take_read(&away, at, n, to, ret_n);
-        if (b->at == 0)
-                content_touch(x->content);
         if (b->cur + 1 == b->window.end)
                 to->must_leave = true; /* so that the window is free for the next ones */
-        const char *mem = x->mem ? x->mem : content_mem(x->content).p;
-        if (!mem && content_is_streamed(x->content))
-                return take_read(&(struct flow_object){ .content = x->content }, at, n, to, ret_n);
-        if (!mem)
+        if (x->content && b->at == 0)
+                content_touch(x->content);
+        const char *mem = x->mem || !x->content ? x->mem : content_mem(x->content).p;
+        if (mem) {
+                to->list[to->n++] = (struct body_part){ -1, 0, (int64_t)n, mem + (x->mem ? b->at : at) };
+                to->bytes += n;
+                *ret_n = n;
+                return NULL;
+        }
+        if (x->unpacked)
+                return flow__batch_unpack(b, to, ret_n);
+        if (x->content && !content_is_streamed(x->content))
                 return take_files(b, x->content, at, n, to, ret_n);
-        to->list[to->n++] = (struct body_part){ -1, 0, (int64_t)n, mem + (x->mem ? b->at : at) };
-        to->bytes += n;
-        *ret_n = n;
-        return NULL;
+        struct flow_object o = { .content = x->content, .reader = x->reader };
+        if (b->at == 0)
+                TRY(flow_object_select(&o, at, n));
+        return take_read(&o, at, n, to, ret_n);
 }

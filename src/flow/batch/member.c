@@ -47,7 +47,7 @@ static struct err *explain(const struct flow_batch_item *it, struct err *e)
         return err_new(ERR_NOT_FOUND, "\"" STR_FMT "\" not found in archive %s/" STR_FMT, STR_ARG(it->member), bck_text(&it->bucket->bck, text), STR_ARG(it->name));
 }
 
-struct err *flow__batch_member(struct flow_batch *b, const struct flow_batch_item *it, struct flow_object *ret, uint64_t *ret_at, uint64_t *ret_size)
+struct err *flow__batch_member(struct flow_batch *b, const struct flow_batch_item *it, struct batch_entry *x, struct flow_object *ret, uint64_t *ret_at, uint64_t *ret_size)
 {
         struct archive_member m;
         TRY(open_shard(b, it));
@@ -56,6 +56,8 @@ struct err *flow__batch_member(struct flow_batch *b, const struct flow_batch_ite
         if (m.plain && (m.offset > o->meta.size || m.size > o->meta.size - m.offset))
                 return err_new(ERR_INTERNAL, "index of another archive");
         bool as_it_is = m.plain && o->content;
+        x->gathered = m.plain && !as_it_is && (o->meta.layout != 0 || flow_object_stored(o)->content);
+        x->member_at = m.offset;
         if (!as_it_is && !b->shard.kept && b->nkept < ARRAY_LEN(b->kept)) {
                 b->kept[b->nkept++] = (struct batch_shard){ b->shard.open, it };
                 b->shard.kept = true;
