@@ -22,8 +22,12 @@ static struct err *note_path(const char *state_dir, char ret[static PATH_MAX])
 static const struct cluster_node *resting(const struct snapshot *s)
 {
         const struct cluster_node *nodes[] = { s->target, s->proxy };
+        const struct cluster_member *m = snapshot_member(s, str_of(s->member_id));
+        if (m == NULL)
+                return NULL;
+        const unsigned flags[] = { m->target_flags, m->proxy_flags }; /* the map also flags a target that is stopping */
         for (size_t i = 0; i < ARRAY_LEN(nodes); i++)
-                if (nodes[i] != NULL && (nodes[i]->flags & (NODE_MAINTENANCE | NODE_DECOMMISSION)) == NODE_MAINTENANCE)
+                if (nodes[i] != NULL && (flags[i] & (NODE_MAINTENANCE | NODE_DECOMMISSION)) == NODE_MAINTENANCE)
                         return nodes[i];
         return NULL;
 }

@@ -18,6 +18,7 @@
 #include "backend/helper.h"
 #include "base/log.h"
 #include "cluster/date.h"
+#include "cluster/handover.h"
 #include "daemon/ais_disks.h"
 #include "daemon/cluster_port.h"
 #include "daemon/ending.h"
@@ -33,6 +34,7 @@
 #include "daemon/unused_settings.h"
 #include "etl/etl.h"
 #include "flow/crypt/master_keys.h"
+#include "flow/object/writer.h"
 #include "flow/own/owner.h"
 #include "jobs/kinds/kinds.h"
 #include "jobs/kinds/withdraw.h"
@@ -49,11 +51,13 @@
 #include "store/weights.h"
 
 #define DRAIN_NS (15 * NS_PER_SEC) /* for requests in flight at the end */
+#define REDIRECTS_NS (250 * NS_PER_MS) /* for clients that were sent here just before the handover */
 #define END_NS (30 * NS_PER_SEC)   /* for the whole end */
 #define STALLED_PERIODS 3          /* of timeout.send_file_time: a training run may pause for long */
 
 struct service {
         bool crash_noted; /* the store is open, and the cluster knows how its last run ended */
+        bool serving;     /* the start has succeeded */
         struct settings *set;
         struct shares shares;
         struct node node;
@@ -676,6 +680,18 @@ static struct err *start(struct service *v, struct settings *s)
         return http_server_start(v->server);
 }
 
+/* The streams that outlast the clients' connections have bodies that other nodes relay. */
+static void finish_requests(struct service *v)
+{
+        bool handed_over = v->serving && !atomic_load(&v->shut_down) && cluster_hand_over_keys(v->node.cluster);
+        if (handed_over)
+                clock_sleep_ns(REDIRECTS_NS);
+        int64_t deadline = clock_mono_ns() + DRAIN_NS;
+        http_server_stop(v->server, deadline);
+        while (handed_over && flow_has_streams(&v->node) && clock_mono_ns() < deadline)
+                clock_sleep_ns(10 * NS_PER_MS);
+}
+
 /* Clients first: what was begun ends well, as a node of the cluster, which holds its lease until then. */
 static void stop(struct service *v)
 {
@@ -683,7 +699,7 @@ static void stop(struct service *v)
         ending_step("requests in progress");
         task_stop(&v->load.task);
         if (v->server != NULL)
-                http_server_stop(v->server, clock_mono_ns() + DRAIN_NS);
+                finish_requests(v);
         backends_end(v->node.backends);
         bool unused;
         if (v->node.cluster != NULL)
@@ -769,6 +785,7 @@ struct err *serve(struct settings *s)
         struct err *e = start(&v, s);
         starting_done();
         if (e == NULL) {
+                v.serving = true;
                 if (api_serves_console(v.api))
                         fprintf(stderr, "console at %s/ui/\n", v.url);
                 fprintf(stderr, "S3 at %s\nready %s\n", v.s3_url, v.url);

@@ -45,6 +45,7 @@ struct flow_work {
         uint64_t name_bytes_max; /* replica/name_limit.h */
         struct flow_pace pace;
         atomic_int stream_slots; /* replica/chain.h */
+        atomic_uint streams;     /* object/writer.h */
         _Atomic uint64_t range_bytes; /* in buffers of cloud/read.c */
         struct flow_grant grants[FLOW_GRANTS]; /* by the index in the placement */
         _Atomic uint64_t cache_reserved; /* cloud/cache.c, as are the next two members */

@@ -19,6 +19,7 @@
 #include "store/faults.h"
 #include "store/mirror/mirror.h"
 #include "store/put.h"
+#include "store/put_hold.h"
 
 #include "store/space.h"
 #include "store/upload/upload.h"
@@ -91,8 +92,22 @@ struct err *store__put_new(struct store *s, enum put_kind kind, const struct obj
         return NULL;
 }
 
+struct put *store_put_hold(struct put *p)
+{
+        atomic_fetch_add(&p->holds, 1);
+        return p;
+}
+
+void store_put_scratch(struct put *p)
+{
+        ASSERT(p->size == 0);
+        p->scratch = true;
+}
+
 void store__put_free(struct put *p)
 {
+        if (atomic_fetch_sub(&p->holds, 1) > 0)
+                return;
         if (p->ext_end)
                 p->ext_end(p);
         disk_writer_abort(p->mp, p->writer);
@@ -161,7 +176,10 @@ struct err *store_put_write(struct put *p, const void *data, size_t n)
         if (!p->writer && p->size + n > p->small_max) {
                 int64_t hint = p->size_hint >= 0 ? MAX(p->size_hint, (int64_t)(p->size + n)) : -1;
                 TRY(create_file(p, hint));
-                TRY(put_copies_new(p, hint, &p->copies));
+                if (p->scratch)
+                        content_writer_defer_write_back(p->writer);
+                else
+                        TRY(put_copies_new(p, hint, &p->copies));
                 if (p->small.n)
                         TRY(write_all(p, p->small.p, p->small.n));
                 buf_fini(&p->small);

@@ -22,6 +22,8 @@ struct put {
         struct joined joined; /* in place of small and writer */
         bool elsewhere;       /* it has a size, but no data */
         bool under_lock;      /* see store_put_under_lock() */
+        bool scratch;         /* see put_hold.h, also for the next member */
+        atomic_int holds;
         void *ext;          /* of parts and appends */
         void (*ext_end)(struct put *p); /* called before a put of that kind ends, whatever the outcome */
 };

@@ -17,6 +17,7 @@
 #include "api/request/reply.h"
 #include "api/state.h"
 #include "cluster/coding.h"
+#include "cluster/handover.h"
 #include "flow/cloud/cache.h"
 #include "flow/replica/health.h"
 #include "flow/replica/spare.h"
@@ -132,6 +133,8 @@ static void add_responding_node(struct report *r, const struct cluster_member *m
         const json_t *disks = json_object_get(share, "disks"), *rebalance = json_object_get(share, "rebalance");
         bool running = json_is_true(json_object_get(rebalance, "running"));
         add_disks(r, m, share);
+        if (member_is_stopping(m))
+                say(r->problems, "node %s is stopping", m->id);
         add_links(r, m, json_object_get(share, "bad_links"));
         if (json_is_true(json_object_get(share, "raft_log_lost")))
                 say(r->problems, "node %s has no usable Raft log, which a voter requires: check the disk "

@@ -6,6 +6,7 @@
 #define LOG_FOLDER "cluster"
 
 #include "base/log.h"
+#include "cluster/handover.h"
 #include "cluster/member/crash.h"
 #include "cluster/member/date.h"
 #include "cluster/member/member.h"
@@ -130,7 +131,8 @@ static struct err *tell_leases(struct many *m, const struct before *lead)
                 const struct member *x = &s->members[i];
                 str_copy(ids[i][0], sizeof(ids[i][0]), str_of(x->m.id));
                 str_copy(ids[i][1], sizeof(ids[i][1]), str_of(x->m.target));
-                list[i] = (struct lease_member){ ids[i][0], ids[i][1], x->m.up, x->since, x->feature_level < LEVEL_MARKS };
+                list[i] = (struct lease_member){ ids[i][0], ids[i][1], x->m.up, x->since, x->feature_level < LEVEL_MARKS,
+                                                 member_is_stopping(&x->m) };
         }
         mutex_unlock(&c->publish);
         uint64_t before = 0, open = 0;
@@ -155,7 +157,7 @@ static struct err *tell_leases(struct many *m, const struct before *lead)
         return e;
 }
 
-/* A primary that stopped between the two steps of leave_first() is up, but not in the placement. */
+/* A node that has handed over its keys and restarted before it was marked as down is up, but not in the placement. */
 static bool is_left_out(const struct state *s, const struct cluster_member *m)
 {
         return m->up && m->target[0] != '\0' &&
@@ -169,6 +171,8 @@ static bool describe(const struct state *s, struct member *x, const struct membe
 {
         bool moved = s->feature_level >= LEVEL_LABELS && strcmp(x->m.label, self->m.label) != 0;
         bool returns = x->m.incarnation != self->m.incarnation && is_left_out(s, &x->m);
+        if (x->m.up && self->m.incarnation > x->m.incarnation)
+                x->m.down_ns = 0;
         x->m.incarnation = self->m.incarnation;
         x->voter_id = self->voter_id; /* another one: its log was lost */
         x->m.port = self->m.port;
@@ -364,7 +368,8 @@ static struct err *give_up_target(struct many *m, bool down)
         TRY(cluster__state_place(&ch.next, true));
         me = cluster__state_member(&ch.next, str_of(m->c->id.member));
         me->m.up = !down;
-        me->m.down_ns = down ? cluster__clock_now(m) : 0;
+        if (down)
+                me->m.down_ns = cluster__clock_now(m);
         return cluster__change_commit(&ch);
 }
 
@@ -392,7 +397,9 @@ void cluster__leader_leaves(struct many *m)
         mutex_lock(&m->lease);
         bool spares = m->leases.spares && !cluster__leases_one_stays(&m->leases, m->c->id.member);
         mutex_unlock(&m->lease);
-        if (!owns || s->placement.n < 2 || !spares)
+        const struct cluster_member *me = snapshot_member(s, str_of(s->member_id));
+        bool handed_over = me != NULL && member_is_stopping(me);
+        if (!handed_over && (!owns || s->placement.n < 2 || !spares))
                 return;
         atomic_store(&m->leaving, true);
         log_err(LOG_WARN, LOG_FOLDER, leave_first(m), "other targets have not taken over this target's objects yet");

@@ -65,6 +65,8 @@ static void raise_start_count(struct many *m)
 {
         struct cluster *c = m->c;
         LOCK_SCOPE(&c->publish);
+        if (atomic_load(&m->stopping)) /* the primary would take it for a restart */
+                return;
         struct local l = c->local;
         l.starts++;
         struct err *e = cluster__local_write(&c->places, c->id.uuid, &l, &c->state);

@@ -156,6 +156,7 @@ struct many {
         bool duty_kicked, voters_kicked;
         bool alone_noted, alone;       /* the voters' thread: what the file "alone" says, once it was written */
         _Atomic uint64_t heir;         /* voter id of who is to lead next and had no vote; 0: nobody */
+        _Atomic bool stopping;         /* the process was told to end (handover.c) */
         _Atomic bool leaving;          /* this target is given up by a leader that ends */
         bool founder;                  /* the state was brought along in this run: nobody ever led before */
         unsigned char nonce_key[32];   /* join.c */
@@ -213,6 +214,10 @@ void cluster__moved_locate(void *arg, struct rpc_peer *peer);
 /* "host:port", or "[host]:port". */
 MUST_CHECK struct err *cluster__address_parse(struct str address, struct rpc_peer *p);
 extern const struct rpc_route cluster__moved_routes[];
+
+/* ---- handover.c ---- */
+
+extern const struct rpc_route cluster__handover_routes[];
 
 /* ---- credentials.c ---- */
 

@@ -81,6 +81,7 @@ struct err *cluster__leases_state(struct leases *l, const struct lease_member *l
                 x->up = list[i].up;
                 x->since = list[i].since;
                 x->old = list[i].old;
+                x->stopping = list[i].stopping;
         }
         struct leases before = *l;
         l->list = next;
@@ -173,7 +174,7 @@ bool cluster__leases_one_stays(const struct leases *l, const char *leaving)
         unsigned targets = 0, staying = 0;
         for (const struct lease_entry *x = l->list; x < l->list + l->n && staying < 2; x++) {
                 targets += x->target[0] != '\0';
-                staying += x->target[0] != '\0' && x->up && !x->gone && strcmp(x->id, leaving) != 0;
+                staying += x->target[0] != '\0' && x->up && !x->gone && !x->stopping && strcmp(x->id, leaving) != 0;
         }
         return l->replicated && targets >= 3 && staying < 2;
 }
@@ -183,6 +184,8 @@ static bool is_silent(const struct leases *l, const struct lease_entry *x, int64
         int64_t silence = now_ns - x->heard_ns;
         if (!x->gone)
                 return x->led || silence > LEASE_DOWN_NS;
+        if (x->stopping)
+                return true;
         if (cluster__leases_one_stays(l, x->id))
                 return silence > LEASE_BACK_NS;
         return x->waited || silence > (l->replicated ? LEASE_BACK_REPLICATED_NS : l->spares ? LEASE_BACK_SPARED_NS : LEASE_BACK_NS);

@@ -36,6 +36,7 @@ struct lease_entry {
         char target[NODE_ID_MAX + 1]; /* "": none */
         bool up;                  /* says the state */
         bool old;                 /* says the state: its program counts its leases without regard to marks */
+        bool stopping;            /* says the state: it has handed over its keys */
         bool heard_ever;          /* by this leader */
         uint64_t since;           /* epoch with which it came (back): it may act under no earlier one */
         uint64_t incarnation;     /* newest heard of */
@@ -65,7 +66,7 @@ struct lease_member {
         const char *id, *target;
         bool up;
         uint64_t since;
-        bool old; /* see lease_entry */
+        bool old, stopping; /* see lease_entry */
 };
 /* Empties it. */
 void cluster__leases_fini(struct leases *l);

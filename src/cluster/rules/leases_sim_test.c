@@ -165,7 +165,7 @@ static void tell(struct leader *l, unsigned index)
         const struct world_state *s = &w.s[index];
         struct lease_member list[TARGETS];
         for (unsigned i = 0; i < TARGETS; i++)
-                list[i] = (struct lease_member){ names[i], names[i], s->up[i], s->since[i], s->old[i] };
+                list[i] = (struct lease_member){ names[i], names[i], s->up[i], s->since[i], s->old[i], false };
         l->seen = index;
         memcpy(l->old_voter, s->old_voter, sizeof(l->old_voter));
         assert_ok(cluster__leases_state(&l->l, list, TARGETS, l->p.clock));

@@ -6,6 +6,7 @@
 
 #include "base/tree.h"
 #include "cluster/coding.h"
+#include "cluster/handover.h"
 #include "cluster/notifications.h"
 #include "cluster/replication.h"
 #include "cluster/state/coding_state.h"
@@ -62,6 +63,8 @@ static void node_fill(struct cluster_node *n, const struct member *m, bool targe
         str_copy(n->member, sizeof(n->member), str_of(m->m.id));
         n->target = target;
         n->flags = target ? m->m.target_flags : m->m.proxy_flags;
+        if (target && member_is_stopping(&m->m)) /* clients that compute owners must skip it */
+                n->flags |= NODE_MAINTENANCE;
         if (!target && !m->m.voter)
                 n->flags |= NODE_NON_ELECTABLE;
         n->digest = placement_digest(str_of(n->id));

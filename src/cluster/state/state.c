@@ -4,6 +4,7 @@
  * cluster__state_fini. */
 #include <stdio.h>
 
+#include "cluster/handover.h"
 #include "cluster/state/change_frame.h"
 #include "cluster/state/files.h"
 #include "cluster/state/instance.h"
@@ -234,7 +235,7 @@ struct err *cluster__state_place(struct state *s, bool forced)
         TRY(cluster__weights_fit(s));
         for (unsigned i = 0; i < s->member_count; i++) {
                 const struct cluster_member *m = &s->members[i].m;
-                if (!m->up || !m->target[0] || (m->target_flags & (NODE_MAINTENANCE | NODE_DECOMMISSION)))
+                if (!m->up || member_is_stopping(m) || !m->target[0] || (m->target_flags & (NODE_MAINTENANCE | NODE_DECOMMISSION)))
                         continue;
                 if (n == ARRAY_LEN(list))
                         return err_new(ERR_INVALID, "more than %zu targets", ARRAY_LEN(list));

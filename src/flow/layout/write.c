@@ -23,6 +23,7 @@ struct output {
         struct rpc_peer peer;
         struct http_reply *call;
         uint32_t crc;
+        bool failed;
 };
 struct filling {
         struct node *node;
@@ -83,6 +84,7 @@ static struct err *tolerate(struct filling *f, struct output *o, struct err *e)
         if (e == NULL)
                 return NULL;
         drop(o);
+        o->failed = true;
         f->failed++;
         if (!f->streamed || f->n - f->failed < f->segments.data)
                 return e;
@@ -291,6 +293,14 @@ struct err *flow__slice_stream_end(struct slice_stream *x, unsigned *ret_stored)
         stat_activity(&x->filling.node->stats, x->filling.bid, ACTIVITY_EC_PUT, 1, x->size);
         *ret_stored = x->filling.n - x->filling.failed;
         return NULL;
+}
+
+bool flow__slice_stream_missed(const struct slice_stream *x, const struct cluster_member *m)
+{
+        for (unsigned i = 0; i < x->filling.n; i++)
+                if (x->filling.out[i].to == m)
+                        return x->filling.out[i].failed;
+        return false;
 }
 
 void flow__slice_stream_free(struct slice_stream *x)

@@ -19,6 +19,7 @@
 #include "flow/own/begin.h"
 #include "flow/own/cause.h"
 #include "flow/own/limits.h"
+#include "store/put_hold.h"
 
 struct flow_put {
         struct node *node;
@@ -31,6 +32,7 @@ struct flow_put {
         uint64_t seen_in;
         const struct obj_meta *dated; /* null: the write is a new version */
         struct put *put;
+        struct put *kept;           /* the same during the commit, in case the owner has changed */
         struct flow_stream *stream; /* takes the place of `put` */
         struct cksum_ctx *stored, *verify; /* verify null: not asked for, or the same as stored */
         /* If this write encrypts: */
@@ -52,6 +54,7 @@ static void put_free(struct flow_put *p)
         cksum_free(p->plain);
         s3_sealer_free(p->sealer);
         flow__writer_free(p->stream);
+        store_put_abort(p->kept);
         free(p->custom);
         free(p);
 }
@@ -130,9 +133,9 @@ static struct err *begin_encryption(struct flow_put *p, const struct data_key *k
 }
 
 /* The commit of a stream cannot carry other conditions. */
-static bool may_stream(struct node *n, const struct bucket *b, const struct flow_put_options *o)
+static bool may_stream(const struct flow_put_options *o)
 {
-        return o->streams && flow_can_stream(n, b, o->size) && flow_cause().since == 0 &&
+        return o->streams && flow_cause().since == 0 &&
                (o->cond.kind == COND_NONE || o->cond.kind == COND_ABSENT || o->cond.kind == COND_STAMP);
 }
 
@@ -157,7 +160,7 @@ struct err *flow_put_begin(struct node *n, const struct bucket *b, struct str na
         AUTO_KEY struct data_key data_key;
         if (!o->fetched)
                 TRY(backend_check_writable(&b->bck));
-        bool streams = may_stream(n, b, o);
+        bool streams = may_stream(o) && flow_can_stream(n, b, o->size);
         if (!streams || !o->anywhere)
                 TRY(flow__check_owner(n, b, name));
         TRY(choose_key(n, b, o, &data_key));
@@ -357,12 +360,19 @@ struct err *flow__put_commit_streamed(struct node *n, const struct bucket *b, st
         return e;
 }
 
+static struct err *resend(const struct flow_put *p, struct write_report *r, struct arena *a)
+{
+        const struct flow_source data = flow__put_source(p->kept);
+        const struct obj_key key = { p->bucket->bid, { p->name, p->name_len } };
+        return flow__writer_resend(p->node, &(struct write_plan){ p->bucket, key.name, key, data.size }, &data, r, a);
+}
+
 static struct err *commit_stream(struct flow_put *p, const char *hex, struct arena *a, struct obj_meta *ret_meta, bool *ret_noop)
 {
         struct write_report r = { .cksum_type = p->bucket->props.checksum.type, .cksum = str_of(hex), .options = p->o,
                                   .encrypted = p->encrypts };
         char text[192];
-        struct err *e = flow__writer_commit(p->stream, &r, a);
+        struct err *e = p->stream != NULL ? flow__writer_commit(p->stream, &r, a) : resend(p, &r, a);
         if (err_code(e) == ERR_BUCKET_NOT_FOUND) /* the owner may no longer know its name */
                 return err_first(err_new(ERR_BUCKET_NOT_FOUND, "bucket \"%s\" does not exist", bck_text(&p->bucket->bck, text)), e);
         TRY(e);
@@ -378,7 +388,14 @@ static struct err *commit_put(struct flow_put *p, struct arena *a, struct obj_me
         if (p->stream != NULL)
                 return commit_stream(p, hex, a, ret_meta, ret_noop);
         struct flow_version v = version_of(p, hex);
-        TRY(commit_at_owner(p, &v, a));
+        if (may_stream(&p->o))
+                p->kept = store_put_hold(p->put);
+        struct err *e = commit_at_owner(p, &v, a);
+        if (err_code(e) == ERR_NOT_OWNER && p->kept != NULL && flow__writer_can_resend(p->node, p->bucket, v.data.size)) {
+                err_free(e);
+                return commit_stream(p, hex, a, ret_meta, ret_noop);
+        }
+        TRY(e);
         *ret_meta = v.meta;
         *ret_noop = v.same;
         return NULL;

@@ -13,6 +13,7 @@
 #include "flow/own/begin.h"
 #include "flow/own/limits.h"
 #include "meta/placement.h"
+#include "store/put_hold.h"
 #include "store/slices.h"
 
 static const struct cluster_node *named_target(const struct snapshot *s, struct str id)
@@ -214,6 +215,31 @@ static struct err *commit_stream(struct flow_part *p, enum cksum_type type, stru
         return e;
 }
 
+static struct err *resend_part(const struct flow_part *p, const struct flow_source *data, struct write_report *r)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(p->node->cluster);
+        AUTO_ARENA struct arena a;
+        const struct obj_key key = { p->bid, str_of(p->name) };
+        const struct write_plan plan = { snapshot_bucket_by_id(s, p->counted.bid), key.name, key, data->size };
+        arena_init(&a, 512, 0);
+        if (plan.bucket == NULL || !flow__writer_can_resend(p->node, plan.bucket, data->size))
+                return err_static(ERR_NOT_OWNER);
+        return flow__writer_resend(p->node, &plan, data, r, &a);
+}
+
+static struct err *commit_replicated(struct flow_part *p, enum cksum_type type, struct str cksum)
+{
+        struct put *kept = store_put_hold(p->put);
+        const struct flow_source data = flow__put_source(kept);
+        struct err *e = flow__upload_part_commit(p, &data, type, cksum);
+        if (err_code(e) == ERR_NOT_OWNER) {
+                err_free(e);
+                e = resend_part(p, &data, &(struct write_report){ .cksum_type = type, .cksum = cksum });
+        }
+        store_put_abort(kept);
+        return e;
+}
+
 struct err *flow_part_commit(struct flow_part *p, enum cksum_type type, struct str cksum)
 {
         struct err *e = p->sealer != NULL ? s3_sealer_end(p->sealer) : NULL;
@@ -226,8 +252,7 @@ struct err *flow_part_commit(struct flow_part *p, enum cksum_type type, struct s
                 return e;
         }
         s3_sealer_free(p->sealer);
-        const struct flow_source data = flow__put_source(p->put);
-        return p->node != NULL ? flow__upload_part_commit(p, &data, type, cksum) : store_upload_part_commit(p->put, type, cksum);
+        return p->node != NULL ? commit_replicated(p, type, cksum) : store_upload_part_commit(p->put, type, cksum);
 }
 
 void flow_part_abort(struct flow_part *p)

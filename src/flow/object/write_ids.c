@@ -180,21 +180,10 @@ static struct err *commit_slices(struct node *n, struct open_write *w, struct wr
         return e;
 }
 
-static struct staging staged_elsewhere(struct node *n, const struct write_report *r)
-{
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        struct staging staged = { .ticket = r->id };
-        for (struct str rest = r->staged; rest.n > 0 && staged.n < BUCKET_COPIES_MAX;)
-                if (str_copy(staged.at[staged.n], sizeof(staged.at[0]), str_cut(&rest, ',')) &&
-                    !flow__is_self(s, staged.at[staged.n]))
-                        staged.n++;
-        return staged;
-}
-
 static struct err *commit_copies(struct node *n, const struct open_write *w, struct write_report *r,
                                  struct arena *a)
 {
-        struct staging staged = staged_elsewhere(n, r);
+        struct staging staged = flow__staging_of(n, r->id, r->staged);
         struct flow_version v = { .put = flow__staged_take(n, w->id) };
         struct err *e;
         if (v.put == NULL) {
@@ -232,7 +221,7 @@ static struct err *do_open(struct rpc_req *rq)
         AUTO_SNAPSHOT const struct snapshot *s = NULL;
         AUTO_BUF struct buf response = BUF_INIT;
         struct write_plan plan = { .name = rpc_query(rq, "name") };
-        uint64_t bid, id = 0;
+        uint64_t bid, epoch, id = 0;
         TRY(rpc_query_u64(rq, "bid", 0, &bid));
         TRY(rpc_query_u64(rq, "uploads", bid, &plan.key.bid));
         TRY(rpc_query_u64(rq, "size", 0, &plan.size));
@@ -241,7 +230,10 @@ static struct err *do_open(struct rpc_req *rq)
         if (plan.size == 0 || plan.size > INT64_MAX ||
             (plan.key.bid != bid && plan.key.name.n != UPLOAD_PART_KEY_SIZE))
                 return err_new(ERR_MALFORMED, "a streamed write has an invalid size or part");
-        TRY(flow__enter_caller_bucket(rq, bid, &s, &plan.bucket));
+        TRY(flow__await_caller_epoch(rq, &epoch));
+        TRY(flow__peer_bucket(rq->ctx, bid, &s, &plan.bucket));
+        if (s->placement.epoch != epoch)
+                return err_new(ERR_CONFLICT, "epoch %lu is outdated", (unsigned long)epoch);
         TRY(open_id(rq->ctx, s, &plan, &id));
         buf_add_u64(&response, id);
         TRY(buf_err(&response));

@@ -1,7 +1,8 @@
 /* flow/object/write_ids.h (inside flow): the owner's side of a streamed write (writer.h).
  *
  * The owner opens an id, under which the writer stores slices or stages copies. The id stays open while the writer pins
- * it (own/pins.h), and commits at most once. Only the owner releases its data. Threads: workers. */
+ * it (own/pins.h), and commits at most once. Once its commit is requested, only the owner releases its data.
+ * Threads: workers. */
 #ifndef ORLOP_FLOW_OBJECT_WRITE_IDS_H
 #define ORLOP_FLOW_OBJECT_WRITE_IDS_H
 

@@ -2,6 +2,8 @@
 #include "flow/object/writer.h"
 
 #include "flow/crypt/plaintext.h"
+#include "flow/layout/later.h"
+#include "flow/layout/read.h"
 #include "flow/layout/write.h"
 #include "flow/object/commit.h"
 #include "flow/own/ask.h"
@@ -9,24 +11,35 @@
 #include "flow/own/damage.h"
 #include "flow/own/pins.h"
 #include "flow/replica/chain.h"
+#include "flow/replica/stage.h"
 #include "flow/work.h"
+#include "os/backoff.h"
 #include "os/clock.h"
+#include "store/put_hold.h"
+#include "store/space.h"
 
 /* A commit is silent while it waits for a failover, and then stores the data again. */
 #define COMMIT_WAIT_S 60
 #define COMMIT_BYTES_PER_S (UINT64_C(2) << 20)
+#define RESEND_AGAIN_NS (20 * NS_PER_MS)
+#define SCRATCH_ROOM_SHARE 4u /* a scratch copy takes at most a quarter of the room */
 
 struct flow_stream {
         struct node *node;
         const struct snapshot *snap; /* its placement gets the data */
         const struct cluster_member *owner;
         struct flow_pin pin;
+        struct write_plan plan; /* its bucket is that of `snap`, and its names are in `names` */
         uint64_t size, written;
         struct layout_ref ref;       /* the key's name, and the id */
         struct slice_stream *slices; /* null: the data is stored as copies */
         struct chain chain;
         struct buf holders; /* the chain's targets */
-        char name[];
+        struct put *kept;   /* for a new owner: the chain's put, a scratch copy, or null */
+        bool scratch;
+        bool has_slot;
+        bool abandoned; /* the data has ended, and its commit will never be requested */
+        char names[];
 };
 
 bool flow_can_stream(struct node *n, const struct bucket *b, int64_t size)
@@ -37,6 +50,11 @@ bool flow_can_stream(struct node *n, const struct bucket *b, int64_t size)
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         return s->feature_level >= FEATURE_LEVEL_7 && s->placement.n > 1 && s->target != NULL &&
                flow__commits_in_place(n, b);
+}
+
+bool flow_has_streams(struct node *n)
+{
+        return n->work != NULL && atomic_load(&n->work->streams) > 0;
 }
 
 static bool is_owner(const struct flow_stream *x)
@@ -83,12 +101,14 @@ static struct err *open_remotely(struct flow_stream *x, const struct write_plan 
         return in.bad ? err_static(ERR_MALFORMED) : NULL;
 }
 
-/* The owner comes first in the chain, and later sends the data to the holders that the chain has not reached. */
+/* The owner comes first in the chain, and later sends the data to the holders that the chain has not reached.
+ * A write outlives its owner if this node keeps the data. */
 static struct err *check_owner_has_copy(struct flow_stream *x)
 {
         struct err *e = is_owner(x) ? NULL : x->chain.broken;
-        if (e != NULL)
-                x->chain.broken = NULL;
+        if (e == NULL || (e->code == ERR_UNAVAILABLE && x->kept != NULL))
+                return NULL;
+        x->chain.broken = NULL;
         return e;
 }
 
@@ -98,6 +118,8 @@ static struct err *begin_copies(struct flow_stream *x, const struct bucket *into
         const struct obj_key key = { into->bid, x->ref.name };
         struct holders h = flow__holders(p, into, snapshot_digest(into, key.name));
         x->chain = (struct chain){ .node = x->node, .ticket = x->ref.layout, .size = x->size };
+        if (x->size <= store_small_max(x->node->store)) /* the others get it with the record */
+                h.n = 1;
         for (unsigned i = 0; i < h.n; i++) {
                 if (flow__is_self(x->snap, p->ids[h.at[i]]))
                         TRY(store_put_begin(x->node->store, &key, (int64_t)x->size, &x->chain.put));
@@ -109,10 +131,11 @@ static struct err *begin_copies(struct flow_stream *x, const struct bucket *into
         return check_owner_has_copy(x);
 }
 
-static struct err *begin(struct flow_stream *x, const struct write_plan *plan)
+static struct err *begin(struct flow_stream *x)
 {
+        const struct write_plan *plan = &x->plan;
         const struct bucket *into = snapshot_bucket_by_id(x->snap, plan->key.bid);
-        if (into == NULL)
+        if (into == NULL || plan->bucket == NULL)
                 return err_static(ERR_BUCKET_NOT_FOUND);
         TRY(flow__owner_of(x->snap, into, x->ref.name, &x->owner));
         TRY(is_owner(x) ? x->node->work->write_ids->open(x->node, x->snap, plan, &x->ref.layout)
@@ -121,6 +144,36 @@ static struct err *begin(struct flow_stream *x, const struct write_plan *plan)
         if ((x->ref.layout & LAYOUT_SHAPE_MASK) == 0)
                 return begin_copies(x, into);
         return flow__slice_stream_begin(x->node, x->snap, into, &x->ref, x->size, &x->slices);
+}
+
+static struct flow_stream *stream_new(struct node *n, const struct write_plan *plan)
+{
+        struct flow_stream *x = malloc(sizeof(*x) + plan->key.name.n + plan->name.n);
+        if (x == NULL)
+                return NULL;
+        *x = (struct flow_stream){
+                .node = n, .snap = cluster_pin(n->cluster), .plan = *plan, .size = plan->size
+        };
+        x->plan.bucket = snapshot_bucket_by_id(x->snap, plan->bucket->bid);
+        x->plan.key.name.p = memcpy(x->names, plan->key.name.p, plan->key.name.n);
+        x->plan.name.p = memcpy(x->names + plan->key.name.n, plan->name.p, plan->name.n);
+        x->ref.name = x->plan.key.name;
+        atomic_fetch_add(&n->work->streams, 1);
+        return x;
+}
+
+/* The write does not depend on a scratch copy, so a node without room does without. */
+static void keep_copy(struct flow_stream *x)
+{
+        struct store *store = x->node->store;
+        if (x->chain.put != NULL) {
+                x->kept = store_put_hold(x->chain.put);
+        } else if (x->size <= store_room(store) / SCRATCH_ROOM_SHARE) {
+                err_free(store_put_begin(store, &x->plan.key, (int64_t)x->size, &x->kept));
+                x->scratch = x->kept != NULL;
+                if (x->scratch)
+                        store_put_scratch(x->kept);
+        }
 }
 
 static enum flow_stat counter_of_begin(enum err_code code)
@@ -144,23 +197,19 @@ static enum flow_stat counter_of_begin(enum err_code code)
 
 struct flow_stream *flow__writer_begin(struct node *n, const struct write_plan *plan)
 {
-        struct flow_stream *x = malloc(sizeof(*x) + plan->key.name.n);
-        if (x == NULL || !flow__stream_slot_take(n)) {
-                stat_add(&n->stats, STAT_FALLBACK_BUSY, 1);
-                free(x);
+        struct flow_stream *x = stream_new(n, plan);
+        if (x == NULL)
+                return NULL;
+        x->has_slot = flow__stream_slot_take(n);
+        AUTO_ERR struct err *e = x->has_slot ? begin(x) : err_static(ERR_BUSY);
+        stat_add(&n->stats, counter_of_begin(err_code(e)), 1);
+        if (e != NULL) {
+                flow__writer_free(x);
                 return NULL;
         }
-        *x = (struct flow_stream){ .node = n,
-                                   .snap = cluster_pin(n->cluster),
-                                   .size = plan->size,
-                                   .ref.name = { x->name, plan->key.name.n } };
-        memcpy(x->name, plan->key.name.p, plan->key.name.n);
-        AUTO_ERR struct err *e = begin(x, plan);
-        stat_add(&n->stats, counter_of_begin(err_code(e)), 1);
-        if (e == NULL)
-                return x;
-        flow__writer_free(x);
-        return NULL;
+        if (x->slices == NULL)
+                keep_copy(x);
+        return x;
 }
 
 /* ---- the data ---- */
@@ -170,12 +219,24 @@ struct put *flow__writer_copy(const struct flow_stream *x)
         return x->chain.put;
 }
 
+static void write_scratch(struct flow_stream *x, const void *p, size_t n)
+{
+        AUTO_ERR struct err *e = store_put_write(x->kept, p, n);
+        if (e == NULL)
+                return;
+        store_put_abort(x->kept);
+        x->kept = NULL;
+        x->scratch = false;
+}
+
 struct err *flow__writer_write(void *stream, const void *p, size_t n)
 {
         struct flow_stream *x = stream;
         if (n > x->size - x->written)
                 return err_new(ERR_INVALID, "the data is longer than announced");
         x->written += n;
+        if (x->scratch)
+                write_scratch(x, p, n);
         struct err *e = x->slices != NULL ? flow__slice_stream_write(x->slices, p, n)
                                           : flow__chain_write(&x->chain, p, n);
         if (flow__is_damage(e))
@@ -242,30 +303,116 @@ static struct err *report(struct flow_stream *x, struct write_report *r, struct 
                            : commit_remotely(x, r, a);
 }
 
+static bool has_lost_owner(const struct flow_stream *x)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(x->node->cluster);
+        const struct bucket *into = snapshot_bucket_by_id(x->snap, x->plan.key.bid);
+        const struct cluster_node *owner = snapshot_owner_of(s, snapshot_digest(into, x->ref.name));
+        if (owner == NULL || strcmp(owner->id, x->owner->target) != 0)
+                return true;
+        return !is_owner(x) && (x->slices != NULL ? flow__slice_stream_missed(x->slices, x->owner)
+                                                  : x->chain.broken != NULL);
+}
+
+/* NOT_OWNER: this stream was not committed, and never will be. */
+static struct err *end_and_commit(struct flow_stream *x, struct write_report *r, struct arena *a)
+{
+        unsigned stored = 0;
+        ASSERT(x->written == x->size && !x->abandoned);
+        r->id = x->ref.layout;
+        r->staged = STR_NONE;
+        struct err *e =
+                x->slices != NULL ? flow__slice_stream_end(x->slices, &stored) : end_copies(x, r);
+        r->slices = stored;
+        /* A failure is reported too, as no slices, so that the owner releases those that exist. */
+        if (e != NULL)
+                return x->slices != NULL ? err_first(e, report(x, r, a)) : e;
+        x->abandoned = has_lost_owner(x);
+        if (!x->abandoned)
+                return report(x, r, a);
+        const struct staging staged = flow__staging_of(x->node, r->id, r->staged);
+        flow__unstage(x->node, &staged);
+        store_put_abort(flow__staged_take(x->node, r->id));
+        return err_static(ERR_NOT_OWNER);
+}
+
+/* ---- a new owner ---- */
+
+/* NOT_OWNER: try again. */
+static struct err *send_once(struct flow_stream *x, const struct flow_source *data,
+                             struct write_report *r, struct arena *a)
+{
+        struct err *e = begin(x);
+        if (e == NULL)
+                e = flow__source_each(data, flow__writer_write, x);
+        if (err_code(e) == ERR_UNAVAILABLE || err_code(e) == ERR_CONFLICT)
+                return err_recode(e, ERR_NOT_OWNER, "a target is not ready");
+        return e != NULL ? e : end_and_commit(x, r, a);
+}
+
+bool flow__writer_can_resend(struct node *n, const struct bucket *b, uint64_t size)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        return size > 0 && s->feature_level >= FEATURE_LEVEL_8 && flow__commits_in_place(n, b);
+}
+
+struct err *flow__writer_resend(struct node *n, const struct write_plan *plan,
+                                const struct flow_source *data, struct write_report *r,
+                                struct arena *a)
+{
+        struct backoff retry = { .first_ns = RESEND_AGAIN_NS };
+        ASSERT(data->size == plan->size);
+        for (;;) {
+                struct flow_stream *x = stream_new(n, plan);
+                struct err *e = x != NULL ? send_once(x, data, r, a) : err_static(ERR_NO_MEMORY);
+                flow__writer_free(x);
+                if (err_code(e) != ERR_NOT_OWNER)
+                        return e;
+                if (retry.deadline_ns == 0)
+                        retry.deadline_ns = clock_mono_ns() + FLOW_WAIT_NS;
+                if (cluster_is_ending(n->cluster) || !backoff_retry(&retry, &e))
+                        return err_recode(e, ERR_UNAVAILABLE,
+                                          "no target has taken over the write: repeat it");
+        }
+}
+
+static struct err *resend_slices(struct flow_stream *x, struct write_report *r, struct arena *a)
+{
+        struct flow_source data;
+        struct err *e = flow__slices_source(x->node, x->plan.key.bid, &x->ref, x->size, &data);
+        if (e == NULL)
+                e = flow__writer_resend(x->node, &x->plan, &data, r, a);
+        flow_reader_close(data.reader);
+        return e;
+}
+
 struct err *flow__writer_commit(struct flow_stream *x, struct write_report *r, struct arena *a)
 {
         if (x->written != x->size)
                 return err_new(ERR_INVALID, "the data is shorter than announced");
-        r->id = x->ref.layout;
-        if (x->slices == NULL) {
-                TRY(end_copies(x, r));
-                return report(x, r, a);
-        }
-        /* A failure is reported too, as no slices, so that the owner releases those that exist. */
-        unsigned stored = 0;
-        struct err *e = flow__slice_stream_end(x->slices, &stored);
-        r->slices = stored;
-        return err_first(e, report(x, r, a));
+        struct err *e = end_and_commit(x, r, a);
+        if (err_code(e) != ERR_NOT_OWNER || (x->slices == NULL && x->kept == NULL))
+                return e;
+        err_free(e);
+        if (x->slices != NULL)
+                return resend_slices(x, r, a);
+        const struct flow_source data = flow__put_source(x->kept);
+        return flow__writer_resend(x->node, &x->plan, &data, r, a);
 }
 
 void flow__writer_free(struct flow_stream *x)
 {
         if (x == NULL)
                 return;
+        if (x->abandoned && x->slices != NULL)
+                flow__release_later(x->node, x->plan.key.bid, &x->ref);
         flow__slice_stream_free(x->slices);
+        store_put_abort(x->kept);
         flow__chain_fini(&x->chain);
         flow__unpin(x->node, &x->pin);
-        flow__stream_slot_give(x->node);
+        if (x->has_slot)
+                flow__stream_slot_give(x->node);
+        atomic_fetch_sub(&x->node->work->streams, 1);
         cluster_unpin(x->snap);
         buf_fini(&x->holders);
         free(x);

@@ -5,9 +5,12 @@
 #define ORLOP_FLOW_OBJECT_WRITER_H
 
 #include "flow/object/write_ids.h"
+#include "flow/own/source.h"
 
 /* Whether this node would try to stream a body of this size, which is -1 if it is unknown. */
 bool flow_can_stream(struct node *n, const struct bucket *b, int64_t size);
+/* Whether this node is the writer of any stream. */
+bool flow_has_streams(struct node *n);
 
 /* ---- inside flow ---- */
 
@@ -19,8 +22,15 @@ struct put *flow__writer_copy(const struct flow_stream *x);
 /* A sink_fn over a stream. After an error the caller frees the stream. */
 MUST_CHECK struct err *flow__writer_write(void *stream, const void *p, size_t n);
 /* Ends the data, sets the first three members of the report, and has the owner commit it. The result is in the arena.
+ * If the owner has changed or failed before that, the data is sent again.
  * UNAVAILABLE: the write may or may not have taken effect. */
 MUST_CHECK struct err *flow__writer_commit(struct flow_stream *x, struct write_report *r,
+                                           struct arena *a);
+/* Whether the next function can take a write that was not streamed. */
+bool flow__writer_can_resend(struct node *n, const struct bucket *b, uint64_t size);
+/* Streams and commits data that its first owner is known not to have committed. It waits for a failover. */
+MUST_CHECK struct err *flow__writer_resend(struct node *n, const struct write_plan *plan,
+                                           const struct flow_source *data, struct write_report *r,
                                            struct arena *a);
 /* Frees it. Data that has reached its end stays until the owner releases it. Null is fine. */
 void flow__writer_free(struct flow_stream *x);

@@ -120,6 +120,17 @@ struct err *flow__stage(struct node *n, const struct snapshot *s, const struct b
         return e;
 }
 
+struct staging flow__staging_of(struct node *n, uint64_t ticket, struct str targets)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        struct staging staged = { .ticket = ticket };
+        while (targets.n > 0 && staged.n < BUCKET_COPIES_MAX)
+                if (str_copy(staged.at[staged.n], sizeof(staged.at[0]), str_cut(&targets, ',')) &&
+                    !flow__is_self(s, staged.at[staged.n]))
+                        staged.n++;
+        return staged;
+}
+
 void flow__unstage(struct node *n, const struct staging *staging)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);

@@ -18,6 +18,8 @@ struct staging {
 /* Sends the data to those holders under `s` that do not have it yet. NO_SPACE, UNAVAILABLE. */
 MUST_CHECK struct err *flow__stage(struct node *n, const struct snapshot *s, const struct bucket *b,
                                    struct str name, const struct flow_source *source, struct staging *staging);
+/* Describes the data at these targets, with a comma after each, except for this node. */
+struct staging flow__staging_of(struct node *n, uint64_t ticket, struct str targets);
 /* Tells the targets that the write was refused, so that they free the space now. */
 void flow__unstage(struct node *n, const struct staging *staging);
 

@@ -10,6 +10,7 @@
 
 #include <stdio.h>
 
+#include "cluster/handover.h"
 #include "flow/replica/health.h"
 #include "jobs/core/docs.h"
 #include "jobs/core/launch.h"
@@ -184,6 +185,10 @@ static struct err *follow(struct jobs *js, const struct snapshot *snap)
 {
         char id[40];
 
+        /* It would drain a node that is about to count as down, and so ignore the repair delay. */
+        for (unsigned i = 0; i < snap->member_count; i++)
+                if (member_is_stopping(&snap->members[i]))
+                        return NULL;
         return start_due(js, snap, id);
 }
 

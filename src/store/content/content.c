@@ -148,7 +148,12 @@ void content_writer_write_back(struct content_writer *w)
 {
         if (w->written > w->hinted)
                 file_writeback_hint(w->fd, (int64_t)w->hinted, (int64_t)(w->written - w->hinted));
-        w->hinted = w->written;
+        w->hinted = MAX(w->hinted, w->written);
+}
+
+void content_writer_defer_write_back(struct content_writer *w)
+{
+        w->hinted = CONTENT_SIZE_MAX;
 }
 
 static struct err *put_out(struct content_writer *w, const char *p, size_t n)
@@ -160,7 +165,7 @@ static struct err *put_out(struct content_writer *w, const char *p, size_t n)
                 return e;
         }
         w->written += n;
-        if (w->written - w->hinted >= WRITEBACK)
+        if (w->written >= w->hinted + WRITEBACK)
                 content_writer_write_back(w);
         return NULL;
 }
