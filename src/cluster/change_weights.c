@@ -25,6 +25,8 @@ static struct err *assign(struct state *s, const struct cluster_weights *w)
                         return err_new(ERR_NODE_NOT_FOUND, "target \"" STR_FMT "\" does not exist",
                                        STR_ARG(one->node));
                 m->m.weight = w->by_size ? cluster__weight_of_size(s, one->weight) : one->weight;
+                if (w->by_size && s->feature_level >= FEATURE_LEVEL_8)
+                        m->size = one->weight;
         }
         for (unsigned i = 0; i < s->member_count; i++) {
                 const struct cluster_member *m = &s->members[i].m;
@@ -47,4 +49,20 @@ struct err *cluster_set_weights(struct cluster *c, const struct cluster_weights 
         TRY(assign(&ch.next, w));
         TRY(cluster__state_place(&ch.next, false));
         return cluster__change_commit(&ch);
+}
+
+struct err *cluster_preview_weights(struct cluster *c, const struct cluster_weights *w,
+                                    const struct placement *p, uint32_t *ret)
+{
+        AUTO_CHANGE struct change ch = { .c = NULL };
+        TRY(cluster__change_begin(c, &ch));
+        TRY(assign(&ch.next, w));
+        TRY(cluster__weights_fit(&ch.next));
+        for (unsigned i = 0; i < p->n; i++) {
+                const struct member *m = cluster__state_member_of(&ch.next, str_of(p->ids[i]));
+                if (m == NULL)
+                        return err_new(ERR_CONFLICT, "the set of targets has changed: try again");
+                ret[i] = m->fitted;
+        }
+        return NULL;
 }

@@ -6,5 +6,8 @@
 
 /* `losses` is the value of store_lacks(). Only a new value is reported. After an error, the next call tries again. */
 MUST_CHECK struct err *cluster_report_disk_losses(struct cluster *c, uint64_t losses);
+/* Has this target's weight follow its working disks, of which `disks` is a digest. Their total `size` counts only at the
+ * start and when the digest changes, because some file systems report a size that varies. Errors are as above. */
+MUST_CHECK struct err *cluster_report_disks(struct cluster *c, uint64_t disks, uint64_t size);
 
 #endif

@@ -47,6 +47,7 @@
 #include "os/sandbox.h"
 #include "os/sock.h"
 #include "os/sysinfo.h"
+#include "store/detached.h"
 #include "store/disks/trust.h"
 #include "store/weights.h"
 
@@ -416,6 +417,17 @@ static struct err *publish_mountpaths(struct service *v, const struct snapshot *
         return e;
 }
 
+static bool is_detached(const struct snapshot *snap, const char *path)
+{
+        for (size_t i = 0; i < snap->mountpath_count; i++)
+                if (strcmp(snap->mountpaths[i].path, path) == 0)
+                        return false;
+        for (size_t i = 0; i < snap->mountpath_count; i++)
+                if (store_was_detached(path, snap->mountpaths[i].path))
+                        return true;
+        return false;
+}
+
 /* The directories of the command line, and those attached at run time. */
 static struct err *open_store(struct service *v)
 {
@@ -423,13 +435,19 @@ static struct err *open_store(struct service *v)
         const char *paths[SETTINGS_DIRS_MAX + CLUSTER_MOUNTPATHS_MAX], *labels[SETTINGS_DIRS_MAX + CLUSTER_MOUNTPATHS_MAX];
         bool known[SETTINGS_DIRS_MAX + CLUSTER_MOUNTPATHS_MAX] = { false };
         unsigned n = 0;
-        for (; n < v->set->ndirs; n++) {
-                TRY(file_mkdir_all(v->set->dirs[n].p, 0700));
-                ais_disks_tell(v->set->dirs[n].p);
-                paths[n] = realpath(v->set->dirs[n].p, NULL);
-                labels[n] = "";
-                if (paths[n] == NULL)
-                        return err_new(ERR_IO, "cannot resolve %s", v->set->dirs[n].p);
+        for (const struct str *dir = v->set->dirs; dir < v->set->dirs + v->set->ndirs; dir++) {
+                TRY(file_mkdir_all(dir->p, 0700));
+                ais_disks_tell(dir->p);
+                char *path = realpath(dir->p, NULL);
+                if (path == NULL)
+                        return err_new(ERR_IO, "cannot resolve %s", dir->p);
+                if (is_detached(snap, path)) {
+                        log_warn("%s was detached and is not used: remove it from the node's options, or run \"orlop mountpath attach\"", path);
+                        free(path);
+                        continue;
+                }
+                paths[n] = path;
+                labels[n++] = "";
         }
         unsigned given = n;
         for (size_t i = 0; i < snap->mountpath_count; i++) {

@@ -28,6 +28,7 @@
 #include "meta/validation.h"
 #include "os/clock.h"
 #include "os/thread.h"
+#include "store/headroom.h"
 
 #define GEN_STEP (256u * 1024u)
 #define BATCH_ITEMS 256u
@@ -381,6 +382,8 @@ static struct err *receive_one(struct receipt *r, struct parcel_stream *in, stru
                 r->results[slot].fate = PARCEL_NO_BUCKET;
                 return NULL;
         }
+        if (!p->meta.tombstone)
+                TRY(store_admit_move(r->node->store, &(struct obj_key){ p->bid, p->name }, p->meta.size));
         if (!p->meta.tombstone && p->meta.size <= store_small_max(r->node->store))
                 return gather(r, in, p, confirmed, slot);
         TRY(flow__install(r->node, p, r->epoch, confirmed, read_stream, in, &result));

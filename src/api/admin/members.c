@@ -182,7 +182,7 @@ static struct err *check_redundancy(struct api_req *r, const struct change *c)
 static struct err *check_space(struct api_req *r, const struct change *c)
 {
         const struct placement *p = &r->snap->placement;
-        if ((c->action != DECOMMISSION_NODE && c->action != START_MAINTENANCE) || c->args.skip_rebalance)
+        if (c->action == STOP_MAINTENANCE || c->action == REMOVE_UNSAFE || c->args.skip_rebalance)
                 return NULL;
         bool *gone = arena_zalloc(r->arena, p->n + 1);
         if (gone == NULL)

@@ -128,6 +128,18 @@ static void add_silent_node(struct report *r, const struct cluster_member *m)
                 say(r->blockers, "node %s is down: start it, or declare it lost with \"orlop cluster remove %s --lost\"", m->id, m->id);
 }
 
+static void add_space_blocker(struct report *r, const struct cluster_member *m, const json_t *share)
+{
+        bool full = json_is_true(json_object_get(share, "full"));
+        bool moves = r->snap->earlier_count > 0 || json_is_true(json_object_get(share, "rebalance_due"));
+        if (!moves || !(full || json_is_true(json_object_get(share, "refuses_moves"))))
+                return;
+        say(r->blockers, "node %s %s: %sdelete objects, or add disks or nodes%s", m->id,
+            full ? "is out of space" : "has no room for repaired or moved data",
+            json_array_size(json_object_get(share, "disks")) > 0 ? "replace its failed disk, " : "",
+            r->snap->by_size ? "" : "; if other nodes are larger, run \"orlop cluster placement set size\"");
+}
+
 static void add_responding_node(struct report *r, const struct cluster_member *m, const json_t *share)
 {
         const json_t *disks = json_object_get(share, "disks"), *rebalance = json_object_get(share, "rebalance");
@@ -153,9 +165,7 @@ static void add_responding_node(struct report *r, const struct cluster_member *m
         r->rate += json_number_value(json_object_get(rebalance, "rate"));
         if (json_is_true(json_object_get(share, "full")))
                 say(r->problems, "node %s is out of space and refuses writes", m->id);
-        if (r->snap->earlier_count > 0 && json_is_true(json_object_get(share, "full")))
-                say(r->blockers, "node %s is out of space: delete objects, or add disks or nodes%s", m->id,
-                    r->snap->by_size ? "" : "; if other nodes are larger, run \"orlop cluster placement set size\"");
+        add_space_blocker(r, m, share);
         if (!running && text(rebalance, "error")[0] != '\0' && snapshot_is_pending(r->snap, str_of(m->target)))
                 say(r->blockers, "the rebalance has stopped on node %s (%s): restart it with \"orlop cluster rebalance start\"", m->id,
                     text(rebalance, "error"));

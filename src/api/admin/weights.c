@@ -3,15 +3,30 @@
 #include "api/admin/weights.h"
 
 #include "api/request/ask.h"
+#include "api/request/capacity.h"
 #include "api/request/reply.h"
 #include "base/log.h"
 #include "cluster/weights.h"
 #include "jobs/kinds/kinds.h"
 #include "store/weights.h"
 
+/* The estimate assumes that the data is in its place. During a rebalance it could refuse the weights that end it. */
+static struct err *check_room(struct api_req *r, const struct cluster_weights *w)
+{
+        const struct placement *p = &r->snap->placement;
+        if (snapshot_is_moving(r->snap) || p->n < 2)
+                return NULL;
+        uint32_t *fitted = arena_alloc(r->arena, p->n * sizeof(*fitted));
+        if (fitted == NULL)
+                return err_static(ERR_NO_MEMORY);
+        TRY(cluster_preview_weights(r->node->cluster, w, p, fitted));
+        return capacity_check_weights(r->node, r->snap, fitted);
+}
+
 static struct err *apply(struct api_req *r, const struct cluster_weights *w)
 {
         char id[40] = "";
+        TRY(check_room(r, w));
         TRY(cluster_set_weights(r->node->cluster, w));
         AUTO_SNAPSHOT const struct snapshot *after = cluster_pin(r->node->cluster);
         if (after->placement.epoch != r->snap->placement.epoch)

@@ -9,6 +9,7 @@
 #include "meta/weights.h"
 #include "net/rpc.h"
 #include "os/clock.h"
+#include "store/headroom.h"
 #include "store/space.h"
 
 #define CALL_NS (2 * NS_PER_SEC)
@@ -45,7 +46,11 @@ json_t *capacity_share(struct node *n, const struct snapshot *s)
                                             json_pack("[I, I]", (json_int_t)held.bytes,
                                                       (json_int_t)held.objects));
         }
-        return json_pack("{s:I, s:o}", "room", (json_int_t)store_room(n->store), "owned", owned);
+        struct store_usage u;
+        store_usage(n->store, &u);
+        uint64_t room = store_room(n->store);
+        room -= MIN(room, (u.used + u.avail) / 100 * STORE_HEADROOM_PCT);
+        return json_pack("{s:I, s:o}", "room", (json_int_t)room, "owned", owned);
 }
 
 static bool is_other_target(const struct snapshot *s, const struct cluster_member *m)
@@ -149,10 +154,11 @@ static struct err *spread(const struct placement *p, const struct load *l, const
         return NULL;
 }
 
-/* Describes the target that lacks the most. The text is empty if all have room. */
+/* Describes the target that lacks the most. The text is empty if all have room. `next` has the same targets
+ * as the current placement. */
 static struct err *find_shortage(const struct snapshot *s, const json_t *shares,
                                  const struct load *before, const struct load *after,
-                                 const bool *gone, char ret[static SHORTAGE_TEXT])
+                                 const struct placement *next, const bool *gone, char ret[static SHORTAGE_TEXT])
 {
         const struct placement *p = &s->placement;
         AUTO_FREE double *growth = calloc((size_t)p->n + 1, sizeof(*growth));
@@ -160,7 +166,7 @@ static struct err *find_shortage(const struct snapshot *s, const json_t *shares,
         ret[0] = '\0';
         if (growth == NULL)
                 return err_static(ERR_NO_MEMORY);
-        TRY(spread(p, after, gone, 1, growth));
+        TRY(spread(next, after, gone, 1, growth));
         TRY(spread(p, before, NULL, -1, growth));
         for (unsigned i = 0; i < p->n; i++) {
                 const struct cluster_member *m =
@@ -195,7 +201,7 @@ struct err *capacity_check_props(struct node *n, const struct snapshot *s, const
         TRY(gather(n, s, shares));
         add_load(&old, *p, size_of(shares, b));
         add_load(&new, *after, size_of(shares, b));
-        TRY(find_shortage(s, shares, &old, &new, NULL, shortage));
+        TRY(find_shortage(s, shares, &old, &new, &s->placement, NULL, shortage));
         if (shortage[0] == '\0')
                 return NULL;
         return err_new(
@@ -210,13 +216,27 @@ struct err *capacity_check_leave(struct node *n, const struct snapshot *s, const
         char shortage[SHORTAGE_TEXT];
         TRY(gather(n, s, shares));
         struct load all = load_of_all(s, shares);
-        TRY(find_shortage(s, shares, &all, &all, gone, shortage));
+        TRY(find_shortage(s, shares, &all, &all, &s->placement, gone, shortage));
         if (shortage[0] == '\0')
                 return NULL;
         return err_new(ERR_NO_SPACE,
                        "the data does not fit on the remaining nodes: %s; delete objects, or add "
                        "disks or nodes",
                        shortage);
+}
+
+struct err *capacity_check_weights(struct node *n, const struct snapshot *s, const uint32_t *weights)
+{
+        AUTO_JSON json_t *shares = json_array();
+        struct placement next = s->placement;
+        char shortage[SHORTAGE_TEXT];
+        next.weights = weights_differ(weights, next.n) ? weights : NULL;
+        TRY(gather(n, s, shares));
+        struct load all = load_of_all(s, shares);
+        TRY(find_shortage(s, shares, &all, &all, &next, NULL, shortage));
+        if (shortage[0] == '\0')
+                return NULL;
+        return err_new(ERR_NO_SPACE, "the data does not fit with these weights: %s; give that node a lower weight, or add disks to it", shortage);
 }
 
 /* The nodes of a domain with one weight are alike. Two of them are tried, so that each is among the survivors once. */
@@ -241,7 +261,7 @@ struct err *capacity_warn(const struct snapshot *s, const json_t *shares, json_t
         for (unsigned i = 0; i < p->n && shortage[0] == '\0'; i++) {
                 gone[i] = true;
                 if (stands_for_domain(p, i))
-                        TRY(find_shortage(s, shares, &all, &all, gone, shortage));
+                        TRY(find_shortage(s, shares, &all, &all, p, gone, shortage));
                 gone[i] = false;
         }
         if (shortage[0] != '\0')

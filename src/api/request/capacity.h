@@ -15,6 +15,9 @@ MUST_CHECK struct err *capacity_check_props(struct node *n, const struct snapsho
 /* NO_SPACE, with the numbers: the data would not fit without these targets. `gone` is indexed like s->placement. */
 MUST_CHECK struct err *capacity_check_leave(struct node *n, const struct snapshot *s,
                                             const bool *gone);
+/* The same for other weights, which are indexed like s->placement. */
+MUST_CHECK struct err *capacity_check_weights(struct node *n, const struct snapshot *s,
+                                              const uint32_t *weights);
 /* Appends a warning to `notes` if there is no room to repair the loss of some node. `shares` is indexed like s->members. */
 MUST_CHECK struct err *capacity_warn(const struct snapshot *s, const json_t *shares, json_t *notes);
 

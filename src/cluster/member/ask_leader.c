@@ -11,7 +11,9 @@
 #include "cluster/state/publish.h"
 #include "cluster/state/redundancy.h"
 #include "cluster/state/stale_caches.h"
+#include "cluster/state/weights.h"
 #include "cluster/unreachable.h"
+#include "meta/weights.h"
 #include "os/clock.h"
 #include "os/random.h"
 
@@ -218,6 +220,68 @@ static struct err *handle_disk_lost(struct rpc_req *rq)
         return rpc_reply_json(rq, json_object());
 }
 
+static struct err *take_size(struct cluster *c, const char *member, uint64_t size)
+{
+        AUTO_CHANGE struct change ch = { .c = NULL };
+        char text[32];
+        TRY(cluster__change_begin(c, &ch));
+        struct member *x = cluster__state_member(&ch.next, str_of(member));
+        if (x == NULL || size == 0 || ch.next.feature_level < FEATURE_LEVEL_8)
+                return err_new(ERR_INVALID, "the size of %s cannot be recorded", member);
+        uint64_t before = x->m.weight;
+        cluster__weight_follow(&ch.next, x, size);
+        if (x->m.weight == before)
+                return cluster__change_commit(&ch);
+        TRY(cluster__state_place(&ch.next, false));
+        TRY(cluster__change_commit(&ch));
+        log_info("the weight of node %s follows its working disks, which now have %s", member, str_size_text(size, text));
+        return NULL;
+}
+
+static struct err *send_size(struct cluster *c, uint64_t size)
+{
+        struct rpc_peer p;
+        char target[64];
+        if (cluster__many_leads(c->many))
+                return take_size(c, c->id.member, size);
+        if (!cluster__leader_peer(c, &p))
+                return err_new(ERR_UNAVAILABLE, "no primary is known");
+        snprintf(target, sizeof(target), "/cluster/size?bytes=%llu", (unsigned long long)size);
+        return rpc_call(c->many->client, &p, "POST", target, STR(""), clock_mono_ns() + REPORT_WAIT_NS, 0, NULL);
+}
+
+static bool is_new_size(struct cluster *c, uint64_t size)
+{
+        LOCK_SCOPE(&c->pin);
+        const struct member *me = cluster__state_member(&c->state, str_of(c->id.member));
+        return me != NULL && !weights_alike(me->size, size);
+}
+
+struct err *cluster_report_disks(struct cluster *c, uint64_t disks, uint64_t size)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
+        if (c->many == NULL || disks == c->many->disks || size == 0 || s->feature_level < FEATURE_LEVEL_8 ||
+            !cluster_has_lease(c, clock_mono_ns()) || !config_bool(s->config, "rebalance.enabled"))
+                return NULL;
+        if (is_new_size(c, size)) {
+                c->many->disks = 0; /* until a later call finds the size in the state */
+                return send_size(c, size);
+        }
+        c->many->disks = disks;
+        return NULL;
+}
+
+static struct err *handle_size(struct rpc_req *rq)
+{
+        struct many *m = rq->ctx;
+        uint64_t size;
+        if (!cluster__many_leads(m))
+                return cluster__not_leader(m, rq);
+        TRY(rpc_query_u64(rq, "bytes", 0, &size));
+        TRY(take_size(m->c, rq->peer_id, size));
+        return rpc_reply_json(rq, json_object());
+}
+
 static struct err *fenced_index(struct many *m, int64_t deadline, uint64_t *ret)
 {
         TRY(engine_fence(m->engine, deadline));
@@ -360,6 +424,7 @@ const struct rpc_route cluster__relay_routes[] = {
         { .method = "POST", .path = "/cluster/new-epoch", .cls = POOL_CONTROL, .handle = handle_new_epoch },
         { .method = "POST", .path = "/cluster/unreachable", .cls = POOL_CONTROL, .handle = handle_unreachable },
         { .method = "POST", .path = "/cluster/disk-lost", .cls = POOL_CONTROL, .handle = handle_disk_lost },
+        { .method = "POST", .path = "/cluster/size", .cls = POOL_CONTROL, .handle = handle_size },
         { .method = "GET", .path = "/cluster/index", .cls = POOL_CONTROL, .handle = handle_index },
         { .method = "PUT", .path = "/cluster/doc", .cls = POOL_CONTROL, .handle = handle_doc },
         { .method = "DELETE", .path = "/cluster/doc", .cls = POOL_CONTROL, .handle = handle_doc },

@@ -69,6 +69,7 @@ struct many {
         /* ask_leader.c */
         _Atomic uint64_t disk_losses; /* the last value that was reported */
         _Atomic bool disk_losses_known;
+        uint64_t disks; /* of cluster_report_disks(), whose caller owns it */
 
         /* publisher.c */
         struct mutex feed;

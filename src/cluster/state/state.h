@@ -38,6 +38,7 @@ struct member {
         struct cluster_addr addr[CLUSTER_NETS];
         uint64_t voter_id, since, feature_level; /* since: epoch with which it came (back) */
         uint64_t crash; /* identifies its last start after a crash (member/crash.h), or 0 */
+        uint64_t size;  /* of the working disks for which m.weight stands; 0: unknown */
         uint32_t fitted; /* m.weight as placements use it (weights.h); 0: not computed yet */
 };
 

@@ -106,6 +106,8 @@ struct err *cluster__encode_member(const struct member *m, struct buf *b)
                 jw_u64s(&w, "weight", m->m.weight);
                 jw_u64s(&w, "fitted", m->fitted);
         }
+        if (m->size) /* none is set below level 8 */
+                jw_u64s(&w, "size", m->size);
         if (m->m.label[0]) /* none is set below LEVEL_LABELS */
                 jw_cstr(&w, "label", m->m.label);
         for (unsigned i = 0; i < CLUSTER_NETS; i++) {
@@ -321,7 +323,7 @@ struct member_doc {
         struct str proxy, target, host, label;
         int64_t port, proxy_flags, target_flags, joined, down;
         bool up, electable;
-        uint64_t incarnation, voter, since, feature_level, crash, weight, fitted;
+        uint64_t incarnation, voter, since, feature_level, crash, weight, fitted, size;
         const json_t *addr[CLUSTER_NETS];
 };
 
@@ -353,6 +355,7 @@ struct err *cluster__decode_member(struct str id, const json_t *j, struct member
                 JSON_FIELD(struct member_doc, "crash", JSON_F_U64S, crash),
                 JSON_FIELD(struct member_doc, "weight", JSON_F_U64S, weight),
                 JSON_FIELD(struct member_doc, "fitted", JSON_F_U64S, fitted),
+                JSON_FIELD(struct member_doc, "size", JSON_F_U64S, size),
                 JSON_FIELD(struct member_doc, "label", JSON_F_STR, label),
                 JSON_FIELD(struct member_doc, "public", JSON_F_OBJECT, addr[CLUSTER_NET_PUBLIC]),
                 JSON_FIELD(struct member_doc, "data", JSON_F_OBJECT, addr[CLUSTER_NET_DATA]),
@@ -383,6 +386,7 @@ struct err *cluster__decode_member(struct str id, const json_t *j, struct member
         m.voter_id = d.voter;
         m.since = d.since;
         m.crash = d.crash;
+        m.size = d.size;
         m.m.weight = d.weight;
         m.fitted = (uint32_t)d.fitted;
         m.feature_level = d.feature_level;

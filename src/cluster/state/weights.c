@@ -61,6 +61,7 @@ struct err *cluster__weights_admit(const struct state *s, struct member *m, uint
         uint64_t mean = mean_weight(s);
         bool weighted = has_other_target(s, m) ? mean != 0 : s->by_size;
         m->m.weight = m->fitted = 0;
+        m->size = s->feature_level >= FEATURE_LEVEL_8 && m->m.target[0] != '\0' ? size : 0;
         if (m->m.target[0] == '\0' || !weighted)
                 return NULL;
         if (wish != 0) {
@@ -70,6 +71,19 @@ struct err *cluster__weights_admit(const struct state *s, struct member *m, uint
                 m->m.weight = s->by_size && size != 0 ? cluster__weight_of_size(s, size) : mean;
         }
         return NULL;
+}
+
+void cluster__weight_follow(const struct state *s, struct member *m, uint64_t size)
+{
+        ASSERT(size != 0 && s->feature_level >= FEATURE_LEVEL_8);
+        if (weights_alike(m->size, size))
+                return;
+        if (m->size != 0 && m->m.weight != 0) {
+                double scaled = (double)m->m.weight * (double)size / (double)m->size + 0.5;
+                m->m.weight = cluster__weight_of_size(s, (uint64_t)MAX(1.0, MIN(scaled, 0x1p62)));
+                m->fitted = 0;
+        }
+        m->size = size;
 }
 
 /* The number of targets per object in most buckets, or in new ones. */

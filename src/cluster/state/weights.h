@@ -1,7 +1,7 @@
 /* cluster/state/weights.h (inside cluster): the weights of targets in the state. Pure.
  *
- * All targets have a weight, or none has. Placements use fitted weights, which change only by a join or a command,
- * so a target that fails or leaves moves no data between the others. */
+ * All targets have a weight, or none has. Placements use fitted weights, which change only by a join, a command or
+ * a change of disks, so a target that fails or leaves moves no data between the others. */
 #ifndef ORLOP_CLUSTER_STATE_WEIGHTS_H
 #define ORLOP_CLUSTER_STATE_WEIGHTS_H
 
@@ -15,6 +15,8 @@ MUST_CHECK struct err *cluster__weights_admit(const struct state *s, struct memb
 /* INVALID if a target cannot have this weight beside the others. */
 MUST_CHECK struct err *cluster__weight_check(const struct state *s, const char *target,
                                              uint64_t weight);
+/* Scales a target's weight to the new size of its working disks. */
+void cluster__weight_follow(const struct state *s, struct member *m, uint64_t size);
 /* Computes the fitted weights again if a target that is up has none. NO_MEMORY. */
 MUST_CHECK struct err *cluster__weights_fit(struct state *s);
 

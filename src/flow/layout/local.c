@@ -4,6 +4,7 @@
 #include "flow/own/damage.h"
 #include "flow/own/gate.h"
 #include "meta/name.h"
+#include "store/headroom.h"
 
 void flow__layout_ref_encode(const struct layout_ref *ref, struct buf *b)
 {
@@ -36,10 +37,12 @@ struct obj_key flow__slice_key(uint64_t bid, const struct layout_ref *ref, char 
 }
 
 struct err *flow__slice_begin(struct node *n, uint64_t bid, const struct layout_ref *ref, uint64_t size,
-                              struct put **ret)
+                              bool moves, struct put **ret)
 {
         char memory[SLICE_NAME_MAX];
         struct obj_key key = flow__slice_key(bid, ref, memory);
+        if (moves)
+                TRY(store_admit_move(n->store, &key, size));
         return store_put_begin(n->store, &key, (int64_t)size, ret);
 }
 

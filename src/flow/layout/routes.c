@@ -95,7 +95,7 @@ static struct err *do_store(struct rpc_req *rq)
         TRY(rpc_query_u64(rq, "epoch", 0, &x->epoch));
         if (x->in.size > INT64_MAX)
                 return err_new(ERR_MALFORMED, "a slice is too large");
-        TRY(flow__slice_begin(rq->ctx, x->bid, &ref, x->in.size, &x->put));
+        TRY(flow__slice_begin(rq->ctx, x->bid, &ref, x->in.size, rpc_query(rq, "moves").n > 0, &x->put));
         flow__receive_data(&x->in);
         return NULL;
 }

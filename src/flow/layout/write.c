@@ -32,7 +32,7 @@ struct filling {
         struct segments segments;
         uint64_t epoch; /* of a plan that replaces slices, or 0 */
         const struct layout_ref *ref;
-        bool streamed;
+        bool streamed, moves;
         unsigned n, failed;
         struct output out[LAYOUT_SLICES_MAX];
 };
@@ -59,9 +59,11 @@ static struct err *begin(struct filling *f, const struct snapshot *s, struct out
 {
         AUTO_BUF struct buf target = BUF_INIT;
         if (flow__is_self(s, o->to->target))
-                return flow__slice_begin(f->node, f->bid, f->ref, f->segments.slice_size, &o->put);
+                return flow__slice_begin(f->node, f->bid, f->ref, f->segments.slice_size, f->moves, &o->put);
         flow__layout_target(&target, "/data/layout/slice", f->bid, f->ref);
         buf_printf(&target, "&index=%u&size=%lu&epoch=%lu", o->index, (unsigned long)f->segments.slice_size, (unsigned long)f->epoch);
+        if (f->moves)
+                buf_adds(&target, STR("&moves=1"));
         if (f->streamed)
                 buf_adds(&target, STR("&streamed=1"));
         TRY(buf_err(&target));
@@ -226,7 +228,7 @@ struct err *flow__slices_fill(struct node *n, const struct snapshot *s, const st
 {
         struct slice_targets t = flow__slice_targets(s, &s->placement, snapshot_digest(b, ref->name), ref->layout);
         struct filling f = { .node = n, .bid = b->bid, .ref = ref, .epoch = found != NULL ? s->placement.epoch : 0,
-                             .table = table };
+                             .table = table, .moves = !flow__layout_is_open(n, ref->layout) };
         TRY(flow__segments_init(ref->layout, source->size, table, &f.segments));
         plan(&f, s, &t, found);
         struct err *e = f.n > 0 ? fill(&f, s, source) : NULL;

@@ -16,6 +16,7 @@
 #include "os/clock.h"
 #include "os/date.h"
 #include "store/faults.h"
+#include "store/headroom.h"
 #include "store/space.h"
 
 #define STEP ((size_t)128 * 1024) /* fits a bulk buffer */
@@ -65,6 +66,14 @@ static struct err *copy_bytes(const struct installing *in, struct http_reply *re
         return parcel_check_sum(row, sum);
 }
 
+/* A cache makes room by eviction, and the replacement of a damaged file needs none. */
+static struct err *admit_repair(const struct installing *in, const struct parcel *row)
+{
+        if (!in->o->data.complete || in->o->damaged.n > 0 || bck_is_remote(&in->bucket->bck))
+                return NULL;
+        return store_admit_move(in->node->store, &(struct obj_key){ row->bid, row->name }, row->meta.size);
+}
+
 static struct err *fetch(struct installing *in, const struct parcel *row, const struct cluster_member *at,
                          const struct parcel *there, struct staged **ret)
 {
@@ -72,6 +81,7 @@ static struct err *fetch(struct installing *in, const struct parcel *row, const 
         struct rpc_peer peer = cluster_peer_of(at);
         AUTO_REPLY struct http_reply *reply = NULL;
         struct put *put;
+        TRY(admit_repair(in, row));
         TRY((str_eq(row->name, in->o->damaged) ? store_put_begin_replacement : store_put_begin)(
                 n->store, &(struct obj_key){ row->bid, row->name }, (int64_t)row->meta.size, &put));
         store_put_under_lock(put);
@@ -98,6 +108,7 @@ static struct err *stage_small(const struct installing *in, const struct parcel 
 {
         bool repair = head->meta.revision_epoch < in->epoch ||
                       (flow__is_doubtful(in->node) && date_now_ns() - head->meta.mtime_ns > WRITE_AGE_MAX_NS);
+        TRY(admit_repair(in, head));
         if (repair)
                 TRY(store_admit(in->node->store, &(struct obj_key){ head->bid, head->name }, head->meta.size));
         return store_stage_small(in->state->small, ret);

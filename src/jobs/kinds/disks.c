@@ -15,6 +15,7 @@
 #include "os/clock.h"
 #include "store/faults.h"
 #include "store/slices.h"
+#include "store/weights.h"
 
 struct err *jobs_check_disk(struct jobs *js, const struct snapshot *snap, const char *path, bool *ret_disabled)
 {
@@ -93,6 +94,8 @@ struct err *jobs_check_disks(struct jobs *js, const struct snapshot *snap)
                 TRY(jobs_resilver_of_change(js, "a disk responds again"));
         struct store_lack lack = store_lacks(s);
         err_free(cluster_report_disk_losses(jobs__node(js)->cluster, lack.losses)); /* an error must not pause the checks */
+        uint64_t disks, size = store_working_size(s, &disks);
+        err_free(cluster_report_disks(jobs__node(js)->cluster, disks, size));
         bool rebuilt = lack.may_return && lack.losses == 0 && flow_any_replicated(snap) && !flow_any_unreplicated(snap);
         return rebuilt ? store_retire_rebuilt(s) : NULL;
 }

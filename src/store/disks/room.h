@@ -20,5 +20,7 @@ void store__space_throttle(struct store *s, const struct obj_key *key);
 MUST_CHECK struct err *store__space_new(struct store *s, struct space **ret);
 /* See store__space_new. Null is fine. */
 void store__space_free(struct space *sp);
+/* NO_SPACE, with the numbers: the other disks could not take the objects of this one. It may list all of its files. */
+MUST_CHECK struct err *store__space_check_drain(struct store *s, const struct mountpath *mp);
 
 #endif

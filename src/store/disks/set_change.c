@@ -9,11 +9,13 @@
 #include "store/cache.h"
 #include "store/change.h"
 #include "store/commit/commit.h"
+#include "store/detached.h"
 #include "store/disks/background.h"
 #include "store/disks/given_up.h"
 #include "store/disks/openings.h"
 #include "store/disks/outdated.h"
 #include "store/disks/reserve.h"
+#include "store/disks/room.h"
 #include "store/engine.h"
 #include "store/faults.h"
 #include "store/mirror/mirror.h"
@@ -407,6 +409,13 @@ static struct err *refuse_uploads(struct store *s, struct mountpath *mp)
                        mp->path, p.n, p.id);
 }
 
+static void set_detached(struct store *s, struct mountpath *mp, bool detached)
+{
+        atomic_store(&mp->detached, detached);
+        if (detached)
+                store__note_detached(s, mp);
+}
+
 static struct err *take_out(struct store *s, const char *path, bool no_resilver, bool detach, bool *ret_changed)
 {
         ASSERT_MAY_BLOCK();
@@ -424,7 +433,7 @@ static struct err *take_out(struct store *s, const char *path, bool no_resilver,
                 if (detach && atomic_load(&mp->unopened))
                         store__name_given_up(s, mp);
                 TRY(give_up(s, mp));
-                atomic_store(&mp->detached, detach);
+                set_detached(s, mp, detach);
                 return NULL;
         }
         if (nactive <= 1 && state == MOUNTPATH_ACTIVE)
@@ -432,6 +441,8 @@ static struct err *take_out(struct store *s, const char *path, bool no_resilver,
         no_resilver |= state == MOUNTPATH_FAILED; /* it takes no writes: what it holds can not be forgotten there */
         if (!no_resilver)
                 TRY(refuse_uploads(s, mp));
+        if (!no_resilver && !emptying)
+                TRY(store__space_check_drain(s, mp));
         if (!emptying) /* else an earlier call did, and was stopped by what can not be moved */
                 TRY(stop_placing(s, mp));
         if (!no_resilver) {
@@ -441,7 +452,7 @@ static struct err *take_out(struct store *s, const char *path, bool no_resilver,
         if (detach && no_resilver)
                 store__name_given_up(s, mp);
         TRY(leave(s, mp, !no_resilver));
-        atomic_store(&mp->detached, detach);
+        set_detached(s, mp, detach);
         *ret_changed = true;
         return NULL;
 }

@@ -16,17 +16,23 @@
  * file system that can not be asked is left out of the sample. */
 #include <stdatomic.h>
 
+#include <fts.h>
+#include <limits.h>
+#include <stdio.h>
+
 #include "store/disks/reclaim.h"
 #include "store/disks/room.h"
 #include "store/disks/space.h"
 #include "store/disks/trash.h"
 #include "store/engine.h"
+#include "store/headroom.h"
 #include "store/space.h"
 
 #define PERMILLE 1000
 #define HYSTERESIS_PERMILLE 5
 #define RESAMPLE_NS (250 * NS_PER_MS)
 #define RETRY_WITHIN_NS (300 * NS_PER_SEC) /* of a write that was refused */
+#define MOVE_RETRY_NS (60 * NS_PER_SEC)
 #define THROTTLE_NS (2 * NS_PER_SEC)
 #define THROTTLE_LOOK_NS (20 * NS_PER_MS)
 #define RESERVE ((uint64_t)96 << 20)      /* RocksDB's log of at most 64 MiB, and room for what is being written */
@@ -50,7 +56,7 @@ struct space {
         atomic_int limit_pct;  /* marks.out_of_space_pct */
         _Atomic uint64_t room; /* store_room() */
         _Atomic uint64_t refused; /* the size of the last large write that did not fit, until one as large does */
-        _Atomic int64_t refused_ns;
+        _Atomic int64_t refused_ns, move_refused_ns;
         struct mutex lock; /* RANK_LEAF: guards the rest */
         struct watermarks marks;
         struct store_usage usage;
@@ -350,6 +356,83 @@ struct err *store__space_take(struct mountpath *mp, uint64_t bytes)
         }
         return err_new(ERR_NO_SPACE, "out of space: disk %s of node %s has room for %llu more bytes, and the write requires %llu",
                        mp->path, s->target_id, (unsigned long long)room, (unsigned long long)bytes);
+}
+
+static uint64_t room_for_moves(const struct space *sp, const struct fs_usage *fs)
+{
+        uint64_t room = room_of(sp, fs, reserve_of(fs));
+
+        return room - MIN(room, (fs->used + fs->avail) / 100 * STORE_HEADROOM_PCT);
+}
+
+struct err *store_admit_move(struct store *s, const struct obj_key *key, uint64_t size)
+{
+        struct fs_usage fs;
+
+        if (size <= s->o.small_max && atomic_load_explicit(&s->space->plenty, memory_order_relaxed))
+                return NULL;
+        struct mp_set *set = store__set_enter(s);
+        struct mountpath *mp = store__set_choose(set, obj_key_digest(key));
+        AUTO_ERR struct err *broken = fs_usage(mp->orlop_fd, &fs); /* the write itself reports that */
+        store__set_leave(set);
+        uint64_t room = broken ? UINT64_MAX : room_for_moves(s->space, &fs);
+        room -= MIN(room, atomic_load(&mp->promised));
+        if (size <= room)
+                return NULL;
+        s->space->move_refused_ns = clock_mono_ns();
+        return err_new(ERR_NO_SPACE, "out of space: disk %s of node %s has room for %llu more bytes of repaired or moved data, "
+                                     "and the object requires %llu", mp->path, s->target_id, (unsigned long long)room,
+                       (unsigned long long)size);
+}
+
+bool store_refuses_moves(struct store *s)
+{
+        int64_t refused_ns = s->space->move_refused_ns;
+
+        return refused_ns != 0 && clock_mono_ns() - refused_ns < MOVE_RETRY_NS;
+}
+
+/* The size of a disk's data and metadata files. The count ends above `enough`. */
+static uint64_t bytes_on(const struct mountpath *mp, uint64_t enough)
+{
+        char data[PATH_MAX], records[PATH_MAX];
+        uint64_t sum = 0;
+
+        snprintf(data, sizeof(data), "%s/orlop/content", mp->path);
+        snprintf(records, sizeof(records), "%s/orlop/records", mp->path);
+        FTS *walk = fts_open((char *[]){ data, records, NULL }, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
+        if (!walk)
+                return 0;
+        for (const FTSENT *f; sum <= enough && (f = fts_read(walk)) != NULL;)
+                if (f->fts_info == FTS_F)
+                        sum += (uint64_t)f->fts_statp->st_size;
+        (void)fts_close(walk);
+        return sum;
+}
+
+struct err *store__space_check_drain(struct store *s, const struct mountpath *mp)
+{
+        AUTO_FREE struct fs_usage *fs = calloc(STORE_MOUNTPATHS_MAX + 1, sizeof(*fs));
+        unsigned mp_of[STORE_MOUNTPATHS_MAX + 1], sharing[STORE_MOUNTPATHS_MAX + 1] = { 0 };
+        uint64_t used = 0, least = UINT64_MAX, shares = 0;
+        char has[32], needs[32];
+
+        if (!fs)
+                return err_static(ERR_NO_MEMORY);
+        for (unsigned i = 0, n = ask_all(s, fs, mp_of, sharing); i < n; i++) {
+                if (mp_of[i] == mp->index && sharing[i] == MAX(atomic_load(&mp->share), 1u)) {
+                        used = fs[i].used; /* a disk that shares its file system is not checked */
+                        continue;
+                }
+                least = MIN(least, room_for_moves(s->space, &fs[i]) / MAX(sharing[i], 1u));
+                shares += sharing[i];
+        }
+        uint64_t room = least * shares;
+        if (used <= room || bytes_on(mp, room) <= room) /* other programs may use the file system too */
+                return NULL;
+        return err_new(ERR_NO_SPACE, "the data of %s does not fit on the node's other disks: it uses %s, and they have room for %s; "
+                                     "attach another disk or delete objects first",
+                       mp->path, str_size_text(used, needs), str_size_text(room, has));
 }
 
 static bool is_running_out(struct mountpath *mp)

@@ -1,6 +1,7 @@
 /* store/disks/weights.c: see store/weights.h. set_memory.c reads and writes the rows. */
 #include "store/weights.h"
 
+#include "base/hash.h"
 #include "store/disks/mountpath.h"
 #include "store/engine.h"
 
@@ -25,6 +26,22 @@ uint64_t store_size_of(const char *const *paths, unsigned n)
                         size += seen[count++].total;
         }
         return size;
+}
+
+uint64_t store_working_size(struct store *s, uint64_t *ret_digest)
+{
+        const char *paths[STORE_MOUNTPATHS_MAX] = { NULL };
+        unsigned n = 0;
+        *ret_digest = 0;
+        for (unsigned i = 0; i < atomic_load(&s->nmp); i++) {
+                if (atomic_load(&s->mp[i]->state) == MOUNTPATH_DISABLED)
+                        continue;
+                if (atomic_load(&s->mp[i]->hangs_ns) != 0)
+                        return 0;
+                paths[n++] = s->mp[i]->path;
+                *ret_digest = hash_mix(*ret_digest + i + 1);
+        }
+        return store_size_of(paths, n);
 }
 
 static struct err *measure(struct mountpath *mp)
