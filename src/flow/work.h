@@ -37,7 +37,7 @@ struct flow_sites;
 /* What this node may send to a holder without asking (replica/admit.c). */
 struct flow_grant {
         _Atomic uint64_t holder; /* its digest */
-        _Atomic int64_t bytes, expires_ns;
+        _Atomic int64_t bytes, expires_ns, used_ns;
         atomic_bool renewing;
 };
 struct flow_work {
@@ -48,6 +48,7 @@ struct flow_work {
         atomic_uint streams;     /* object/writer.h */
         _Atomic uint64_t range_bytes; /* in buffers of cloud/read.c */
         struct flow_grant grants[FLOW_GRANTS]; /* by the index in the placement */
+        struct task grant_renewal;
         _Atomic uint64_t cache_reserved; /* cloud/cache.c, as are the next two members */
         atomic_bool cache_refused;
         struct flow_cache_use {

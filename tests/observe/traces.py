@@ -264,6 +264,22 @@ def three_nodes():
     del os.environ["ORLOP_ACCESS_KEY"], os.environ["ORLOP_SECRET_KEY"]
 
 
+def calls_of_a_small_put():
+    """After a pause that outlasts a grant of space, the owner still calls each other holder only once."""
+    receiver = Receiver()
+    with Cluster(0, 0, both=3, mountpaths=1) as c, c.wire() as w:
+        enable(w, receiver)
+        until("the setting on all nodes", lambda: all("tracing" in m.ask("/v1/daemon?what=config") for m in c.members))
+        w.expect(w.request("PUT", "/s3/three"))
+
+        def calls():
+            time.sleep(1.5)
+            spans = receiver.trace(ask(w, "PUT", "/s3/three/o", b"x"), lambda t: len({s.node for s in named(t, "disk commit")}) == 3)
+            return [s.name for s in spans if s.kind == Span.SPAN_KIND_CLIENT and s.name != "PUT /s3"]
+        assert calls().count("GET /data/replica/admit") == 2
+        until("a PUT with renewed grants", lambda: calls() == ["PUT /data/replica/update"] * 2)
+
+
 def show(spans, parent, start, depth=0):
     for s in sorted((s for s in spans if s.parent == parent), key=lambda s: s.raw.start_time_unix_nano):
         print(f"{'  ' * depth + s.name:50} {s.node} {(s.raw.end_time_unix_nano - s.raw.start_time_unix_nano) / 1e6:.1f} ms")
@@ -287,7 +303,7 @@ def cloud():
         place.close()
 
 
-for case in (one_node, refused_settings, bad_receivers, tls_and_token, aistore_files, three_nodes, cloud):
+for case in (one_node, refused_settings, bad_receivers, tls_and_token, aistore_files, three_nodes, calls_of_a_small_put, cloud):
     if case.__name__ in sys.argv or len(sys.argv) == 1:
         case()
         print(f"ok {case.__name__}", flush=True)

@@ -1,35 +1,39 @@
 /* api/s3/delete_many.c: DeleteObjects.
  *
- * The request's worker authorizes all keys. Helpers then delete them side by side, so that they
- * share round trips and syncs. The entries of one key keep their order. */
+ * The request's worker authorizes all keys, and sends each owner its share in one call. The owners delete their keys in
+ * bulk (flow/own/bulk.h). Keys whose owner has changed meanwhile, and all keys below feature level 8, are forwarded one
+ * by one. The entries of one key keep their order. */
 #include "api/request/ask.h"
+#include "api/request/reply.h"
 #include "api/s3/authorize.h"
 #include "api/s3/body.h"
-#include "api/s3/delete.h"
+#include "api/s3/delete_wire.h"
 #include "api/s3/lock.h"
 #include "api/s3/ops.h"
-#include "os/helpers.h"
+#include "flow/own/bulk.h"
+#include "os/clock.h"
 #include "s3/write.h"
 
-#define HELPERS_MAX                                                                                \
-        32u /* for all requests of a node together, so that other work keeps its workers */
-#define KEYS_PER_HELPER 4u
+#define FORWARD_WIDTH 32u
+#define KEYS_PER_FORWARDER 4u
+#define PER_KEY_NS                                                                                 \
+        (NS_PER_SEC /                                                                              \
+         4) /* added to an owner's timeout: the versions of one key are deleted in sequence */
 
-static atomic_uint helpers_in_use;
-
-struct entry {
-        struct s3_deletion deletion;
-        struct entry *next_of_key;
-        bool follows; /* an earlier entry has the same key */
-        struct err *err;
-        enum s3_code refusal; /* of `err`, if S3 has a code for it */
+/* The keys that one node deletes, in the order of the request. */
+struct share {
+        const struct s3_req *q;             /* not changed while helpers run */
+        const struct cluster_member *owner; /* if that is another node */
+        struct s3_delete_entry *first, *last;
+        unsigned count;
+        struct buf head, body; /* of the call */
+        bool answered;
 };
 
-struct bulk {
-        const struct s3_req *q; /* not changed while helpers run */
-        struct entry *entries;
-        unsigned count;
-        atomic_uint next;
+struct chains {
+        const struct s3_req *q;
+        struct s3_delete_entry *first[S3_DELETE_KEYS_MAX]; /* of each key */
+        unsigned n;
 };
 
 struct deleting {
@@ -48,12 +52,15 @@ static struct err *delete_at_owner(void *arg, bool *ret_again)
         if (m != NULL)
                 e = api__is_own(a->q->r, n) ? s3_delete_here(a->q, a->d)
                                             : s3_ask_delete(a->q, m, a->d);
-        *ret_again = err_code(e) == ERR_NOT_OWNER;
+        /* All keys together wait for the failover of an unreachable owner only once. */
+        bool patient = clock_mono_ns() - a->q->r->rq->start_ns < API_CALL_NS;
+        *ret_again = err_code(e) == ERR_NOT_OWNER ||
+                     (patient && !api__is_own(a->q->r, n) && api__did_nothing(err_code(e), false));
         return e;
 }
 
 /* A retry changes a request's snapshot and response, so each delete has a copy of the request. */
-static struct err *delete_entry(const struct s3_req *original, struct entry *x)
+static struct err *delete_entry(const struct s3_req *original, struct s3_delete_entry *x)
 {
         AUTO_ARENA struct arena a;
         struct http_resp unused = { .status = 0 };
@@ -68,63 +75,219 @@ static struct err *delete_entry(const struct s3_req *original, struct entry *x)
         q->r = &r;
         r.snap = cluster_pin(r.node->cluster);
         r.bucket = snapshot_bucket_by_id(r.snap, original->r->bucket->bid);
-        struct err *e =
-                r.bucket != NULL && !bck_is_removed(&r.bucket->bck)
-                        ? api__do_at(&r, delete_at_owner, &(struct deleting){ q, &x->deletion },
-                                     "the object's owner does not respond")
-                        : err_new(ERR_BUCKET_NOT_FOUND, "the bucket was deleted");
+        struct err *e;
+        if (r.bucket == NULL || bck_is_removed(&r.bucket->bck))
+                e = err_new(ERR_BUCKET_NOT_FOUND, "the bucket was deleted");
+        else if (q->passed_on)
+                e = s3_delete_here(q, &x->deletion);
+        else
+                e = api__do_at(&r, delete_at_owner, &(struct deleting){ q, &x->deletion },
+                               "the object's owner does not respond");
         x->refusal = q->fault.code;
         cluster_unpin(r.snap);
         return e;
 }
 
-static void delete_entries(void *arg)
+static void delete_chain(void *arg, unsigned i)
 {
-        struct bulk *b = arg;
-        CAUSE_SCOPE(b->q->r->cause);
-        for (unsigned i; (i = atomic_fetch_add(&b->next, 1)) < b->count;) {
-                if (b->entries[i].follows)
-                        continue;
-                for (struct entry *x = &b->entries[i]; x != NULL; x = x->next_of_key)
-                        if (x->err == NULL && x->deletion.key.n <= OBJECT_NAME_MAX)
-                                x->err = delete_entry(b->q, x);
+        const struct chains *c = arg;
+        for (struct s3_delete_entry *x = c->first[i]; x != NULL; x = x->next_of_key) {
+                ASSERT(s3_delete_is_pending(x));
+                err_free(x->err);
+                x->err = delete_entry(c->q, x);
+                if (s3_delete_is_pending(
+                            x)) /* the key's later entries must not overtake this one */
+                        return;
         }
 }
 
-static void delete_all(struct bulk *b)
+static void make_chains(const struct share *s, struct chains *c)
 {
-        unsigned used = atomic_load(&helpers_in_use), n;
-        do
-                n = MIN(b->count / KEYS_PER_HELPER, HELPERS_MAX - used);
-        while (!atomic_compare_exchange_weak(&helpers_in_use, &used, used + n));
-        struct helpers *helpers =
-                helpers_start(b->q->r->node->pool, POOL_DATA, n, delete_entries, b);
-        delete_entries(b);
-        helpers_join(helpers);
-        atomic_fetch_sub(&helpers_in_use, n);
+        struct s3_delete_entry *last[S3_DELETE_KEYS_MAX];
+        c->q = s->q;
+        c->n = 0;
+        for (struct s3_delete_entry *x = s->first; x != NULL; x = x->next) {
+                unsigned i = 0;
+                while (i < c->n && !str_eq(c->first[i]->deletion.key, x->deletion.key))
+                        i++;
+                if (i == c->n)
+                        c->first[c->n++] = x;
+                else
+                        last[i]->next_of_key = x;
+                x->next_of_key = NULL;
+                last[i] = x;
+        }
 }
 
-static void add_entry(struct s3_req *q, struct bulk *b, const struct s3_delete_key *k)
+static void delete_owned(void *share)
 {
-        struct entry *x = &b->entries[b->count];
+        struct chains c;
+        make_chains(share, &c);
+        flow_bulk_each(c.q->r->node, c.q->r->bucket, c.n, delete_chain, &c);
+}
+
+static void add_to_share(struct share *s, struct s3_delete_entry *x)
+{
+        ASSERT(s->count < S3_DELETE_KEYS_MAX);
+        x->next = NULL;
+        *(s->count++ > 0 ? &s->last->next : &s->first) = x;
+        s->last = x;
+}
+
+/* ---- at an owner ---- */
+
+static struct err *delete_share(struct s3_req *q)
+{
+        AUTO_BUF struct buf out = BUF_INIT;
+        struct share own = { .q = q };
+        struct s3_delete_entry *entries;
+        struct str bytes;
+        unsigned count;
+        TRY(s3_read_all(q, S3_READ_DELETE_MAX, &bytes));
+        TRY(s3_deletions_decode(bytes, q->r->arena, &entries, &count));
+        for (unsigned i = 0; i < count; i++)
+                add_to_share(&own, &entries[i]);
+        q->r->role_target = true;
+        delete_owned(&own);
+        for (unsigned i = 0; i < count; i++) {
+                s3_deleted_encode(&entries[i], &out);
+                err_free(entries[i].err);
+        }
+        return api_reply_buf(q->r, "application/octet-stream", &out);
+}
+
+/* ---- at the node that the client has asked ---- */
+
+static struct err *prepare_call(struct s3_req *q, struct share *s, struct rpc_fan *ret)
+{
+        struct str bucket = str_percent_encode(q->r->arena, q->t.bucket, false);
+        struct str target = bucket.p != NULL ? str_printf(q->r->arena, "/s3/" STR_FMT "?delete",
+                                                          STR_ARG(bucket))
+                                             : STR_NONE;
+        s3_add_asker(q, &s->head);
+        for (const struct s3_delete_entry *x = s->first; x != NULL; x = x->next)
+                s3_deletion_encode(&x->deletion, &s->body);
+        ret->peer = cluster_peer_of(s->owner);
+        ret->stream = true;
+        ret->rq = (struct rpc_request){ .method = "POST",
+                                        .target = target,
+                                        .head = buf_str(&s->head),
+                                        .body = buf_str(&s->body),
+                                        .replay_any = true,
+                                        .idle_timeout_ns = API_CALL_NS + s->count * PER_KEY_NS,
+                                        .ret_answered = &s->answered };
+        return target.p == NULL || s->head.bad || s->body.bad ? err_static(ERR_NO_MEMORY) : NULL;
+}
+
+static struct err *read_results(const struct share *s, struct http_reply *reply)
+{
+        AUTO_BUF struct buf body = BUF_INIT;
+        struct str status = http_reply_header(reply, STR("Orlop-Status"));
+        if (!str_eq(status, STR("200")))
+                return err_new(ERR_UNAVAILABLE, "status " STR_FMT, STR_ARG(status));
+        TRY(http_reply_read_all(reply, RPC_JSON_MAX, &body));
+        return s3_deleted_decode(buf_str(&body), s->first);
+}
+
+/* The entries stay pending only if the owner has refused the call or cannot be reached. */
+static void end_call(const struct share *s, const struct rpc_fan *call)
+{
+        AUTO_REPLY struct http_reply *reply = call->reply;
+        AUTO_ERR struct err *e = call->err != NULL ? call->err : read_results(s, reply);
+        char text[192];
+        if (e == NULL || (reply == NULL && api__did_nothing(e->code, s->answered)))
+                return;
+        for (struct s3_delete_entry *x = s->first; x != NULL; x = x->next) {
+                err_free(x->err);
+                x->refusal = S3_OK;
+                x->err = err_new(ERR_UNAVAILABLE,
+                                 "the object's owner has not confirmed the delete: %s",
+                                 err_text(e, text, sizeof(text)));
+        }
+}
+
+/* shares[0] is this node's. Returns the number of further shares. */
+static unsigned divide(struct s3_req *q, struct s3_delete_entry *entries, unsigned count,
+                       struct share *shares)
+{
+        const struct snapshot *s = q->r->snap;
+        unsigned others = 0;
+        for (struct s3_delete_entry *x = entries; x < entries + count; x++) {
+                if (!s3_delete_is_pending(x))
+                        continue;
+                const struct cluster_node *n =
+                        snapshot_owner_of(s, snapshot_digest(q->r->bucket, x->deletion.key));
+                const struct cluster_member *m =
+                        n != NULL ? snapshot_member(s, str_of(n->member)) : NULL;
+                if (m == NULL)
+                        continue;
+                unsigned i = api__is_own(q->r, n) ? 0 : 1;
+                while (i > 0 && i <= others && shares[i].owner != m)
+                        i++;
+                if (i > others)
+                        shares[++others].owner = m;
+                add_to_share(&shares[i], x);
+        }
+        return others;
+}
+
+/* Without memory, the entries stay pending. */
+static void delete_at_owners(struct s3_req *q, struct s3_delete_entry *entries, unsigned count)
+{
+        size_t most = (size_t)MIN(count, q->r->snap->member_count) + 1;
+        struct share *shares = arena_zalloc(q->r->arena, most * sizeof(*shares));
+        struct rpc_fan *calls = arena_zalloc(q->r->arena, most * sizeof(*calls));
+        AUTO_ERR struct err *e = NULL;
+        if (shares == NULL || calls == NULL)
+                return;
+        shares[0].q = q;
+        unsigned others = divide(q, entries, count, shares);
+        for (unsigned i = 1; i <= others && e == NULL; i++)
+                e = prepare_call(q, &shares[i], &calls[i]);
+        if (e == NULL)
+                rpc_fanout_beside(cluster_rpc(q->r->node->cluster), calls + 1, others, 0,
+                                  delete_owned, &shares[0]);
+        for (unsigned i = 1; i <= others; i++) {
+                if (e == NULL)
+                        end_call(&shares[i], &calls[i]);
+                buf_fini(&shares[i].head);
+                buf_fini(&shares[i].body);
+        }
+}
+
+static void delete_pending(struct s3_req *q, struct s3_delete_entry *entries, unsigned count)
+{
+        struct share rest = { .q = q };
+        struct chains c;
+        for (unsigned i = 0; i < count; i++)
+                if (s3_delete_is_pending(&entries[i]))
+                        add_to_share(&rest, &entries[i]);
+        make_chains(&rest, &c);
+        flow_bulk_run(q->r->node, MIN(c.n / KEYS_PER_FORWARDER + 1, FORWARD_WIDTH), c.n,
+                      delete_chain, &c);
+}
+
+static void authorize_entry(struct s3_req *q, const struct s3_delete_key *k,
+                            struct s3_delete_entry *x)
+{
         x->deletion = (struct s3_deletion){ .key = k->key,
                                             .version = k->version_id,
                                             .match = k->etag,
                                             .modified = k->modified,
                                             .size = k->size,
                                             .bypass = s3_lock_bypass(q) };
-        if (k->key.n <= OBJECT_NAME_MAX) /* otherwise there is no such object */
-                x->err = s3_authorize_delete(q, k->key, k->version_id);
+        if (k->key.n > OBJECT_NAME_MAX) /* there is no such object */
+                return;
+        x->err = s3_authorize_delete(q, k->key, k->version_id);
         x->refusal = q->fault.code;
         q->fault.code = S3_OK;
-        for (unsigned i = b->count++; i-- > 0 && !x->follows;) {
-                x->follows = str_eq(b->entries[i].deletion.key, k->key);
-                if (x->follows)
-                        b->entries[i].next_of_key = x;
-        }
+        if (x->err == NULL)
+                x->err = err_static(ERR_NOT_OWNER);
+        else if (s3_delete_is_pending(x))
+                x->err = err_recode(x->err, ERR_UNAVAILABLE, "the permissions cannot be checked");
 }
 
-static void write_result(struct buf *out, struct entry *x, bool quiet)
+static void write_result(struct buf *out, struct s3_delete_entry *x, bool quiet)
 {
         const struct s3_deletion *d = &x->deletion;
         char text[256];
@@ -144,6 +307,8 @@ struct err *s3__delete_objects(struct s3_req *q)
         AUTO_BUF struct buf b = BUF_INIT;
         struct s3_delete list;
         struct str text;
+        if (q->passed_on)
+                return delete_share(q);
         if (!q->body.rules.has_md5 && q->body.rules.cksum == S3_CKSUM_NONE &&
             !q->body.rules.unproven)
                 return s3_refuse(q, S3_INVALID_REQUEST,
@@ -151,17 +316,18 @@ struct err *s3__delete_objects(struct s3_req *q)
                                  "x-amz-checksum-*");
         TRY(s3_read_all(q, S3_READ_DELETE_MAX, &text));
         TRY(s3_judge(q, s3_read_delete(q->r->arena, text, &list, &q->fault)));
-        struct bulk all = { .q = q,
-                            .entries = arena_zalloc(q->r->arena,
-                                                    ((size_t)list.n + 1) * sizeof(struct entry)) };
-        if (all.entries == NULL)
+        struct s3_delete_entry *entries =
+                arena_zalloc(q->r->arena, ((size_t)list.n + 1) * sizeof(*entries));
+        if (entries == NULL)
                 return err_static(ERR_NO_MEMORY);
         for (unsigned i = 0; i < list.n; i++)
-                add_entry(q, &all, &list.keys[i]);
-        delete_all(&all);
+                authorize_entry(q, &list.keys[i], &entries[i]);
+        if (q->r->snap->feature_level >= FEATURE_LEVEL_8)
+                delete_at_owners(q, entries, list.n);
+        delete_pending(q, entries, list.n);
         s3_write_delete_begin(&b);
         for (unsigned i = 0; i < list.n; i++)
-                write_result(&b, &all.entries[i], list.quiet);
+                write_result(&b, &entries[i], list.quiet);
         s3_write_delete_end(&b);
         return s3_reply_xml(q, &b);
 }

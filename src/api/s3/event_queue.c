@@ -145,27 +145,40 @@ struct err *event_queue_add(struct event_queue *q, int64_t when_ns, struct str m
         return NULL;
 }
 
-static bool read_line_locked(struct event_queue *q, struct queued_event *ret)
+static struct err *read_line_locked(struct event_queue *q, int64_t at, struct queued_event *ret)
 {
-        size_t most = (size_t)MIN((int64_t)EVENT_LINE_MAX, q->size - q->at);
-        struct err *e = file_pread_full(q->first.fd, ret->line, most, q->at);
-        const char *end = e == NULL ? memchr(ret->line, '\n', most) : NULL;
-        if (end == NULL) { /* torn by a crash, or unreadable: nothing after it can be found */
-                log_err(LOG_ERROR, LOG_FOLDER, e != NULL ? e : err_static(ERR_CORRUPT), "events for %s are lost", q->name);
-                return false;
-        }
+        size_t most = (size_t)MIN((int64_t)EVENT_LINE_MAX, q->size - at);
+        TRY(file_pread_full(q->first.fd, ret->line, most, at));
+        const char *end = memchr(ret->line, '\n', most);
+        if (end == NULL)
+                return err_static(ERR_CORRUPT);
         ret->length = (size_t)(end - ret->line) + 1;
         ret->message = (struct str){ ret->line, ret->length - 1 };
         if (!str_i64(str_cut(&ret->message, ' '), &ret->when_ns) || ret->when_ns < 0)
                 ret->when_ns = 0;
-        return true;
+        return NULL;
+}
+
+bool event_queue_peek_later(struct event_queue *q, size_t skip, struct queued_event *ret)
+{
+        LOCK_SCOPE(&q->lock);
+        if (q->at + (int64_t)skip >= q->size)
+                return false;
+        AUTO_ERR struct err *e = read_line_locked(q, q->at + (int64_t)skip, ret);
+        return e == NULL;
 }
 
 bool event_queue_peek(struct event_queue *q, struct queued_event *ret)
 {
         LOCK_SCOPE(&q->lock);
-        if (q->at < q->size && read_line_locked(q, ret))
-                return true;
+        if (q->at < q->size) {
+                struct err *e = read_line_locked(q, q->at, ret);
+                if (e == NULL)
+                        return true;
+                /* torn by a crash, or unreadable: nothing after it can be found */
+                log_err(LOG_ERROR, LOG_FOLDER, e, "events for %s are lost", q->name);
+        }
+        q->done = 0;
         if (q->size > 0) {
                 log_err(LOG_WARN, LOG_FOLDER, file_truncate(q->first.fd, 0), "events for %s", q->name);
                 if (q->spare.fd >= 0)
@@ -179,6 +192,7 @@ bool event_queue_peek(struct event_queue *q, struct queued_event *ret)
 void event_queue_pop(struct event_queue *q, const struct queued_event *e)
 {
         q->at += (int64_t)e->length;
+        q->done >>= 1;
         if (++q->sent % MARK_EVERY == 0)
                 mark(q);
 }

@@ -20,6 +20,7 @@ struct event_queue {
         int64_t size;  /* guarded by lock */
         int64_t at;    /* the taker's; the file is emptied under the lock */
         unsigned sent; /* the taker's */
+        uint32_t done; /* the taker's: bit i says that the i-th oldest message was delivered ahead of its turn */
 };
 /* Opens or creates it. `name` is borrowed, and `s` may be null. Close it also after an error. */
 MUST_CHECK struct err *event_queue_open(struct event_queue *q, const char *name, const char *state_dir, struct store *s);
@@ -36,7 +37,9 @@ struct queued_event {
 };
 /* Reads the oldest message, which stays. False: there is none. */
 bool event_queue_peek(struct event_queue *q, struct queued_event *ret);
-/* Removes that message. After a crash, some come again. */
+/* Reads the message that follows the oldest ones, whose lengths add up to `skip`. */
+bool event_queue_peek_later(struct event_queue *q, size_t skip, struct queued_event *ret);
+/* Removes the oldest message. After a crash, some come again. */
 void event_queue_pop(struct event_queue *q, const struct queued_event *e);
 
 #endif

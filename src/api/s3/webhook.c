@@ -11,6 +11,7 @@
 #include "cluster/notifications.h"
 #include "net/http_client.h"
 #include "os/clock.h"
+#include "os/crew.h"
 #include "os/date.h"
 #include "os/secret.h"
 #include "s3/event.h"
@@ -21,6 +22,8 @@
 #define RETRY_LAST_NS (60 * NS_PER_SEC)
 #define LOOK_EVERY_NS NS_PER_SEC /* for entries that other targets have written */
 #define CALL_NS (5 * NS_PER_SEC)
+#define WINDOW 16u      /* events in transit */
+#define WINDOW_LEAST 8u /* fewer are not worth threads */
 #define TOKEN_MAX 8192u
 
 /* ---- messages ---- */
@@ -182,13 +185,77 @@ static struct err *send_change(void *arg, const struct object_change *c, struct 
         return send_event(arg, c->when_ns, buf_str(&message));
 }
 
+/* The oldest events of this node's queue, as far as their keys differ. */
+struct window {
+        struct webhook *hook;
+        unsigned n;
+        atomic_uint next;
+        struct err *errors[WINDOW];
+        struct queued_event events[WINDOW];
+};
+
+/* Keys are percent-encoded, and the quotes in other values are escaped. */
+static struct str key_of(const struct queued_event *event)
+{
+        const struct str field = STR("\"key\":\"");
+        ptrdiff_t at = str_find_str(event->message, field);
+        struct str rest = at >= 0 ? str_skip(event->message, (size_t)at + field.n) : STR("");
+        return str_cut(&rest, '"');
+}
+
+static unsigned fill_window(struct window *w)
+{
+        size_t skip = 0;
+        for (unsigned n = 1; n < WINDOW; n++) {
+                skip += w->events[n - 1].length;
+                if (!event_queue_peek_later(&w->hook->own, skip, &w->events[n]))
+                        return n;
+                struct str key = key_of(&w->events[n]);
+                for (unsigned i = 0; i < n; i++)
+                        if (str_eq(key_of(&w->events[i]), key))
+                                return n;
+        }
+        return WINDOW;
+}
+
+static void send_from_window(void *arg)
+{
+        struct window *w = arg;
+        for (unsigned i; (i = atomic_fetch_add(&w->next, 1)) < w->n;)
+                w->errors[i] = w->hook->own.done & 1u << i ? NULL : send_event(w->hook, w->events[i].when_ns, w->events[i].message);
+}
+
+static struct err *send_window(struct window *w)
+{
+        struct err *e = NULL;
+        atomic_store(&w->next, 0);
+        crew_run("webhook", w->n, send_from_window, w);
+        for (unsigned i = 0; i < w->n; i++)
+                w->hook->own.done |= (uint32_t)(w->errors[i] == NULL) << i;
+        for (unsigned i = 0; i < w->n; i++)
+                if ((e = err_first(e, w->errors[i])) == NULL)
+                        event_queue_pop(&w->hook->own, &w->events[i]);
+        return e;
+}
+
+/* The first event goes alone, to show that the receiver works. */
+static struct err *send_own(struct webhook *h)
+{
+        AUTO_FREE struct window *w = malloc(sizeof(*w));
+        if (w == NULL)
+                return err_static(ERR_NO_MEMORY);
+        w->hook = h;
+        for (bool works = false; event_queue_peek(&h->own, &w->events[0]); works = true) {
+                unsigned n = works ? fill_window(w) : 1;
+                w->n = n >= WINDOW_LEAST ? n : 1;
+                TRY(send_window(w));
+        }
+        return NULL;
+}
+
 static struct err *send_all(struct webhook *h, struct change_cursor *cursor)
 {
-        struct queued_event event;
-        while (event_queue_peek(&h->own, &event)) {
-                TRY(send_event(h, event.when_ns, event.message));
-                event_queue_pop(&h->own, &event);
-        }
+        TRY(send_own(h));
         TRY(flow_change_log_read(h->node, str_of(h->queue), cursor, send_change, h));
         atomic_store(&h->counts->failing_ns, 0);
         return NULL;
@@ -203,7 +270,7 @@ static void move_to_log(struct webhook *h)
                 struct change_subscription to;
                 arena_init(&a, 0, 0);
                 AUTO_ERR struct err *e = subscription(h, (struct str[]){ STR_NONE, STR_NONE, event.message }, 3, &a, &to);
-                if (e == NULL)
+                if (e == NULL && !(h->own.done & 1))
                         e = flow_change_log_append(h->node, &to, &(struct object_change){ .when_ns = event.when_ns });
                 if (e != NULL)
                         return;
@@ -260,7 +327,7 @@ struct err *webhook_set_token_file(struct webhook *h, struct str path)
 
 struct err *webhook_start(struct webhook *h, struct node *n, const char *state_dir)
 {
-        const struct http_client_options o = { .connect_timeout_ns = CALL_NS, .total_timeout_ns = CALL_NS, .max_idle = 1 };
+        const struct http_client_options o = { .connect_timeout_ns = CALL_NS, .total_timeout_ns = CALL_NS, .max_idle = WINDOW };
         h->node = n;
         TRY(event_queue_open(&h->own, h->name, state_dir, n->store));
         TRY(http_client_new(&o, &h->client));

@@ -42,7 +42,8 @@ struct change_cursor {
         uint64_t seq;    /* of the snapshot when they last were */
         int64_t full_ns; /* clock_mono of that */
 };
-/* Takes one change. After an error the entry stays. */
+/* Takes one change. After an error the entry stays. Changes of different names come on up to 16 threads at once; a
+ * change without a name comes alone. */
 typedef struct err *change_take_fn(void *arg, const struct object_change *c, struct str detail);
 /* Passes this target's entries of a queue to `take`, oldest first, until none is left or `take` fails. One thread for
  * each queue. Errors: the first one of `take`, or of the log. */

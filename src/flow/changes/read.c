@@ -8,16 +8,27 @@
 
 #include "base/log.h"
 #include "flow/changes/record.h"
+#include "flow/own/bulk.h"
 #include "os/clock.h"
 #include "os/crew.h"
 
 #define PAGE 128u
-#define PER_DELETER 8u                    /* entries at least; the deleters of a page share their syncs */
+#define TAKERS 16u   /* changes that a subscriber gets at a time */
+#define PER_TAKER 4u /* changes at least */
 #define ORPHAN_NS (15 * NS_PER_SEC)       /* longer than a write waits for its holders */
 #define FULL_EVERY_NS (60 * NS_PER_SEC)
 #define FULL_UNSETTLED_NS (2 * NS_PER_SEC) /* while a rebalance may bring entries */
 #define ENTRY_MAX ((uint64_t)64 << 10)
 #define RECOVERED_MAX 16u /* versions that one intent may stand for */
+
+struct ready {
+        struct change_entry entry;
+        struct str key;
+        struct stamp stamp;
+        struct ready *next_of_name;
+        bool follows; /* an earlier change has the same name */
+        bool taken;
+};
 
 struct pass {
         struct node *node;
@@ -38,7 +49,10 @@ struct pass {
                 struct stamp stamp;
         } taken[CHANGE_NAMES_MAX];
         unsigned ntaken;
-        atomic_uint deleted;
+        struct ready *ready; /* up to PAGE changes that the subscriber is about to get, oldest first */
+        unsigned nready;
+        atomic_uint next_ready;
+        struct err *_Atomic refusal; /* the subscriber's first */
         atomic_bool undeleted;
 };
 
@@ -122,6 +136,48 @@ static struct err *recover(struct pass *p, const struct change_entry *intent, bo
         return NULL;
 }
 
+/* ---- changes of different names, side by side ---- */
+
+static void add_ready(struct pass *p, const struct change_entry *entry, struct str key, struct stamp stamp)
+{
+        ASSERT(p->nready < PAGE);
+        struct ready *r = &p->ready[p->nready];
+        *r = (struct ready){ .entry = *entry, .key = key, .stamp = stamp };
+        for (unsigned i = p->nready++; i-- > 0 && !r->follows;) {
+                r->follows = str_eq(p->ready[i].entry.change.name, entry->change.name);
+                if (r->follows)
+                        p->ready[i].next_of_name = r;
+        }
+}
+
+static void run_taker(void *arg)
+{
+        struct pass *p = arg;
+        for (unsigned i; (i = atomic_fetch_add(&p->next_ready, 1)) < p->nready;) {
+                struct ready *r = p->ready[i].follows ? NULL : &p->ready[i];
+                for (; r != NULL && atomic_load(&p->refusal) == NULL; r = r->next_of_name) {
+                        struct err *none = NULL, *e = p->take(p->arg, &r->entry.change, r->entry.detail);
+                        r->taken = e == NULL;
+                        if (!atomic_compare_exchange_strong(&p->refusal, &none, e))
+                                err_free(e);
+                }
+        }
+}
+
+static struct err *take_ready(struct pass *p)
+{
+        atomic_store(&p->next_ready, 0);
+        crew_run("changes", MIN(p->nready / PER_TAKER + 1, TAKERS), run_taker, p);
+        for (const struct ready *r = p->ready; r < p->ready + p->nready; r++) {
+                if (!r->taken)
+                        continue;
+                p->taken[p->ntaken].key = r->key;
+                p->taken[p->ntaken++].stamp = r->stamp;
+        }
+        p->nready = 0;
+        return atomic_exchange(&p->refusal, NULL);
+}
+
 /* ---- one entry ---- */
 
 /* From "QUEUE/TIME-NODE-N"; zero for another name. */
@@ -161,7 +217,11 @@ static struct err *take_entry(struct pass *p, struct str key)
         } else if (e != NULL) {
                 done = false;
                 log_err(LOG_DEBUG, LOG_FOLDER, e, "cannot read " STR_FMT " in the change log", STR_ARG(key));
+        } else if (!entry.pending && entry.change.name.n > 0 && p->ntaken > 0) {
+                add_ready(p, &entry, key, stamp); /* the first of a page has shown that the subscriber works */
+                return NULL;
         } else {
+                TRY(take_ready(p));
                 TRY(entry.pending ? recover(p, &entry, &done) : p->take(p->arg, &entry.change, entry.detail));
         }
         if (!done) {
@@ -176,15 +236,15 @@ static struct err *take_entry(struct pass *p, struct str key)
 /* ---- one pass ---- */
 
 /* The condition keeps an outcome that has replaced its intent meanwhile. */
-static void delete_taken(void *arg)
+static void delete_taken(void *arg, unsigned i)
 {
         struct pass *p = arg;
-        for (unsigned i; (i = atomic_fetch_add(&p->deleted, 1)) < p->ntaken && !atomic_load(&p->undeleted);) {
-                const struct obj_cond same = { .kind = COND_STAMP, .stamp = p->taken[i].stamp };
-                AUTO_ERR struct err *e = flow_delete_if(p->node, p->log, p->taken[i].key, &same);
-                if (e != NULL && e->code != ERR_NOT_FOUND && e->code != ERR_NOT_OWNER && e->code != ERR_PRECONDITION)
-                        atomic_store(&p->undeleted, true);
-        }
+        const struct obj_cond same = { .kind = COND_STAMP, .stamp = p->taken[i].stamp };
+        if (atomic_load(&p->undeleted))
+                return;
+        AUTO_ERR struct err *e = flow_delete_if(p->node, p->log, p->taken[i].key, &same);
+        if (e != NULL && e->code != ERR_NOT_FOUND && e->code != ERR_NOT_OWNER && e->code != ERR_PRECONDITION)
+                atomic_store(&p->undeleted, true);
 }
 
 static struct err *scan_page(struct pass *p, struct str after)
@@ -206,8 +266,7 @@ static struct err *scan_page(struct pass *p, struct str after)
 
 static struct err *delete_page(struct pass *p)
 {
-        atomic_store(&p->deleted, 0);
-        crew_run("changes", MIN(p->page / 16, p->ntaken / PER_DELETER + 1), delete_taken, p);
+        flow_bulk_each(p->node, p->log, p->ntaken, delete_taken, p);
         if (atomic_load(&p->undeleted))
                 return err_new(ERR_UNAVAILABLE, "cannot delete entries of the change log, so they will be read again");
         return NULL;
@@ -217,8 +276,12 @@ static struct err *take_page(struct pass *p)
 {
         struct err *e = NULL;
         p->ntaken = 0;
+        p->ready = arena_alloc(&p->arena, (p->count + 1) * sizeof(*p->ready));
+        if (p->ready == NULL)
+                return err_static(ERR_NO_MEMORY);
         for (unsigned i = 0; i < p->count && e == NULL; i++)
                 e = take_entry(p, p->keys[i]);
+        e = err_first(e, take_ready(p));
         return err_first(e, delete_page(p));
 }
 

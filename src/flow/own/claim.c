@@ -2,6 +2,7 @@
 #include "flow/own/claim.h"
 
 #include "flow/work.h"
+#include "net/rpc_bulk.h"
 
 static struct flow_stripe *stripe_of(struct node *n, uint64_t bid, struct str name)
 {
@@ -28,10 +29,14 @@ struct err *flow__claim(struct node *n, uint64_t bid, struct str name, int64_t d
 {
         struct flow_stripe *stripe = stripe_of(n, bid, name);
         LOCK_SCOPE(&stripe->lock);
-        while (!claim_locked(stripe, bid, name, ret))
-                if (!cond_wait_until(&stripe->ended, &stripe->lock, deadline))
-                        return err_new(ERR_UNAVAILABLE, "other writes of the object take too long");
-        return NULL;
+        bool claimed = claim_locked(stripe, bid, name, ret);
+        if (claimed)
+                return NULL;
+        rpc_bulk_suspend(); /* the lock's holder may be waiting for this thread's call */
+        while (!claimed && cond_wait_until(&stripe->ended, &stripe->lock, deadline))
+                claimed = claim_locked(stripe, bid, name, ret);
+        rpc_bulk_resume();
+        return claimed ? NULL : err_new(ERR_UNAVAILABLE, "other writes of the object take too long");
 }
 
 bool flow__try_claim(struct node *n, uint64_t bid, struct str name, struct flow_claim *ret)

@@ -6,6 +6,7 @@
 #include "flow/layout/later.h"
 #include "flow/layout/routes.h"
 #include "flow/own/pins.h"
+#include "flow/replica/admit.h"
 #include "flow/replica/chain.h"
 #include "flow/replica/health.h"
 #include "flow/replica/mend.h"
@@ -93,11 +94,13 @@ struct err *flow__protocols_start(struct node *n)
         n->work->name_bytes_max = NAME_BYTES_MAX;
         n->work->predecessor = &flow__coded_predecessor;
         TRY(flow__coded_trims_start(n));
+        TRY(task_start(&n->work->grant_renewal, "space-grants", 0, flow__admit_renew, n));
         return flow__layouts_start(n);
 }
 
 void flow__protocols_stop(struct node *n)
 {
+        task_stop(&n->work->grant_renewal);
         flow__coded_trims_stop(n);
         flow__layouts_stop(n);
         flow__pins_stop(n);

@@ -4,31 +4,67 @@
 #include "flow/own/ask.h"
 #include "flow/replica/holders.h"
 #include "flow/work.h"
+#include "net/rpc_bulk.h"
 #include "os/clock.h"
 #include "store/space.h"
 
 #define GRANT_NS NS_PER_SEC
 #define RENEW_BEFORE_NS (GRANT_NS / 4)
+#define RENEW_EVERY_NS (GRANT_NS / 2)
+#define KEEP_NS (60 * NS_PER_SEC) /* a grant is renewed for so long after its last use */
+#define KEPT_MAX 32u              /* grants, so that the idle traffic of a node has a bound */
 #define WAIT_NS (2 * NS_PER_SEC)
 #define RECORD_BYTES 512       /* counted for the metadata of each write */
 #define SILENT_GRANT (1 << 20) /* assumed for a holder that does not respond */
 #define GRANT_MAX (UINT64_C(256) << 20)
 
-static struct err *ask(struct node *n, const struct cluster_member *holder,
-                       const struct obj_key *key, uint64_t size, int64_t *ret)
+/* Takes the call's result. A holder that is silent keeps what it has granted, unless a write is waiting. */
+static struct err *note_grant(struct flow_grant *g, uint64_t holder, struct rpc_fan *call,
+                              bool for_write)
 {
-        AUTO_BUF struct buf target = BUF_INIT, body = BUF_INIT;
+        struct buf_reader in = buf_reader_of(buf_str(&call->body));
+        bool full = err_code(call->err) == ERR_NO_SPACE;
+        if (call->err == NULL || full || for_write) {
+                g->bytes = full                ? 0
+                           : call->err != NULL ? SILENT_GRANT
+                                               : (int64_t)(buf_get_u64(&in) & INT64_MAX);
+                g->holder = holder;
+                g->expires_ns = clock_mono_coarse_ns() + GRANT_NS;
+                g->renewing = false;
+        }
+        buf_fini(&call->body);
+        if (full)
+                return call->err;
+        err_free(call->err);
+        return NULL;
+}
+
+/* Asks the targets with these indexes in the placement, all at once. A size of 0 only renews their grants. */
+static struct err *ask(struct node *n, const struct snapshot *s, const unsigned *at, unsigned count,
+                       const struct obj_key *key, uint64_t size)
+{
+        AUTO_BUF struct buf target = BUF_INIT;
         AUTO_ARENA struct arena a;
-        struct rpc_peer peer = cluster_peer_of(holder);
-        arena_init(&a, 1024, 0);
+        struct err *e = NULL;
+        arena_init(&a, 4096, 0);
+        struct rpc_fan *calls = arena_zalloc(&a, count * sizeof(*calls));
         flow__peer_target(&target, "/data/replica/admit", key->bid, key->name, &a);
         buf_printf(&target, "&size=%lu", (unsigned long)size);
-        TRY(buf_err(&target));
-        TRY(rpc_call(cluster_rpc(n->cluster), &peer, "GET", buf_cstr(&target), STR_NONE,
-                     clock_mono_ns() + WAIT_NS, 64, &body));
-        struct buf_reader in = buf_reader_of(buf_str(&body));
-        *ret = (int64_t)(buf_get_u64(&in) & INT64_MAX);
-        return NULL;
+        if (calls == NULL || target.bad)
+                return err_static(ERR_NO_MEMORY);
+        for (unsigned i = 0; i < count; i++) {
+                calls[i].peer =
+                        cluster_peer_of(snapshot_member(s, str_of(s->placement.ids[at[i]])));
+                calls[i].rq = (struct rpc_request){ .method = "GET",
+                                                    .target = buf_str(&target),
+                                                    .max = 64 };
+        }
+        rpc_bulk_fanout(cluster_rpc(n->cluster), calls, count,
+                        clock_mono_ns() + (size > 0 ? WAIT_NS : RENEW_EVERY_NS));
+        for (unsigned i = 0; i < count; i++)
+                e = err_first(e, note_grant(&n->work->grants[at[i] % FLOW_GRANTS],
+                                            s->placement.digests[at[i]], &calls[i], size > 0));
+        return e;
 }
 
 /* One write renews a grant shortly before it expires, while the others still use it. */
@@ -51,21 +87,38 @@ struct err *flow__admit(struct node *n, const struct snapshot *s, const struct b
         if (h.n == 0 || !flow__is_self(s, p->ids[h.at[0]]))
                 return NULL;
         size += RECORD_BYTES;
+        unsigned lacking[BUCKET_COPIES_MAX], count = 0;
+        int64_t now = clock_mono_coarse_ns();
         for (unsigned i = 1; i < h.n; i++) {
                 struct flow_grant *g = &n->work->grants[h.at[i] % FLOW_GRANTS];
-                int64_t granted = SILENT_GRANT;
-                if (use_grant(g, p->digests[h.at[i]], size))
-                        continue;
-                const struct cluster_member *holder = snapshot_member(s, str_of(p->ids[h.at[i]]));
-                struct err *e = ask(n, holder, &(struct obj_key){ b->bid, name }, size, &granted);
-                g->bytes = err_code(e) == ERR_NO_SPACE ? 0 : granted;
-                g->holder = p->digests[h.at[i]];
-                g->expires_ns = clock_mono_coarse_ns() + GRANT_NS;
-                g->renewing = false;
-                if (err_code(e) == ERR_NO_SPACE)
-                        return e;
-                err_free(e);
+                atomic_store_explicit(&g->used_ns, now, memory_order_relaxed);
+                if (!use_grant(g, p->digests[h.at[i]], size))
+                        lacking[count++] = h.at[i];
         }
+        if (count == 0)
+                return NULL;
+        struct err *e = ask(n, s, lacking, count, &(struct obj_key){ b->bid, name }, size);
+        task_wake_at(&n->work->grant_renewal, clock_mono_ns() + RENEW_EVERY_NS);
+        return e;
+}
+
+struct err *flow__admit_renew(void *node)
+{
+        struct node *n = node;
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        unsigned kept[KEPT_MAX], count = 0;
+        int64_t now = clock_mono_coarse_ns();
+        for (unsigned i = 0; i < s->placement.n && count < KEPT_MAX; i++) {
+                struct flow_grant *g = &n->work->grants[i % FLOW_GRANTS];
+                if (g->holder == s->placement.digests[i] && g->bytes > 0 && now < g->expires_ns &&
+                    now - g->used_ns < KEEP_NS)
+                        kept[count++] = i;
+        }
+        if (count == 0)
+                return TASK_SKIPPED;
+        task_wake_at(&n->work->grant_renewal, clock_mono_ns() + RENEW_EVERY_NS);
+        /* The key only chooses one of the holder's disks. A refusal ends the grant, so the next write gets it too. */
+        err_free(ask(n, s, kept, count, &(struct obj_key){ (uint64_t)now, STR("grant") }, 0));
         return NULL;
 }
 

@@ -7,6 +7,7 @@
 #include "flow/own/ask.h"
 #include "flow/own/damage.h"
 #include "flow/replica/failing.h"
+#include "net/rpc_bulk.h"
 #include "store/faults.h"
 
 #define SURVEY_WAIT_NS (2 * NS_PER_SEC) /* for one name; after that the other holders must do */
@@ -140,8 +141,8 @@ struct err *flow__survey(struct node *n, const struct snapshot *s, const struct 
                 calls[i].rq = (struct rpc_request){ .method = "PUT", .target = str_of(target), .body = buf_str(&body) };
         }
         if (ncalls > 0)
-                rpc_fanout(cluster_rpc(n->cluster), calls, ncalls,
-                           clock_mono_ns() + (count == 1 && !deep ? SURVEY_WAIT_NS : WAIT_NS));
+                rpc_bulk_fanout(cluster_rpc(n->cluster), calls, ncalls,
+                                clock_mono_ns() + (count == 1 && !deep ? SURVEY_WAIT_NS : WAIT_NS));
         struct err *e = take_responses(&survey, members, calls, ncalls, a);
         end_calls(calls, ncalls);
         TRY(e);
@@ -166,8 +167,8 @@ struct err *flow__fetch_state(struct node *n, const struct cluster_member *from,
         struct rpc_peer peer = cluster_peer_of(from);
         flow__peer_target(&target, "/data/replica/name", bid, name, a);
         TRY(buf_err(&target));
-        TRY(flow__peer_err(rpc_call(cluster_rpc(n->cluster), &peer, "GET", buf_cstr(&target), STR_NONE, 0,
-                                    NAME_STATE_MAX, &body), from->target));
+        struct rpc_request rq = { .method = "GET", .target = buf_str(&target), .max = NAME_STATE_MAX };
+        TRY(flow__peer_err(rpc_bulk_call(cluster_rpc(n->cluster), &peer, &rq, &body), from->target));
         struct str bytes = str_arena(a, buf_str(&body));
         if (bytes.p == NULL)
                 return err_static(ERR_NO_MEMORY);
@@ -204,7 +205,13 @@ static struct err *send_to_holders(struct node *n, const char *target, const str
                 calls[i].rq = (struct rpc_request){ .method = "PUT", .target = str_of(target), .body = buf_str(&body),
                                                     .idle_timeout_ns = wait_ns };
         }
-        rpc_fanout(cluster_rpc(n->cluster), calls, count, 0);
+        if (wait_ns == COPY_WAIT_NS) {
+                rpc_bulk_suspend();
+                rpc_fanout(cluster_rpc(n->cluster), calls, count, 0);
+                rpc_bulk_resume();
+        } else {
+                rpc_bulk_fanout(cluster_rpc(n->cluster), calls, count, 0);
+        }
         struct err *e = NULL;
         for (unsigned i = 0; i < count; i++) {
                 if (calls[i].err == NULL && state->small.p != NULL)
@@ -263,7 +270,7 @@ struct err *flow__offer(struct node *n, const struct snapshot *s, const struct c
         buf_printf(&target, "&epoch=%lu&from=%s", (unsigned long)s->placement.epoch, own_id(s));
         TRY(buf_err(&target));
         struct rpc_request rq = { .method = "PUT", .target = buf_str(&target), .idle_timeout_ns = COPY_WAIT_NS };
-        TRY(flow__peer_err(rpc_call_with(cluster_rpc(n->cluster), &peer, &rq, &body), owner->target));
+        TRY(flow__peer_err(rpc_bulk_call(cluster_rpc(n->cluster), &peer, &rq, &body), owner->target));
         struct buf_reader in = buf_reader_of(buf_str(&body));
         TRY(flow__report_decode(&in, &result));
         *ret = result.revision;

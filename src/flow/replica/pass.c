@@ -1,7 +1,8 @@
 /* flow/replica/pass.c: see pass.h.
  *
  * Revisions are compared in batches, so a name that is in order costs no write and no call of its own.
- * For any other name the owner does the work (sync.c), whichever holder noticed it. */
+ * For any other name the owner does the work (sync.c), whichever holder noticed it. Small objects
+ * are repaired in bulk, so that they share their calls. */
 #define LOG_FOLDER "flow"
 #include "flow/replica/pass.h"
 
@@ -10,6 +11,7 @@
 #include "base/log.h"
 #include "flow/layout/calls.h"
 #include "flow/layout/sweep.h"
+#include "flow/own/bulk.h"
 #include "flow/own/claim.h"
 #include "flow/own/gate.h"
 #include "flow/own/pace.h"
@@ -26,6 +28,8 @@
 #define LOCK_WAIT_NS (10 * NS_PER_SEC)
 #define REPORT_NS (200 * NS_PER_MS)
 #define REPAIR_WORKERS 4u
+#define BULK_NAMES 64u
+#define BULK_NAMES_BESIDE_CLIENTS 8u
 #define SEVERAL_BUCKETS UINT64_MAX
 #define LOGGED_MAX 5u /* failures of one pass */
 
@@ -52,6 +56,7 @@ struct pass {
         const struct walk_batch *batch;
         unsigned char actions[SURVEY_NAMES_MAX];
         unsigned due[SURVEY_NAMES_MAX]; /* the names that have actions */
+        const unsigned *bulk;           /* those that are being repaired in bulk */
         atomic_bool cancelled;
         _Atomic uint64_t objects, bytes, left;
 };
@@ -165,13 +170,9 @@ static void report(struct pass *p)
         p->report_ns = clock_mono_ns() + REPORT_NS;
 }
 
-static void work(void *arg, unsigned k, bool first)
+static void repair_name(struct pass *p, unsigned i)
 {
-        struct pass *p = arg;
-        unsigned i = p->due[k];
         const struct replica_report *own = flow__reports(&p->batch->survey, i);
-        if (first && clock_mono_ns() >= p->report_ns) /* a batch of large objects takes minutes */
-                report(p);
         if (atomic_load(&p->cancelled))
                 return;
         struct err *e = is_current(p) ? act(p->node, p->snap, p->bucket, p->batch->names[i], own->revision, p->actions[i])
@@ -187,20 +188,66 @@ static void work(void *arg, unsigned k, bool first)
                 err_free(e);
 }
 
+static void work(void *arg, unsigned k, bool first)
+{
+        struct pass *p = arg;
+        if (first && clock_mono_ns() >= p->report_ns) /* a batch of large objects takes minutes */
+                report(p);
+        repair_name(p, p->due[k]);
+}
+
+static void work_in_bulk(void *arg, unsigned k)
+{
+        struct pass *p = arg;
+        repair_name(p, p->bulk[k]);
+}
+
+/* Whether one message carries the whole name, whichever target has its latest revision. */
+static bool is_small(const struct pass *p, unsigned i)
+{
+        const struct replica_report *r = flow__reports(&p->batch->survey, i);
+        for (unsigned k = 0; k < p->batch->survey.targets; k++)
+                if (r[k].size > store_small_max(p->node->store) || r[k].rows != 0)
+                        return false;
+        return p->snap->feature_level >= FEATURE_LEVEL_8 && (p->actions[i] & (SYNC | CONVERT)) == SYNC;
+}
+
+/* Repairs the small names that this node owns, or the other small names, and clears their actions. */
+static void repair_small(struct pass *p, bool owned)
+{
+        unsigned names[SURVEY_NAMES_MAX], count = 0;
+        for (unsigned i = 0; i < p->batch->n; i++)
+                if (is_small(p, i) && snapshot_owns(p->snap, snapshot_digest(p->bucket, p->batch->names[i])) == owned)
+                        names[count++] = i;
+        for (unsigned at = 0, n; at < count && !atomic_load(&p->cancelled); at += n) {
+                n = MIN(count - at, flow_clients_active(p->node) ? BULK_NAMES_BESIDE_CLIENTS : BULK_NAMES);
+                p->bulk = names + at;
+                flow_bulk_run(p->node, n, n, work_in_bulk, p);
+                if (clock_mono_ns() >= p->report_ns)
+                        report(p);
+        }
+        p->bulk = NULL;
+        for (unsigned k = 0; k < count; k++)
+                p->actions[names[k]] = 0;
+}
+
 static struct err *run_batch(void *arg, const struct walk_batch *batch)
 {
         struct pass *p = arg;
         unsigned due = 0;
         uint64_t bytes = 0;
         report(p);
-        for (unsigned i = 0; i < batch->n; i++) {
+        p->batch = batch;
+        for (unsigned i = 0; i < batch->n; i++)
                 p->actions[i] = (unsigned char)plan(p, batch, i);
+        repair_small(p, true); /* first, so that the holders of a name do not all work on it at once */
+        repair_small(p, false);
+        for (unsigned i = 0; i < batch->n; i++) {
                 if (p->actions[i] != 0)
                         p->due[due++] = i;
                 if (p->actions[i] & (SYNC | CONVERT))
                         bytes += flow__reports(&batch->survey, i)->size;
         }
-        p->batch = batch;
         if (due > 0)
                 flow__paced_each(p->node, p->workers, flow__workers_beside_clients(p->node, bytes / due), due, work, p);
         if (atomic_load(&p->cancelled))

@@ -5,7 +5,9 @@
 #include "flow/replica/routes.h"
 
 #include "flow/own/ask.h"
+#include "flow/own/bulk.h"
 #include "flow/own/claim.h"
+#include "flow/replica/admit.h"
 #include "flow/replica/calls.h"
 #include "flow/replica/install.h"
 #include "flow/replica/mend.h"
@@ -16,6 +18,8 @@
 #define EPOCH_WAIT_NS NS_PER_SEC
 #define LOCK_WAIT_NS (5 * NS_PER_SEC)
 #define REPORT_BYTES_MAX 64u
+#define READS_PER_HELPER 16u
+#define WRITE_HELPERS 63u /* their commits share a sync */
 
 struct err *flow__await_caller_epoch(struct rpc_req *rq, uint64_t *ret)
 {
@@ -128,6 +132,10 @@ static struct err *read_body(struct http_req *rq, struct buf *body)
 {
         if (rq->body_length < 0 || (uint64_t)rq->body_length > NAME_STATE_MAX)
                 return err_new(ERR_TOO_LARGE, "a replication message is too long");
+        if (rq->body_mem.p != NULL) { /* all that a shared call has */
+                buf_adds(body, rq->body_mem);
+                return buf_err(body);
+        }
         size_t size = (size_t)rq->body_length, got = 1;
         char *p = buf_reserve(body, size);
         if (p == NULL)
@@ -252,6 +260,50 @@ static struct err *do_offer(struct rpc_req *rq)
         return rpc_reply_bytes(rq, buf_str(&out));
 }
 
+/* ---- shared calls (net/rpc_bulk.h) ---- */
+
+static void run_reads(void *node, unsigned count, rpc_bulk_fn *fn, void *arg)
+{
+        const struct node *n = node;
+        rpc_bulk_run(&(struct rpc_bulk_options){ .pool = n->pool, .cls = POOL_PEER, .helpers = count / READS_PER_HELPER }, count, fn, arg);
+}
+
+static void run_writes(void *node, unsigned count, rpc_bulk_fn *fn, void *arg)
+{
+        const struct node *n = node;
+        rpc_bulk_run(&(struct rpc_bulk_options){ .pool = n->pool, .cls = POOL_PEER, .helpers = WRITE_HELPERS }, count, fn, arg);
+}
+
+static void run_as_owner(void *node, unsigned count, rpc_bulk_fn *fn, void *arg)
+{
+        flow_bulk_run(node, count, count, fn, arg);
+}
+
+static struct err *do_surveys(struct rpc_req *rq)
+{
+        return rpc_bulk_serve(rq, do_survey, run_reads);
+}
+
+static struct err *do_names(struct rpc_req *rq)
+{
+        return rpc_bulk_serve(rq, do_name, run_reads);
+}
+
+static struct err *do_admits(struct rpc_req *rq)
+{
+        return rpc_bulk_serve(rq, flow__admit_serve, run_reads);
+}
+
+static struct err *do_updates(struct rpc_req *rq)
+{
+        return rpc_bulk_serve(rq, do_update, run_writes);
+}
+
+static struct err *do_offers(struct rpc_req *rq)
+{
+        return rpc_bulk_serve(rq, do_offer, run_as_owner);
+}
+
 const struct rpc_route flow__replica_routes[] = {
         { .method = "PUT", .path = "/data/replica/survey", .cls = POOL_PEER, .handle = do_survey },
         { .method = "GET", .path = "/data/replica/name", .cls = POOL_PEER, .handle = do_name },
@@ -262,5 +314,10 @@ const struct rpc_route flow__replica_routes[] = {
         { .method = "PUT", .path = "/data/replica/copy", .cls = POOL_BACKEND, .handle = do_copy },
         { .method = "PUT", .path = "/data/replica/offer", .cls = POOL_JOBS, .handle = do_offer },
         { .method = "PUT", .path = "/data/replica/repair", .cls = POOL_JOBS, .handle = do_repair },
+        { .method = "PUT", .path = "/data/replica/survey-many", .cls = POOL_PEER, .handle = do_surveys },
+        { .method = "PUT", .path = "/data/replica/name-many", .cls = POOL_PEER, .handle = do_names },
+        { .method = "PUT", .path = "/data/replica/update-many", .cls = POOL_PEER, .handle = do_updates },
+        { .method = "PUT", .path = "/data/replica/offer-many", .cls = POOL_JOBS, .handle = do_offers },
+        { .method = "PUT", .path = "/data/replica/admit-many", .cls = POOL_PEER, .handle = do_admits },
         { .method = NULL },
 };

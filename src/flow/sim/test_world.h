@@ -61,12 +61,12 @@ struct cluster {
         struct http_server *server;
         uint16_t port;
         bool member, up, running; /* in the cluster; not declared down; the process is alive */
-        bool drained;             /* in maintenance: it has a lease, but no place in the placement */
+        bool drained; /* in maintenance: it has a lease, but no place in the placement */
         bool doubtful, full;
         uint32_t weight; /* 0: no target has one */
-        bool crashed;   /* and has not been started again */
-        uint64_t since; /* the epoch with which it came back */
-        unsigned busy;  /* requests in progress: it cannot restart before they have ended */
+        bool crashed;    /* and has not been started again */
+        uint64_t since;  /* the epoch with which it came back */
+        unsigned busy;   /* requests in progress: it cannot restart before they have ended */
 };
 struct late_call {
         struct cluster *to;
@@ -93,11 +93,11 @@ static struct {
         struct cluster *caller;
         struct cluster *sick; /* null: none */
         enum { READS_FAIL, WRITES_FAIL, SLOW, HUNG, SICKNESSES } sickness;
-        unsigned loss_pct; /* of calls */
+        unsigned loss_pct;                          /* of calls */
         bool (*intercept)(const struct transit *t); /* if set, says which further calls are lost */
-        bool cut_next;                              /* it may also set this for a stream that begins, */
-        struct http_reply *cut;                     /* which then breaks before its end */
-        void (*during_response)(void);              /* if set, runs once while the next response is in transit */
+        bool cut_next;                 /* it may also set this for a stream that begins, */
+        struct http_reply *cut;        /* which then breaks before its end */
+        void (*during_response)(void); /* if set, runs once while the next response is in transit */
         struct late_call late[LATE_MAX];
         struct pool *pool;
         struct rpc_client *client;
@@ -108,7 +108,8 @@ static _Thread_local bool virtual_time; /* this thread runs a request of a clien
 static _Thread_local bool handling;     /* this thread handles a call of another target */
 static _Thread_local bool receiving;    /* it is an upload, which runs beside the schedule */
 static _Thread_local int64_t waited_ns; /* by that handler */
-static _Thread_local bool in_list; /* this thread's calls belong to a list, which may be reading ahead */
+static _Thread_local bool
+        in_list; /* this thread's calls belong to a list, which may be reading ahead */
 
 /* The test's: something else happens while a call is in transit, and while a request waits. */
 static void world_interleave(void);
@@ -135,11 +136,15 @@ static struct placement placement_of(struct view *v, unsigned at, const struct e
                 v->sets[at].departed[i] = set->targets[i].departed;
                 v->sets[at].crashed[i] = set->targets[i].crashed;
         }
-        return (struct placement){ .epoch = set->epoch, .n = set->n, .digests = v->sets[at].digests,
+        return (struct placement){ .epoch = set->epoch,
+                                   .n = set->n,
+                                   .digests = v->sets[at].digests,
                                    .ids = (const char(*)[NODE_ID_MAX + 1]) v->sets[at].ids,
-                                   .pending = v->sets[at].pending, .departed = v->sets[at].departed,
+                                   .pending = v->sets[at].pending,
+                                   .departed = v->sets[at].departed,
                                    .crashed = v->sets[at].crashed,
-                                   .weights = v->sets[at].weights[0] != 0 ? v->sets[at].weights : NULL };
+                                   .weights = v->sets[at].weights[0] != 0 ? v->sets[at].weights
+                                                                          : NULL };
 }
 
 static struct view *view_of(const struct cluster *self)
@@ -150,15 +155,23 @@ static struct view *view_of(const struct cluster *self)
         v->refs = 1;
         v->bucket = w.bucket;
         v->uploads = w.uploads;
-        *s = (struct snapshot){ .config = w.config, .nodes = v->nodes, .members = v->members,
-                                .feature_level = w.level, .bucket_count = w.uploads.bid != 0 ? 2 : 1, .member_id = self->id, .earlier = v->earlier,
-                                .earlier_count = w.epochs.earlier_count, .tombstones = w.epochs.earlier_count > 0 };
+        *s = (struct snapshot){ .config = w.config,
+                                .nodes = v->nodes,
+                                .members = v->members,
+                                .feature_level = w.level,
+                                .bucket_count = w.uploads.bid != 0 ? 2 : 1,
+                                .member_id = self->id,
+                                .earlier = v->earlier,
+                                .earlier_count = w.epochs.earlier_count,
+                                .tombstones = w.epochs.earlier_count > 0 };
         for (const struct cluster *c = w.t; c < w.t + TARGETS; c++) {
                 if (!c->member && c != self)
                         continue;
                 struct cluster_member *m = &v->members[s->member_count++];
                 struct cluster_node *n = &v->nodes[s->node_count++];
-                *m = (struct cluster_member){ .port = c->port, .up = c->up, .target_flags = c->drained ? NODE_MAINTENANCE : 0 };
+                *m = (struct cluster_member){ .port = c->port,
+                                              .up = c->up,
+                                              .target_flags = c->drained ? NODE_MAINTENANCE : 0 };
                 *n = (struct cluster_node){ .target = true };
                 char *ids[] = { m->id, m->target, n->id, n->member };
                 for (size_t i = 0; i < ARRAY_LEN(ids); i++)
@@ -175,7 +188,9 @@ static struct view *view_of(const struct cluster *self)
 static void world_set_replicated(struct cluster *c)
 {
         const uint64_t bids[] = { w.bucket.bid, w.uploads.bid };
-        ASSERT(store_set_replicated(c->node.store, bids, w.uploads.bid != 0 ? 2 : w.bucket.props.redundancy > 1) == NULL);
+        ASSERT(store_set_replicated(c->node.store, bids,
+                                    w.uploads.bid != 0 ? 2 : w.bucket.props.redundancy > 1) ==
+               NULL);
 }
 
 /* The target hears of the newest state. The epoch opens when all that are up have heard of it. */
@@ -190,7 +205,8 @@ static void world_inform(struct cluster *c)
         store_set_epoch(c->node.store, next->pub.placement.epoch);
         world_set_replicated(c);
         for (const struct cluster *x = w.t; x < w.t + TARGETS; x++)
-                if (x->member && x->up && (x->view == NULL || x->view->pub.placement.epoch < w.epochs.current.epoch))
+                if (x->member && x->up &&
+                    (x->view == NULL || x->view->pub.placement.epoch < w.epochs.current.epoch))
                         return;
         w.open_epoch = w.epochs.current.epoch;
 }
@@ -218,8 +234,10 @@ static void world_place(void)
                         weights[n] = c->weight;
                         ids[n++] = c->id;
                 }
-        ASSERT((w.epochs.current.epoch == 0 ? cluster__epochs_first(&w.epochs, ids, n)
-                                            : cluster__epochs_change(&w.epochs, ids, n, NULL, weights, true, &changed)) == NULL);
+        ASSERT((w.epochs.current.epoch == 0
+                        ? cluster__epochs_first(&w.epochs, ids, n)
+                        : cluster__epochs_change(&w.epochs, ids, n, NULL, weights, true,
+                                                 &changed)) == NULL);
         world_give_up_removed();
 }
 
@@ -292,7 +310,8 @@ struct err *cluster_wait_open(struct cluster *c, uint64_t epoch, int64_t deadlin
         (void)deadline_mono_ns;
         if (cluster_open_epoch(c) < epoch)
                 world_waiting();
-        return cluster_open_epoch(c) >= epoch ? NULL : err_new(ERR_UNAVAILABLE, "the epoch is not open");
+        return cluster_open_epoch(c) >= epoch ? NULL
+                                              : err_new(ERR_UNAVAILABLE, "the epoch is not open");
 }
 
 struct err *cluster_sync(struct cluster *c, int64_t deadline_mono_ns)
@@ -344,9 +363,9 @@ const struct cluster_node *snapshot_node(const struct snapshot *s, struct str id
 /* ---- what the linker redirects here (CMakeLists.txt) ---- */
 
 /* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
-#define WRAPPED(type, name, parameters)                                                                                \
-        type __real_##name parameters;                                                                                 \
-        type __wrap_##name parameters;                                                                                 \
+#define WRAPPED(type, name, parameters)                                                            \
+        type __real_##name parameters;                                                             \
+        type __wrap_##name parameters;                                                             \
         type __wrap_##name parameters
 
 WRAPPED(int64_t, clock_mono_ns, (void))
@@ -372,7 +391,8 @@ WRAPPED(void, clock_sleep_ns, (int64_t ns))
 }
 
 /* The request that has the lock is further up the stack, so it cannot end while this one waits. */
-WRAPPED(struct err *, flow__claim, (struct node *n, uint64_t bid, struct str name, int64_t deadline, struct flow_claim *ret))
+WRAPPED(struct err *, flow__claim,
+        (struct node * n, uint64_t bid, struct str name, int64_t deadline, struct flow_claim *ret))
 {
         (void)deadline;
         world_before_lock(n->cluster);
@@ -383,7 +403,8 @@ WRAPPED(struct err *, flow__claim, (struct node *n, uint64_t bid, struct str nam
         return err_new(ERR_UNAVAILABLE, "the name is locked");
 }
 
-WRAPPED(struct err *, flow__placeholder_check_list, (struct node *n, uint64_t bid, struct str name, bool doubts))
+WRAPPED(struct err *, flow__placeholder_check_list,
+        (struct node * n, uint64_t bid, struct str name, bool doubts))
 {
         bool was_virtual = virtual_time;
         virtual_time = false;
@@ -398,7 +419,8 @@ WRAPPED(struct err *, flow__placeholder_check_list, (struct node *n, uint64_t bi
 WRAPPED(uint64_t, random_u64, (void))
 {
         static _Atomic uint64_t others;
-        return hash_mix(scheduling || handling ? atomic_fetch_add(&w.ids, 1) : ~atomic_fetch_add(&others, 1));
+        return hash_mix(scheduling || handling ? atomic_fetch_add(&w.ids, 1)
+                                               : ~atomic_fetch_add(&others, 1));
 }
 
 /* The ids of a target's disks decide which of them gets a name. */
@@ -431,7 +453,7 @@ static bool is_sick(const struct cluster *c, unsigned sickness)
         return w.sick != NULL && w.sick == c && w.sickness == sickness;
 }
 
-WRAPPED(struct err *, store_doubt, (struct store *s))
+WRAPPED(struct err *, store_doubt, (struct store * s))
 {
         target_with(s)->doubtful = true;
         return NULL;
@@ -442,38 +464,46 @@ static struct err *no_space(void)
         return err_new(ERR_NO_SPACE, "the disk is full");
 }
 
-WRAPPED(struct err *, store_put_begin, (struct store *s, const struct obj_key *key, int64_t size, struct put **ret))
+WRAPPED(struct err *, store_put_begin,
+        (struct store * s, const struct obj_key *key, int64_t size, struct put **ret))
 {
-        return !receiving && target_with(s)->full ? no_space() : __real_store_put_begin(s, key, size, ret);
+        return !receiving && target_with(s)->full ? no_space()
+                                                  : __real_store_put_begin(s, key, size, ret);
 }
 
 /* This write is not synced, so a crash may undo it. */
-WRAPPED(struct err *, store_name_confirm, (struct store *s, const struct obj_key *key, struct revision r, uint64_t epoch))
+WRAPPED(struct err *, store_name_confirm,
+        (struct store * s, const struct obj_key *key, struct revision r, uint64_t epoch))
 {
         return rnd(100) < w.loss_pct ? NULL : __real_store_name_confirm(s, key, r, epoch);
 }
 
 /* The old erasure coding may skip this, and would do it on a thread of its own. */
-WRAPPED(void, flow__coded_trim_later, (struct node *n, const struct cluster_member *const *at, unsigned count, const struct coded_trim *t))
+WRAPPED(void, flow__coded_trim_later,
+        (struct node * n, const struct cluster_member *const *at, unsigned count,
+         const struct coded_trim *t))
 {
         (void)n, (void)at, (void)count, (void)t;
 }
 
 /* Pins are sent and ended by a thread of their own. Without them, a read of replaced data may fail. */
-WRAPPED(void, flow__pin, (struct node *n, struct flow_pin *pin, uint64_t id, const struct cluster_member *at))
+WRAPPED(void, flow__pin,
+        (struct node * n, struct flow_pin *pin, uint64_t id, const struct cluster_member *at))
 {
         (void)n, (void)pin, (void)id, (void)at;
 }
 
-WRAPPED(void, flow__pins_retain, (struct node *n, struct content *c))
+WRAPPED(void, flow__pins_retain, (struct node * n, struct content *c))
 {
         (void)n, (void)c;
 }
 
 /* The schedule does their work. They would run beside it if a seed took long in real time. */
-WRAPPED(struct err *, task_start, (struct task *t, const char *name, int64_t every_ns, task_step_fn *fn, void *arg))
+WRAPPED(struct err *, task_start,
+        (struct task * t, const char *name, int64_t every_ns, task_step_fn *fn, void *arg))
 {
-        static const char *const periodic[] = { "expiry", "tombstones", "copy-repair", "slice-sweep", "upload-sweep" };
+        static const char *const periodic[] = { "expiry",      "tombstones",   "copy-repair",
+                                                "slice-sweep", "upload-sweep", "space-grants" };
         for (size_t i = 0; i < ARRAY_LEN(periodic); i++)
                 if (strcmp(name, periodic[i]) == 0)
                         return NULL;
@@ -501,7 +531,8 @@ static void keep_for_later(struct cluster *to, const struct rpc_request *rq)
 }
 
 /* Whether the request arrives. If it does, transit_end() follows the real call. */
-static bool transit_begin(struct transit *t, struct cluster *from, const struct rpc_peer *peer, const struct rpc_request *rq)
+static bool transit_begin(struct transit *t, struct cluster *from, const struct rpc_peer *peer,
+                          const struct rpc_request *rq)
 {
         *t = (struct transit){ .from = from, .to = w.t, .rq = *rq, .virtual_time = virtual_time };
         while (t->to->port != peer->port)
@@ -513,7 +544,8 @@ static bool transit_begin(struct transit *t, struct cluster *from, const struct 
         w.caller = from;
         if (!from->running || (w.intercept != NULL && w.intercept(t)))
                 return false;
-        if (w.loss_pct > 0 && (is_commit(rq) || str_starts(rq->target, STR("/data/replica/update"))) && rnd(3) == 0)
+        if (w.loss_pct > 0 &&
+            (is_commit(rq) || str_starts(rq->target, STR("/data/replica/update"))) && rnd(3) == 0)
                 keep_for_later(t->to, rq);
         if (is_sick(t->to, SLOW) || is_sick(t->to, HUNG))
                 atomic_fetch_add(&w.elapsed, 2 * NS_PER_SEC);
@@ -533,7 +565,9 @@ static bool transit_end(struct transit *t)
         return t->to->running && t->from->running && rnd(100) >= w.loss_pct;
 }
 
-WRAPPED(struct err *, rpc_call_with, (struct rpc_client *c, const struct rpc_peer *peer, const struct rpc_request *rq, struct buf *b))
+WRAPPED(struct err *, rpc_call_with,
+        (struct rpc_client * c, const struct rpc_peer *peer, const struct rpc_request *rq,
+         struct buf *b))
 {
         struct transit t;
         if (!transit_begin(&t, w.caller, peer, rq))
@@ -550,11 +584,14 @@ WRAPPED(struct err *, rpc_call_with, (struct rpc_client *c, const struct rpc_pee
         return e;
 }
 
-WRAPPED(struct err *, rpc_call, (struct rpc_client *c, const struct rpc_peer *peer, const char *method, const char *target,
-                                 struct str body, int64_t deadline_ns, size_t max, struct buf *b))
+WRAPPED(struct err *, rpc_call,
+        (struct rpc_client * c, const struct rpc_peer *peer, const char *method, const char *target,
+         struct str body, int64_t deadline_ns, size_t max, struct buf *b))
 {
         (void)deadline_ns;
-        struct rpc_request rq = { .method = method, .target = str_of(target), .body = body, .max = max };
+        struct rpc_request rq = {
+                .method = method, .target = str_of(target), .body = body, .max = max
+        };
         return __wrap_rpc_call_with(c, peer, &rq, b);
 }
 
@@ -565,10 +602,13 @@ WRAPPED(void, crew_run, (const char *name, unsigned n, void (*fn)(void *arg), vo
         fn(arg);
 }
 
-WRAPPED(void, rpc_fanout, (struct rpc_client *c, struct rpc_fan *calls, size_t n, int64_t deadline_ns))
+WRAPPED(void, rpc_fanout,
+        (struct rpc_client * c, struct rpc_fan *calls, size_t n, int64_t deadline_ns))
 {
-        if (in_list || (n > 0 && !virtual_time && str_starts(calls[0].rq.target, STR("/data/list")))) {
-                __real_rpc_fanout(c, calls, n, deadline_ns); /* a list reads ahead, on a thread of its own */
+        if (in_list ||
+            (n > 0 && !virtual_time && str_starts(calls[0].rq.target, STR("/data/list")))) {
+                __real_rpc_fanout(c, calls, n,
+                                  deadline_ns); /* a list reads ahead, on a thread of its own */
                 return;
         }
         for (size_t i = 0, first = n > 0 ? rnd((unsigned)n) : 0; i < n; i++) {
@@ -577,7 +617,8 @@ WRAPPED(void, rpc_fanout, (struct rpc_client *c, struct rpc_fan *calls, size_t n
         }
 }
 
-typedef struct err *stream_fn(struct rpc_client *, const struct rpc_peer *, const struct rpc_request *, struct http_reply **);
+typedef struct err *stream_fn(struct rpc_client *, const struct rpc_peer *,
+                              const struct rpc_request *, struct http_reply **);
 
 /* Nothing else happens while a stream is read, which takes real time only. */
 static struct err *open_stream(stream_fn *real, struct rpc_client *c, const struct rpc_peer *peer,
@@ -586,17 +627,22 @@ static struct err *open_stream(stream_fn *real, struct rpc_client *c, const stru
         struct transit t;
         if (!transit_begin(&t, w.caller, peer, rq))
                 return unreachable();
-        struct err *e = t.to->full && strcmp(rq->method, "POST") == 0 ? no_space() : real(c, peer, &t.rq, ret);
+        struct err *e = t.to->full && strcmp(rq->method, "POST") == 0 ? no_space()
+                                                                      : real(c, peer, &t.rq, ret);
         (void)transit_end(&t);
         return e;
 }
 
-WRAPPED(struct err *, rpc_send, (struct rpc_client *c, const struct rpc_peer *peer, const struct rpc_request *rq, struct http_reply **ret))
+WRAPPED(struct err *, rpc_send,
+        (struct rpc_client * c, const struct rpc_peer *peer, const struct rpc_request *rq,
+         struct http_reply **ret))
 {
         return open_stream(__real_rpc_send, c, peer, rq, ret);
 }
 
-WRAPPED(struct err *, rpc_begin, (struct rpc_client *c, const struct rpc_peer *peer, const struct rpc_request *rq, struct http_reply **ret))
+WRAPPED(struct err *, rpc_begin,
+        (struct rpc_client * c, const struct rpc_peer *peer, const struct rpc_request *rq,
+         struct http_reply **ret))
 {
         TRY(open_stream(__real_rpc_begin, c, peer, rq, ret));
         if (w.cut_next)
@@ -606,13 +652,14 @@ WRAPPED(struct err *, rpc_begin, (struct rpc_client *c, const struct rpc_peer *p
 }
 
 /* A short body then leaves only in rpc_finish(), so its receivers run one after the other. */
-WRAPPED(struct err *, http_client_end, (struct http_reply *r))
+WRAPPED(struct err *, http_client_end, (struct http_reply * r))
 {
         (void)r;
         return NULL;
 }
 
-WRAPPED(struct err *, rpc_finish, (const struct rpc_peer *peer, struct http_reply *r, size_t max, struct buf *b))
+WRAPPED(struct err *, rpc_finish,
+        (const struct rpc_peer *peer, struct http_reply *r, size_t max, struct buf *b))
 {
         if (r != w.cut && (w.loss_pct == 0 || rnd(200) >= w.loss_pct))
                 return __real_rpc_finish(peer, r, max, b);
@@ -627,7 +674,9 @@ static void deliver(const struct late_call *late)
         if (late->to == NULL || !late->to->running)
                 return;
         struct rpc_peer peer = { .host = "127.0.0.1", .port = late->to->port };
-        struct rpc_request rq = { .method = "PUT", .target = buf_str(&late->target), .body = buf_str(&late->body),
+        struct rpc_request rq = { .method = "PUT",
+                                  .target = buf_str(&late->target),
+                                  .body = buf_str(&late->body),
                                   .idle_timeout_ns = 600 * NS_PER_SEC };
         struct cluster *to = late->to;
         bool was_virtual = virtual_time;
@@ -649,8 +698,13 @@ static int64_t store_time(void *skew)
 static struct store *open_store_on(unsigned i, const char **paths, unsigned npaths)
 {
         struct store *store = NULL;
-        struct store_options o = { .paths = paths, .npaths = npaths, .cluster_uuid = "uuid", .target_id = "target",
-                                   .node = i + 1, .small_max = SMALL_MAX, .cache_bytes = 1 << 20,
+        struct store_options o = { .paths = paths,
+                                   .npaths = npaths,
+                                   .cluster_uuid = "uuid",
+                                   .target_id = "target",
+                                   .node = i + 1,
+                                   .small_max = SMALL_MAX,
+                                   .cache_bytes = 1 << 20,
                                    .clock = { store_time, &w.skew[i] } };
         assert_ok(store_open(&o, &store));
         return store;
@@ -677,9 +731,11 @@ static struct err *handle(struct rpc_req *rq)
 
 static void open_target(struct cluster *c)
 {
-        const struct rpc_route *const tables[] = { flow__peer_routes, flow__replica_routes, flow__stage_routes,
-                                                   flow__layout_routes, flow__list_routes, flow__coded_routes, flow__join_routes,
-                                                   flow__chain_routes, flow__write_id_routes };
+        const struct rpc_route *const tables[] = { flow__peer_routes,    flow__replica_routes,
+                                                   flow__stage_routes,   flow__layout_routes,
+                                                   flow__list_routes,    flow__coded_routes,
+                                                   flow__join_routes,    flow__chain_routes,
+                                                   flow__write_id_routes };
         char address[64];
         struct str host;
         unsigned n = 0;
@@ -695,11 +751,16 @@ static void open_target(struct cluster *c)
                 }
         assert_ok(rpc_server_new(&c->rpc));
         assert_ok(rpc_server_add(c->rpc, c->routes, &c->node));
-        struct http_listener l = { .address = "127.0.0.1:0", .internal = true, .app = rpc_server_app(c->rpc) };
-        struct http_server_options o = { .listeners = &l, .nlisteners = 1, .loops = 1, .pool = w.pool, .app = *l.app };
+        struct http_listener l = { .address = "127.0.0.1:0",
+                                   .internal = true,
+                                   .app = rpc_server_app(c->rpc) };
+        struct http_server_options o = {
+                .listeners = &l, .nlisteners = 1, .loops = 1, .pool = w.pool, .app = *l.app
+        };
         assert_ok(http_server_new(&o, &c->server));
         assert_ok(http_server_start(c->server));
-        assert_ok(sock_split_address(str_of(http_server_address(c->server, 0, address)), &host, &c->port));
+        assert_ok(sock_split_address(str_of(http_server_address(c->server, 0, address)), &host,
+                                     &c->port));
 }
 
 static int world_open(void **state)
@@ -708,12 +769,15 @@ static int world_open(void **state)
         const char *tmp = getenv("TMPDIR");
         (void)state;
         snprintf(w.root, sizeof(w.root), "%s/orlop-sim-XXXXXX",
-                 tmp != NULL ? tmp : access("/dev/shm", W_OK) == 0 ? "/dev/shm" : "/tmp");
+                 tmp != NULL                     ? tmp
+                 : access("/dev/shm", W_OK) == 0 ? "/dev/shm"
+                                                 : "/tmp");
         assert_non_null(mkdtemp(w.root));
         scheduling = true;
         mutex_init(&w.lock, "world", RANK_LEAF);
         w.config = config_new();
-        assert_ok(config_set(w.config, STR("redundancy.repair_delay"), STR("0s"), CONFIG_SCOPE_CLUSTER, NULL));
+        assert_ok(config_set(w.config, STR("redundancy.repair_delay"), STR("0s"),
+                             CONFIG_SCOPE_CLUSTER, NULL));
         assert_ok(pool_new(&limits, &w.pool));
         assert_ok(rpc_client_new(&(struct rpc_client_options){ .pool = NULL }, &w.client));
         for (unsigned i = 0; i < STORES; i++)
@@ -752,13 +816,15 @@ static int world_close(void **state)
 static void world_reset(uint64_t seed, unsigned members, unsigned copies, bool versions)
 {
         atomic_fetch_add(&w.elapsed, 3600 * NS_PER_SEC);
-        w.bucket = (struct bucket){ .bid = UINT64_C(1) << 63 | (seed % (UINT64_C(1) << 48) + 1), .bck = { .provider = PROVIDER_AIS } };
+        w.bucket = (struct bucket){ .bid = UINT64_C(1) << 63 | (seed % (UINT64_C(1) << 48) + 1),
+                                    .bck = { .provider = PROVIDER_AIS } };
         snprintf(w.bucket.bck.name, sizeof(w.bucket.bck.name), "b%llu", (unsigned long long)seed);
         w.bucket.origin = w.bucket.bck;
         w.uploads = (struct bucket){ .bid = 0 };
         w.bucket.props.checksum.type = CKSUM_XXHASH2;
         w.bucket.props.redundancy = copies;
-        str_copy(w.bucket.props.versions, sizeof(w.bucket.props.versions), str_of(versions ? "enabled" : ""));
+        str_copy(w.bucket.props.versions, sizeof(w.bucket.props.versions),
+                 str_of(versions ? "enabled" : ""));
         atomic_store(&w.ids, seed << 32);
         w.loss_pct = 0;
         w.level = FEATURE_LEVEL_7;
@@ -791,7 +857,8 @@ static void world_add_uploads(void)
         w.uploads = w.bucket;
         w.uploads.bid += UINT64_C(1) << 49;
         w.uploads.props.versions[0] = '\0';
-        snprintf(w.uploads.bck.name, sizeof(w.uploads.bck.name), UPLOADS_BUCKET_PREFIX "%s", bucket_redundancy_text(&w.bucket.props, text));
+        snprintf(w.uploads.bck.name, sizeof(w.uploads.bck.name), UPLOADS_BUCKET_PREFIX "%s",
+                 bucket_redundancy_text(&w.bucket.props, text));
         if (w.bucket.props.data_slices > 0)
                 *strchr(w.uploads.bck.name, '+') = '-';
         w.uploads.origin = w.uploads.bck;

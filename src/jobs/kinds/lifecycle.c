@@ -4,7 +4,7 @@
  * A walk over the records of each bucket with rules, older versions included, in order: the current version of a name
  * comes first, then the older ones, the newest first. So one version back and a count are all that judging needs
  * (s3/lifecycle.h). Each end is on the condition that the record is still the one that was judged, and what an object lock
- * protects stays. Begins by itself four times a day. Buckets take turns, a page each.
+ * protects stays. Begins by itself four times a day. Buckets take turns, a page each. What a page ends is deleted in bulk.
  *
  * A repair may be waiting for the space that expiry frees, so no bucket's rebalance holds up the walk. A job that a client waits for
  * then reads the cluster's listing. Otherwise, in a replicated bucket the walk
@@ -14,6 +14,7 @@
 #include "base/list.h"
 #include "cluster/buckets.h"
 #include "flow/crypt/plaintext.h"
+#include "flow/own/bulk.h"
 #include "flow/own/cause.h"
 #include "flow/replica/health.h"
 #include "flow/site/message.h"
@@ -40,6 +41,22 @@ struct seen {
         unsigned newer;       /* older versions that are newer than this one */
         int64_t since_ns;     /* when its successor was made */
 };
+/* A version that is to end. */
+struct due {
+        struct str name;
+        enum s3_life_action action;
+        struct stamp stamp, head;
+        uint64_t version, size;
+        bool locked;
+        bool is_latest; /* `head` was checked */
+};
+/* Those of one page, which can also judge the last version of the previous page. */
+struct due_list {
+        struct arena arena;
+        unsigned n, names;
+        struct due versions[PAGE_RECORDS + 1];
+        unsigned first[PAGE_RECORDS + 2]; /* of each name, and then n */
+};
 struct life {
         struct job *job;
         const struct bucket *bucket; /* of a page */
@@ -52,10 +69,11 @@ struct life {
         bool moving;       /* during a page of this walk, names may not have been at their owners */
         struct stamp head; /* of the name of `last` */
         bool is_latest;    /* that revision was checked */
+        struct due_list *due; /* of a page */
         bool may_list;
         struct list link;  /* in pass.walks */
         struct buf after;  /* the last key of the previous page */
-        bool failed;
+        atomic_bool failed;
         bool extra;        /* it began during the pass, because the bucket was due again */
 };
 /* One walk of each bucket. */
@@ -97,17 +115,15 @@ static struct str seen_key(const struct seen *s)
         return (struct str){ s->key, s->key_n };
 }
 
-static struct err *expire(struct life *l, const struct seen *s)
+static struct err *expire(struct life *l, const struct due *d)
 {
-        struct obj_cond same = { .kind = COND_STAMP, .stamp = s->meta.stamp };
-        return flow_delete_if(job_node(l->job), l->bucket, seen_key(s), &same);
+        struct obj_cond same = { .kind = COND_STAMP, .stamp = d->stamp };
+        return flow_delete_if(job_node(l->job), l->bucket, d->name, &same);
 }
 
-static struct err *end_version(struct life *l, const struct seen *s)
+static struct err *end_version(struct life *l, const struct due *d)
 {
-        if (lock_holds(&l->bucket->props, buf_str(&s->custom), date_earliest_ns(), false))
-                return NULL;
-        return flow_drop_version(job_node(l->job), l->bucket, object_name_of(seen_key(s)), obj_version_id(&s->meta), &s->meta.stamp);
+        return d->locked ? NULL : flow_drop_version(job_node(l->job), l->bucket, d->name, d->version, &d->stamp);
 }
 
 static void note_error(struct life *l, struct err *e)
@@ -119,27 +135,63 @@ static void note_error(struct life *l, struct err *e)
                 job_note_error(l->job, e);
 }
 
-static struct err *carry_out(struct life *l, const struct seen *s, enum s3_life_action action)
+static void carry_out(struct life *l, const struct due *d)
 {
         CAUSE_SCOPE(flow_cause_via(VIA_LIFECYCLE));
         unsigned tries = 0;
         struct err *e;
         do
-                e = action == S3_LIFE_EXPIRE ? expire(l, s) : end_version(l, s);
+                e = d->action == S3_LIFE_EXPIRE ? expire(l, d) : end_version(l, d);
         while (l->may_list && !l->moving && job__try_again(l->job, &e, &tries));
         switch (err_code(e)) {
         case ERR_NONE:
-                job_progress(l->job, 1, s->meta.size);
-                return NULL;
+                job_progress(l->job, 1, d->size);
+                break;
         case ERR_NOT_FOUND: /* changed meanwhile: the next run judges anew */
         case ERR_PRECONDITION:
         case ERR_NOT_OWNER:
                 err_free(e);
-                return NULL;
+                break;
         default:
                 note_error(l, e);
-                return NULL;
         }
+}
+
+static void carry_out_name(void *arg, unsigned k)
+{
+        struct life *l = arg;
+        struct due *first = &l->due->versions[l->due->first[k]];
+        if (l->moving && !first->is_latest)
+                first->is_latest = flow_replica_is_latest(job_node(l->job), l->snap, l->bucket, first->name, first->head);
+        for (unsigned i = l->due->first[k]; i < l->due->first[k + 1] && (!l->moving || first->is_latest); i++)
+                carry_out(l, &l->due->versions[i]);
+}
+
+static void carry_out_page(struct life *l)
+{
+        struct due_list *list = l->due;
+        if (list->n == 0)
+                return;
+        list->first[list->names] = list->n;
+        flow_bulk_each(job_node(l->job), l->bucket, list->names, carry_out_name, l);
+        const struct due *last = &list->versions[list->first[list->names - 1]];
+        if (str_eq(last->name, object_name_of(seen_key(&l->last)))) /* its versions may continue on the next page */
+                l->is_latest = last->is_latest;
+}
+
+static struct err *add_due(struct life *l, const struct seen *s, enum s3_life_action action)
+{
+        struct due_list *list = l->due;
+        struct str name = str_arena(&list->arena, object_name_of(seen_key(s)));
+        if (name.p == NULL)
+                return err_static(ERR_NO_MEMORY);
+        ASSERT(list->n < ARRAY_LEN(list->versions));
+        if (list->n == 0 || !str_eq(name, list->versions[list->n - 1].name))
+                list->first[list->names++] = list->n;
+        list->versions[list->n++] = (struct due){ .name = name, .action = action, .stamp = s->meta.stamp, .head = l->head,
+                .version = obj_version_id(&s->meta), .size = s->meta.size, .is_latest = l->is_latest,
+                .locked = lock_holds(&l->bucket->props, buf_str(&s->custom), date_earliest_ns(), false) };
+        return NULL;
 }
 
 /* ---- judging ---- */
@@ -161,11 +213,7 @@ static struct err *judge(struct life *l, const struct seen *s, bool alone)
                                           .latest = latest, .marker = s->meta.marker, .alone = latest && alone && !l->moving, .noncurrent_since_ns = s->since_ns,
                                           .newer_noncurrent = s->newer };
         enum s3_life_action action = s3_life_judge(&l->rules, &o, l->now_ns, l->day_ns, NULL);
-        if (action == S3_LIFE_KEEP)
-                return NULL;
-        if (l->moving && !l->is_latest)
-                l->is_latest = flow_replica_is_latest(job_node(l->job), l->snap, l->bucket, o.key, l->head);
-        return !l->moving || l->is_latest ? carry_out(l, s, action) : NULL;
+        return action != S3_LIFE_KEEP ? add_due(l, s, action) : NULL;
 }
 
 /* Takes a record in, and judges the one before. */
@@ -255,18 +303,14 @@ static struct err *listed_page(struct life *l, struct buf *after, bool *ret_more
         return *ret_more ? buf_err(after) : judge(l, &l->last, true);
 }
 
-static struct err *page(struct life *l, struct buf *after, bool *ret_more)
+static struct err *judge_page(struct life *l, struct buf *after, bool *ret_more)
 {
-        AUTO_SNAPSHOT const struct snapshot *snap = NULL;
+        const struct snapshot *snap = l->snap;
         struct obj_meta m;
         struct scan *scan;
         struct str key;
         struct err *e = NULL;
         unsigned seen = 0;
-        if (!job_go_on(l->job))
-                return job__cancelled();
-        TRY(job__bucket(l->job, l->bid, &snap, &l->bucket));
-        l->snap = snap;
         bool here = flow_is_at_owners(job_node(l->job), snap, l->bid);
         if (!here && l->may_list && l->bucket->props.redundancy > 1)
                 return listed_page(l, after, ret_more);
@@ -289,6 +333,24 @@ static struct err *page(struct life *l, struct buf *after, bool *ret_more)
         *ret_more = seen == PAGE_RECORDS;
         if (e == NULL && !*ret_more)
                 e = judge(l, &l->last, true);
+        return e;
+}
+
+static struct err *page(struct life *l, struct buf *after, bool *ret_more)
+{
+        AUTO_SNAPSHOT const struct snapshot *snap = NULL;
+        if (!job_go_on(l->job))
+                return job__cancelled();
+        TRY(job__bucket(l->job, l->bid, &snap, &l->bucket));
+        l->snap = snap;
+        AUTO_FREE struct due_list *due = l->due = calloc(1, sizeof(*due));
+        if (due == NULL)
+                return err_static(ERR_NO_MEMORY);
+        arena_init(&due->arena, 4096, 0);
+        struct err *e = judge_page(l, after, ret_more);
+        carry_out_page(l);
+        arena_fini(&due->arena);
+        l->due = NULL;
         return e;
 }
 
