@@ -137,17 +137,47 @@ static void read_release(void *arg)
                 content_unref(v->failed);
 }
 
-static struct err *send_pieces(struct api_req *r, const struct flow_object *o, uint64_t offset,
-                               uint64_t length)
+static struct err *begin_reading(struct api_req *r, const struct flow_object *o, uint64_t offset, uint64_t length,
+                                 struct reading **ret)
 {
         TRY(api__reserve_held(r, OBJECT_STEP + (flow_object_decrypts(o) ? BULK_SIZE : 0))); /* a reader who stops keeps a piece */
         struct reading *v = arena_new(r->arena, struct reading);
         if (v == NULL)
                 return err_static(ERR_NO_MEMORY);
-        *v = (struct reading){ .object = *o, .at = offset, .end = offset + length, .ahead.end = offset + length, .piece = BUF_INIT };
-        v->node = r->node;
+        *v = (struct reading){ .object = *o, .at = offset, .end = offset + length, .ahead.end = offset + length, .piece = BUF_INIT,
+                               .node = r->node };
         if (r->bucket != NULL && r->bucket->props.redundancy > 1 && r->object.n > 0)
                 v->key = (struct obj_key){ r->bucket->bid, r->object };
+        *ret = v;
+        return NULL;
+}
+
+/* Takes `local`, the failure to read a short range here. The other copy is read twice, so that its damage too is
+ * reported before the status is sent. */
+static struct err *send_other_copy(struct api_req *r, struct flow_object *o, uint64_t offset, uint64_t length, struct err *local)
+{
+        struct reading *v = NULL;
+        AUTO_ERR struct err *e = begin_reading(r, o, offset, length, &v);
+        if (v == NULL || v->key.bid == 0 || !flow_object_fail_over(v->node, &v->key, &v->object, &v->failed))
+                return local;
+        *o = (struct flow_object){ .content = NULL };
+        for (bool end = false; e == NULL && !end; buf_clear(&v->piece))
+                e = read_next(v, &v->piece, &end);
+        if (e != NULL) {
+                read_release(v);
+                return local;
+        }
+        err_free(local);
+        v->at = offset;
+        http_resp_gen(r->rs, read_next, (int64_t)length, read_release, v);
+        return NULL;
+}
+
+static struct err *send_pieces(struct api_req *r, const struct flow_object *o, uint64_t offset,
+                               uint64_t length)
+{
+        struct reading *v;
+        TRY(begin_reading(r, o, offset, length, &v));
         /* Many machines read the same large files of a hub, so verifying them once pays. */
         if (flow_object_reader(o).ops->file != NULL || (o->content != NULL && r->bucket != NULL && bck_is_hub(&r->bucket->bck)))
                 http_resp_parts(r->rs, follow_next, (int64_t)length, read_release, v);
@@ -189,7 +219,7 @@ static struct err *send_decrypted(struct api_req *r, struct flow_object *o, uint
         struct err *e = p != NULL ? flow_object_read(o, offset, p, length) : err_static(ERR_NO_MEMORY);
         if (e != NULL) {
                 free(p);
-                return e;
+                return send_other_copy(r, o, offset, length, e);
         }
         http_resp_mem(r->rs, (struct str){ p, length }, free, p);
         flow_object_close(o);
@@ -212,7 +242,9 @@ struct err *api__object_send(struct api_req *r, struct flow_object *o, uint64_t 
         if (!ready)
                 TRY(api__needs_worker());
         if (c != NULL && !ready && length <= OBJECT_VERIFY_AT_ONCE) {
-                TRY(content_verify(c, offset, length));
+                struct err *e = content_verify(c, offset, length);
+                if (e != NULL)
+                        return send_other_copy(r, o, offset, length, e);
                 ready = content_range_ready(c, offset, length);
         }
         TRY(ready ? api__object_body(r->rq, r->rs, c, offset, length) :
