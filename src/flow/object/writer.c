@@ -391,6 +391,8 @@ struct err *flow__writer_commit(struct flow_stream *x, struct write_report *r, s
         if (x->written != x->size)
                 return err_new(ERR_INVALID, "the data is shorter than announced");
         struct err *e = end_and_commit(x, r, a);
+        if (err_code(e) == ERR_IO)
+                return err_recode(e, ERR_UNAVAILABLE, "a disk is failing; repeat the request");
         if (err_code(e) != ERR_NOT_OWNER || (x->slices == NULL && x->kept == NULL))
                 return e;
         err_free(e);

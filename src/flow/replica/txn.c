@@ -128,7 +128,7 @@ static struct err *try_begin(struct flow_txn *t, const struct bucket *b, struct 
                              const struct flow_source *data)
 {
         struct node *n = t->node;
-        TRY(stage(t, b, t->change.key.name, data));
+        TRY(flow__await_disk(n, stage(t, b, t->change.key.name, data)));
         bool was_doubtful = flow__is_doubtful(n);
         TRY(flow__own_for(n, b, key, use == FLOW_DELETES ? FLOW_CHANGES : use, &t->own));
         b = flow__bucket_now(t->own.snap, b);
