@@ -7,14 +7,15 @@ import json
 import os
 import pathlib
 import subprocess
+import urllib.parse
 
 from lib.model_disk import Store
-from lib.orlop import free_port, until
+from lib.orlop import Wire, free_port, until
 
 
 def start(stack: contextlib.ExitStack, home: pathlib.Path, *command: object, **env: str) -> None:
-    log = stack.enter_context((home / "output").open("ab"))
-    process = subprocess.Popen(list(map(str, command)), env={**os.environ, "HOME": str(home), **env}, stdout=log, stderr=log)
+    environment = {**os.environ, "HOME": str(home), **env}
+    process = subprocess.Popen(list(map(str, command)), env=environment, stdout=subprocess.DEVNULL)
     stack.enter_context(process)
     stack.callback(process.kill)
 
@@ -30,11 +31,19 @@ class AIStore(Store):
         for role, port in ("proxy", self.port), ("target", free_port()):
             (folder := home / role).mkdir()
             local = {"confdir": str(folder), "log_dir": str(folder / "log"), "fspaths": {str(data): "model"},
-                     "host_net": {"hostname": "127.0.0.1", "port": str(port)}}
+                     "host_net": {"hostname": "127.0.0.1", "port": str(port),
+                                  "hostname_intra_control": "127.0.0.1", "port_intra_control": str(free_port())}}
             (folder / "ais.json").write_text(json.dumps(config))
             (folder / "local.json").write_text(json.dumps(local))
             start(stack, home, programs / "aisnode", f"-config={folder}/ais.json", f"-local_config={folder}/local.json",
                   f"-role={role}", "-ntargets=1")
+
+    def request(self, method: str, path: str, body: str | bytes | None = None, **headers: str) -> bytes:
+        if method != "PUT":
+            return super().request(method, path, body, **headers)
+        with Wire(self.port) as w:  # the proxy closes the connection instead of reading a large body
+            to = urllib.parse.urlsplit(w.expect(w.request(method, path, b""), 307)[1]["Location"])
+        return Store(to.port or 0).request(method, f"{to.path}?{to.query}", body)
 
     def create_bucket(self) -> None:
         until("AIStore", lambda: self.request("GET", "/v1/health?prr=true") == b"", despite=AssertionError)
@@ -54,7 +63,7 @@ class MinIO(Store):
     def __init__(self, programs: pathlib.Path, data: pathlib.Path, home: pathlib.Path, stack: contextlib.ExitStack):
         super().__init__(free_port())
         self.mc = [str(programs / "mc"), "--config-dir", str(home / "mc")]
-        start(stack, home, programs / "minio", "server", "--address", f"127.0.0.1:{self.port}", data,
+        start(stack, home, programs / "minio", "server", "--quiet", "--address", f"127.0.0.1:{self.port}", data,
               MINIO_UPDATE="off", MINIO_BROWSER="off")
 
     def create_bucket(self) -> None:
