@@ -82,6 +82,16 @@ static struct err *check_all(struct jobs *js, const struct snapshot *snap)
         return NULL;
 }
 
+/* No other target can take over a key whose only copy may be on a missing disk, so the weight waits for that disk. */
+static void report_size(struct node *n, const struct snapshot *snap)
+{
+        char path[STORE_PATH_MAX];
+        uint64_t disks, size = store_working_size(n->store, &disks);
+
+        if (!store_away(n->store, path) || !flow_any_unreplicated(snap))
+                err_free(cluster_report_disks(n->cluster, disks, size));
+}
+
 struct err *jobs_check_disks(struct jobs *js, const struct snapshot *snap)
 {
         struct store *s = jobs__node(js)->store;
@@ -94,8 +104,7 @@ struct err *jobs_check_disks(struct jobs *js, const struct snapshot *snap)
                 TRY(jobs_resilver_of_change(js, "a disk responds again"));
         struct store_lack lack = store_lacks(s);
         err_free(cluster_report_disk_losses(jobs__node(js)->cluster, lack.losses)); /* an error must not pause the checks */
-        uint64_t disks, size = store_working_size(s, &disks);
-        err_free(cluster_report_disks(jobs__node(js)->cluster, disks, size));
+        report_size(jobs__node(js), snap);
         bool rebuilt = lack.may_return && lack.losses == 0 && flow_any_replicated(snap) && !flow_any_unreplicated(snap);
         return rebuilt ? store_retire_rebuilt(s) : NULL;
 }
