@@ -158,7 +158,8 @@ static struct err *spread(const struct placement *p, const struct load *l, const
  * as the current placement. */
 static struct err *find_shortage(const struct snapshot *s, const json_t *shares,
                                  const struct load *before, const struct load *after,
-                                 const struct placement *next, const bool *gone, char ret[static SHORTAGE_TEXT])
+                                 const struct placement *next, const bool *gone,
+                                 char ret[static SHORTAGE_TEXT])
 {
         const struct placement *p = &s->placement;
         AUTO_FREE double *growth = calloc((size_t)p->n + 1, sizeof(*growth));
@@ -225,7 +226,8 @@ struct err *capacity_check_leave(struct node *n, const struct snapshot *s, const
                        shortage);
 }
 
-struct err *capacity_check_weights(struct node *n, const struct snapshot *s, const uint32_t *weights)
+struct err *capacity_check_weights(struct node *n, const struct snapshot *s,
+                                   const uint32_t *weights)
 {
         AUTO_JSON json_t *shares = json_array();
         struct placement next = s->placement;
@@ -236,7 +238,10 @@ struct err *capacity_check_weights(struct node *n, const struct snapshot *s, con
         TRY(find_shortage(s, shares, &all, &all, &next, NULL, shortage));
         if (shortage[0] == '\0')
                 return NULL;
-        return err_new(ERR_NO_SPACE, "the data does not fit with these weights: %s; give that node a lower weight, or add disks to it", shortage);
+        return err_new(ERR_NO_SPACE,
+                       "the data does not fit with these weights: %s; give that node a lower "
+                       "weight, or add disks to it",
+                       shortage);
 }
 
 /* The nodes of a domain with one weight are alike. Two of them are tried, so that each is among the survivors once. */

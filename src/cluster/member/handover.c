@@ -88,7 +88,10 @@ static struct err *handle_handover(struct rpc_req *rq)
 }
 
 const struct rpc_route cluster__handover_routes[] = {
-        { .method = "POST", .path = "/cluster/handover", .cls = POOL_CONTROL, .handle = handle_handover },
+        { .method = "POST",
+          .path = "/cluster/handover",
+          .cls = POOL_CONTROL,
+          .handle = handle_handover },
         { .method = NULL },
 };
 
@@ -101,7 +104,8 @@ static bool has_keys_to_hand_over(struct cluster *c)
                 return false;
         LOCK_SCOPE(&c->publish);
         return c->state.feature_level >= FEATURE_LEVEL_8 && c->state.buckets.replicated > 0 &&
-               c->state.epochs.current.n > 1 && cluster__epochs_owns(&c->state.epochs, c->id.target);
+               c->state.epochs.current.n > 1 &&
+               cluster__epochs_owns(&c->state.epochs, c->id.target);
 }
 
 static struct err *request(struct many *m)
@@ -113,8 +117,10 @@ static struct err *request(struct many *m)
                 return grant(m, m->c->id.member, incarnation);
         if (!cluster__leader_peer(m->c, &primary))
                 return err_new(ERR_UNAVAILABLE, "no primary is known");
-        snprintf(target, sizeof(target), "/cluster/handover?incarnation=%llu", (unsigned long long)incarnation);
-        return rpc_call(m->client, &primary, "POST", target, STR(""), clock_mono_ns() + CALL_NS, 0, NULL);
+        snprintf(target, sizeof(target), "/cluster/handover?incarnation=%llu",
+                 (unsigned long long)incarnation);
+        return rpc_call(m->client, &primary, "POST", target, STR(""), clock_mono_ns() + CALL_NS, 0,
+                        NULL);
 }
 
 bool cluster_hand_over_keys(struct cluster *c)
@@ -130,7 +136,8 @@ bool cluster_hand_over_keys(struct cluster *c)
                 return false;
         }
         log_err(LOG_INFO, LOG_FOLDER,
-                cluster_wait_open(c, atomic_load(&c->published_epoch), clock_mono_ns() + 2 * STEP_WAIT_NS),
+                cluster_wait_open(c, atomic_load(&c->published_epoch),
+                                  clock_mono_ns() + 2 * STEP_WAIT_NS),
                 "the new owners are not serving yet");
         return true;
 }

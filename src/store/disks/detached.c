@@ -10,7 +10,8 @@
 
 static const char *note_path(const char *dir, const char *path, char ret[static PATH_MAX])
 {
-        snprintf(ret, PATH_MAX, "%s/orlop/detached-%016llx", dir, (unsigned long long)hash_xxh64(path, strlen(path), 0));
+        snprintf(ret, PATH_MAX, "%s/orlop/detached-%016llx", dir,
+                 (unsigned long long)hash_xxh64(path, strlen(path), 0));
         return ret;
 }
 
@@ -27,7 +28,10 @@ void store__note_detached(struct store *s, const struct mountpath *detached)
                 const struct mountpath *mp = s->mp[i];
                 if (atomic_load(&mp->state) != MOUNTPATH_ACTIVE || atomic_load(&mp->hangs_ns) != 0)
                         continue;
-                log_err(LOG_WARN, LOG_FOLDER, file_replace(AT_FDCWD, note_path(mp->path, detached->path, note), STR_NONE, 0600),
-                        "the next start may attach %s again: remove it from the node's options", detached->path);
+                log_err(LOG_WARN, LOG_FOLDER,
+                        file_replace(AT_FDCWD, note_path(mp->path, detached->path, note), STR_NONE,
+                                     0600),
+                        "the next start may attach %s again: remove it from the node's options",
+                        detached->path);
         }
 }
