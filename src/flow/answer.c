@@ -10,6 +10,7 @@
 #include "flow/batch/batch_priv.h"
 #include "flow/crypt/data_key.h"
 #include "flow/cloud/holders.h"
+#include "flow/object/upload_finished.h"
 #include "flow/object/upload_quota.h"
 #include "flow/object/upload_records.h"
 #include "flow/object/write_ids.h"
@@ -554,6 +555,7 @@ struct err *flow_routes(struct node *n, struct rpc_server *s)
         TRY(flow__protocols_routes(n, s));
         TRY(rpc_server_add(s, flow__upload_routes, n));
         TRY(rpc_server_add(s, flow__write_id_routes, n));
+        TRY(rpc_server_add(s, flow__upload_finished_routes, n));
         TRY(rpc_server_add(s, flow__transfer_routes, n));
         TRY(rpc_server_add(s, flow__site_routes, n));
         TRY(rpc_server_add(s, flow__batch_routes, n));

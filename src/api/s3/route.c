@@ -27,6 +27,7 @@
 #include "flow/object/writer.h"
 #include "net/rpc.h"
 #include "os/clock.h"
+#include "s3/read.h"
 
 #define SHORT (256 * 1024) /* bytes of a content that is received before its owner is asked: what an upload may hold anyway (request/body.c) */
 #define LONG_CALL_NS (6 * 3600 * NS_PER_SEC) /* a call to a member that is declared down ends at once */
@@ -85,12 +86,19 @@ static void call_target(struct s3_req *q, struct buf *b)
 /* The client's body on its way; whose fault an early end is depends on where it ended. */
 struct passed_body {
         struct s3_req *q;
+        size_t sent; /* of a body that was read ahead */
         bool failed;
 };
 
 static struct err *read_body(void *arg, void *p, size_t n, size_t *ret_n)
 {
         struct passed_body *b = arg;
+        if (b->q->read_ahead) {
+                *ret_n = MIN(n, b->q->whole_body.n - b->sent);
+                memcpy(p, b->q->whole_body.p + b->sent, *ret_n);
+                b->sent += *ret_n;
+                return NULL;
+        }
         struct err *e = s3_read(b->q, p, n, ret_n);
         b->failed = e != NULL;
         return e;
@@ -161,11 +169,11 @@ static bool is_read(const struct s3_req *q)
 
 /* The call of q failed; takes e. IO: it can be repeated, because it is a read or the peer has none
  * of its body. */
-static struct err *judge_call(const struct s3_req *q, struct err *e, const struct rpc_peer *peer)
+static struct err *judge_call(const struct s3_req *q, struct err *e, const struct rpc_peer *peer, uint64_t sent)
 {
         if (err_code(e) != ERR_CLOSED && err_code(e) != ERR_TIMEOUT)
                 return e;
-        if (is_read(q) || (q->body.rules.length != 0 && q->body.got == 0))
+        if (is_read(q) || (q->body.rules.length != 0 && sent == 0))
                 return err_recode(e, ERR_IO, "%s does not respond", peer->id);
         return err_recode(e, ERR_UNAVAILABLE, "%s has disconnected", peer->id);
 }
@@ -181,7 +189,7 @@ static struct err *passed(struct s3_req *q, void *arg, struct err *e)
                 return e;
         }
         err_free(e);
-        TRY(judge_call(q, rpc_answer(&a->peer, a->call, &reply), &a->peer));
+        TRY(judge_call(q, rpc_answer(&a->peer, a->call, &reply), &a->peer, q->body.got));
         return api__take_answer(q->r, reply, &index);
 }
 
@@ -193,7 +201,7 @@ static struct err *pass_content(struct s3_req *q, struct rpc_client *c, const st
                 return err_static(ERR_NO_MEMORY);
         a->peer = *peer;
         rq->expect_continue = true;
-        TRY(judge_call(q, rpc_begin(c, peer, rq, &a->call), peer));
+        TRY(judge_call(q, rpc_begin(c, peer, rq, &a->call), peer, q->body.got));
         *rq->ret_answered = true;
         atomic_fetch_add_explicit(&q->r->api->s3_passes, 1, memory_order_relaxed);
         return s3_take_body(q, pass_piece, passed, a);
@@ -248,10 +256,8 @@ static struct err *call(struct s3_req *q, const struct cluster_member *m, bool *
         if (is_to_come(q) && may_hold_connection(q->r->api))
                 return pass_content(q, c, &peer, &rq);
         struct passed_body body = { .q = q };
-        int64_t length = q->body.rules.length;
-        if (q->read_ahead) {
-                rq.body = q->whole_body;
-        } else if (length != 0) {
+        int64_t length = q->read_ahead ? (int64_t)q->whole_body.n : q->body.rules.length;
+        if (length != 0) {
                 rq.body_read = read_body;
                 rq.body_arg = &body;
                 rq.body_length = length;
@@ -260,7 +266,7 @@ static struct err *call(struct s3_req *q, const struct cluster_member *m, bool *
                 rq.deadline_ns = clock_mono_ns() + API_CALL_NS;
         }
         struct err *e = rpc_send(c, &peer, &rq, &reply);
-        TRY(body.failed ? e : judge_call(q, e, &peer));
+        TRY(body.failed ? e : judge_call(q, e, &peer, q->read_ahead && length != 0 ? body.sent : q->body.got));
         *ret_answered = true;
         if (can_send_again(q) && http_reply_header(reply, STR("Orlop-Not-Owner")).p != NULL) {
                 http_reply_close(reply);
@@ -367,10 +373,23 @@ static struct err *attempt(void *arg, bool *ret_again)
         return e;
 }
 
+/* Keeps the XML document of a request, so that a new owner can get it too. */
+static struct err *read_document(struct s3_req *q)
+{
+        enum s3_op op = q->t.op;
+        struct str unused;
+        if (op != S3_OP_COMPLETE_UPLOAD && op != S3_OP_PUT_OBJECT_TAGGING && op != S3_OP_PUT_OBJECT_ACL &&
+            op != S3_OP_PUT_RETENTION && op != S3_OP_PUT_LEGAL_HOLD)
+                return NULL;
+        q->read_ahead = true;
+        return s3_read_all(q, op == S3_OP_COMPLETE_UPLOAD ? S3_READ_COMPLETE_MAX : S3_READ_MAX, &unused);
+}
+
 struct err *s3_do(struct s3_req *q)
 {
         if (s3_ops[q->t.op].where == S3_HERE)
                 return s3_handle(q);
+        TRY(read_document(q));
         return api__do_at(q->r, attempt, q,
                           s3_ops[q->t.op].where == S3_AT_LEADER ? "the primary does not respond"
                                                                 : "the object's owner does not respond");

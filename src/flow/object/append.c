@@ -13,6 +13,7 @@
 #include "flow/object/commit.h"
 #include "flow/object/parts_crypt.h"
 #include "flow/object/parts_reader.h"
+#include "flow/object/upload_finished.h"
 #include "flow/object/upload_quota.h"
 #include "flow/object/write.h"
 
@@ -353,7 +354,7 @@ struct err *flow_append_flush(struct node *n, const struct bucket *b, struct str
         struct err *e = flush(&f, handle, expect_type, expect);
         flow__parts_plaintext_close(&f.plaintext);
         flow__parts_close(&f.pieces);
-        struct err *stays = e == NULL && f.local == NULL ? flow__upload_remove(&f.upload) : store_unfinished_close(f.local, e == NULL);
+        struct err *stays = e == NULL && f.local == NULL ? flow__upload_finished(&f.upload) : store_unfinished_close(f.local, e == NULL);
         log_err(LOG_WARN, LOG_FOLDER, stays, "a flushed append could not be removed from the list");
         flow__upload_close(&f.upload);
         arena_fini(&f.arena);

@@ -13,6 +13,7 @@
 #include "flow/object/parts_crypt.h"
 #include "flow/object/parts_reader.h"
 #include "flow/object/upload.h"
+#include "flow/object/upload_finished.h"
 #include "flow/object/write.h"
 #include "flow/own/cause.h"
 
@@ -36,7 +37,7 @@ struct completion {
 
 static void completion_end(struct completion *c, bool done)
 {
-        struct err *e = done && c->upload.replicated ? flow__upload_drop(&c->upload) : store_unfinished_close(c->source.unfinished, done);
+        struct err *e = done && c->upload.replicated ? flow__upload_finished(&c->upload.record) : store_unfinished_close(c->source.unfinished, done);
         log_err(LOG_WARN, LOG_FOLDER, e, "a completed upload could not be removed from the list");
         flow__parts_close(&c->reader);
         flow__upload_forget(&c->upload);

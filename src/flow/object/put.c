@@ -151,7 +151,7 @@ static struct err *begin_data(struct flow_put *p, bool streams)
         }
         if (p->o.size > 0 && flow__is_counted(b, key.name, &p->o)) /* else a client sends much for nothing */
                 TRY(flow__room_check(p->node, b, key.name, (uint64_t)p->o.size));
-        return flow__object_err(store_put_begin(p->node->store, &key, p->o.size, &p->put), b, key.name);
+        return flow__object_err(flow__store_put_begin(p->node, &key, p->o.size, &p->put), b, key.name);
 }
 
 struct err *flow_put_begin(struct node *n, const struct bucket *b, struct str name, const struct flow_put_options *o,

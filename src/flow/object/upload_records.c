@@ -185,7 +185,7 @@ struct err *flow__upload_new(struct node *n, const struct bucket *b, struct str 
         add_pair(&pairs, PAIR_CUSTOM, custom);
         add_pair(&pairs, PAIR_NAME, name);
         TRY(buf_err(&pairs));
-        TRY(store_put_begin(n->store, &(struct obj_key){ u.uploads->bid, str_of(u.name) }, 0, &put));
+        TRY(flow__store_put_begin(n, &(struct obj_key){ u.uploads->bid, str_of(u.name) }, 0, &put));
         return commit(n, u.uploads, str_of(u.name),
                       (struct flow_write){ .put = put, .data = flow__put_source(put), .attrs.custom = buf_str(&pairs) });
 }
@@ -253,7 +253,7 @@ struct err *flow__upload_part_new(const struct upload_record *u, unsigned number
 {
         *ret = (struct flow_part){ .node = u->node, .bid = u->uploads->bid };
         const struct obj_key key = { ret->bid, flow__part_name(str_of(u->parts), number, ret->name) };
-        return store_put_begin(u->node->store, &key, size_hint, &ret->put);
+        return flow__store_put_begin(u->node, &key, size_hint, &ret->put);
 }
 
 /* A piece of an append is committed under the claim, so that no flush misses a piece that is acknowledged. */

@@ -2,6 +2,10 @@
  * they are. */
 #include "flow/own/source.h"
 
+#include "os/backoff.h"
+#include "os/clock.h"
+
+#define DISK_WAIT_NS (4 * NS_PER_SEC) /* a failed disk is taken out within a second or two */
 #define STEP (512u * 1024u) /* bytes per read */
 
 static struct err *read_put(void *put, uint64_t offset, void *p, size_t n)
@@ -61,6 +65,16 @@ struct err *flow__source_cksum(const struct flow_source *s, enum cksum_type type
 static struct err *to_put(void *put, const void *p, size_t n)
 {
         return store_put_write(put, p, n);
+}
+
+struct err *flow__store_put_begin(struct node *n, const struct obj_key *key, int64_t size, struct put **ret)
+{
+        struct backoff retry = { .first_ns = 50 * NS_PER_MS, .deadline_ns = clock_mono_ns() + DISK_WAIT_NS };
+        struct err *e;
+        do
+                e = store_put_begin(n->store, key, size, ret);
+        while (err_code(e) == ERR_UNAVAILABLE && backoff_retry(&retry, &e));
+        return e;
 }
 
 struct err *flow__source_to_put(struct node *n, const struct obj_key *key, const struct flow_source *s, struct put **ret)

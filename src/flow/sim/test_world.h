@@ -17,6 +17,7 @@
 #include "flow/layout/join.h"
 #include "flow/layout/routes.h"
 #include "flow/list/merge.h"
+#include "flow/object/upload_finished.h"
 #include "flow/object/write_ids.h"
 #include "flow/own/ask.h"
 #include "flow/own/claim.h"
@@ -735,7 +736,8 @@ static void open_target(struct cluster *c)
                                                    flow__stage_routes,   flow__layout_routes,
                                                    flow__list_routes,    flow__coded_routes,
                                                    flow__join_routes,    flow__chain_routes,
-                                                   flow__write_id_routes };
+                                                   flow__write_id_routes,
+                                                   flow__upload_finished_routes };
         char address[64];
         struct str host;
         unsigned n = 0;
