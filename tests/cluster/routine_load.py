@@ -164,7 +164,7 @@ class Load:
             client.close()
 
     def hold_download(self, client, name, offset=0):
-        """Begins to read an object whose data is NOISE, which no socket buffer holds. It continues after `resumed`."""
+        """Begins to read an object whose data is NOISE, which socket buffers rarely hold. It continues after `resumed`."""
         begun, length = threading.Event(), offset and len(NOISE) - 2 * offset
 
         def download():
