@@ -152,6 +152,7 @@ static const struct cli_option job_start_options[] = {
         { 0, "node", "ID", "the only target of resilver, scrub, cleanup-store or load-lom-cache", CLI_NOTHING },
         OPT_WAIT,
         { 0, "prefix", "TEXT", "only names with this prefix (for rebalance, rechunk and prefetch-listrange)", CLI_NOTHING },
+        { 0, "lost-disks", NULL, "for cleanup-store: also delete the chunks whose metadata was on a detached disk", CLI_NOTHING },
         OPT_DRY_RUN,
         { 0 },
 };
@@ -306,7 +307,11 @@ static const struct cli_option s3_key_options[] = {
 #define OPT_S3_ENDPOINT                                                                            \
         { 0, "s3-endpoint", "URL", "S3 endpoint of the backups (default: AWS_ENDPOINT_URL, or AWS)",   \
           CLI_NOTHING }
-static const struct cli_option recover_options[] = { OPT_DRY_RUN, { 0 } };
+static const struct cli_option recover_options[] = {
+        OPT_DRY_RUN,
+        { 0, "with", "DIR,...", "also recover these disks of the same node, which have the other chunks of its large objects", CLI_DIR },
+        { 0 },
+};
 static const struct cli_option backup_options[] = {
         { 0, "all", NULL, "back up every bucket", CLI_NOTHING },
         { 0, "no-state", NULL, "omit the cluster's configuration, users and keys", CLI_NOTHING },

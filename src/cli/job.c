@@ -4,6 +4,8 @@
 #include "cli/priv.h"
 #include "os/clock.h"
 
+#define FLAG_LOST_DISKS 65536u /* of cleanup-store */
+
 int cli__job_started(struct cli *c, const struct cli_args *a, const char *what, const char *id)
 {
         bool wait = cli_has(a, "wait") && id[0];
@@ -38,6 +40,8 @@ static int args_message(const struct cli_args *a, const char *id, const char *ki
                 jw_cstr(&w, "DaemonID", cli_opt(a, "node"));
         if (cli_has(a, "force"))
                 jw_bool(&w, "Force", true);
+        if (cli_has(a, "lost-disks"))
+                jw_int(&w, "flags", FLAG_LOST_DISKS);
         if (bucket) {
                 int code = cli__uri_bucket(bucket, &u);
                 if (code)
@@ -88,6 +92,8 @@ static struct err *check_limits(const struct cli_args *a)
                 { cli_has(a, "node") && !by_node, "--node", "targets" },
                 { a->npos > 1 && whole_disks, "a bucket", "buckets" },
         };
+        if (cli_has(a, "lost-disks") && !is_kind(a, "cleanup-store") && !is_kind(a, "cleanup"))
+                return err_new(ERR_INVALID, "--lost-disks applies only to cleanup-store");
         for (size_t i = 0; i < ARRAY_LEN(limits); i++) {
                 if (limits[i].ignored && destroys)
                         return err_new(ERR_INVALID, "%s was not started: it covers all %s, and %s cannot limit it", a->pos[0],

@@ -221,12 +221,12 @@ static bool all(struct recovery *r)
         return false;
 }
 
-static struct err *start(struct recovery *r, const char *dir, pid_t *ret)
+static struct err *start(struct recovery *r, const char *dir, const char *others, pid_t *ret)
 {
         int down[2], up[2];
         posix_spawn_file_actions_t fds;
         AUTO_FREE char *path = cli__daemon_path();
-        const char *argv[] = { "orlopd", "adopt", "--extract", dir, NULL };
+        const char *argv[] = { "orlopd", "adopt", "--extract", dir, others, NULL };
         if (path == NULL)
                 return err_static(ERR_NO_MEMORY);
         if (pipe2(down, O_CLOEXEC) != 0 || pipe2(up, O_CLOEXEC) != 0)
@@ -253,7 +253,7 @@ int cli__run_recover(struct cli *c, const struct cli_args *a)
                 return CLI_USAGE;
         if (orlop_bucket_list(c->h, NULL, note_bucket, &r, &error) != ORLOP_OK)
                 return cli__fail(&error, "list of buckets");
-        struct err *e = start(&r, a->pos[0], &pid);
+        struct err *e = start(&r, a->pos[0], cli_opt(a, "with"), &pid);
         if (e != NULL)
                 return cli__fail_err(e);
         bool whole = all(&r);

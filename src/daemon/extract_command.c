@@ -5,6 +5,7 @@
  * The other side answers by bytes on stdin: 'n' asks for the next version, and 'y' for the content.
  * Then come 'y' and the bytes, or 'n': they are damaged, or encrypted. An id of 0 is the end. */
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,8 +15,10 @@
 #include "daemon/owner.h"
 #include "daemon/serve.h"
 #include "s3/transfer.h"
+#include "store/chunks.h"
 #include "store/store.h"
 
+#define DISKS_MAX 64u
 #define PIECE ((size_t)256 << 10)
 
 static struct err *tell(const void *p, size_t n)
@@ -71,6 +74,8 @@ static struct err *tell_content(struct store *s, const struct obj_key *key)
                 bad = content_verify(c, 0, content_meta(c)->size);
         if (bad == NULL && store_custom_get(content_meta(c)->custom, STR(CUSTOM_SEALED)).p != NULL)
                 bad = err_new(ERR_UNSUPPORTED, "it is encrypted");
+        if (bad != NULL && store_lacks_chunks(s, key))
+                fputs("orlop: the next object has chunks on other disks of its node: name them with --with\n", stderr);
         struct err *e = tell(bad != NULL ? "n" : "y", 1);
         if (e == NULL && bad == NULL)
                 e = tell_bytes(c);
@@ -104,14 +109,25 @@ static struct err *one_bucket(void *arg, uint64_t bid)
         return err_first(e, store_scan_close(sc));
 }
 
-static struct err *extract(const char *dir)
+/* `others` is a list with commas, or null. */
+static struct err *extract(const char *dir, char *others)
 {
+        static char resolved[DISKS_MAX][PATH_MAX];
+        const char *dirs[DISKS_MAX] = { dir };
+        unsigned n = 1;
         char cluster[64], target[64];
         struct store *s;
         TRY(log_set_levels(STR("warn")));
         TRY(owner_become(&dir, 1));
+        for (const char *other; (other = strsep(&others, ",")) != NULL; n++) {
+                if (n == DISKS_MAX)
+                        return err_new(ERR_INVALID, "a node has at most %u disks", DISKS_MAX);
+                if ((dirs[n] = realpath(other, resolved[n])) == NULL)
+                        return err_sys(errno, "%s", other);
+                TRY(store_owner(dirs[n], cluster, target)); /* or the store would make it a new disk */
+        }
         TRY(store_owner(dir, cluster, target));
-        const struct store_options o = { .paths = &dir, .npaths = 1, .cluster_uuid = cluster, .target_id = target };
+        const struct store_options o = { .paths = dirs, .npaths = n, .cluster_uuid = cluster, .target_id = target };
         TRY(store_open(&o, &s));
         struct err *e = store_buckets_each(s, one_bucket, s);
         store_close(s);
@@ -121,12 +137,13 @@ static struct err *extract(const char *dir)
 
 int extract_command(int argc, char **argv)
 {
-        char text[2048], *dir = argc == 2 && argv[1][0] != '-' ? realpath(argv[1], NULL) : NULL;
-        if (argc != 2 || argv[1][0] == '-') {
-                fputs("usage: orlopd adopt --extract DIR (used by \"orlop mountpath recover\")\n", argc == 2 && strcmp(argv[1], "--help") == 0 ? stdout : stderr);
+        bool valid = (argc == 2 || argc == 3) && argv[1][0] != '-';
+        char text[2048], *dir = valid ? realpath(argv[1], NULL) : NULL;
+        if (!valid) {
+                fputs("usage: orlopd adopt --extract DIR [DIR,...] (used by \"orlop mountpath recover\")\n", argc == 2 && strcmp(argv[1], "--help") == 0 ? stdout : stderr);
                 return argc == 2 && strcmp(argv[1], "--help") == 0 ? 0 : 2;
         }
-        struct err *e = dir != NULL ? extract(dir) : err_sys(errno, "%s", argv[1]);
+        struct err *e = dir != NULL ? extract(dir, argv[2]) : err_sys(errno, "%s", argv[1]);
         free(dir);
         if (e == NULL)
                 return fflush(stdout) == 0 ? 0 : 1;

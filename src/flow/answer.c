@@ -10,6 +10,7 @@
 #include "flow/batch/batch_priv.h"
 #include "flow/crypt/data_key.h"
 #include "flow/cloud/holders.h"
+#include "flow/object/reuse.h"
 #include "flow/object/upload_finished.h"
 #include "flow/object/upload_quota.h"
 #include "flow/object/upload_records.h"
@@ -498,14 +499,22 @@ static struct err *write_parcel(struct rpc_req *rq, struct parcel_stream *in, co
         struct change_cause cause;
         TRY(flow__peer_read_cause(rq, &cause));
         CAUSE_SCOPE(cause);
+        struct flow_origin origin;
+        TRY(flow__origin_read(rq, &origin));
+        *ret = (struct parcel){ .bid = p->bid, .name = p->name, .no_content = true };
+        if (origin.size > p->meta.size) { /* the data was left out */
+                bool reused;
+                TRY(flow_put_reusing(n, b, p->name, &o, &origin, rq->http->arena, &ret->meta, &reused));
+                return reused ? NULL : err_new(ERR_UNSUPPORTED, "this target needs the data of the copy");
+        }
         TRY(flow_put_begin(n, b, p->name, &o, &put));
+        flow_put_set_origin(put, origin.size > 0 ? &origin : NULL);
         struct err *e = write_content(put, in);
         if (e != NULL) {
                 flow_put_abort(put);
                 return e;
         }
         stat_came(&n->stats, parcel_content_size(p));
-        *ret = (struct parcel){ .bid = p->bid, .name = p->name, .no_content = true };
         return flow_put_commit(put, rq->http->arena, &ret->meta, &noop);
 }
 

@@ -12,6 +12,7 @@
 #include "flow/layout/later.h"
 #include "flow/layout/sweep.h"
 #include "flow/list/cursors.h"
+#include "flow/object/chunks.h"
 #include "flow/object/heat.h"
 #include "flow/own/kept_index.h"
 #include "flow/object/upload_sweep.h"
@@ -519,6 +520,7 @@ void flow_follow(struct node *n, const struct snapshot *before, const struct sna
                 return;
         if (before == NULL) {
                 store_set_mend(n->store, flow__mend, n);
+                flow__chunks_connect(n);
                 store_set_bucket_names(n->store, bucket_name, n);
         }
         store_set_epoch(n->store, after->placement.epoch);

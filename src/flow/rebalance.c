@@ -20,6 +20,7 @@
 #include "flow/replica/spare.h"
 #include "flow/single/lost_disks.h"
 #include "flow/work.h"
+#include "store/chunks.h"
 #include "store/names.h"
 #include "store/slices.h"
 #include "os/clock.h"
@@ -195,7 +196,7 @@ static struct err *check_surplus_copy(struct node *n, const struct snapshot *s, 
         if (damage != NULL && damage->code != ERR_CORRUPT)
                 return NULL;
         TRY(store_record_head(n->store, key, &a, &here));
-        if (damage == NULL) {
+        if (damage == NULL || (here.chunks > 0 && store_lacks_chunks(n->store, key))) { /* the owner may lack other chunks */
                 const struct parcel row = { .bid = key->bid, .name = key->name, .meta = here };
                 if (flow__row_has_data(&here))
                         TRY_WRAP(flow__verify_holder(n, s, m, &row), "verify the copy that stays");

@@ -56,7 +56,6 @@ struct flow_work {
                 _Atomic uint64_t for_disks, for_quota, refusals, idle_hits; /* see struct flow_cache_demand */
                 _Atomic int64_t longest_idle_ns;
         } caches[256]; /* by bucket ID; buckets may share an entry */
-        atomic_uint splitting; /* objects that object/chunks.c splits in the background */
         struct shard_cache shards;
         struct flow_heat *heat;             /* object/heat.h */
         atomic_uint fetches[256];           /* of object/block_reader.c, by the holder's index in the placement */

@@ -44,6 +44,7 @@ struct content {
         struct content_slot *current; /* content_is_streamed(): the one open slot beside the first; under lock */
         struct mutex lock; /* for opening files, and for changes of what is verified */
         struct content **spares; /* the same content of other mountpaths, by index, once one was needed; under lock */
+        bool spread;             /* some of its files are on other disks than `mp` */
         bool is_spare;           /* it is one of those */
         bool may_mend;           /* read for others, with no lock held: what no copy has may be made anew */
         bool may_pass;           /* its bucket is larger than memory: see content_passing() */

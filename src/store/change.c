@@ -113,20 +113,12 @@ struct err *store_set_custom_of(struct store *s, const struct obj_key *key, stru
  * nothing depends on it. */
 static void describe_renamed(struct mp_set *set, const struct obj_key *to, bool fast)
 {
-        AUTO_BUF struct buf b = BUF_INIT, self = BUF_INIT;
+        AUTO_BUF struct buf b = BUF_INIT;
         struct record r;
         struct mountpath *mp;
         struct err *e = store__record_get(set, to, false, &b, &r, &mp);
-        if (!e && (r.where == RECORD_FILE || r.where == RECORD_CHUNKS)) {
-                struct record_chunk first = { .id = r.id };
-                struct str chunks = r.chunks;
-                if (r.where == RECORD_CHUNKS)
-                        (void)record_chunk_next(&chunks, &first);
-                record_self_encode(to, &r, &self);
-                e = buf_err(&self);
-                if (!e)
-                        e = disk_set_self(mp, first.id, buf_str(&self), fast);
-        }
+        if (!e && (r.where == RECORD_FILE || r.where == RECORD_CHUNKS))
+                e = store__describe(mp, to, &r, record_first_id(&r), fast);
         if (err_code(e) != ERR_NONE && err_code(e) != ERR_NOT_FOUND) /* replaced or deleted by now */
                 log_err(LOG_WARN, LOG_FOLDER, e, "the data file of a renamed object still has its old name inside");
         else

@@ -13,6 +13,7 @@
 #include <stdlib.h>
 
 #include "store/commit/counts.h"
+#include "store/chunk/sweep.h"
 #include "store/content/id_set.h"
 #include "store/disks/trash.h"
 #include "store/engine.h"
@@ -221,6 +222,7 @@ static struct err *clean_contents(struct mountpath *mp, int64_t min_age_ns, uint
 void store__cleanup_opened(struct mountpath *mp)
 {
         store__recount(mp);
+        chunks_sweep_if_due(mp);
         int64_t opened_ns = atomic_load(&mp->uncleaned_ns);
         uint64_t files = 0, bytes = 0;
         struct err *e;
@@ -253,6 +255,7 @@ static struct err *clean_mountpath(struct mountpath *mp, int64_t min_age_ns, uin
                 return NULL;
         }
         TRY(clean_contents(mp, min_age_ns, &removed)); /* stops at a record that can not be read */
+        TRY(chunks_sweep(mp, files, bytes));
         if (removed == 0)
                 return NULL;
         /* They are young in trash, however old they were. */

@@ -12,6 +12,7 @@
 #include "os/date.h"
 #include "store/atime.h"
 #include "store/cache.h"
+#include "store/chunk/disks.h"
 #include "store/commit/commit.h"
 #include "store/disks/health.h"
 #include "store/disks/trash.h"
@@ -20,11 +21,16 @@
 #include "store/mirror/mirror.h"
 #include "store/read_ahead.h"
 #include "store/readers.h"
+#include "store/upload/upload.h"
 
 #include <stdio.h>
 
 #define VERIFY_RUN 16u /* blocks that are read and then published together */
 #define FILES_SHARE 8u /* one content keeps at most this part of all data files open */
+#define SPREAD_FILES_SHARE 64u /* the same if it is spread, as all large objects may be */
+#define SPREAD_WINDOW_MAX ((uint64_t)256 << 20)
+#define SPREAD_WINDOW_SHARE 16u /* of the page cache */
+#define FETCH_STEP ((uint64_t)1 << 20)
 
 static int64_t expiry_ns(const struct content *c)
 {
@@ -47,6 +53,7 @@ static struct err *make_slots(struct content *c, const struct record *r)
                         return err_new(ERR_CORRUPT, "metadata record: chunks");
                 c->slots[i].content = c;
                 c->slots[i].id = chunk.id;
+                c->spread |= chunk.id.disk != 0;
                 c->slots[i].offset = offset;
                 c->slots[i].size = chunk.size;
                 c->slots[i].block = c->nblocks;
@@ -273,7 +280,7 @@ static void watch_locked(struct content_slot *s, uint64_t offset, uint64_t n)
 
 bool content_is_streamed(const struct content *c)
 {
-        return c->nslots > 1 && c->nslots > c->store->content_files_max / FILES_SHARE;
+        return c->nslots > 1 && c->nslots > c->store->content_files_max / (c->spread ? SPREAD_FILES_SHARE : FILES_SHARE);
 }
 
 /* This costs a hot object at most 100 system calls a second. */
@@ -337,10 +344,13 @@ struct err *content__open_slot(struct content *c, struct content_slot *s, struct
         /* The first footer is awaited, so that a failed disk shows while the reader can still choose another holder. */
         enum content_opening how = s != c->slots ? CONTENT_DEFERRED : c->may_pass && c->nslots == 1 ? CONTENT_PASSING : CONTENT_CHECKED;
         struct err *e = NULL;
+        AUTO_MOUNTPATH struct mountpath *guest_on = s->id.disk ? chunk_disk_enter(c->mp, s->id) : NULL;
+        if (s->id.disk && !guest_on)
+                return chunk_disk_absent(s->id);
         if (atomic_fetch_add(&st->content_files, 1) >= st->content_files_max)
                 e = err_new(ERR_BUSY, "%u data files are already open", st->content_files_max);
         if (!e)
-                e = content_file_open_as(c->mp->contents, s->id, s->size, how, ret);
+                e = content_file_open_as((guest_on ? guest_on : c->mp)->contents, s->id, s->size, how, ret);
         if (!e) {
                 s->guard = (struct file_guard){ .fd = content_file_fd(*ret), .size = s->size,
                                                 .is_verified = slot_is_trusted, .read = slot_read };
@@ -387,24 +397,52 @@ static struct err *open_slot(struct content_slot *s, struct content_file **ret)
 
 uint64_t content_window(const struct content *c)
 {
-        uint64_t share = READ_AHEAD_WINDOW / (1 + atomic_load_explicit(&c->mp->reading, memory_order_relaxed));
+        uint64_t window = c->spread ? MIN((atomic_load(&c->store->nmp) + 2) * c->record.max_chunk_size, SPREAD_WINDOW_MAX) : 0;
+        if (c->store->o.page_cache > 0)
+                window = MIN(window, c->store->o.page_cache / SPREAD_WINDOW_SHARE);
+        uint64_t share = MAX(window, READ_AHEAD_WINDOW) / (1 + atomic_load_explicit(&c->mp->reading, memory_order_relaxed));
         return MAX(share / READ_AHEAD_STEP, 1) * READ_AHEAD_STEP;
+}
+
+/* The disk goes on reading after the file is closed. */
+static void will_need_unopened(struct content_slot *s, uint64_t offset, uint64_t n)
+{
+        AUTO_MOUNTPATH struct mountpath *disk = chunk_disk_enter(s->content->mp, s->id);
+        struct content_file *f = NULL;
+        if (disk)
+                err_free(content_file_open_as(disk->contents, s->id, s->size, CONTENT_DEFERRED, &f)); /* the read reports it */
+        if (f)
+                content_file_will_need(f, offset, n);
+        content_file_close(f);
 }
 
 void content_will_need(struct content *c, uint64_t offset, uint64_t length)
 {
-        if (content_is_streamed(c))
+        if (content_is_streamed(c) && !c->spread)
                 return;
         for (unsigned i = slot_at(c, offset); i < c->nslots && c->slots[i].offset < offset + length; i++) {
                 struct content_slot *s = &c->slots[i];
                 struct content_file *f;
                 uint64_t from = MAX(offset, s->offset), to = MIN(offset + length, s->offset + s->size);
+                if (content_is_streamed(c)) {
+                        will_need_unopened(s, from - s->offset, to - from);
+                        continue;
+                }
                 AUTO_ERR struct err *e = open_slot(s, &f);
                 if (e) /* the read reports it */
                         return;
                 forget_evicted(s, from - s->offset, to - from);
                 content_file_will_need(f, from - s->offset, to - from);
         }
+}
+
+/* An I/O error of a guest counts against its own disk. For the record's disk it is a damaged copy. */
+static struct err *blame_guest(const struct content_slot *s, struct err *e)
+{
+        AUTO_MOUNTPATH struct mountpath *disk = chunk_disk_enter(s->content->mp, s->id);
+        if (disk && !atomic_load(&s->content->mp->closing))
+                store__io_error(disk);
+        return err_recode(e, ERR_CORRUPT, "a chunk on %s", disk ? disk->path : "an absent disk");
 }
 
 /* Reads and verifies bytes of one file. With p null, it only verifies them. */
@@ -419,7 +457,7 @@ static struct err *read_slot(struct content *c, struct content_slot *s, uint64_t
                 e = p ? content_file_read(f, offset, p, n) : content_file_verify(f, offset, n);
         if (streamed)
                 mutex_unlock(&c->lock);
-        return e;
+        return s->id.disk && err_code(e) == ERR_IO ? blame_guest(s, e) : e;
 }
 
 /* Forgets what was verified too long ago. */
@@ -603,13 +641,37 @@ static struct err *read_blocks(struct content *c, struct err *e, uint64_t offset
         return NULL;
 }
 
+/* A reader does not wait for the repair of a disk that is absent or hangs: other nodes have the same bytes. */
+static bool may_fetch(const struct content *c, const struct err *e)
+{
+        return c->spread && c->may_mend && c->store->chunk_hooks.fetch &&
+               (e->code == ERR_UNAVAILABLE || chunks_are_lacking(c->mp, c->record.chunks));
+}
+
+/* Takes e, the error of reading it here. */
+static struct err *fetch(struct content *c, struct err *e, uint64_t offset, char *p, size_t n)
+{
+        const struct chunk_hooks *hooks = &c->store->chunk_hooks;
+        for (size_t done = 0, part; done < n; done += part) {
+                struct content_slot *s = &c->slots[slot_at(c, offset + done)];
+                uint64_t inside = offset + done - s->offset;
+                part = (size_t)MIN((uint64_t)(n - done), s->size - inside);
+                AUTO_ERR struct err *local = read_slot(c, s, inside, p + done, part);
+                AUTO_ERR struct err *remote = local ? hooks->fetch(hooks->arg, &c->key, &c->meta, offset + done, p + done, part) : NULL;
+                if (remote)
+                        return read_blocks(c, e, offset + done, p + done, n - done);
+        }
+        err_free(e);
+        return NULL;
+}
+
 struct err *content_read(struct content *c, uint64_t offset, void *p, size_t n)
 {
         struct request q = { .offset = offset, .length = n, .p = p };
         TRY(check_range(c, offset, n));
         if (!c->mem) {
                 struct err *e = read_any(&q, c);
-                return e ? read_blocks(c, e, offset, p, n) : NULL;
+                return e ? (may_fetch(c, e) ? fetch : read_blocks)(c, e, offset, p, n) : NULL;
         }
         if (n)
                 memcpy(p, c->mem + offset, n);
@@ -619,11 +681,12 @@ struct err *content_read(struct content *c, uint64_t offset, void *p, size_t n)
 /* What this copy lacks is read from others, to be sure that whoever reads will find it. */
 static struct err *verify_blocks(struct content *c, struct err *e, uint64_t offset, uint64_t length)
 {
-        char block[CONTENT_BLOCK / 4];
-        if (c->is_spare || err_code(e) == ERR_RANGE)
+        uint64_t step = c->spread ? FETCH_STEP : CONTENT_BLOCK / 4;
+        AUTO_FREE char *block = malloc((size_t)step);
+        if (!block || c->is_spare || err_code(e) == ERR_RANGE)
                 return e;
         for (uint64_t done = 0; done < length;) {
-                size_t n = (size_t)MIN(length - done, (uint64_t)sizeof block);
+                size_t n = (size_t)MIN(length - done, step);
                 struct err *e2 = content_read(c, offset + done, block, n);
                 if (e2)
                         return err_first(e, e2);

@@ -31,7 +31,7 @@ static bool is_described(struct mountpath *mp, const struct record *r)
 
         if (!e)
                 e = record_self_decode(buf_str(&self), &key, &described);
-        return !e && str_eq(described.custom, r->custom);
+        return !e && str_eq(described.custom, r->custom) && str_eq(described.chunks, r->chunks);
 }
 
 /* Checks again after writing, because it may have replaced the description of a later change. */
@@ -48,7 +48,8 @@ static struct err *refresh(struct mountpath *mp, const struct obj_key *key)
                 TRY(disk_get(mp, RECORDS_OBJECTS, k, &v));
                 TRY(record_decode(k, v.data, &r));
                 bool has_file = r.where == RECORD_FILE || r.where == RECORD_CHUNKS;
-                if (!has_file || (!r.born && !store__footer_may_lack(r.custom)) ||
+                if (!has_file ||
+                    (r.where == RECORD_FILE && !r.born && !store__footer_may_lack(r.custom)) ||
                     is_described(mp, &r))
                         return NULL;
                 r.copy = false;

@@ -16,7 +16,7 @@ static inline bool store__footer_may_lack(struct str custom)
 /* Replaces the description of the file `id` with the whole record. */
 MUST_CHECK struct err *store__describe(struct mountpath *mp, const struct obj_key *key,
                                        const struct record *r, struct content_id id, bool fast);
-/* Updates the description on one mountpath, if the metadata has changed since the upload. */
+/* Updates the description on one mountpath, if the metadata or the list of chunks has changed since the upload. */
 void store__refresh_description(struct mountpath *mp, const struct obj_key *key);
 /* The same for all copies on this node. */
 void store__refresh_descriptions(struct mp_set *set, const struct obj_key *key);

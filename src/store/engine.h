@@ -13,6 +13,7 @@
 #include "os/clock.h"
 #include "os/fault.h"
 #include "os/thread.h"
+#include "store/chunks.h"
 #include "store/content/identity.h"
 #include "store/records/record.h"
 #include "store/records/records.h"
@@ -81,6 +82,7 @@ struct mountpath {
         _Atomic uint64_t promised; /* bytes that are admitted and not written yet */
         _Atomic uint64_t dead_bytes; /* replaced or deleted in the database since disks/reclaim.c compacted it */
         _Atomic unsigned reclaim_rests; /* how often that file has found no further step to do */
+        _Atomic uint64_t swept; /* chunk/sweep.c: store.joined + 1 at its last sweep */
         _Atomic uint64_t pulse; /* disks/pulses.c */
         uint64_t pulse_commits; /* the background's: of the store, at the last one */
         _Atomic int64_t commit_ns, tend_ns; /* when the commit thread and the background began what they do; 0: nothing */
@@ -182,6 +184,8 @@ struct store {
         void *mend_arg;
         bool (*bucket_name)(void *arg, uint64_t bid, struct buf *out); /* bucket_names.h; may be null; set once */
         void *bucket_name_arg;
+        struct chunk_hooks chunk_hooks;
+        _Atomic unsigned chunk_syncs; /* running; chunk/writer.c */
         _Atomic(void (*)(void *)) batch_hook;
         _Atomic(void *) batch_hook_arg;
         _Atomic unsigned batch_hook_users; /* commit threads that may be inside the hook */

@@ -12,6 +12,14 @@
 #include "store/find.h"
 #include "store/mirror/mirror.h"
 
+/* The empty chunk that precedes a guest in first place is not counted. */
+static uint32_t count_chunks(const struct record *r)
+{
+        struct str rest = r->chunks;
+        struct record_chunk first;
+        return r->nchunks - (record_chunk_next(&rest, &first) && first.size == 0 && record_is_spread(r));
+}
+
 void store__meta_of(const struct record *r, const struct mountpath *mp, struct obj_meta *ret)
 {
         *ret = (struct obj_meta){ .stamp = r->stamp,
@@ -22,7 +30,7 @@ void store__meta_of(const struct record *r, const struct mountpath *mp, struct o
                                   .cksum_type = r->cksum_type,
                                   .cksum = str_of(r->cksum),
                                   .custom = r->custom,
-                                  .chunks = r->where == RECORD_CHUNKS ? r->nchunks : 0,
+                                  .chunks = r->where == RECORD_CHUNKS ? count_chunks(r) : 0,
                                   .max_chunk_size = r->max_chunk_size,
                                   .mountpath = mp->index,
                                   .copies = 1,

@@ -140,6 +140,9 @@ static struct err *replace_in(struct mp_set *set, struct commit_op *op)
 {
         struct mountpath *home = store__set_choose(set, obj_key_digest(&op->key));
         TRY(check_rows(op->name_rows, op->nname_rows, home));
+        for (size_t i = 0; i < op->nname_rows; i++)
+                if (op->name_rows[i].data && !mirror__allows_chunks(set, op->key.bid, buf_str(&op->name_rows[i].data->joined.chunks)))
+                        return err_new(ERR_CONFLICT, "the mountpaths changed during the copy");
         TRY(gather(set, &op->key));
         if (op->name_rows[0].meta.moved)
                 TRY(merge_duplicates(set, home, &op->key));

@@ -5,6 +5,7 @@
  * another one: try again. If it is the same, the content is lost: CORRUPT. Each new try means that a change happened in
  * between, so they end; the bound only guards against a fault of ours. */
 #include "store/commit/counts.h"
+#include "store/chunk/disks.h"
 #include "store/content_load.h"
 #include "store/disks/background.h"
 #include "store/engine.h"
@@ -60,7 +61,7 @@ static struct err *load(struct store *s, struct mp_set *set, const struct obj_ke
 {
         AUTO_BUF struct buf b = BUF_INIT;
         struct stamp last = { 0, 0 };
-        struct content_id last_id = { 0, 0 };
+        struct content_id last_id = { 0 };
         struct mountpath *last_mp = NULL;
         for (int i = 0; i < TRIES_MAX; i++) {
                 struct record r;
@@ -71,6 +72,10 @@ static struct err *load(struct store *s, struct mp_set *set, const struct obj_ke
                 spread(set, key, &b, &r, &mp);
                 if (r.layout == RECORD_DEFERRED)
                         return err_new(ERR_CONFLICT, "the object's data has not been copied to this target yet");
+                if (record_is_spread(&r) && !store__is_replicated(s, key->bid) && mirror__number(set, key->bid).most <= 1 &&
+                    chunks_are_lacking(mp, r.chunks))
+                        return err_new(set->unopened && !(key->bid & BID_SLICES) ? ERR_UNAVAILABLE : ERR_CORRUPT,
+                                       "some chunks of " STR_FMT " are on a disk that is not in service", STR_ARG(object_name_of(key->name)));
                 bool may_pass = (r.where == RECORD_FILE || r.where == RECORD_CHUNKS) && !r.layout && exceeds_memory(set, mp, key->bid);
                 struct err *e = content__load(mp, key, &r, may_pass, ret, &stale);
                 if (!e && stale && last_mp && last_mp == mp && stamp_cmp(r.stamp, last) == 0 &&

@@ -8,6 +8,7 @@
  * The set of mountpaths may change while bytes arrive. The mountpath is chosen again at commit, since all writes of a
  * key must pass one commit thread at a time; if it is another one, the file is copied. */
 #include "os/date.h"
+#include "store/chunk/relink.h"
 #include "store/commit/commit.h"
 #include "store/commit/staged.h"
 #include "store/describe.h"
@@ -43,6 +44,19 @@ static void release(struct put *p, uint64_t bytes)
         p->promised -= bytes;
         if (bytes > 0)
                 atomic_fetch_sub(&p->mp->promised, bytes);
+}
+
+/* Chunks take their space while they are written. A replacement may exceed the limit, but only as one file. */
+static struct err *admit(struct put *p, uint64_t size)
+{
+        if (p->plan.from == 0)
+                return promise(p, size);
+        uint64_t room = p->plan.spreads ? chunk_room(p->store) : store__space_room(p->mp);
+        if (size <= room)
+                return NULL;
+        p->plan.from = 0;
+        struct err *e = promise(p, size);
+        return e && p->plan.spreads ? err_wrap(e, "all disks together have room for %llu bytes", (unsigned long long)room) : e;
 }
 
 struct err *store_admit(struct store *s, const struct obj_key *key, uint64_t size)
@@ -81,7 +95,9 @@ struct err *store__put_new(struct store *s, enum put_kind kind, const struct obj
                            .mp = mp,
                            .size_hint = size_hint,
                            .small_max = small_max };
-        e = size_hint > 0 ? promise(p, (uint64_t)size_hint) : NULL;
+        if (size_hint != 0 && (kind == PUT_OBJECT || kind == PUT_REPLACEMENT))
+                p->plan = chunk_plan_of(mp, chunk_policy_of(s, key, size_hint), size_hint);
+        e = size_hint > 0 ? admit(p, (uint64_t)size_hint) : NULL;
         if (e) {
                 store__put_free(p);
                 return e;
@@ -102,6 +118,8 @@ void store_put_scratch(struct put *p)
 {
         ASSERT(p->size == 0);
         p->scratch = true;
+        if (p->plan.from > 0 && (uint64_t)p->size_hint <= store__space_room(p->mp) / 4) /* chunks would be synced */
+                p->plan.from = 0;
 }
 
 void store__put_free(struct put *p)
@@ -111,6 +129,7 @@ void store__put_free(struct put *p)
         if (p->ext_end)
                 p->ext_end(p);
         disk_writer_abort(p->mp, p->writer);
+        chunk_writer_free(p->chunks);
         joined_end(&p->joined, p->mp, false);
         put_copies_free(p->copies);
         release(p, p->promised);
@@ -150,7 +169,12 @@ void store_put_under_lock(struct put *p)
 
 bool store_put_disk_has_left(const struct put *p)
 {
-        return atomic_load(&p->mp->closing) && atomic_load(&p->mp->abandoned);
+        for (uint64_t disks = p->joined.held | UINT64_C(1) << p->mp->index; disks; disks &= disks - 1) {
+                const struct mountpath *mp = p->store->mp[__builtin_ctzll(disks)];
+                if (atomic_load(&mp->closing) && atomic_load(&mp->abandoned))
+                        return true;
+        }
+        return false;
 }
 
 static struct err *create_file(struct put *p, int64_t size_hint)
@@ -169,8 +193,24 @@ static struct err *write_all(struct put *p, const void *data, size_t n)
         return e;
 }
 
+static struct err *write_chunks(struct put *p, const void *data, size_t n)
+{
+        if (!p->chunks) {
+                TRY(chunk_writer_new(&p->joined, p->mp, &p->key, p->plan, p->writer, &p->chunks));
+                p->writer = NULL;
+                release(p, p->promised);
+                TRY(chunk_writer_write(p->chunks, p->small.p, p->small.n, p->under_lock));
+                buf_fini(&p->small);
+        }
+        TRY(chunk_writer_write(p->chunks, data, n, p->under_lock));
+        p->size += n;
+        return NULL;
+}
+
 struct err *store_put_write(struct put *p, const void *data, size_t n)
 {
+        if (p->plan.from > 0 && p->size + n >= p->plan.from)
+                return write_chunks(p, data, n);
         if (p->small.n + n > p->promised)
                 TRY(promise(p, p->small.n + n - p->promised));
         if (!p->writer && p->size + n > p->small_max) {
@@ -194,12 +234,52 @@ struct err *store_put_write(struct put *p, const void *data, size_t n)
         return NULL;
 }
 
+static struct err *read_content(void *content, uint64_t offset, void *p, size_t n)
+{
+        return content_read(content, offset, p, n);
+}
+
+static struct err *join_files(struct put *p, struct content *from, bool may_copy)
+{
+        for (const struct content_slot *s = from->slots; s < from->slots + from->nslots; s++) {
+                AUTO_MOUNTPATH struct mountpath *disk = chunk_disk_enter(from->mp, s->id);
+                const struct chunk_source source = { read_content, from, s->offset };
+                TRY(joined_add(&p->joined, p->mp, &p->key, disk, (struct record_chunk){ s->id, s->size }, may_copy ? &source : NULL));
+        }
+        return NULL;
+}
+
 struct err *store_put_join(struct put *p, struct content *from)
 {
-        ASSERT(p->kind == PUT_OBJECT && !p->elsewhere && (p->size == 0 || p->joined.n > 0));
-        TRY(joined_add(&p->joined, p->mp, &p->key, from));
-        p->size += content_meta(from)->size;
+        ASSERT(p->kind == PUT_OBJECT && !p->elsewhere && !p->chunks && (p->size == 0 || p->joined.n > 0));
+        const struct record_chunk all = { .size = from->record.size };
+        if (from->record.layout)
+                return err_new(ERR_PRECONDITION, "the data of a part is stored as slices");
+        p->joined.spreads = from->spread && p->plan.spreads;
+        TRY(from->nslots > 0 ? join_files(p, from, true)
+                             : joined_add(&p->joined, p->mp, &p->key, NULL, all, &(struct chunk_source){ read_content, from, 0 }));
+        p->size += all.size;
         return NULL;
+}
+
+struct err *store_put_link(struct store *s, const struct obj_key *key, struct content *from, struct put **ret)
+{
+        uint64_t size = from->record.size;
+        struct chunk_policy policy = chunk_policy_of(s, key, (int64_t)size);
+        bool asked = policy.limit > 0 && size >= policy.limit, same_bucket = key->bid == from->key.bid;
+        struct put *p;
+        if (from->nslots == 0 || size == 0 || (asked && !same_bucket && from->record.max_chunk_size != MIN(policy.chunk_size, size)))
+                return err_static(ERR_UNSUPPORTED);
+        TRY(store_put_begin(s, key, 0, &p));
+        p->joined.spreads = policy.may_spread && (policy.replicated || asked || (from->spread && same_bucket));
+        p->joined.syncs = !from->spread; /* its bucket may be `fast` */
+        p->size = size;
+        struct err *e = join_files(p, from, false);
+        if (e)
+                store__put_free(p);
+        else
+                *ret = p;
+        return e;
 }
 
 void store_put_elsewhere(struct put *p, uint64_t size)
@@ -217,6 +297,8 @@ uint64_t store_put_size(const struct put *p)
 struct err *store_put_read(struct put *p, uint64_t offset, void *buf, size_t n)
 {
         ASSERT(n <= p->size && offset <= p->size - n);
+        if (p->chunks)
+                return chunk_writer_read(p->chunks, offset, buf, n);
         if (p->writer)
                 return content_writer_read(p->writer, offset, buf, n);
         if (n)
@@ -226,6 +308,8 @@ struct err *store_put_read(struct put *p, uint64_t offset, void *buf, size_t n)
 
 void store_put_write_back(struct put *p)
 {
+        if (p->chunks)
+                chunk_writer_write_back(p->chunks);
         if (p->writer)
                 content_writer_write_back(p->writer);
 }
@@ -233,7 +317,7 @@ void store_put_write_back(struct put *p)
 int store_put_file(const struct put *p, uint64_t *ret_size)
 {
         *ret_size = 0;
-        return p->writer ? content_writer_file(p->writer, ret_size) : -1;
+        return p->writer && p->plan.from == 0 ? content_writer_file(p->writer, ret_size) : -1;
 }
 
 void store_put_abort(struct put *p)
@@ -280,7 +364,7 @@ static void finish_copies(struct put *p, const struct put_attrs *a)
         AUTO_BUF struct buf self = BUF_INIT;
         if (!p->copies)
                 return;
-        describe(p, a, (struct content_id){ 0, 0 }, true, &self);
+        describe(p, a, (struct content_id){ 0 }, true, &self);
         if (!self.bad)
                 put_copies_finish(p->copies, buf_str(&self), a->fast);
 }
@@ -356,7 +440,7 @@ struct err *store__commit_files(struct put *p, const struct put_attrs *a, const 
         *op = (struct commit_op){ .kind = COMMIT_PUT, .key = p->key, .attrs = a, .size = p->size, .set = set,
                                   .where = files->where, .id = files->id, .chunks = files->chunks, .nchunks = files->nchunks,
                                   .max_chunk_size = files->max_chunk_size, .rows = op->rows, .nrows = op->nrows };
-        struct err *e = store__set_choose(set, obj_key_digest(&p->key)) == p->mp
+        struct err *e = store__set_choose(set, obj_key_digest(&p->key)) == p->mp && mirror__allows_chunks(set, p->key.bid, files->chunks)
                                 ? store__commit_versions(set, op, NULL, 0)
                                 : err_new(ERR_CONFLICT, "the mountpaths changed while the parts were joined");
         store__set_leave(set);
@@ -365,11 +449,41 @@ struct err *store__commit_files(struct put *p, const struct put_attrs *a, const 
         return e;
 }
 
+/* Adapts the chunks to disks that have joined or left, or to a mirror that was enabled, while the data arrived. */
+static struct err *follow_chunks(struct put *p)
+{
+        struct mp_set *set = store__set_enter(p->store);
+        struct mountpath *home = store__set_choose(set, obj_key_digest(&p->key));
+        struct joined moved = { .spreads = p->plan.spreads && mirror__number(set, p->key.bid).want <= 1 };
+        bool moves = (home != p->mp || !mirror__allows_chunks(set, p->key.bid, buf_str(&p->joined.chunks))) && mountpath_enter(home);
+        store__set_leave(set);
+        if (!moves)
+                return NULL;
+        struct record r = { .size = p->size };
+        joined_name(&p->joined, &r);
+        struct err *e = chunks_relink(&(struct relink){ .from = p->mp, .to = home, .key = &p->key, .record = &r, .uncommitted = &p->joined }, &moved);
+        joined_end(&p->joined, p->mp, false);
+        mountpath_leave(p->mp);
+        p->joined = moved;
+        p->mp = home;
+        return e;
+}
+
+/* Makes all files of p->joined durable. */
+static struct err *finish_joined(struct put *p)
+{
+        if (!p->chunks)
+                return joined_sync(&p->joined, p->mp);
+        TRY(chunk_writer_finish(p->chunks));
+        FAULT_POINT("store.chunks.written");
+        return follow_chunks(p);
+}
+
 static struct err *commit_joined(struct put *p, const struct put_attrs *a, struct put_result *ret)
 {
-        TRY(joined_sync(&p->joined, p->mp));
-        const struct record files = { .where = RECORD_CHUNKS, .chunks = buf_str(&p->joined.chunks), .nchunks = p->joined.n,
-                                      .max_chunk_size = p->joined.max_size };
+        TRY(finish_joined(p));
+        struct record files = { .size = p->size };
+        joined_name(&p->joined, &files);
         struct commit_op op = { .nrows = 0 };
         struct err *e = store__commit_files(p, a, &files, &op);
         joined_end(&p->joined, p->mp, e ? store__may_have_happened(e) : !op.result.noop && !op.result.superseded);
@@ -381,7 +495,7 @@ static struct err *commit_joined(struct put *p, const struct put_attrs *a, struc
 static struct err *commit_put(struct put *p, const struct put_attrs *a, struct put_result *ret)
 {
         AUTO_BUF struct buf self = BUF_INIT;
-        struct content_id id = { 0, 0 };
+        struct content_id id = { 0 };
         struct mountpath *mp = p->mp;
         struct put_result result = { .noop = false };
         bool file = p->writer && !a->layout;
@@ -390,7 +504,7 @@ static struct err *commit_put(struct put *p, const struct put_attrs *a, struct p
                 return err_new(ERR_UNAVAILABLE, "disk %s hung during the upload", mp->path);
         if (p->elsewhere && !a->layout)
                 return err_new(ERR_CONFLICT, "the data was to be stored as slices, but is not");
-        if (p->joined.n > 0 && !a->layout)
+        if ((p->chunks || p->joined.n > 0) && !a->layout)
                 return commit_joined(p, a, ret);
         if (p->kind == PUT_ADOPTION && !a->layout)
                 return upload_commit_adoption(p, a, ret);
@@ -422,7 +536,7 @@ struct err *store_put_commit(struct put *p, const struct put_attrs *a, struct pu
 
 static struct err *stage_joined(struct put *p, struct staged *d)
 {
-        TRY(joined_sync(&p->joined, p->mp));
+        TRY(finish_joined(p));
         if (!mountpath_enter(p->mp))
                 return err_new(ERR_CONFLICT, "mountpath %s is being removed", p->mp->path);
         d->mp = p->mp;
@@ -439,7 +553,7 @@ static struct err *stage(struct put *p, const struct obj_meta *m, bool to_file, 
                                .mtime_ns = m->mtime_ns, .cksum_type = m->cksum_type, .cksum = m->cksum,
                                .custom = m->custom };
         TRY(check_attrs(&a));
-        if (p->joined.n > 0)
+        if (p->chunks || p->joined.n > 0)
                 return stage_joined(p, d);
         if (!p->writer && !to_file) {
                 d->small = p->small;

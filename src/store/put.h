@@ -3,7 +3,8 @@
 #define ORLOP_STORE_PUT_H
 
 #include "store/engine.h"
-#include "store/joined.h"
+#include "store/chunk/joined.h"
+#include "store/chunk/writer.h"
 
 enum put_kind { PUT_OBJECT, PUT_PART, PUT_APPEND, PUT_REPLACEMENT, PUT_ADOPTION };
 /* A content being written. Owned by one worker at a time. */
@@ -20,6 +21,8 @@ struct put {
         struct content_writer *writer;
         struct put_copies *copies; /* mirror/put_copies.c: what is written to further mountpaths along the way; null: nothing */
         struct joined joined; /* in place of small and writer */
+        struct chunk_plan plan;
+        struct chunk_writer *chunks; /* fills `joined`, once the data has reached plan.from */
         bool elsewhere;       /* it has a size, but no data */
         bool under_lock;      /* see store_put_under_lock() */
         bool scratch;         /* see put_hold.h, also for the next member */

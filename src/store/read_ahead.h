@@ -18,7 +18,7 @@ struct read_ahead {
 };
 
 /* How far a reader may be ahead. The readers that wait for a disk share one window, so that small
- * requests do not queue behind a whole window of each stream. */
+ * requests do not queue behind a whole window of each stream. That of a spread object covers all disks. */
 uint64_t content_window(const struct content *c);
 
 /* The reader is at `offset`. Starts the reads of the next window, and does not wait for them. */

@@ -66,3 +66,15 @@ bool readers_keep(struct readers *r, struct discard *d)
         }
         return false;
 }
+
+void readers_each(struct readers *r, void (*fn)(void *arg, struct str chunks), void *arg)
+{
+        for (unsigned i = 0; i < ARRAY_LEN(r->of); i++) {
+                LOCK_SCOPE(&r->lock);
+                LIST_FOREACH(l, &r->of[i]) {
+                        const struct content *c = LIST_ENTRY(l, struct content, reader);
+                        if (c->spread)
+                                fn(arg, c->record.chunks);
+                }
+        }
+}

@@ -25,5 +25,7 @@ void readers_enter(struct readers *r, struct content *c);
 void readers_leave(struct readers *r, struct content *c, struct list *ret);
 /* Whether somebody may read it: then d waits for his end. */
 bool readers_keep(struct readers *r, struct discard *d);
+/* Calls fn with the list of chunks of each open content that has guests. It must not block. */
+void readers_each(struct readers *r, void (*fn)(void *arg, struct str chunks), void *arg);
 
 #endif

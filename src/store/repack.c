@@ -5,11 +5,14 @@
  * go on with them. A crash, or a write that came in between, leaves the object as it was, and files that nobody names:
  * garbage. */
 #include "store/commit/commit.h"
+#include "store/chunk/writer.h"
+#include "store/describe.h"
 #include "store/disks/calls.h"
 #include "store/disks/room.h"
 #include "store/engine.h"
 #include "store/mirror/mirror.h"
 #include "store/mirror/move.h"
+#include "store/read_ahead.h"
 #include "store/upload/upload.h"
 
 #define PIECE (1u << 20)
@@ -18,187 +21,105 @@
 struct repack {
         struct content *from;
         struct mountpath *mp; /* held: where the files go */
-        uint64_t chunk_size;
-        unsigned n;
-        struct content_id *ids; /* of the new files; {0, 0} while there is none */
-        struct buf small;       /* instead of files */
-        struct buf chunks;      /* packed */
-        char *piece;
+        struct chunk_plan plan;
+        struct record record; /* as it will be */
+        struct joined files;
+        struct buf small; /* instead of files */
         bool fast;
 };
 
-static uint64_t chunk_offset(const struct repack *p, unsigned i)
+static struct err *copy_bytes(struct content *from, struct chunk_writer *w)
 {
-        return p->chunk_size * i;
-}
+        struct read_ahead ahead = { .end = from->record.size };
+        AUTO_FREE char *piece = malloc(PIECE);
 
-static uint64_t chunk_length(const struct repack *p, unsigned i)
-{
-        return MIN(p->from->record.size - chunk_offset(p, i), p->chunk_size);
-}
-
-static void pack_chunks(struct repack *p)
-{
-        buf_clear(&p->chunks);
-        for (unsigned i = 0; i < p->n; i++)
-                record_chunk_add(&p->chunks, &(struct record_chunk){ p->ids[i], chunk_length(p, i) });
-}
-
-/* The record as it will be. */
-static struct record record_of(const struct repack *p, enum record_where where)
-{
-        struct record r = p->from->record;
-
-        r.copy = false;
-        r.where = where;
-        r.id = where == RECORD_FILE ? p->ids[0] : (struct content_id){ 0, 0 };
-        r.chunks = where == RECORD_CHUNKS ? buf_str(&p->chunks) : STR_NONE;
-        r.nchunks = where == RECORD_CHUNKS ? p->n : 0;
-        r.max_chunk_size = where == RECORD_CHUNKS ? chunk_length(p, 0) : 0;
-        return r;
-}
-
-/* ---- files ---- */
-
-static struct err *copy_bytes(struct repack *p, unsigned i, struct content_writer **w)
-{
-        uint64_t at = chunk_offset(p, i), end = at + chunk_length(p, i);
-
-        while (at < end) {
-                size_t n = (size_t)MIN(end - at, (uint64_t)PIECE);
-
-                TRY(content_read(p->from, at, p->piece, n));
-                TRY(disk_writer_write(p->mp, w, (struct str){ p->piece, n }));
-                at += n;
-        }
-        return NULL;
-}
-
-/* The first file says what the object is, so that its record can be rebuilt; others say whose chunk they are. It is
- * written last, when it knows all. A list of chunks that is too long for it is left to upload_describe(). */
-static struct err *describe(struct repack *p, enum record_where where, unsigned i, struct buf *self)
-{
-        struct record r;
-
-        if (i > 0) {
-                part_self_encode(&p->from->key, STR("rechunk"), i + 1, self);
-                return buf_err(self);
-        }
-        pack_chunks(p);
-        TRY(buf_err(&p->chunks));
-        r = record_of(p, where);
-        record_self_encode(&p->from->key, &r, self);
-        if (self->n > RECORD_SELF_MAX) {
-                buf_clear(self);
-                part_self_encode(&p->from->key, STR("rechunk"), 1, self);
-        }
-        return buf_err(self);
-}
-
-static struct err *write_file(struct repack *p, enum record_where where, unsigned i)
-{
-        AUTO_BUF struct buf self = BUF_INIT;
-        struct content_writer *w;
-        struct err *e;
-
-        TRY(store__space_take(p->mp, chunk_length(p, i)));
-        TRY(disk_writer_new(p->mp, (int64_t)chunk_length(p, i), &w));
-        p->ids[i] = content_writer_id(w);
-        e = copy_bytes(p, i, &w);
-        if (!e)
-                e = describe(p, where, i, &self);
-        if (e)
-                disk_writer_abort(p->mp, w);
-        else
-                e = disk_writer_finish(p->mp, w, buf_str(&self), p->fast);
-        if (e)
-                p->ids[i] = (struct content_id){ 0, 0 };
-        return e;
-}
-
-static struct err *write_files(struct repack *p, enum record_where where)
-{
-        p->piece = malloc(PIECE);
-        p->ids = calloc(p->n, sizeof(*p->ids));
-        if (!p->piece || !p->ids)
+        if (!piece)
                 return err_static(ERR_NO_MEMORY);
-        for (unsigned i = p->n; i > 0; i--)
-                TRY(write_file(p, where, i - 1));
-        return NULL;
-}
+        for (uint64_t at = 0; at < ahead.end; at += PIECE) {
+                size_t n = (size_t)MIN(ahead.end - at, (uint64_t)PIECE);
 
-/* What became of the new files: the record's, or garbage, or, when nobody knows, left to cleanup. */
-static void settle(struct repack *p, bool unused)
-{
-        for (unsigned i = 0; p->ids && i < p->n; i++) {
-                if (p->ids[i].hi == 0 && p->ids[i].lo == 0)
-                        continue;
-                if (unused)
-                        err_free(disk_remove(p->mp, p->ids[i])); /* else cleanup's */
-                else
-                        content_settled(p->mp->contents, p->ids[i]);
+                content_read_ahead(from, &ahead, at);
+                TRY(content_read(from, at, piece, n));
+                TRY(chunk_writer_write(w, piece, n, true));
         }
+        return chunk_writer_finish(w);
 }
 
-/* ---- the whole ---- */
-
-static bool lies_so(const struct record *r, uint64_t chunk_size)
+static struct err *write_files(struct repack *p)
 {
-        if (r->where != RECORD_CHUNKS || chunk_size == 0)
-                return r->where != RECORD_CHUNKS && (chunk_size == 0 || r->size == 0);
-        return r->max_chunk_size == MIN(chunk_size, r->size) && r->nchunks == (r->size + chunk_size - 1) / chunk_size;
+        const struct chunk_plan one_file = { .chunk_size = p->record.size, .size = (int64_t)p->record.size };
+        struct chunk_writer *w;
+
+        TRY(chunk_writer_new(&p->files, p->mp, &p->from->key, p->plan.from > 0 ? p->plan : one_file, NULL, &w));
+        struct err *e = copy_bytes(p->from, w);
+        chunk_writer_free(w);
+        TRY(e);
+        if (p->plan.from > 0) {
+                joined_name(&p->files, &p->record);
+        } else {
+                p->record.where = RECORD_FILE;
+                p->record.id = joined_first(&p->files);
+        }
+        return store__describe(p->mp, &p->from->key, &p->record, joined_first(&p->files), false);
 }
 
-static struct err *write_all(struct repack *p, enum record_where *ret)
+static bool lies_so(const struct record *r, const struct chunk_plan *plan, uint32_t chunks)
+{
+        if (r->where != RECORD_CHUNKS || plan->from == 0)
+                return r->where != RECORD_CHUNKS && plan->from == 0;
+        return r->max_chunk_size == MIN(plan->chunk_size, r->size) && chunks == (r->size + plan->chunk_size - 1) / plan->chunk_size &&
+               (chunks == 1 || record_is_spread(r) == plan->spreads);
+}
+
+static struct err *write_all(struct repack *p)
 {
         uint64_t size = p->from->record.size;
 
-        *ret = p->chunk_size > 0                        ? RECORD_CHUNKS
-               : size == 0                              ? RECORD_EMPTY
-               : size <= p->from->store->o.small_max    ? RECORD_SMALL
-                                                        : RECORD_FILE;
-        if (*ret == RECORD_SMALL) {
-                char *to = buf_reserve(&p->small, (size_t)size);
-
-                if (!to)
-                        return buf_err(&p->small);
-                p->small.n = (size_t)size;
-                return content_read(p->from, 0, to, (size_t)size);
-        }
-        if (p->chunk_size == 0)
-                p->chunk_size = MAX(size, 1u);
-        p->n = (unsigned)((size + p->chunk_size - 1) / p->chunk_size);
-        return write_files(p, *ret);
+        p->record = p->from->record;
+        p->record.copy = false;
+        record_take_content(&p->record, &(struct record){ .where = size > 0 ? RECORD_SMALL : RECORD_EMPTY });
+        if (p->plan.from > 0 || size > p->from->store->o.small_max)
+                return write_files(p);
+        char *to = buf_reserve(&p->small, (size_t)size + 1);
+        if (!to)
+                return buf_err(&p->small);
+        p->small.n = (size_t)size;
+        return content_read(p->from, 0, to, (size_t)size);
 }
 
-static struct err *commit(struct repack *p, enum record_where where)
+static struct err *commit(struct repack *p)
 {
         AUTO_SET struct mp_set *set = store__set_enter(p->from->store);
         struct obj_cond same = { .kind = COND_STAMP, .stamp = p->from->record.stamp };
-        struct record r = record_of(p, where);
         struct commit_op op = { .kind = COMMIT_REPACK, .fast = p->fast, .key = p->from->key, .cond = &same,
-                                .record = &r, .small = buf_str(&p->small), .set = set };
+                                .record = &p->record, .small = buf_str(&p->small), .set = set };
 
-        if (store__set_choose(set, p->from->digest) != p->mp)
+        if (store__set_choose(set, p->from->digest) != p->mp || !mirror__allows_chunks(set, op.key.bid, p->record.chunks))
                 return err_new(ERR_BUSY, "the object moves to another mountpath");
         return mirror__commit(set, p->mp, &op, NULL, 0);
 }
 
 static struct err *repack(struct repack *p)
 {
-        enum record_where where;
-        struct err *e = write_all(p, &where);
-        bool unknown;
+        struct err *e = write_all(p);
 
         if (!e)
                 e = fault_on ? fault_point("store.repack.written") : NULL;
         if (!e)
-                e = commit(p, where);
-        unknown = store__may_have_happened(e);
-        settle(p, e && !unknown);
-        if (!e && where == RECORD_CHUNKS && p->chunks.n > RECORD_SELF_MAX / 2)
-                upload_describe(p->from->store, &p->from->key, p->from->record.stamp, p->ids[0], p->fast);
+                e = commit(p);
+        joined_end(&p->files, p->mp, !e || store__may_have_happened(e));
         return e;
+}
+
+/* Without a chunk size, the object gets the files that it would get in a bucket that asks for no chunks. */
+static struct chunk_plan plan_of(const struct repack *p, uint64_t chunk_size)
+{
+        int64_t size = (int64_t)p->from->record.size;
+        struct chunk_policy policy = chunk_policy_of(p->from->store, &p->from->key, size);
+
+        policy.limit = chunk_size > 0;
+        policy.chunk_size = chunk_size;
+        return chunk_plan_of(p->mp, policy, size);
 }
 
 /* Where the record lies that counts; a copy of it may have been opened. */
@@ -211,28 +132,27 @@ static struct mountpath *home_of(const struct repack *p)
 /* On the mountpath that the object has now. BUSY: it has another by the end. */
 static struct err *once(struct store *s, const struct obj_key *key, uint64_t chunk_size, bool fast, bool *ret_changed)
 {
-        struct repack p = { .chunk_size = chunk_size, .fast = fast, .small = BUF_INIT, .chunks = BUF_INIT };
+        struct repack p = { .fast = fast };
         struct err *e = NULL;
 
         TRY(store_open_object(s, key, &p.from));
-        if (p.from->record.size == 0)
-                p.chunk_size = chunk_size = 0;
-        *ret_changed = !p.from->record.layout && !lies_so(&p.from->record, chunk_size);
         p.mp = home_of(&p);
-        if (*ret_changed && chunk_size > 0 && (p.from->record.size - 1) / chunk_size >= STORE_CHUNKS_MAX)
+        *ret_changed = false;
+        if (p.from->record.layout)
+                e = chunk_size == 0 ? NULL : err_new(ERR_UNSUPPORTED, STR_FMT " is erasure-coded, and slices cannot be rechunked", STR_ARG(key->name));
+        else if (chunk_size > 0 && p.from->record.size > 0 && (p.from->record.size - 1) / chunk_size >= STORE_CHUNKS_MAX)
                 e = err_new(ERR_TOO_LARGE, STR_FMT ": the number of chunks of %llu bytes exceeds the maximum of %u",
                             STR_ARG(key->name), (unsigned long long)chunk_size, STORE_CHUNKS_MAX);
-        else if (*ret_changed && !mountpath_enter(p.mp))
+        else if (!mountpath_enter(p.mp))
                 e = err_new(ERR_BUSY, "mountpath %s is being detached or disabled", p.mp->path);
-        else if (*ret_changed) {
-                e = repack(&p);
+        else {
+                p.plan = plan_of(&p, chunk_size);
+                *ret_changed = !lies_so(&p.from->record, &p.plan, p.from->meta.chunks);
+                e = *ret_changed ? repack(&p) : NULL;
                 mountpath_leave(p.mp);
         }
         content_unref(p.from);
         buf_fini(&p.small);
-        buf_fini(&p.chunks);
-        free(p.piece);
-        free(p.ids);
         return e;
 }
 

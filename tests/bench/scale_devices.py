@@ -41,8 +41,8 @@ class Cards:
 class Disks:
     rate = 3_000_000  # bytes per second in each direction
 
-    def __init__(self, cluster: Cluster, stack: contextlib.ExitStack) -> None:
-        """Gives each member two file systems. Call it before the cluster starts."""
+    def __init__(self, cluster: Cluster, stack: contextlib.ExitStack, count: int = 2) -> None:
+        """Gives each member so many file systems. Call it before the cluster starts."""
         v1 = pathlib.Path("/sys/fs/cgroup/blkio")
         self.is_v1 = v1.exists()
         self.group = (v1 if self.is_v1 else v1.parent) / f"orlop-bench-{cluster.base}"
@@ -50,7 +50,7 @@ class Disks:
         stack.callback(until, "the removal of the cgroup", self._remove_group)
         self.disks: list[LoopFs] = []
         for member in cluster.members:
-            member.dirs = [self._add(member.dir / f"disk{i}", stack) for i in range(2)]
+            member.dirs = [self._add(member.dir / f"disk{i}", stack) for i in range(count)]
 
     def _remove_group(self) -> bool:
         self.group.rmdir()

@@ -38,7 +38,7 @@ MAY = {
 ROOMS = {
     "api": ["users", "request", "buckets", "objects admin backup authn console", "s3 hub", "."],
     "jobs": ["core", "kinds dsort download", "."],
-    "store": ["records", "content", "commit disks mirror upload .", "fsck"],
+    "store": ["records", "content", "chunk commit disks mirror upload .", "fsck"],
     "cluster": ["raft rules", "state", "member", "."],
     "backend": ["common", "aws ais azure gcp hf oci", "."],
     "flow": ["crypt", "own", "single", "replica layout", "coded", "protocol", "list", "cloud", "object changes",

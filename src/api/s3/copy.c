@@ -17,6 +17,7 @@
 #include "api/s3/write.h"
 #include "flow/object/decrypt.h"
 #include "flow/object/retention.h"
+#include "flow/object/reuse.h"
 #include "flow/object/tags.h"
 #include "flow/object/version_id.h"
 #include "flow/object/versions.h"
@@ -209,14 +210,35 @@ static struct err *store_cksum(struct s3_source *s, struct buf *pairs, struct fl
         return flow_put_set_custom(put, buf_str(pairs));
 }
 
+static struct err *write_copy(struct api_req *r, struct s3_source *s, const struct flow_put_options *o, struct buf *pairs,
+                              struct obj_meta *ret_meta)
+{
+        struct flow_origin memory;
+        const struct flow_origin *origin = flow_origin_of(r->node, s->bucket, s->key, &s->object, r->bucket, &memory);
+        struct flow_put *put;
+        bool reused = false, noop;
+        if (s->cksum.kind == S3_CKSUM_NONE)
+                TRY(flow_put_reusing(r->node, r->bucket, r->object, o, origin, r->arena, ret_meta, &reused));
+        if (reused)
+                return NULL;
+        TRY(flow_put_begin(r->node, r->bucket, r->object, o, &put));
+        flow_put_set_origin(put, origin);
+        struct err *e = copy_bytes(s, put);
+        if (e == NULL)
+                e = store_cksum(s, pairs, put);
+        if (e == NULL)
+                return flow_put_commit(put, r->arena, ret_meta, &noop);
+        flow_put_abort(put);
+        return e;
+}
+
 static struct err *copy_from(struct s3_req *q, struct s3_source *s, struct obj_meta *ret_meta)
 {
         struct api_req *r = q->r;
         AUTO_BUF struct buf pairs = BUF_INIT;
         struct flow_put_options o = { .custom_replace = true, .has_custom = true };
-        struct flow_put *put;
         AUTO_KEY struct data_key key;
-        bool replaced, noop;
+        bool replaced;
         struct obj_meta source = *s->meta;
         TRY(flow_resolve_tags(r->node, s->bucket, s->key, r->arena, &source.custom, NULL));
         TRY(pairs_of_copy(q, &source, &replaced, &pairs));
@@ -232,15 +254,7 @@ static struct err *copy_from(struct s3_req *q, struct s3_source *s, struct obj_m
         o.size = (int64_t)s->size;
         o.key = &key;
         o.custom = buf_str(&pairs);
-        TRY(flow_put_begin(r->node, r->bucket, r->object, &o, &put));
-        struct err *e = copy_bytes(s, put);
-        if (e == NULL)
-                e = store_cksum(s, &pairs, put);
-        if (e != NULL) {
-                flow_put_abort(put);
-                return e;
-        }
-        TRY(flow_put_commit(put, r->arena, ret_meta, &noop));
+        TRY(write_copy(r, s, &o, &pairs, ret_meta));
         api__count_done(r, API_OP_PUT, s->size);
         return NULL;
 }

@@ -4,6 +4,7 @@
 #include "flow/own/damage.h"
 #include "flow/own/gate.h"
 #include "meta/name.h"
+#include "store/chunks.h"
 #include "store/headroom.h"
 
 void flow__layout_ref_encode(const struct layout_ref *ref, struct buf *b)
@@ -80,7 +81,7 @@ struct err *flow__slice_index(struct node *n, uint64_t bid, const struct layout_
         struct err *e = store_head(n->store, &key, &a, &m);
         if (e != NULL && e->code != ERR_NOT_FOUND && !flow__is_damage(e))
                 return e;
-        *ret = e == NULL ? index_of(&m) : -1;
+        *ret = e == NULL && !(m.chunks > 0 && store_lacks_chunks(n->store, &key)) ? index_of(&m) : -1;
         err_free(e);
         return NULL;
 }

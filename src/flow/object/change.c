@@ -8,6 +8,7 @@
 #include "flow/object/condition.h"
 #include "flow/object/direct.h"
 #include "flow/own/kept_index.h"
+#include "flow/object/reuse.h"
 #include "flow/object/tags.h"
 #include "flow/object/versions.h"
 #include "flow/object/write.h"
@@ -162,6 +163,8 @@ static struct err *write_renamed(struct node *n, const struct bucket *b, struct 
                                  const struct obj_cond *to_is, struct arena *a)
 {
         struct flow_source source = flow__source_of(old);
+        struct flow_origin origin;
+        source.origin = flow_origin_of(n, b, from, old, b, &origin);
         struct flow_put_options o = { .size = (int64_t)old->meta.size, .custom = old->meta.custom, .has_custom = true,
                                       .custom_replace = true, .moves = true, .cond = *to_is };
         if (to_is->kind == COND_CKSUM) /* no other target could check it */

@@ -1,21 +1,12 @@
 /* flow/object/chunks.c: see chunks.h. */
-#define LOG_FOLDER "flow"
 #include "flow/object/chunks.h"
 
-#include "base/log.h"
+#include "flow/layout/layout.h"
 #include "flow/object/direct.h"
-#include "flow/work.h"
-#include "os/pool.h"
-
-#define AT_ONCE_MAX ((uint64_t)64 << 20)
-#define BACKGROUND_MAX 16u /* objects; further writers split their own */
-
-struct splitting {
-        struct pool_task task;
-        struct node *node;
-        uint64_t bid;
-        char name[OBJECT_KEY_MAX + 1];
-};
+#include "flow/protocol/table.h"
+#include "flow/replica/holders.h"
+#include "flow/replica/ranges.h"
+#include "store/chunks.h"
 
 struct err *flow_repack(struct node *n, const struct bucket *b, struct str name,
                         uint64_t chunk_size)
@@ -25,52 +16,43 @@ struct err *flow_repack(struct node *n, const struct bucket *b, struct str name,
                             &changed);
 }
 
-/* The object and the properties may have changed since the write. */
-static void split(struct node *n, uint64_t bid, struct str name)
+/* The number of the part that has this name, or 0. */
+static unsigned part_number(struct str name, uint64_t *ret_bid)
 {
+        uint64_t number;
+        bool is_part = name.n == UPLOAD_PART_KEY_SIZE &&
+                       upload_key_number(name, UPLOAD_KEY_BID_AT, ret_bid) &&
+                       str_u64(str_skip(name, UPLOAD_KEY_SIZE + 1), &number);
+        return is_part ? (unsigned)number : 0;
+}
+
+static struct chunk_policy policy_of(void *node, const struct obj_key *key, int64_t size)
+{
+        struct node *n = node;
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        bool is_slice = key->bid & BID_LAYOUTS;
+        uint64_t bid = is_slice ? key->bid & ~(BID_SLICES | BID_LAYOUTS) : key->bid;
         const struct bucket *b = snapshot_bucket_by_id(s, bid);
-        AUTO_ARENA struct arena a;
-        struct obj_meta m;
-        arena_init(&a, 1024, 0);
+        struct chunk_policy policy = { .part = 0 };
+        if (b != NULL && bck_is_system(&b->bck)) { /* a part follows the bucket of its upload */
+                policy.part = part_number(key->name, &bid);
+                b = policy.part > 0 ? snapshot_bucket_by_id(s, bid) : NULL;
+        }
         if (b == NULL)
-                return;
-        struct err *e = store_head(n->store, &(struct obj_key){ bid, name }, &a, &m);
-        if (e == NULL && m.layout == 0 && flow_chunk_size(&b->props, m.size) > 0)
-                e = flow_repack(n, b, name, b->props.chunks.chunk_size);
-        if (err_code(e) == ERR_NOT_FOUND || err_code(e) == ERR_PRECONDITION)
-                err_free(e);
-        else
-                log_err(LOG_WARN, LOG_FOLDER, e, "%s/" STR_FMT " is stored, but not in chunks",
-                        b->bck.name, STR_ARG(name));
+                return policy;
+        policy.may_spread = s->feature_level >= FEATURE_LEVEL_8 && !b->props.mirror.enabled &&
+                            flow__protocol(s, b)->spares == NULL;
+        if (!is_slice && flow__shape_for_write(s, b, size < 0 ? INT64_MAX : (uint64_t)size,
+                                               store_small_max(n->store)) != 0)
+                return policy; /* the data stays here only until it has slices */
+        policy.limit = flow_chunk_limit(&b->props);
+        policy.chunk_size = b->props.chunks.chunk_size;
+        policy.replicated = !is_slice && flow__is_replicated(s, b) &&
+                            bucket_copies(&b->props) > 1 && s->placement.n > 1;
+        return policy;
 }
 
-static void run(struct pool_task *t)
+void flow__chunks_connect(struct node *n)
 {
-        AUTO_FREE struct splitting *x = CONTAINER_OF(t, struct splitting, task);
-        split(x->node, x->bid, str_of(x->name));
-        atomic_fetch_sub(&x->node->work->splitting, 1);
-}
-
-static bool split_later(struct node *n, uint64_t bid, struct str name)
-{
-        struct splitting *x = malloc(sizeof(*x));
-        if (x == NULL)
-                return false;
-        *x = (struct splitting){ .task.run = run, .node = n, .bid = bid };
-        if (atomic_fetch_add(&n->work->splitting, 1) < BACKGROUND_MAX &&
-            str_copy(x->name, sizeof(x->name), name) && pool_submit(n->pool, POOL_JOBS, &x->task))
-                return true;
-        atomic_fetch_sub(&n->work->splitting, 1);
-        free(x);
-        return false;
-}
-
-void flow__chunk_written(struct node *n, const struct bucket *b, struct str name, uint64_t size)
-{
-        if (flow_chunk_size(&b->props, size) == 0 || bck_is_system(&b->bck) ||
-            object_is_older(name))
-                return;
-        if (size <= AT_ONCE_MAX || !split_later(n, b->bid, name))
-                split(n, b->bid, name);
+        store_set_chunk_hooks(n->store, (struct chunk_hooks){ policy_of, flow__fetch_range, n });
 }

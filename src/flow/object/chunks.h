@@ -1,5 +1,5 @@
-/* flow/object/chunks.h: the chunks.* properties of a bucket. They decide only which files the owner
- * stores an object in; stamps, versions and other holders are not affected. Workers. */
+/* flow/object/chunks.h: the chunks.* properties of a bucket. They decide only which files a holder
+ * stores an object in; stamps and versions are not affected. */
 #ifndef ORLOP_FLOW_OBJECT_CHUNKS_H
 #define ORLOP_FLOW_OBJECT_CHUNKS_H
 
@@ -19,8 +19,7 @@ static inline uint64_t flow_chunk_size(const struct bucket_props *p, uint64_t si
         uint64_t limit = flow_chunk_limit(p);
         return limit > 0 && size >= limit ? p->chunks.chunk_size : 0;
 }
-/* Splits an object that was just committed, if its bucket asks for that. The write has succeeded, so a
- * failure is only logged. A large object is split in the background, or its client would time out. */
-void flow__chunk_written(struct node *n, const struct bucket *b, struct str name, uint64_t size);
+/* Tells the store which data to spread, and where other nodes have it. Once, at the start. */
+void flow__chunks_connect(struct node *n);
 
 #endif

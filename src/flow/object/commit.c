@@ -3,7 +3,6 @@
 
 #include "flow/changes/record.h"
 #include "flow/layout/layout.h"
-#include "flow/object/chunks.h"
 #include "flow/object/cloud.h"
 #include "flow/object/retention.h"
 #include "flow/object/versions.h"
@@ -193,8 +192,6 @@ static struct err *commit(struct node *n, const struct bucket *before, struct st
         TRY(flow__change_end(&change, e, &v->meta));
         if (b->props.mirror.enabled)
                 stat_activity(&n->stats, b->bid, ACTIVITY_PUT_COPIES, 1, v->data.size);
-        if (v->data.parts == NULL) /* the parts of an upload are its chunks */
-                flow__chunk_written(n, b, key, v->data.size);
         return NULL;
 }
 

@@ -9,6 +9,7 @@
 #include "flow/crypt/data_key.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/object/retention.h"
+#include "flow/object/reuse.h"
 #include "flow/object/tags.h"
 #include "flow/object/versions.h"
 #include "flow/object/write.h"
@@ -136,6 +137,8 @@ static struct err *copy(struct node *n, const struct bucket *from, struct str fr
                                       .has_custom = true,
                                       .custom_replace = true };
         struct flow_source source = flow__source_of(&src);
+        struct flow_origin origin;
+        source.origin = flow_origin_of(n, from, from_name, &src, to, &origin);
         /* An ACL was set for its own object. On a copy it would publish what nobody asked to publish. */
         if (e == NULL && (from->bid != to->bid || !str_eq(from_name, to_name)))
                 e = without(&a, S3_PAIR_ACL, &o.custom);
@@ -186,6 +189,8 @@ struct err *flow_restore_version(struct node *n, const struct bucket *b, struct 
         struct flow_put_options o = { .size = (int64_t)src.meta.size, .custom = encrypted ? buf_str(&adapted) : src.meta.custom,
                                       .has_custom = true, .custom_replace = true };
         struct flow_source source = flow__source_of(&src);
+        struct flow_origin origin;
+        source.origin = flow_origin_of(n, b, key, &src, b, &origin);
         for (size_t i = 0; e == NULL && i < ARRAY_LEN(dropped); i++)
                 e = without(&a, dropped[i], &o.custom);
         if (e == NULL)

@@ -14,6 +14,7 @@
 #include "flow/object/chunks.h"
 #include "flow/object/commit.h"
 #include "flow/object/direct.h"
+#include "flow/object/reuse.h"
 #include "flow/object/writer.h"
 #include "flow/object/write.h"
 #include "flow/own/begin.h"
@@ -31,6 +32,7 @@ struct flow_put {
         char *custom;
         uint64_t seen_in;
         const struct obj_meta *dated; /* null: the write is a new version */
+        const struct flow_origin *origin;
         struct put *put;
         struct put *kept;           /* the same during the commit, in case the owner has changed */
         struct flow_stream *stream; /* takes the place of `put` */
@@ -73,6 +75,11 @@ struct err *flow_put_set_custom(struct flow_put *p, struct str custom)
 void flow__put_seen_in(struct flow_put *p, uint64_t owners_epoch)
 {
         p->seen_in = owners_epoch;
+}
+
+void flow_put_set_origin(struct flow_put *p, const struct flow_origin *origin)
+{
+        p->origin = p->encrypts ? NULL : origin;
 }
 
 void flow__put_date(struct flow_put *p, const struct obj_meta *as)
@@ -388,6 +395,7 @@ static struct err *commit_put(struct flow_put *p, struct arena *a, struct obj_me
         if (p->stream != NULL)
                 return commit_stream(p, hex, a, ret_meta, ret_noop);
         struct flow_version v = version_of(p, hex);
+        v.data.origin = p->origin;
         if (may_stream(&p->o))
                 p->kept = store_put_hold(p->put);
         struct err *e = commit_at_owner(p, &v, a);

@@ -2,6 +2,7 @@
  *
  * The owner may change while bytes are on their way; what was refused for that was not done, and is tried again. */
 #include "flow/crypt/data_key.h"
+#include "flow/object/reuse.h"
 #include "flow/object/write.h"
 #include "flow/own/ask.h"
 #include "flow/own/begin.h"
@@ -12,21 +13,30 @@ static struct err *to_put(void *put, const void *p, size_t n)
         return flow_put_write(put, p, n);
 }
 
-struct err *flow__write_here(struct node *n, const struct bucket *b, struct str name,
-                             const struct flow_put_options *o, const struct flow_source *s, struct flow_written *ret)
+static struct err *write_bytes(struct node *n, const struct bucket *b, struct str name, const struct flow_put_options *o,
+                               const struct flow_source *s, struct arena *a, struct obj_meta *ret)
 {
         struct flow_put *put;
-        TRY(flow_put_begin(n, b, name, o, &put));
-        struct err *e = flow__source_each(s, to_put, put);
-        if (e != NULL) {
-                flow_put_abort(put);
-                return e;
-        }
-        AUTO_ARENA struct arena a;
-        arena_init(&a, 512, 0);
-        struct obj_meta done;
         bool noop;
-        TRY(flow_put_commit(put, &a, &done, &noop));
+        TRY(flow_put_begin(n, b, name, o, &put));
+        flow_put_set_origin(put, s->origin);
+        struct err *e = flow__source_each(s, to_put, put);
+        if (e == NULL)
+                return flow_put_commit(put, a, ret, &noop);
+        flow_put_abort(put);
+        return e;
+}
+
+struct err *flow__write_here(struct node *n, const struct bucket *b, struct str name, const struct flow_put_options *o,
+                             const struct flow_source *s, struct flow_written *ret)
+{
+        AUTO_ARENA struct arena a;
+        struct obj_meta done;
+        bool reused;
+        arena_init(&a, 512, 0);
+        TRY(flow_put_reusing(n, b, name, o, s->origin, &a, &done, &reused));
+        if (!reused)
+                TRY(write_bytes(n, b, name, o, s, &a, &done));
         if (ret != NULL)
                 *ret = (struct flow_written){ done.size, done.stamp };
         return NULL;
@@ -50,6 +60,12 @@ static struct err *write_away(struct node *n, const struct bucket *b, struct str
         if (flow_key_exists(o->key) && snap->feature_level < FEATURE_LEVEL_REDUNDANCY) /* the owner might store plaintext */
                 return err_new(ERR_UNSUPPORTED, "an encrypted result requires a finished upgrade: run orlop cluster upgrade finish");
         TRY(flow__check_fence(n, snap));
+        if (s->origin != NULL) { /* first without the bytes, which the owner may have */
+                struct err *e = flow__peer_write(n, m, b, name, o, &(struct flow_source){ .origin = s->origin }, ret);
+                if (err_code(e) != ERR_UNSUPPORTED)
+                        return e;
+                err_free(e);
+        }
         return flow__peer_write(n, m, b, name, o, s, ret);
 }
 

@@ -15,6 +15,7 @@
 #include "flow/own/begin.h"
 #include "flow/own/cause.h"
 #include "flow/own/install.h"
+#include "flow/own/origin.h"
 #include "flow/own/pace.h"
 #include "flow/own/source.h"
 #include "flow/replica/holders.h"
@@ -27,6 +28,7 @@
 #define FETCH_WAIT_NS (600 * NS_PER_SEC) /* a large object out of a cloud */
 #define ASK_AGAIN_NS (20 * NS_PER_MS)
 #define STAT_WAIT_NS (15 * NS_PER_SEC) /* the other may have to settle first */
+#define SLOWEST_BYTES_PER_S (UINT64_C(8) << 20)
 #define SILENCE_NS (30 * NS_PER_SEC)   /* of a peer that sends or takes content */
 
 struct err *flow__peer_err(struct err *e, const char *id)
@@ -334,6 +336,8 @@ static struct err *send_parcels(struct node *n, const struct cluster_member *m, 
                                   .body_length = (int64_t)outgoing_length(&o),
                                   .idle_timeout_ns = SILENCE_NS,
                                   .max = max };
+        if (count == 1 && list->source.origin != NULL) /* the owner is silent while it verifies or forwards the data */
+                rq.idle_timeout_ns += (int64_t)(list->source.origin->size / SLOWEST_BYTES_PER_S) * NS_PER_SEC;
         struct err *e = outgoing_rewind(&o);
         if (e == NULL)
                 e = rpc_call_with(c, &peer, &rq, answer);
@@ -401,6 +405,7 @@ struct err *flow__peer_write(struct node *n, const struct cluster_member *m, con
         if (o->cond.kind == COND_STAMP) /* older nodes ignore it */
                 buf_printf(&target, "&if_hlc=%lu&if_node=%u", (unsigned long)o->cond.stamp.hlc, o->cond.stamp.node);
         flow__peer_add_cause(&target);
+        flow__origin_add(&target, s->origin);
         if (flow_key_exists(o->key)) { /* the owner creates a key of the same kind */
                 ASSERT(o->key->by.kind != ENCRYPTION_CUSTOMER);
                 buf_adds(&target, STR("&encrypt=1&key="));
@@ -418,7 +423,7 @@ struct err *flow__peer_write(struct node *n, const struct cluster_member *m, con
         TRY(begun ? e : expect_failover(n, b, e));
         TRY(flow__peer_err(flow__peer_decode(buf_str(&answer), &a, &done), m->id));
         if (ret != NULL)
-                *ret = (struct flow_written){ s->size, done.meta.stamp };
+                *ret = (struct flow_written){ s->origin != NULL ? s->origin->size : s->size, done.meta.stamp };
         return NULL;
 }
 

@@ -5,6 +5,7 @@
 #include "base/stream.h"
 #include "flow/flow.h"
 
+struct flow_origin;
 struct layout_write;
 struct part_list;
 struct staging;
@@ -13,6 +14,7 @@ struct flow_source {
         struct flow_reader reader;
         /* If one of these is set, the same bytes are stored already and need not be copied: */
         const struct part_list *parts; /* of a replicated upload (parts.h) */
+        const struct flow_origin *origin; /* the object that is being copied (origin.h) */
         struct unfinished *unfinished; /* an upload or append on this target */
         struct layout_write *slices;   /* of a streamed write; a commit that lists them closes it */
         struct staging *staged;        /* the copies of a streamed write; a transaction takes them */

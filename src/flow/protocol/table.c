@@ -12,6 +12,7 @@
 #include "flow/replica/mend.h"
 #include "flow/replica/name_limit.h"
 #include "flow/replica/pass.h"
+#include "flow/replica/ranges.h"
 #include "flow/replica/routes.h"
 #include "flow/replica/sync.h"
 #include "flow/replica/txn.h"
@@ -111,7 +112,8 @@ struct err *flow__protocols_routes(struct node *n, struct rpc_server *s)
         const struct rpc_route *const tables[] = { flow__release_routes, flow__replica_routes,
                                                    flow__stage_routes,   flow__layout_routes,
                                                    flow__join_routes,    flow__coded_routes,
-                                                   flow__pin_routes,     flow__chain_routes };
+                                                   flow__pin_routes,     flow__chain_routes,
+                                                   flow__range_routes };
         for (size_t i = 0; i < ARRAY_LEN(tables); i++)
                 TRY(rpc_server_add(s, tables[i], n));
         return NULL;

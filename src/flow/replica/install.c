@@ -15,6 +15,7 @@
 #include "os/bulk.h"
 #include "os/clock.h"
 #include "os/date.h"
+#include "store/chunks.h"
 #include "store/faults.h"
 #include "store/headroom.h"
 #include "store/space.h"
@@ -37,7 +38,7 @@ struct installing {
         size_t n;
         uint64_t in_memory, fetched_bytes, fetched_rows;
         bool merge;           /* no row is removed */
-        struct err *no_space; /* why data was deferred, or null */
+        struct err *no_space; /* why data was deferred or stays incomplete, or null */
 };
 
 /* ---- data ---- */
@@ -229,6 +230,24 @@ static struct err *add_row(struct installing *in, const struct parcel *row, cons
         return NULL;
 }
 
+/* Fetches what a lost disk had of the versions that stay. The records are installed even if that fails. */
+static void complete_chunks(struct installing *in)
+{
+        struct store *store = in->node->store;
+        for (const struct parcel *old = in->here.rows; old < in->here.rows + in->here.n; old++) {
+                const struct parcel row = { .bid = in->bucket->bid, .name = old->name, .meta = old->meta };
+                const struct obj_key key = { row.bid, row.name };
+                if (row.meta.chunks == 0 || !store_lacks_chunks(store, &key) || row_with(in->state, 0, in->state->n, &row.meta) == NULL)
+                        continue;
+                struct err *e = store_repair_chunks(store, &key, false);
+                if (err_code(e) == ERR_CORRUPT && !in->ahead && flow__data_is_lost(in->node, &row))
+                        log_err(LOG_ERROR, "flow", e, "a version of %s/" STR_FMT " has a chunk without an intact copy", in->bucket->bck.name,
+                                STR_ARG(object_name_of(row.name)));
+                else if (e != NULL)
+                        in->no_space = err_first(in->no_space, e->code == ERR_NO_SPACE ? e : err_recode(e, ERR_UNAVAILABLE, "fetch missing chunks"));
+        }
+}
+
 /* Walks both lists of rows, which are sorted by key. */
 static struct err *plan_rows(struct installing *in, struct arena *a)
 {
@@ -237,6 +256,8 @@ static struct err *plan_rows(struct installing *in, struct arena *a)
         in->rows = arena_alloc(a, (state->n + here->n) * sizeof(*in->rows));
         if (in->rows == NULL)
                 return err_static(ERR_NO_MEMORY);
+        if (in->o->data.complete && in->o->damaged.n == 0)
+                complete_chunks(in);
         TRY(add_row(in, &state->rows[0], &here->rows[0].meta));
         for (size_t i = 1; i < state->n; i++) {
                 const struct parcel *row = &state->rows[i], *old = NULL;

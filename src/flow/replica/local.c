@@ -3,6 +3,7 @@
 
 #include "flow/own/damage.h"
 #include "flow/replica/placeholder.h"
+#include "store/chunks.h"
 #include "store/slices.h"
 
 #define LARGE_BYTES ((uint64_t)4 << 20)
@@ -49,10 +50,22 @@ static struct err *each_row(struct node *n, uint64_t bid, struct str name, bool 
         return err_first(e, store_scan_close(scan));
 }
 
+/* A copy that lacks chunks is reported like one whose data is deferred: it does not count, and a repair completes it. */
+static bool is_incomplete(struct node *n, uint64_t bid, struct str key, const struct obj_meta *m)
+{
+        return m->deferred || (m->chunks > 0 && store_lacks_chunks(n->store, &(struct obj_key){ bid, key }));
+}
+
+struct digest {
+        struct node *node;
+        uint64_t bid, rows;
+        bool deferred;
+};
+
 static struct err *add_to_digest(void *arg, struct str key, const struct obj_meta *m)
 {
-        struct replica_report *r = arg;
-        r->deferred |= m->deferred;
+        struct digest *r = arg;
+        r->deferred |= is_incomplete(r->node, r->bid, key, m);
         if (object_is_older(key))
                 r->rows += hash_mix(m->born ^ hash_mix(m->stamp.hlc));
         return NULL;
@@ -64,7 +77,7 @@ struct err *flow__local_report(struct node *n, uint64_t bid, struct str name, bo
         /* A disk may be lost, or its loss repaired, while the record is read. */
         struct store_lack before = store_lacks(n->store);
         struct obj_meta head = { .size = 0 };
-        struct replica_report all = { .rows = 0 };
+        struct digest all = { .node = n, .bid = bid };
         bool placeholder = false;
         struct err *e = name.n > 0 ? read_row(n, bid, name, a, &head, &placeholder) : NULL;
         if (e == NULL && deep && head.stamp.hlc != 0)
@@ -80,7 +93,7 @@ struct err *flow__local_report(struct node *n, uint64_t bid, struct str name, bo
         *ret = (struct replica_report){ .revision = obj_revision(&head),
                                         .size = head.size,
                                         .rows = all.rows,
-                                        .deferred = head.deferred || all.deferred,
+                                        .deferred = all.deferred || is_incomplete(n, bid, name, &head),
                                         .object = head.stamp.hlc != 0 && !head.tombstone && !head.marker,
                                         .tombstone = head.tombstone,
                                         .unconfirmed = head.unconfirmed,

@@ -11,6 +11,7 @@
 #include "flow/replica/predecessor.h"
 #include "flow/replica/sources.h"
 #include "flow/replica/sync.h"
+#include "store/chunks.h"
 
 #define MEND_WAIT_NS (60 * NS_PER_SEC) /* for another thread's repair of the same row */
 
@@ -108,7 +109,8 @@ static struct err *repair_once(struct node *n, const struct snapshot *s, const s
         struct err *e = store_check(n->store, &(struct obj_key){ b->bid, key });
         if (flow__is_damage(e)) {
                 err_free(e);
-                e = fn(n, s, b, key);
+                AUTO_ERR struct err *by_chunks = store_repair_chunks(n->store, &(struct obj_key){ b->bid, key }, true);
+                e = by_chunks != NULL ? fn(n, s, b, key) : NULL;
         }
         flow__unclaim(n, &claim);
         return e;

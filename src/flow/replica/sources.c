@@ -2,6 +2,7 @@
 #include "flow/replica/sources.h"
 
 #include "flow/own/ask.h"
+#include "store/chunks.h"
 
 #define LOOKUP_WAIT_NS (2 * NS_PER_SEC)
 #define REPAIR_WAIT_NS (600 * NS_PER_SEC)
@@ -162,7 +163,10 @@ struct err *flow__verify_holders(struct node *n, const struct snapshot *s, const
                         continue;
                 AUTO_ERR struct err *own =
                         store_check(n->store, &(struct obj_key){ b->bid, row->name });
-                if (err_code(own) != ERR_CORRUPT)
+                /* An incomplete copy may have the chunks that the holders lack. */
+                if (err_code(own) != ERR_CORRUPT ||
+                    (row->meta.chunks > 0 &&
+                     store_lacks_chunks(n->store, &(struct obj_key){ b->bid, row->name })))
                         return err_wrap(e, "verify the copies that stay");
                 err_free(e);
         }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "flow/own/ask.h"
+#include "flow/own/origin.h"
 #include "flow/own/parts.h"
 #include "flow/replica/admit.h"
 #include "flow/replica/calls.h"
@@ -77,13 +78,13 @@ static struct err *send_to(struct node *n, struct str target, const struct flow_
         return e;
 }
 
-/* Whether the holder has the parts, and has staged them as the data. */
+/* Whether the holder has the parts or the origin, and has staged them as the data. */
 static bool joins(struct node *n, const struct cluster_member *holder, const char *target, const struct flow_source *source,
                   struct staging *staging)
 {
-        if (source->parts == NULL || staging->n == ARRAY_LEN(staging->at))
+        if (target == NULL || staging->n == ARRAY_LEN(staging->at))
                 return false;
-        AUTO_ERR struct err *e = flow__parts_send(n, holder, target, source->parts);
+        AUTO_ERR struct err *e = source->parts != NULL ? flow__parts_send(n, holder, target, source->parts) : flow__origin_send(n, holder, target);
         if (e == NULL)
                 str_copy(staging->at[staging->n++], sizeof(staging->at[0]), str_of(holder->target));
         return e == NULL;
@@ -100,9 +101,10 @@ struct err *flow__stage(struct node *n, const struct snapshot *s, const struct b
         arena_init(&a, 1024, 0);
         while (nholders > 0 && staging->ticket == 0)
                 staging->ticket = random_u64();
-        if (source->parts != NULL) {
+        if (source->parts != NULL || source->origin != NULL) {
                 flow__peer_target(&join, "/data/replica/join", b->bid, name, &a);
                 buf_printf(&join, "&ticket=%lu", (unsigned long)staging->ticket);
+                flow__origin_add(&join, source->origin);
                 buf_addc(&join, '\0');
                 TRY(buf_err(&join));
         }
@@ -240,6 +242,7 @@ static struct err *do_join(struct rpc_req *rq)
         struct node *n = rq->ctx;
         struct obj_key key = { .name = rpc_query(rq, "name") };
         struct part_list parts;
+        struct flow_origin origin;
         uint64_t ticket;
         struct put *put;
         arena_init(&a, 1024, 0);
@@ -249,8 +252,13 @@ static struct err *do_join(struct rpc_req *rq)
         TRY(rpc_query_u64(rq, "ticket", 0, &ticket));
         if (ticket == 0)
                 return err_new(ERR_MALFORMED, "staged data needs a ticket");
-        TRY(flow__parts_receive(rq, &a, &parts));
-        TRY(flow__parts_join(n, &parts, &key, &put));
+        TRY(flow__origin_read(rq, &origin));
+        if (origin.size > 0) {
+                TRY(flow__origin_link(n, &origin, &key, &put, NULL));
+        } else {
+                TRY(flow__parts_receive(rq, &a, &parts));
+                TRY(flow__parts_join(n, &parts, &key, &put));
+        }
         TRY(keep(n, ticket, (struct kept){ .put = put }));
         return rpc_reply_bytes(rq, STR(""));
 }

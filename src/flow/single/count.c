@@ -1,5 +1,6 @@
 /* flow/single/count.c: see count.h. */
 #include "flow/single/count.h"
+#include "store/chunks.h"
 #include "store/slices.h"
 
 /* The objects on disks that are down cannot be counted. Keys are spread evenly, so the other disks tell how many they are. */
@@ -25,8 +26,13 @@ static struct err *estimate_missing_disks(const struct census_walk *w)
 struct err *flow__single_count(const struct census_walk *w)
 {
         char path[STORE_PATH_MAX];
+        uint64_t lacking = 0;
+        if (w->held > 0 && store_has_absent(w->node->store))
+                TRY(store_count_lacking(w->node->store, w->bucket->bid, &lacking));
+        lacking = MIN(lacking, w->held);
+        w->sum->objects[CENSUS_UNAVAILABLE] += lacking;
         w->sum->objects[flow__census_excludes(w, w->snap->target->id) ? CENSUS_UNAVAILABLE
                                                                       : CENSUS_UNPROTECTED] +=
-                w->held;
+                w->held - lacking;
         return w->held > 0 && store_away(w->node->store, path) ? estimate_missing_disks(w) : NULL;
 }

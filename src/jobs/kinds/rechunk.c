@@ -61,6 +61,7 @@ static struct err *visit(struct job *j, const struct bucket *b, struct str name,
                 err_free(e);
                 return NULL;
         case ERR_TOO_LARGE:
+        case ERR_UNSUPPORTED:
         case ERR_CORRUPT:
                 job_note_error(j, e);
                 return NULL;

@@ -163,7 +163,7 @@ static struct err *decide_put(struct committer *c, struct commit_op *op)
                 entry_observe(c, a->stamp);
         str_copy(r.cksum, sizeof r.cksum, a->cksum);
         if (op->where == RECORD_SMALL)
-                r.id = (struct content_id){ r.stamp.hlc, r.stamp.node };
+                r.id = (struct content_id){ .hi = r.stamp.hlc, .lo = r.stamp.node };
         decide_keep_apply(c, op, en, &keeping);
         entry_set(c, en, &r, op->small);
         decide_report(op, &r, old_version, false, replaced);
@@ -348,7 +348,7 @@ static struct err *decide_repack(struct committer *c, struct commit_op *op)
         TRY(entry_keep_texts(c, &kept));
         record_take_content(&r, &kept);
         if (r.where == RECORD_SMALL)
-                r.id = (struct content_id){ r.stamp.hlc, r.stamp.node };
+                r.id = (struct content_id){ .hi = r.stamp.hlc, .lo = r.stamp.node };
         entry_set(c, en, &r, op->small);
         op->happened = true;
         return NULL;

@@ -144,7 +144,7 @@ static struct err *prepare_data(struct committer *c, const struct name_row *row,
         }
         if (row->data) {
                 p->record.where = RECORD_SMALL;
-                p->record.id = (struct content_id){ p->record.stamp.hlc, p->record.stamp.node };
+                p->record.id = (struct content_id){ .hi = p->record.stamp.hlc, .lo = p->record.stamp.node };
                 p->small = buf_str(&row->data->small);
                 return p->small.n == p->record.size ? NULL : err_new(ERR_INVALID, "a replica has the wrong size");
         }

@@ -17,9 +17,9 @@ static void test_place_in_batch(void **state)
         struct mp_set *set = store__set_enter(t.s);
         struct mp_set mixed = { .mp = { t.s->mp[0], t.s->mp[1], t.s->mp[2] }, .n = 3, .nall = 3, .mixed = true };
         assert_ok(committer_start(t.s->mp[0], &c));
-        struct record old = { .stamp = { 1000, 1 }, .version = 3, .size = 5, .where = RECORD_SMALL, .id = { 1000, 1 } };
+        struct record old = { .stamp = { 1000, 1 }, .version = 3, .size = 5, .where = RECORD_SMALL, .id = { .hi = 1000, .lo = 1 } };
         struct put_attrs a = { .versioned = true };
-        const struct record newest = { .stamp = { 2000, 1 }, .version = 7, .size = 5, .where = RECORD_SMALL, .id = { 2000, 1 } };
+        const struct record newest = { .stamp = { 2000, 1 }, .version = 7, .size = 5, .where = RECORD_SMALL, .id = { .hi = 2000, .lo = 1 } };
         for (int order = 0; order < 3; order++) {
                 struct commit_op place = { .kind = COMMIT_PLACE, .key = key, .record = order < 2 ? &old : &newest, .small = STR("bytes") };
                 struct commit_op custom = { .kind = COMMIT_CUSTOM, .key = key, .attrs = &a, .set = &mixed };
@@ -317,7 +317,7 @@ static void test_damaged_rows(void **state)
         assert_err(store_delete(t.s, &a, NULL, true), ERR_NOT_FOUND);
         assert_ok(test_put(t.s, "a", STR("one")));
         assert_content(t.s, "a", STR("one"));
-        record_small_head(k, (struct content_id){ 1, 2 }, STR_NONE, small);
+        record_small_head(k, (struct content_id){ .hi = 1, .lo = 2 }, STR_NONE, small);
         const struct commit_row other = { RECORDS_SMALL, k, { small, sizeof small }, false };
         assert_ok(store__commit_rows(mp, &other, 1, true));
         assert_err(store_rename(t.s, &a, &b, true), ERR_CORRUPT);

@@ -3,7 +3,7 @@
 #define ORLOP_STORE_COMMIT_STAGED_H
 
 #include "store/engine.h"
-#include "store/joined.h"
+#include "store/chunk/joined.h"
 
 /* Owned by one worker at a time. */
 struct staged {

@@ -70,9 +70,9 @@ static struct err *open_new(struct content_writer *w)
         char path[CONTENT_PATH], name[CONTENT_NAME];
         struct err *e;
 
+        TRY(content__make_folder(w->dir, w->id));
         if (!w->dir->no_tmpfile) {
-                content__path(w->id, "", path);
-                path[2] = '\0';
+                content__folder(w->id, path);
                 e = file_open(w->dir->content_fd, path, O_TMPFILE | O_RDWR, 0600, &w->fd);
                 if (!e || !no_tmpfile(e))
                         return e;
@@ -103,7 +103,12 @@ static struct err *write_error(struct err *e, const char *doing)
 
 struct err *content_writer_new(struct content_dir *d, int64_t size_hint, struct content_writer **ret)
 {
-        struct content_id id = { random_u64(), random_u64() };
+        return content_writer_new_at(d, (struct content_id){ 0 }, size_hint, ret);
+}
+
+struct err *content_writer_new_at(struct content_dir *d, struct content_id place, int64_t size_hint, struct content_writer **ret)
+{
+        struct content_id id = { random_u64(), random_u64(), place.disk, place.home };
         struct content_writer *w = content__writer_alloc(d, id);
         struct err *e;
 

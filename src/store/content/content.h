@@ -13,6 +13,9 @@
 struct content_dir; /* the content/, work/ and trash/ folders of one mountpath: descriptors and fan-out */
 struct content_id {
         uint64_t hi, lo; /* random; never reused */
+        /* Both are 0 unless the file is a guest: a chunk on another disk than its record. They are then the digests of the
+         * two disks. Guests have a directory for each home, which content_each() and content_clean() leave out. */
+        uint64_t disk, home;
 };
 
 /* Opens or makes the three folders below the mountpath's orlop/ directory. */
@@ -37,6 +40,8 @@ void content_dir_read_by(struct content_dir *d, struct content_io io);
 struct content_writer;
 /* A new file in work/ (or O_TMPFILE); size_hint -1 if unknown. */
 MUST_CHECK struct err *content_writer_new(struct content_dir *d, int64_t size_hint, struct content_writer **ret);
+/* The same with the `disk` and `home` of `place`. */
+MUST_CHECK struct err *content_writer_new_at(struct content_dir *d, struct content_id place, int64_t size_hint, struct content_writer **ret);
 /* Goes on with an unfinished file of work/ by its id, cut to `size` bytes: for appends that outlive requests. */
 MUST_CHECK struct err *content_writer_resume(struct content_dir *d, struct content_id id, uint64_t size,
                                              struct content_writer **ret);
@@ -102,6 +107,8 @@ uint64_t content_file_size(const struct content_file *f);
 MUST_CHECK struct err *content_file_verify(struct content_file *f, uint64_t offset, uint64_t length);
 /* Reads and checks; exactly n bytes. */
 MUST_CHECK struct err *content_file_read(struct content_file *f, uint64_t offset, void *p, size_t n);
+/* Opens a file of this size, reads as content_file_read(), and closes it. With p null, it only verifies. */
+MUST_CHECK struct err *content_read_once(struct content_dir *d, struct content_id id, uint64_t size, uint64_t offset, void *p, size_t n);
 /* Whether not even the footer has been read. */
 bool content_file_is_unread(const struct content_file *f);
 /* The memory that content_file_pass() takes for a range. 0: the page cache has the range. */
@@ -140,10 +147,18 @@ MUST_CHECK struct err *content_each_of(struct content_dir *d, unsigned first, un
                                        struct err *(*fn)(void *arg, struct content_id id, const struct stat *st),
                                        void *arg);
 
+/* As content_each() for the guests of one home. The IDs lack `disk`. */
+MUST_CHECK struct err *content_each_guest(struct content_dir *d, uint64_t home,
+                                          struct err *(*fn)(void *arg, struct content_id id, const struct stat *st), void *arg);
+/* Whether there is such a guest. */
+MUST_CHECK struct err *content_has_guests(struct content_dir *d, uint64_t home, bool *ret);
+/* Calls fn for each home that has ever had a guest here. */
+MUST_CHECK struct err *content_each_home(struct content_dir *d, struct err *(*fn)(void *arg, uint64_t home), void *arg);
 /* Gives a finished content a second id, by a hard link. Either can be removed without the other. The new one is in
- * flight, describes itself as a part until content_file_set_self(), and is durable after content_sync_name(). */
-MUST_CHECK struct err *content_link(struct content_dir *d, struct content_id id, struct content_id *ret);
-/* Syncs the directory of a content. Ids with the same first byte share it. */
+ * flight, describes itself as a part until content_file_set_self(), and is durable after content_sync_name().
+ * It has the `disk` and `home` of `place`. With `sync`, the data is synced first. */
+MUST_CHECK struct err *content_link(struct content_dir *d, struct content_id id, struct content_id place, bool sync, struct content_id *ret);
+/* Syncs the directory of a content. Ids with the same first byte share it, and so do the guests of a home. */
 MUST_CHECK struct err *content_sync_name(struct content_dir *d, struct content_id id);
 
 #endif

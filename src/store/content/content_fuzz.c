@@ -6,7 +6,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static const struct content_id fuzz_id = { 0x0123456789abcdef, 0xfedcba9876543210 };
+static const struct content_id fuzz_id = { .hi = 0x0123456789abcdef, .lo = 0xfedcba9876543210 };
 
 static bool inside(struct str part, struct str whole)
 {

@@ -12,7 +12,7 @@
 #define CONTENT_TRAILER 48u     /* bytes at the very end of a finished file */
 #define CONTENT_SELF_MAX 8192u  /* longest self-description */
 #define CONTENT_NAME 33u        /* 32 hex digits and NUL */
-#define CONTENT_PATH 48u        /* "ab/<name>.self" and NUL, with room */
+#define CONTENT_PATH 64u        /* "<home>/<name>.self" and NUL, with room */
 #define CONTENT_SIZE_MAX ((uint64_t)1 << 44)
 #define CONTENT_PIECE (256u * 1024u) /* bytes per pwrite, and the bound of a writer's buffer */
 #define CONTENT_SELF_REPLACED_MAX (1024u * 1024u) /* a replaced one may list the chunks of an object */
@@ -54,8 +54,10 @@ uint64_t content__blocks(uint64_t size);
 uint32_t content__block_seed(struct content_id id, uint64_t block);
 /* 32 lower-case hex digits. */
 void content__name(struct content_id id, char out[static CONTENT_NAME]);
-/* "ab/<name><suffix>" below content/. */
+/* "ab/<name><suffix>" below content/, or "<home>/<name><suffix>" for a guest. */
 void content__path(struct content_id id, const char *suffix, char out[static CONTENT_PATH]);
+/* The directory of that path. */
+void content__folder(struct content_id id, char out[static CONTENT_PATH]);
 /* The id of a name of exactly 32 lower-case hex digits. */
 bool content__name_parse(struct str name, struct content_id *ret);
 /* Appends a whole footer: checksums (already little-endian), self-description, trailer. */
@@ -77,6 +79,11 @@ void content__log_add(struct buf *b, struct content_id id, uint64_t offset, uint
  * *ret_end is where that entry ends. CORRUPT when no such entry is whole. */
 MUST_CHECK struct err *content__log_replay(struct str log, struct content_id id, uint64_t size, struct buf *sums,
                                            uint64_t *ret_end);
+
+/* ---- dir.c ---- */
+
+/* Creates the directory of a guest, which content_sync_name() makes durable. Other files have theirs. */
+MUST_CHECK struct err *content__make_folder(struct content_dir *d, struct content_id id);
 
 /* ---- content.c ---- */
 

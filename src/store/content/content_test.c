@@ -743,7 +743,7 @@ static void test_example(void **state)
 {
         static const char want[] = "68698343469c784f524c4f5063660a0100000001000000efcdab8967452301"
                                    "1032547698badcfe02000000000000000000010089418343";
-        struct content_id id = { 0x0123456789abcdef, 0xfedcba9876543210 };
+        struct content_id id = { .hi = 0x0123456789abcdef, .lo = 0xfedcba9876543210 };
         uint32_t crc = htole32(hash_crc32c(content__block_seed(id, 0), "hi", 2));
         AUTO_BUF struct buf b = BUF_INIT;
         char hex[2 * 64], path[CONTENT_PATH];

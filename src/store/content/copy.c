@@ -2,12 +2,18 @@
 #include "os/random.h"
 #include "store/content/content_priv.h"
 
-struct err *content_link(struct content_dir *d, struct content_id id, struct content_id *ret)
+struct err *content_link(struct content_dir *d, struct content_id id, struct content_id place, bool sync, struct content_id *ret)
 {
         char path[CONTENT_PATH], new_path[CONTENT_PATH];
-        struct content_id link = { id.hi, id.lo ^ (1 + random_u64() % CONTENT_LINK_BITS) };
+        struct content_id link = { id.hi, id.lo ^ (1 + random_u64() % CONTENT_LINK_BITS), place.disk, place.home };
         content__path(id, "", path);
         content__path(link, "", new_path);
+        if (sync) {
+                AUTO_FD int fd = -1;
+                TRY(file_open(d->content_fd, path, O_RDONLY, 0, &fd));
+                TRY(file_datasync(fd));
+        }
+        TRY(content__make_folder(d, link));
         TRY(content_keep(d, link));
         struct err *e = file_link(d->content_fd, path, new_path);
         if (e)

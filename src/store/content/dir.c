@@ -131,13 +131,24 @@ void content_dir_stop_by(struct content_dir *d, const _Atomic bool *stop)
         d->stop = stop;
 }
 
+struct err *content__make_folder(struct content_dir *d, struct content_id id)
+{
+        char path[CONTENT_PATH];
+
+        if (!id.home)
+                return NULL;
+        content__folder(id, path);
+        return file_mkdir(d->content_fd, path, 0700);
+}
+
 struct err *content_sync_name(struct content_dir *d, struct content_id id)
 {
         AUTO_FD int fd = -1;
         char path[CONTENT_PATH];
 
-        content__path(id, "", path);
-        path[2] = '\0';
+        if (id.home)
+                TRY(file_sync(d->content_fd));
+        content__folder(id, path);
         TRY(file_open_dir(d->content_fd, path, &fd));
         return file_sync(fd);
 }
@@ -173,9 +184,9 @@ struct err *content_quarantine(struct content_dir *d, struct content_id id, int 
         char path[CONTENT_PATH];
 
         content__path(id, ".self", path);
-        TRY(absent_is_fine(file_rename(d->content_fd, path, quarantine_fd, path + 3)));
+        TRY(absent_is_fine(file_rename(d->content_fd, path, quarantine_fd, strchr(path, '/') + 1)));
         content__path(id, "", path);
-        TRY(absent_is_fine(file_rename(d->content_fd, path, quarantine_fd, path + 3)));
+        TRY(absent_is_fine(file_rename(d->content_fd, path, quarantine_fd, strchr(path, '/') + 1)));
         return file_sync(quarantine_fd);
 }
 
@@ -365,6 +376,7 @@ struct err *content_clean(struct content_dir *d, int64_t min_age_ns, bool (*keep
 
 struct walk {
         int fd;
+        uint64_t home;
         struct err *(*fn)(void *arg, struct content_id id, const struct stat *st);
         void *arg;
 };
@@ -382,6 +394,7 @@ static struct err *walk_entry(void *arg, const char *name, unsigned char type)
         e = file_stat_at(w->fd, name, &st);
         if (e)
                 return absent_is_fine(e); /* removed meanwhile */
+        id.home = w->home;
         return S_ISREG(st.st_mode) ? w->fn(w->arg, id, &st) : NULL;
 }
 
@@ -407,4 +420,50 @@ struct err *content_each(struct content_dir *d,
                          struct err *(*fn)(void *arg, struct content_id id, const struct stat *st), void *arg)
 {
         return content_each_of(d, 0, CONTENT_FANOUT - 1, fn, arg);
+}
+
+/* ---- guests ---- */
+
+struct err *content_each_guest(struct content_dir *d, uint64_t home,
+                               struct err *(*fn)(void *arg, struct content_id id, const struct stat *st), void *arg)
+{
+        AUTO_FD int fd = -1;
+        char path[CONTENT_PATH];
+
+        content__folder((struct content_id){ .home = home }, path);
+        struct err *e = file_open_dir(d->content_fd, path, &fd);
+        return e ? absent_is_fine(e) : file_each(fd, ".", walk_entry, &(struct walk){ fd, home, fn, arg });
+}
+
+static struct err *note_guest(void *any, struct content_id id, const struct stat *st)
+{
+        (void)id;
+        (void)st;
+        *(bool *)any = true;
+        return NULL;
+}
+
+struct err *content_has_guests(struct content_dir *d, uint64_t home, bool *ret)
+{
+        *ret = false;
+        return content_each_guest(d, home, note_guest, ret);
+}
+
+struct homes {
+        struct err *(*fn)(void *arg, uint64_t home);
+        void *arg;
+};
+
+static struct err *home_entry(void *arg, const char *name, unsigned char type)
+{
+        const struct homes *h = arg;
+        uint64_t raw;
+
+        (void)type;
+        return str_from_hex(str_of(name), &raw, sizeof(raw)) && raw != 0 ? h->fn(h->arg, be64toh(raw)) : NULL;
+}
+
+struct err *content_each_home(struct content_dir *d, struct err *(*fn)(void *arg, uint64_t home), void *arg)
+{
+        return file_each(d->content_fd, ".", home_entry, &(struct homes){ fn, arg });
 }

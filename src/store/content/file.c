@@ -315,6 +315,16 @@ struct err *content_file_read(struct content_file *f, uint64_t offset, void *p, 
         return NULL;
 }
 
+struct err *content_read_once(struct content_dir *d, struct content_id id, uint64_t size, uint64_t offset, void *p, size_t n)
+{
+        struct content_file *f;
+
+        TRY(content_file_open(d, id, size, &f));
+        struct err *e = p ? content_file_read(f, offset, p, n) : content_file_verify(f, offset, n);
+        content_file_close(f);
+        return e;
+}
+
 bool content_file_is_unread(const struct content_file *f)
 {
         return !atomic_load(&f->footer);

@@ -39,7 +39,16 @@ void content__path(struct content_id id, const char *suffix, char out[static CON
         char name[CONTENT_NAME];
 
         content__name(id, name);
-        (void)snprintf(out, CONTENT_PATH, "%.2s/%s%s", name, name, suffix);
+        if (id.home)
+                (void)snprintf(out, CONTENT_PATH, "%016llx/%s%s", (unsigned long long)id.home, name, suffix);
+        else
+                (void)snprintf(out, CONTENT_PATH, "%.2s/%s%s", name, name, suffix);
+}
+
+void content__folder(struct content_id id, char out[static CONTENT_PATH])
+{
+        content__path(id, "", out);
+        out[strcspn(out, "/")] = '\0';
 }
 
 bool content__name_parse(struct str name, struct content_id *ret)
@@ -51,7 +60,7 @@ bool content__name_parse(struct str name, struct content_id *ret)
                         return false;
         if (!str_from_hex(name, raw, sizeof(raw)))
                 return false;
-        *ret = (struct content_id){ be64toh(raw[0]), be64toh(raw[1]) };
+        *ret = (struct content_id){ .hi = be64toh(raw[0]), .lo = be64toh(raw[1]) };
         return true;
 }
 
@@ -110,7 +119,7 @@ struct content_id content__footer_origin(struct str footer, struct content_id id
         struct buf_reader r = buf_reader_of(str_skip(footer, footer.n - CONTENT_TRAILER + 16));
         uint64_t hi = buf_get_u64(&r), lo = buf_get_u64(&r);
 
-        return hi == id.hi && ((lo ^ id.lo) & ~CONTENT_LINK_BITS) == 0 ? (struct content_id){ hi, lo } : id;
+        return hi == id.hi && ((lo ^ id.lo) & ~CONTENT_LINK_BITS) == 0 ? (struct content_id){ .hi = hi, .lo = lo } : id;
 }
 
 struct err *content__footer_parse(struct str footer, struct content_id id, uint64_t size, struct str *ret_sums,

@@ -7,6 +7,7 @@
  * a commit. What is lost when the process ends is found again: contents without a record by cleanup, dropped buckets by
  * their markers. */
 #include "store/disks/background.h"
+#include "store/chunk/disks.h"
 #include "store/disks/reclaim.h"
 #include "store/disks/trash.h"
 #include "store/engine.h"
@@ -165,13 +166,28 @@ static void run_closes(const struct background *b, struct list *closes)
         }
 }
 
+/* A guest is removed by the thread of its own disk, which may hang. If that disk is away, a sweep follows its return. */
+static void discard_guest(struct discard *d)
+{
+        if (readers_keep(&d->mp->store->readers, d))
+                return;
+        struct mountpath *disk = chunk_disk_enter(d->mp, d->id);
+        if (disk) {
+                store__discard(disk, d->id);
+                mountpath_leave(disk);
+        }
+        free(d);
+}
+
 /* Takes d. */
 static void discard(struct discard *d)
 {
         struct mountpath *mp = d->mp;
         struct content_id id = d->id;
         struct err *e = NULL;
-        if (!readers_keep(&mp->store->readers, d)) {
+        if (id.disk && id.disk != mp->digest)
+                discard_guest(d);
+        else if (!readers_keep(&mp->store->readers, d)) {
                 free(d);
                 e = content_remove(mp->contents, id);
         } else if (!content_in_flight(mp->contents, id)) /* else it has waited before */
@@ -200,7 +216,9 @@ static bool run_discards(struct list *discards)
                         discard(d);
                         mountpath_leave(mp);
                         any = true;
-                } else
+                } else if (d->id.disk && !content_id_eq(d->id, d->first)) /* its home was detached meanwhile */
+                        discard_guest(d);
+                else
                         free(d);
         }
         return any;
@@ -424,8 +442,12 @@ void background_free(struct background *b)
         background_stop(b);
         for (unsigned i = 0; i < STORE_MOUNTPATHS_MAX; i++) {
                 struct lane *l = &b->lanes[i];
-                run_closes(b, &l->closes);
-                run_discards(&l->discards);
+                while (!list_empty(&l->closes) || !list_empty(&l->discards))
+                        (void)run_queued(l);
+        }
+        for (unsigned i = 0; i < STORE_MOUNTPATHS_MAX; i++) {
+                struct lane *l = &b->lanes[i];
+                run_discards(&l->discards); /* the guests of later disks */
                 LIST_FOREACH_SAFE(pos, next, &l->mends)
                         free(LIST_ENTRY(pos, struct mend, link));
                 mutex_fini(&l->lock);

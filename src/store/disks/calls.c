@@ -23,7 +23,7 @@ struct call {
                 REMOVE_WORK
         } kind;
         struct content_writer *writer; /* owned by the call */
-        struct content_id id;
+        struct content_id id, place;
         int64_t size;
         bool fast;
 };
@@ -35,7 +35,7 @@ static struct err *perform(void *call)
         struct content_writer *w = c->writer;
         switch (c->kind) {
         case CREATE:
-                return content_writer_new(dir, c->size, &c->writer);
+                return content_writer_new_at(dir, c->place, c->size, &c->writer);
         case RESUME:
                 return content_writer_resume(dir, c->id, (uint64_t)c->size, &c->writer);
         case WRITE:
@@ -58,7 +58,7 @@ static struct err *perform(void *call)
         case SET_SELF:
                 return content_file_set_self(dir, c->id, c->base.bytes, c->fast);
         case LINK:
-                return content_link(dir, c->id, &c->id);
+                return content_link(dir, c->id, c->place, !c->fast, &c->id);
         case SYNC_NAME:
                 return content_sync_name(dir, c->id);
         case REMOVE:
@@ -94,7 +94,13 @@ static struct err *run(struct call *c)
 
 struct err *disk_writer_new(struct mountpath *mp, int64_t size_hint, struct content_writer **ret)
 {
-        struct call c = { .kind = CREATE, .base.mp = mp, .size = size_hint };
+        return disk_writer_new_at(mp, (struct content_id){ 0 }, size_hint, ret);
+}
+
+struct err *disk_writer_new_at(struct mountpath *mp, struct content_id place, int64_t size_hint,
+                               struct content_writer **ret)
+{
+        struct call c = { .kind = CREATE, .base.mp = mp, .place = place, .size = size_hint };
         TRY(run(&c));
         *ret = c.writer;
         return NULL;
@@ -131,9 +137,10 @@ struct err *disk_set_self(struct mountpath *mp, struct content_id id, struct str
         return run(&c);
 }
 
-struct err *disk_link(struct mountpath *mp, struct content_id id, struct content_id *ret)
+struct err *disk_link(struct mountpath *mp, struct content_id id, struct content_id place,
+                      bool sync, struct content_id *ret)
 {
-        struct call c = { .kind = LINK, .base.mp = mp, .id = id };
+        struct call c = { .kind = LINK, .base.mp = mp, .id = id, .place = place, .fast = !sync };
         TRY(run(&c));
         *ret = c.id;
         return NULL;

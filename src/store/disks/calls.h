@@ -11,6 +11,9 @@
 /* See content_writer_new(). */
 MUST_CHECK struct err *disk_writer_new(struct mountpath *mp, int64_t size_hint,
                                        struct content_writer **ret);
+/* See content_writer_new_at(). */
+MUST_CHECK struct err *disk_writer_new_at(struct mountpath *mp, struct content_id place,
+                                          int64_t size_hint, struct content_writer **ret);
 /* See content_writer_write(). Copies the data. *w becomes null if the helper keeps the writer. */
 MUST_CHECK struct err *disk_writer_write(struct mountpath *mp, struct content_writer **w,
                                          struct str data);
@@ -24,7 +27,7 @@ MUST_CHECK struct err *disk_set_self(struct mountpath *mp, struct content_id id,
                                      bool fast);
 /* See content_link(). */
 MUST_CHECK struct err *disk_link(struct mountpath *mp, struct content_id id,
-                                 struct content_id *ret);
+                                 struct content_id place, bool sync, struct content_id *ret);
 /* See content_sync_name(). */
 MUST_CHECK struct err *disk_sync_name(struct mountpath *mp, struct content_id id);
 /* See content_remove(). */

@@ -13,6 +13,8 @@ MUST_CHECK struct err *store__space_check(struct store *s);
 /* Accounts for bytes that are about to be written to a mountpath. NO_SPACE: they would fill it beyond the limit, or this
  * is a loop, which cannot find out. */
 MUST_CHECK struct err *store__space_take(struct mountpath *mp, uint64_t bytes);
+/* The most that store__space_take() would admit now. */
+uint64_t store__space_room(struct mountpath *mp);
 /* Before a delete that may move a small version to another key, which writes its data again. On a full disk, this waits
  * briefly for the space of earlier such moves. */
 void store__space_throttle(struct store *s, const struct obj_key *key);

@@ -8,6 +8,7 @@
  * one that was emptied is forgotten. */
 #include "store/cache.h"
 #include "store/change.h"
+#include "store/chunk/repair.h"
 #include "store/commit/commit.h"
 #include "store/detached.h"
 #include "store/disks/background.h"
@@ -175,7 +176,7 @@ struct err *store_mountpath_enable(struct store *s, const char *path, bool *ret_
 
 static bool lies_on(void *arg, const struct content *x)
 {
-        return x->mp == arg;
+        return x->mp == arg || x->spread;
 }
 
 struct err *store_losses_mended(struct store *s, uint64_t losses)
@@ -447,6 +448,7 @@ static struct err *take_out(struct store *s, const char *path, bool no_resilver,
                 TRY(stop_placing(s, mp));
         if (!no_resilver) {
                 TRY_WRAP(store__empty(s, mp), "mountpath %s still holds objects", path);
+                TRY_WRAP(chunks_evacuate(mp), "mountpath %s still holds chunks", path);
                 TRY(refuse_uploads(s, mp)); /* that began before it took no new ones */
         }
         if (detach && no_resilver)

@@ -328,6 +328,14 @@ struct err *store__space_check(struct store *s)
                        (unsigned long long)(least >> 20), mark, (unsigned long long)(RESERVE >> 20));
 }
 
+uint64_t store__space_room(struct mountpath *mp)
+{
+        struct fs_usage fs;
+        AUTO_ERR struct err *e = fs_usage(mp->orlop_fd, &fs);
+
+        return e ? 0 : renew_credit(mp, &fs, 0);
+}
+
 struct err *store__space_take(struct mountpath *mp, uint64_t bytes)
 {
         struct store *s = mp->store;
@@ -365,6 +373,24 @@ static uint64_t room_for_moves(const struct space *sp, const struct fs_usage *fs
         return room - MIN(room, (fs->used + fs->avail) / 100 * STORE_HEADROOM_PCT);
 }
 
+/* The room of all disks, if data of this size would be spread over them (chunk/plan.c). Otherwise 0. */
+static uint64_t spread_room_for_moves(struct store *s, const struct obj_key *key, uint64_t size, uint64_t home_room)
+{
+        unsigned mp_of[STORE_MOUNTPATHS_MAX + 1], sharing[STORE_MOUNTPATHS_MAX + 1] = { 0 };
+        uint64_t room = 0;
+
+        if (size < STORE_SPREAD_MIN || !s->chunk_hooks.policy)
+                return 0;
+        struct chunk_policy p = s->chunk_hooks.policy(s->chunk_hooks.arg, key, (int64_t)size);
+        if (!p.may_spread || p.part > 0 || !(p.replicated || (p.limit > 0 && size >= p.limit) || size > home_room))
+                return 0;
+        AUTO_FREE struct fs_usage *fs = calloc(STORE_MOUNTPATHS_MAX + 1, sizeof(*fs));
+        unsigned n = fs ? ask_all(s, fs, mp_of, sharing) : 0;
+        for (unsigned i = 0; n > 1 && i < n; i++)
+                room += room_for_moves(s->space, &fs[i]);
+        return room;
+}
+
 struct err *store_admit_move(struct store *s, const struct obj_key *key, uint64_t size)
 {
         struct fs_usage fs;
@@ -377,7 +403,7 @@ struct err *store_admit_move(struct store *s, const struct obj_key *key, uint64_
         store__set_leave(set);
         uint64_t room = broken ? UINT64_MAX : room_for_moves(s->space, &fs);
         room -= MIN(room, atomic_load(&mp->promised));
-        if (size <= room)
+        if (size <= room || size <= spread_room_for_moves(s, key, size, room_of(s->space, &fs, reserve_of(&fs) / 4 * 3)))
                 return NULL;
         s->space->move_refused_ns = clock_mono_ns();
         return err_new(ERR_NO_SPACE, "out of space: disk %s of node %s has room for %llu more bytes of repaired or moved data, "

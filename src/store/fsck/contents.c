@@ -56,6 +56,7 @@ static struct err *rebuild(struct fsck_disk *d, struct content_file *file, struc
                 d->fsck->bytes_read += r.size;
         } else if (r.where == RECORD_CHUNKS) {
                 TRY(read_chunks(d, &r));
+                fsck_say_unchecked(d, k, &r);
         } else {
                 return err_new(ERR_INVALID, "does not describe a data file");
         }

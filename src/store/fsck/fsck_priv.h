@@ -79,6 +79,10 @@ MUST_CHECK struct err *fsck_small(struct fsck_disk *d);
 MUST_CHECK struct err *fsck_uploads(struct fsck_disk *d);
 /* Names once more what records, uploads and appends name, without reading contents: after rebuilding. */
 MUST_CHECK struct err *fsck_name_contents(struct fsck_disk *d);
+/* The disk with a file of d's records. Null: it is a guest on a disk that was not given. */
+struct fsck_disk *fsck_disk_of(struct fsck_disk *d, struct content_id id);
+/* Says so if an object has such guests. They are neither checked nor taken for lost. */
+void fsck_say_unchecked(struct fsck_disk *d, struct str key, const struct record *r);
 /* Reads and checks a content file of this size. */
 MUST_CHECK struct err *fsck_read_content(struct fsck_disk *d, struct content_id id, uint64_t size);
 /* Keys that several mountpaths have. */

@@ -5,6 +5,29 @@
 
 /* ---- reading ---- */
 
+struct fsck_disk *fsck_disk_of(struct fsck_disk *d, struct content_id id)
+{
+        if (!id.disk)
+                return d;
+        for (struct fsck_disk *other = d->fsck->disk; other < d->fsck->disk + d->fsck->n; other++)
+                if (hash_xxh64(other->identity.id, strlen(other->identity.id), 0) == id.disk)
+                        return other;
+        return NULL;
+}
+
+void fsck_say_unchecked(struct fsck_disk *d, struct str key, const struct record *r)
+{
+        struct record_chunk chunk;
+        unsigned absent = 0;
+        char name[256];
+
+        for (struct str rest = r->chunks; record_chunk_next(&rest, &chunk);)
+                absent += !fsck_disk_of(d, chunk.id);
+        if (absent > 0)
+                fsck_say(d->fsck, "%s: object %s has %u of its %u chunks on disks that were not given; those were not checked", d->path,
+                         fsck_name(str_skip(key, sizeof(uint64_t)), name), absent, r->nchunks);
+}
+
 static struct err *read_content(struct fsck_disk *d, struct content_id id, uint64_t size)
 {
         struct content_file *f;
@@ -26,6 +49,9 @@ static struct err *read_content(struct fsck_disk *d, struct content_id id, uint6
 
 struct err *fsck_read_content(struct fsck_disk *d, struct content_id id, uint64_t size)
 {
+        d = fsck_disk_of(d, id);
+        if (!d)
+                return NULL;
         struct err *e = read_content(d, id, size);
 
         d->fsck->report.contents++;
@@ -74,6 +100,7 @@ static struct err *read_object(struct fsck_disk *d, struct str key, const struct
                 return read_small(d, key, r);
         if (r->where == RECORD_FILE)
                 return read_file(d, r->id, r->size, bad);
+        fsck_say_unchecked(d, key, r);
         while (r->where == RECORD_CHUNKS && record_chunk_next(&rest, &chunk)) {
                 struct err *e = read_file(d, chunk.id, chunk.size, bad);
 
@@ -107,7 +134,7 @@ static struct err *quarantine_object(struct fsck_disk *d, struct str key, struct
                                      bool small)
 {
         for (size_t i = 0; i < bad->n; i++)
-                TRY(fsck_quarantine_content(d, bad->id[i]));
+                TRY(fsck_quarantine_content(fsck_disk_of(d, bad->id[i]), bad->id[i]));
         if (small)
                 TRY(quarantine_small(d, key));
         return fsck_quarantine_row(d, RECORDS_OBJECTS, key, value);

@@ -71,7 +71,7 @@ static void test_foreign_rows(void **state)
         (void)state;
         memcpy(later + sizeof(later) - 4, &crc, 4);
         memcpy(small + RECORD_SMALL_HEAD, "bytes", 5);
-        record_small_head(large_key, (struct content_id){ 1, 1 }, STR("bytes"), small);
+        record_small_head(large_key, (struct content_id){ .hi = 1, .lo = 1 }, STR("bytes"), small);
         populate();
         close_store();
         one = hand_open(0);

@@ -60,7 +60,7 @@ static struct err *copy_file(struct content *c, unsigned slot, struct mountpath 
 static struct err *copy_files(struct content *c, struct mountpath *to, struct record *r, bool fast, struct buf *chunks)
 {
         AUTO_FREE char *piece = malloc(PIECE);
-        struct content_id id = { 0, 0 };
+        struct content_id id = { 0 };
         if (!piece)
                 return err_static(ERR_NO_MEMORY);
         struct err *e = NULL;

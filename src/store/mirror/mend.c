@@ -7,6 +7,8 @@
  * Nothing is removed before a content that stays has been read and found whole. */
 #include "store/bucket_names.h"
 #include "store/commit/commit.h"
+#include "store/describe.h"
+#include "store/disks/room.h"
 #include "store/engine.h"
 #include "store/find.h"
 #include "store/mirror/mirror.h"
@@ -185,6 +187,21 @@ static struct err *forget_raised(struct mp_set *set, const struct obj_key *key, 
         return NULL;
 }
 
+/* An object that was spread before it was mirrored has chunks on the disks of its copies. */
+static struct err *gather_chunks(struct mountpath *home, const struct obj_key *key)
+{
+        AUTO_BUF struct buf b = BUF_INIT;
+        struct record r;
+        enum held held;
+        TRY(look(home, key, &b, &r, &held));
+        if (held != RECORD || !record_is_spread(&r))
+                return NULL;
+        TRY(store__space_take(home, r.size));
+        TRY(mirror__copy(home, home, key, &r, false, (struct placing){ .again = true }));
+        store__refresh_description(home, key);
+        return NULL;
+}
+
 struct err *mirror__arrange_locked(struct mp_set *set, const struct obj_key *key)
 {
         struct mirror_number number = mirror__number(set, key->bid);
@@ -206,6 +223,8 @@ struct err *mirror__arrange_locked(struct mp_set *set, const struct obj_key *key
                 e = mirror__follow(set, key, number, false);
         }
         TRY(e);
+        if (number.want > 1)
+                TRY(gather_chunks(home, key));
         return forget_rest(set, key, number.want);
 }
 

@@ -11,6 +11,7 @@
 #define ORLOP_STORE_MIRROR_MIRROR_H
 
 #include "store/cache.h"
+#include "store/chunk/disks.h"
 
 #define MIRROR_MAX 32u /* copies of an object, its own record counted */
 
@@ -116,5 +117,12 @@ void put_copies_finish(struct put_copies *c, struct str self, bool fast);
 MUST_CHECK struct err *put_copies_commit(struct put_copies *c, struct mp_set *set, struct commit_op *op);
 /* Drops what was not used. */
 void put_copies_free(struct put_copies *c);
+/* Whether a record with these chunks may be committed in this set. A mirrored object has no guests, because they could
+ * share a disk with their copy. */
+static inline bool mirror__allows_chunks(const struct mp_set *set, uint64_t bid, struct str chunks)
+{
+        return !record_is_spread(&(struct record){ .where = RECORD_CHUNKS, .chunks = chunks }) ||
+               (mirror__number(set, bid).want <= 1 && chunks_are_within(set, chunks));
+}
 
 #endif

@@ -4,6 +4,8 @@
  * Contents copied for a record that in the end was not placed (a newer one came, or an error) are removed again, unless
  * the outcome is unknown. */
 #include "store/commit/commit.h"
+#include "store/chunk/relink.h"
+#include "store/describe.h"
 #include "store/disks/calls.h"
 #include "store/disks/reads.h"
 #include "store/engine.h"
@@ -22,7 +24,7 @@ static void remove_files(struct mountpath *mp, const struct record *r, unsigned 
         for (unsigned i = 0; i < n; i++) {
                 if (r->where == RECORD_CHUNKS && !record_chunk_next(&rest, &c))
                         return;
-                err_free(disk_remove(mp, c.id)); /* else cleanup's */
+                chunk_settle(mp, c.id, false);
         }
 }
 
@@ -33,7 +35,7 @@ static void settle_files(struct mountpath *mp, const struct record *r)
         if (r->where == RECORD_FILE)
                 content_settled(mp->contents, r->id);
         while (r->where == RECORD_CHUNKS && record_chunk_next(&rest, &c))
-                content_settled(mp->contents, c.id);
+                chunk_settle(mp, c.id, true);
 }
 
 /* The self-description of a copied content: the object's own for a single file; a chunk's is taken over as it is. */
@@ -46,6 +48,22 @@ static struct err *self_of(struct mountpath *from, const struct obj_key *key, co
                 return buf_err(b);
         }
         return disk_read_self(from, c.id, content_file_self_for_copy, b);
+}
+
+/* As copy_files() for a spread object, whose chunks stay on their disks. The caller's set keeps those disks open. */
+static struct err *link_files(struct mountpath *from, struct mountpath *to, const struct obj_key *key, struct record *r, bool spreads,
+                              struct buf *chunks)
+{
+        struct joined j = { .spreads = spreads };
+        struct err *e = chunks_relink(&(struct relink){ .from = from, .to = to, .key = key, .record = r }, &j);
+        if (!e) {
+                joined_name(&j, r);
+                *chunks = j.chunks; /* the files stay in flight until settle() */
+                j.chunks = (struct buf)BUF_INIT;
+                j.n = 0;
+        }
+        joined_end(&j, to, false);
+        return e;
 }
 
 /* Copies the content files of r to `to`; r names the copies afterwards, their list in `chunks`. */
@@ -145,7 +163,8 @@ struct err *store__move(struct mountpath *from, struct mountpath *to, const stru
         struct stamp stamp = r.stamp;
         r.copy = false;
         TRY(get_small(from, key, &r, &small));
-        TRY(copy_files(from, to, key, &r, false, &chunks));
+        bool spread = record_is_spread(&r);
+        TRY(spread ? link_files(from, to, key, &r, true, &chunks) : copy_files(from, to, key, &r, false, &chunks));
         LOCK_SCOPE(&from->store->move_lock);
         struct err *e = store__record_here(from, key, &again, &still);
         if (e) { /* another thread has moved it, and it may have been dropped since */
@@ -153,6 +172,8 @@ struct err *store__move(struct mountpath *from, struct mountpath *to, const stru
                 return e;
         }
         TRY(store__place(to, key, &r, buf_str(&small), (struct placing){ .again = false }));
+        if (spread)
+                store__refresh_description(to, key);
         struct obj_cond cond = { .kind = COND_STAMP, .stamp = stamp };
         struct commit_op op = { .kind = COMMIT_FORGET, .key = *key, .cond = &cond };
         e = store__commit(from, &op);
@@ -191,9 +212,11 @@ static struct err *try_copy_as(struct mp_set *set, const struct obj_key *from, c
         r.epoch = atomic_load(&source->store->epoch);
         r.copy = false;
         if (r.where == RECORD_SMALL)
-                r.id = (struct content_id){ r.stamp.hlc, r.stamp.node };
+                r.id = (struct content_id){ .hi = r.stamp.hlc, .lo = r.stamp.node };
+        bool spread = record_is_spread(&r);
         if (!e)
-                e = copy_files(source, target, to, &r, fast, &chunks);
+                e = spread ? link_files(source, target, to, &r, mirror__number(set, to->bid).want <= 1, &chunks)
+                           : copy_files(source, target, to, &r, fast, &chunks);
         if (e) {
                 *ret_again = true;
                 return repair_source(set, source, from, e);
@@ -203,6 +226,8 @@ static struct err *try_copy_as(struct mp_set *set, const struct obj_key *from, c
         };
         e = mirror__commit(set, target, &op, NULL, 0);
         settle(target, &r, e, op.result.noop);
+        if (!e && spread)
+                store__refresh_description(target, to);
         *ret_again = op.result.noop;
         return e;
 }

@@ -163,7 +163,7 @@ static struct err *take_space(const struct walk *w, struct mp_set *set, struct m
         struct mountpath *at[MIRROR_MAX];
         struct record there;
         bool adds_copies = w->from.n > 0; /* store_mirror() */
-        if (!record_alive(r) || r->size == 0 || r->layout != 0)
+        if (!record_alive(r) || r->size == 0 || r->layout != 0 || (record_is_spread(r) && !adds_copies)) /* guests are linked */
                 return NULL;
         unsigned n = mirror__places(set, obj_key_digest(key), MAX(mirror__number(set, key->bid).want, 1u), at);
         for (unsigned i = 0; i < n; i++)
@@ -181,6 +181,8 @@ static struct err *visit(struct walk *w, struct mountpath *mp, struct str k, str
         if (store__dropped(w->store, key.bid))
                 return NULL;
         struct err *bad = record_decode_brief(k, v, &r);
+        if (!bad && r.where == RECORD_CHUNKS)
+                bad = record_decode(k, v, &r);
         if (err_code(bad) == ERR_CORRUPT) {
                 leave_corrupt(w, mp, &key, bad);
                 return NULL;

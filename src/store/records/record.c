@@ -7,6 +7,7 @@
 
 #define RECORD_FORMAT 1
 #define SMALL_FORMAT 1
+#define CHUNK_GUEST (UINT64_C(1) << 48) /* added to the size of a chunk: its disk and its home follow */
 
 enum {
         FLAG_WHERE = 3, /* enum record_where */
@@ -26,7 +27,8 @@ enum {
         MORE_UNCONFIRMED = 32,
         MORE_BACKUP = 64,
         MORE_LAYOUT = 128,     /* 8 bytes follow */
-        MORE_KNOWN = 255,
+        MORE_SPREAD = 256,     /* makes older versions refuse the record, instead of taking it for corrupt */
+        MORE_KNOWN = 511,
 };
 
 struct err *record_key(const struct obj_key *key, char *out, struct str *ret)
@@ -66,8 +68,7 @@ static void add_id(struct buf *b, struct content_id id)
 
 static struct content_id get_id(struct buf_reader *r)
 {
-        struct content_id id;
-        id.hi = buf_get_u64(r);
+        struct content_id id = { .hi = buf_get_u64(r) };
         id.lo = buf_get_u64(r);
         return id;
 }
@@ -98,7 +99,7 @@ void record_encode(struct str k, const struct record *r, struct buf *b)
         unsigned more = (r->copy ? MORE_COPY : 0u) | (r->marker ? MORE_MARKER : 0u) | (r->has_id ? MORE_ID : 0u) |
                         (r->born ? MORE_BORN : 0u) | (r->revision_epoch ? MORE_REVISION : 0u) |
                         (r->unconfirmed ? MORE_UNCONFIRMED : 0u) | (r->backup ? MORE_BACKUP : 0u) |
-                        (r->layout && record_alive(r) ? MORE_LAYOUT : 0u);
+                        (r->layout && record_alive(r) ? MORE_LAYOUT : 0u) | (record_is_spread(r) ? MORE_SPREAD : 0u);
         buf_addc(b, RECORD_FORMAT);
         buf_addc(b, (char)(flags | (more ? FLAG_MORE : 0u)));
         if (more)
@@ -255,7 +256,20 @@ struct err *record_decode(struct str k, struct str v, struct record *ret)
 void record_chunk_add(struct buf *chunks, const struct record_chunk *c)
 {
         add_id(chunks, c->id);
-        buf_add_varint(chunks, c->size);
+        buf_add_varint(chunks, c->size | (c->id.disk ? CHUNK_GUEST : 0));
+        if (c->id.disk) {
+                buf_add_u64(chunks, c->id.disk);
+                buf_add_u64(chunks, c->id.home);
+        }
+}
+
+bool record_is_spread(const struct record *r)
+{
+        struct record_chunk c;
+        for (struct str rest = r->chunks; r->where == RECORD_CHUNKS && record_chunk_next(&rest, &c);)
+                if (c.id.disk)
+                        return true;
+        return false;
 }
 
 bool record_chunk_next(struct str *chunks, struct record_chunk *ret)
@@ -263,6 +277,12 @@ bool record_chunk_next(struct str *chunks, struct record_chunk *ret)
         struct buf_reader r = buf_reader_of(*chunks);
         struct record_chunk c = { .id = get_id(&r) };
         c.size = buf_get_varint(&r);
+        if (c.size / CHUNK_GUEST == 1) {
+                c.size -= CHUNK_GUEST;
+                c.id.disk = buf_get_u64(&r);
+                c.id.home = buf_get_u64(&r);
+                r.bad |= !c.id.disk || !c.id.home;
+        }
         if (r.bad)
                 return false;
         *chunks = (struct str){ (const char *)r.p, (size_t)(r.end - r.p) };
@@ -296,6 +316,7 @@ struct err *record_small_decode(struct str k, struct str v, struct content_id *r
                 return err_new(ERR_CORRUPT, "inline data: checksum");
         if (v.p[0] != SMALL_FORMAT)
                 return err_new(ERR_FORMAT, "inline data of format %d", v.p[0]);
+        *ret_id = (struct content_id){ 0 };
         memcpy(&ret_id->hi, v.p + 1, 8);
         memcpy(&ret_id->lo, v.p + 9, 8);
         *ret_data = data;

@@ -75,6 +75,9 @@ void record_chunk_add(struct buf *chunks, const struct record_chunk *c);
 /* Cuts the next chunk off *chunks. False at the end. */
 bool record_chunk_next(struct str *chunks, struct record_chunk *ret);
 
+/* Whether one of its chunks is a guest on another disk. Not for a brief record. */
+bool record_is_spread(const struct record *r);
+
 #define RECORD_SMALL_HEAD 21 /* bytes before the data of a small content */
 /* Writes the head of a small content: format, id, checksum over key, id and data. */
 void record_small_head(struct str k, struct content_id id, struct str data, char out[static RECORD_SMALL_HEAD]);

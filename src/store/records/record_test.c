@@ -31,7 +31,7 @@ static struct record sample(void)
                             .cksum_type = CKSUM_XXHASH,
                             .cksum = "0123456789abcdef",
                             .where = RECORD_SMALL,
-                            .id = { 1, UINT64_MAX },
+                            .id = { .hi = 1, .lo = UINT64_MAX },
                             .custom = { "\001k\001v", 4 } };
         return r;
 }
@@ -110,14 +110,14 @@ static void test_round_trip(void **state)
         round_trip(&r);
         r.moved = true; /* the size of what was handed over, no content */
         r.where = RECORD_EMPTY;
-        r.id = (struct content_id){ 0, 0 };
+        r.id = (struct content_id){ 0 };
         round_trip(&r);
         r = sample();
         r.where = RECORD_CHUNKS;
-        r.id = (struct content_id){ 0, 0 };
+        r.id = (struct content_id){ 0 };
         AUTO_BUF struct buf chunks = BUF_INIT;
         for (uint64_t i = 0; i < 5; i++)
-                record_chunk_add(&chunks, &(struct record_chunk){ { i, i * 9 }, 2 });
+                record_chunk_add(&chunks, &(struct record_chunk){ { .hi = i, .lo = i * 9 }, 2 });
         r.chunks = buf_str(&chunks);
         r.nchunks = 5;
         r.max_chunk_size = 2;
@@ -175,8 +175,8 @@ static void test_nonsense(void **state)
         r = sample();
         r.where = RECORD_CHUNKS;
         AUTO_BUF struct buf chunks = BUF_INIT;
-        record_chunk_add(&chunks, &(struct record_chunk){ { 1, 2 }, UINT64_MAX });
-        record_chunk_add(&chunks, &(struct record_chunk){ { 1, 3 }, 11 }); /* the sum wraps to the size */
+        record_chunk_add(&chunks, &(struct record_chunk){ { .hi = 1, .lo = 2 }, UINT64_MAX });
+        record_chunk_add(&chunks, &(struct record_chunk){ { .hi = 1, .lo = 3 }, 11 }); /* the sum wraps to the size */
         r.chunks = buf_str(&chunks);
         r.nchunks = 2;
         buf_clear(&b);
@@ -189,8 +189,8 @@ static void test_nonsense(void **state)
         } rows[] = { { { 4, 5 }, 2, 0 }, { { 4, 6 }, 3, 0 }, { { 4, 6 }, 2, 1 } }; /* of 10 bytes in 2 chunks */
         for (unsigned i = 0; i < sizeof rows / sizeof rows[0]; i++) {
                 buf_clear(&chunks);
-                record_chunk_add(&chunks, &(struct record_chunk){ { 1, 2 }, rows[i].size[0] });
-                record_chunk_add(&chunks, &(struct record_chunk){ { 1, 3 }, rows[i].size[1] });
+                record_chunk_add(&chunks, &(struct record_chunk){ { .hi = 1, .lo = 2 }, rows[i].size[0] });
+                record_chunk_add(&chunks, &(struct record_chunk){ { .hi = 1, .lo = 3 }, rows[i].size[1] });
                 buf_add(&chunks, "\0", rows[i].more);
                 r.chunks = buf_str(&chunks);
                 r.nchunks = rows[i].n;
@@ -241,7 +241,7 @@ static void test_cut(void **state)
         struct str k = STR("\0\0\0\0\0\0\0\1name");
         AUTO_BUF struct buf chunks = BUF_INIT;
         struct record r[2] = { sample(), sample() }, out;
-        record_chunk_add(&chunks, &(struct record_chunk){ { 1, 2 }, 10 });
+        record_chunk_add(&chunks, &(struct record_chunk){ { .hi = 1, .lo = 2 }, 10 });
         r[0].copy = true;
         r[0].born = 5;
         r[1].where = RECORD_CHUNKS;
@@ -305,7 +305,7 @@ static void test_example(void **state)
                             .cksum_type = CKSUM_CRC32C,
                             .cksum = "9a71bb4c",
                             .where = RECORD_SMALL,
-                            .id = { 2, 3 } };
+                            .id = { .hi = 2, .lo = 3 } };
         char kb[RECORD_KEY_MAX], hex[512];
         struct str k;
         assert_ok(record_key(&(struct obj_key){ 0x8000000000000001, STR("a/b") }, kb, &k));
@@ -346,7 +346,7 @@ static void test_small(void **state)
         struct str k = STR("\0\0\0\0\0\0\0\1n"), data;
         struct content_id id;
         memcpy(v + RECORD_SMALL_HEAD, "hello", 5);
-        record_small_head(k, (struct content_id){ UINT64_MAX - 11, UINT64_MAX - 12 }, STR("hello"), v);
+        record_small_head(k, (struct content_id){ .hi = UINT64_MAX - 11, .lo = UINT64_MAX - 12 }, STR("hello"), v);
         assert_ok(record_small_decode(k, (struct str){ v, sizeof v }, &id, &data));
         assert_true(str_eq(data, STR("hello")));
         assert_true(id.hi == UINT64_MAX - 11 && id.lo == UINT64_MAX - 12);

@@ -159,7 +159,7 @@ struct err *part_row_decode(struct str key, struct str v, struct part_row *ret)
         TRY(begin_value(key, v, &r));
         row.size = buf_get_varint(&r);
         row.mtime_ns = (int64_t)buf_get_u64(&r);
-        row.id.hi = buf_get_u64(&r);
+        row.id = (struct content_id){ .hi = buf_get_u64(&r) };
         row.id.lo = buf_get_u64(&r);
         type = buf_get_u8(&r);
         row.cksum = buf_get_lstr(&r);
@@ -192,7 +192,7 @@ struct err *append_row_decode(struct str key, struct str v, struct append_row *r
         TRY(begin_value(key, v, &r));
         row.created_ns = (int64_t)buf_get_u64(&r);
         row.size = buf_get_varint(&r);
-        row.id.hi = buf_get_u64(&r);
+        row.id = (struct content_id){ .hi = buf_get_u64(&r) };
         row.id.lo = buf_get_u64(&r);
         row.name = buf_get_lstr(&r);
         TRY(finish_value(&r));

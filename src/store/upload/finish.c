@@ -156,6 +156,10 @@ struct content *store_unfinished_data(const struct unfinished *u)
 struct err *store_put_adopt(struct unfinished *u, struct put **ret)
 {
         struct store *s = u->data->store;
+        uint64_t limit = chunk_policy_of(s, &u->data->key, (int64_t)u->record.size).limit;
+        if (limit > 0 &&
+            u->record.size >= limit) /* the copy has the chunks that the bucket asks for */
+                return err_static(ERR_UNSUPPORTED);
         AUTO_SET struct mp_set *set = store__set_enter(s);
 
         if (store__set_choose(set, u->data->digest) != u->mp ||

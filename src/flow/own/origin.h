@@ -1,0 +1,26 @@
+/* flow/own/origin.h: the stored version that a copy or rename reads. A target that has it links its files instead of
+ * receiving the bytes. Requires FEATURE_LEVEL_8. Threads: workers. */
+#ifndef ORLOP_FLOW_OWN_ORIGIN_H
+#define ORLOP_FLOW_OWN_ORIGIN_H
+
+#include "flow/flow.h"
+#include "net/rpc.h"
+
+struct flow_origin {
+        struct obj_key key;
+        struct stamp stamp;
+        uint64_t size; /* 0: there is no origin */
+};
+/* Appends it to the query of a call. Null is fine. */
+void flow__origin_add(struct buf *target, const struct flow_origin *origin);
+/* Reads it from a call, whose name it borrows. */
+MUST_CHECK struct err *flow__origin_read(struct rpc_req *rq, struct flow_origin *ret);
+/* Makes such a call, without a body. */
+MUST_CHECK struct err *flow__origin_send(struct node *n, const struct cluster_member *to,
+                                         const char *target);
+/* Begins a put that consists of this target's files of the origin. The caller releases *ret_data, unless that is null. */
+MUST_CHECK struct err *flow__origin_link(struct node *n, const struct flow_origin *origin,
+                                         const struct obj_key *key, struct put **ret,
+                                         struct content **ret_data);
+
+#endif

@@ -1,0 +1,209 @@
+/* store/chunk/joined.c: see joined.h. */
+#include "store/chunk/joined.h"
+#include "store/chunk/disks.h"
+#include "store/disks/calls.h"
+#include "store/disks/room.h"
+#include "store/upload/upload.h"
+
+#define COPY_STEP ((uint64_t)1 << 20)
+
+/* ---- disks ---- */
+
+/* A disk that was closed and opened again would forget that the files are in flight. */
+static bool hold(struct joined *j, struct mountpath *mp)
+{
+        uint64_t bit = UINT64_C(1) << mp->index;
+        if (!(j->held & bit) && mountpath_enter(mp))
+                j->held |= bit;
+        return j->held & bit;
+}
+
+static bool has_room(struct mountpath *mp, uint64_t size)
+{
+        if (!chunk_disk_is_usable(mp) || !mountpath_enter(mp))
+                return false;
+        bool fits = store__space_room(mp) >= size;
+        mountpath_leave(mp);
+        return fits;
+}
+
+struct mountpath *joined_choose(struct joined *j, struct mountpath *home, uint64_t size,
+                                unsigned turn)
+{
+        struct store *s = home->store;
+        struct mountpath *best = home;
+        uint64_t least = UINT64_MAX;
+        for (unsigned i = 0, n = atomic_load(&s->nmp); j->spreads && i < n; i++) {
+                struct mountpath *mp = s->mp[(home->index + turn % n + i) % n];
+                unsigned weight = atomic_load(&mp->share);
+                uint64_t load = j->bytes ? j->bytes[mp->index] * 1024 / MAX(weight, 1u) : 0;
+                if (load < least && has_room(mp, size)) {
+                        best = mp;
+                        least = load;
+                }
+        }
+        return best != home && hold(j, best) ? best : home;
+}
+
+struct mountpath *joined_disk(const struct joined *j, struct mountpath *home, struct content_id id)
+{
+        for (unsigned i = 0; id.disk && i < STORE_MOUNTPATHS_MAX; i++)
+                if (j->held >> i & 1 && home->store->mp[i]->digest == id.disk)
+                        return home->store->mp[i];
+        ASSERT(!id.disk);
+        return home;
+}
+
+static struct content_id place(const struct mountpath *home, const struct mountpath *disk)
+{
+        return disk == home ? (struct content_id){ 0 }
+                            : (struct content_id){ .disk = disk->digest, .home = home->digest };
+}
+
+/* ---- files ---- */
+
+struct err *joined_create(struct mountpath *home, struct mountpath *disk, uint64_t size,
+                          struct content_writer **ret)
+{
+        return disk_writer_new_at(disk, place(home, disk), (int64_t)size, ret);
+}
+
+static struct err *copy_bytes(const struct chunk_source *source, uint64_t size,
+                              struct mountpath *disk, struct content_writer **w)
+{
+        AUTO_FREE char *step = malloc((size_t)MIN(size, COPY_STEP));
+        if (!step)
+                return err_static(ERR_NO_MEMORY);
+        for (uint64_t at = 0; at < size; at += COPY_STEP) {
+                size_t n = (size_t)MIN(size - at, COPY_STEP);
+                TRY(source->read(source->arg, source->offset + at, step, n));
+                TRY(disk_writer_write(disk, w, (struct str){ step, n }));
+        }
+        return NULL;
+}
+
+/* Writes the file of the next chunk, and sets its ID. An empty chunk has no source. */
+static struct err *write_file(struct joined *j, struct mountpath *home, const struct obj_key *key,
+                              const struct chunk_source *source, struct record_chunk *chunk)
+{
+        AUTO_BUF struct buf self = BUF_INIT;
+        struct mountpath *disk = source ? joined_choose(j, home, chunk->size, 0) : home;
+        struct content_writer *w;
+        part_self_encode(key, STR(""), j->n + 1, &self);
+        TRY(buf_err(&self));
+        TRY(store__space_take(disk, chunk->size));
+        TRY(joined_create(home, disk, chunk->size, &w));
+        chunk->id = content_writer_id(w);
+        struct err *e = source ? copy_bytes(source, chunk->size, disk, &w) : NULL;
+        if (!e)
+                return disk_writer_finish(disk, w, buf_str(&self), false);
+        disk_writer_abort(disk, w);
+        return e;
+}
+
+static struct err *list_file(struct joined *j, struct mountpath *home, struct record_chunk chunk)
+{
+        if (j->n == RECORD_CHUNKS_MAX)
+                return err_new(ERR_TOO_LARGE, "an object has at most %u parts", UPLOAD_PARTS_MAX);
+        if (!j->bytes && !(j->bytes = calloc(STORE_MOUNTPATHS_MAX, sizeof(*j->bytes))))
+                return err_static(ERR_NO_MEMORY);
+        record_chunk_add(&j->chunks, &chunk);
+        TRY(buf_err(&j->chunks));
+        j->n++;
+        j->max_size = MAX(j->max_size, chunk.size);
+        j->bytes[joined_disk(j, home, chunk.id)->index] += chunk.size;
+        return NULL;
+}
+
+static struct err *add_empty(struct joined *j, struct mountpath *home, const struct obj_key *key)
+{
+        struct record_chunk empty = { .size = 0 };
+        TRY(write_file(j, home, key, NULL, &empty));
+        struct err *e = list_file(j, home, empty);
+        if (e)
+                chunk_settle(home, empty.id, false);
+        return e;
+}
+
+struct err *joined_append(struct joined *j, struct mountpath *home, const struct obj_key *key,
+                          struct record_chunk chunk)
+{
+        ASSERT(!chunk.id.disk || (j->spreads && chunk.id.home == home->digest));
+        struct err *e = j->n == 0 && chunk.id.disk ? add_empty(j, home, key) : NULL;
+        if (!e)
+                e = list_file(j, home, chunk);
+        if (e)
+                chunk_settle(home, chunk.id, false);
+        return e;
+}
+
+/* Not every file system has hard links. */
+static bool try_link(struct joined *j, struct mountpath *home, struct mountpath *at,
+                     struct content_id *id)
+{
+        if (!at || (at != home && !(j->spreads && chunk_disk_is_usable(at) && hold(j, at))))
+                return false;
+        AUTO_ERR struct err *e = disk_link(at, *id, place(home, at), j->syncs, id);
+        return e == NULL;
+}
+
+struct err *joined_add(struct joined *j, struct mountpath *home, const struct obj_key *key,
+                       struct mountpath *at, struct record_chunk chunk,
+                       const struct chunk_source *source)
+{
+        if (chunk.size == 0)
+                return NULL;
+        if (!try_link(j, home, at, &chunk.id))
+                TRY(source ? write_file(j, home, key, source, &chunk)
+                           : err_static(ERR_UNSUPPORTED));
+        return joined_append(j, home, key, chunk);
+}
+
+/* ---- the end ---- */
+
+struct err *joined_sync(const struct joined *j, struct mountpath *home)
+{
+        bool synced[256 + STORE_MOUNTPATHS_MAX] = {
+                false
+        }; /* the directories at home, and one on each other disk */
+        struct record_chunk chunk;
+        for (struct str rest = buf_str(&j->chunks); record_chunk_next(&rest, &chunk);) {
+                struct mountpath *disk = joined_disk(j, home, chunk.id);
+                uint64_t directory = chunk.id.disk ? 256 + disk->index : chunk.id.hi >> 56;
+                if (!synced[directory])
+                        TRY(disk_sync_name(disk, chunk.id));
+                synced[directory] = true;
+        }
+        return NULL;
+}
+
+struct content_id joined_first(const struct joined *j)
+{
+        struct str rest = buf_str(&j->chunks);
+        struct record_chunk chunk;
+        ASSERT(record_chunk_next(&rest, &chunk) && !chunk.id.disk);
+        return chunk.id;
+}
+
+void joined_name(const struct joined *j, struct record *r)
+{
+        ASSERT(j->n > 0);
+        r->where = RECORD_CHUNKS;
+        r->id = (struct content_id){ 0 };
+        r->chunks = buf_str(&j->chunks);
+        r->nchunks = j->n;
+        r->max_chunk_size = j->max_size;
+}
+
+void joined_end(struct joined *j, struct mountpath *home, bool used)
+{
+        struct str rest = { j->chunks.p, j->chunks.n };
+        struct record_chunk chunk;
+        for (unsigned i = 0; i < j->n && record_chunk_next(&rest, &chunk); i++)
+                chunk_settle(home, chunk.id, used);
+        for (; j->held; j->held &= j->held - 1)
+                mountpath_leave(home->store->mp[__builtin_ctzll(j->held)]);
+        buf_fini(&j->chunks);
+        free(j->bytes);
+        *j = (struct joined){ .n = 0 };
+}

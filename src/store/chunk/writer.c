@@ -1,0 +1,216 @@
+/* store/chunk/writer.c: see writer.h. */
+#include "store/chunk/writer.h"
+#include "os/crew.h"
+#include "store/disks/calls.h"
+#include "store/disks/health.h"
+#include "store/disks/reserve.h"
+#include "store/disks/room.h"
+#include "store/upload/upload.h"
+
+#define SYNCS_PER_DISK 2u /* of one writer: a disk has its next chunk when it ends one */
+#define SYNCS_MAX 32u
+#define FILES_SHARE 8u /* the syncs of all writers keep at most this part of the data files open */
+#define THREADS_MAX 256u /* of all writers; beyond it a writer waits for its own sync */
+#define ROOM_UNKNOWN                                                                               \
+        ((uint64_t)64 << 20) /* what a disk must have left for a chunk that may stay short */
+
+/* Owned by its thread until crew_join(). */
+struct chunk_sync {
+        struct crew crew;
+        struct mountpath *disk;
+        struct content_writer *file;
+        struct buf self;
+        struct err *err;
+};
+
+struct chunk_writer {
+        struct joined *into;
+        struct mountpath *home;
+        const struct obj_key *key;
+        struct chunk_plan plan;
+        struct content_writer *file; /* the chunk that is not listed yet, or null */
+        struct mountpath *disk;      /* its disk */
+        uint64_t offset, size;       /* its place in the data, and its size when it is full */
+        enum err_code failure;
+        unsigned nsyncs;
+        struct chunk_sync syncs[]; /* a ring */
+};
+
+struct err *chunk_writer_new(struct joined *into, struct mountpath *home, const struct obj_key *key,
+                             struct chunk_plan plan, struct content_writer *first,
+                             struct chunk_writer **ret)
+{
+        ASSERT(into->n == 0 && plan.chunk_size > 0);
+        unsigned disks = plan.spreads ? atomic_load(&home->store->nmp) : 1,
+                 nsyncs = MIN(SYNCS_PER_DISK * disks, SYNCS_MAX);
+        struct chunk_writer *w = calloc(1, sizeof(*w) + nsyncs * sizeof(w->syncs[0]));
+        if (!w)
+                return err_static(ERR_NO_MEMORY);
+        *w = (struct chunk_writer){ .into = into,
+                                    .home = home,
+                                    .key = key,
+                                    .plan = plan,
+                                    .file = first,
+                                    .disk = home,
+                                    .nsyncs = nsyncs };
+        w->size = first ? MAX(plan.from, plan.chunk_size) : 0;
+        ASSERT(!first || content_writer_size(first) < w->size);
+        into->spreads = plan.spreads;
+        *ret = w;
+        return NULL;
+}
+
+static struct err *blame(struct mountpath *disk, struct err *e)
+{
+        if (err_code(e) == ERR_IO)
+                store__io_error(disk);
+        return e;
+}
+
+static struct err *remember(struct chunk_writer *w, struct err *e)
+{
+        if (e)
+                w->failure = e->code;
+        return e;
+}
+
+static struct err *check_intact(const struct chunk_writer *w)
+{
+        return w->failure ? err_new(w->failure, "an earlier chunk could not be written") : NULL;
+}
+
+/* ---- syncs ---- */
+
+static void sync_chunk(void *arg)
+{
+        struct chunk_sync *y = arg;
+        y->err = blame(y->disk, disk_writer_finish(y->disk, y->file, buf_str(&y->self), false));
+        if (err_code(y->err) == ERR_NO_SPACE)
+                store__storage_ends(y->disk);
+        atomic_fetch_sub(&y->disk->store->chunk_syncs, 1);
+}
+
+static struct err *await_sync(struct chunk_sync *y)
+{
+        if (!y->disk)
+                return NULL;
+        crew_join(&y->crew);
+        struct err *e = y->err;
+        buf_fini(&y->self);
+        *y = (struct chunk_sync){ .disk = NULL };
+        return e;
+}
+
+static struct err *await_all(struct chunk_writer *w)
+{
+        struct err *e = NULL;
+        for (unsigned i = 0; i < w->nsyncs; i++)
+                e = err_first(e, await_sync(&w->syncs[i]));
+        return remember(w, e);
+}
+
+static struct err *end_chunk(struct chunk_writer *w)
+{
+        struct store *s = w->home->store;
+        struct chunk_sync *y = &w->syncs[w->into->n % w->nsyncs];
+        struct record_chunk chunk = { content_writer_id(w->file), content_writer_size(w->file) };
+        TRY(await_sync(y));
+        y->disk = w->disk;
+        part_self_encode(w->key, STR(""), w->into->n + 1, &y->self);
+        TRY(buf_err(&y->self));
+        TRY(joined_append(w->into, w->home, w->key, chunk));
+        y->file = w->file;
+        w->file = NULL;
+        w->offset += chunk.size;
+
+        bool many = atomic_fetch_add(&s->chunk_syncs, 1) >=
+                    MIN(THREADS_MAX, s->content_files_max / FILES_SHARE);
+        AUTO_ERR struct err *no_thread =
+                many ? err_static(ERR_BUSY) : crew_start(&y->crew, "chunk-sync", 1, sync_chunk, y);
+        if (no_thread)
+                sync_chunk(y);
+        return NULL;
+}
+
+/* ---- writing ---- */
+
+static struct err *begin_chunk(struct chunk_writer *w)
+{
+        w->size = chunk_plan_next(&w->plan, w->into->n, w->offset);
+        w->disk = joined_choose(w->into, w->home,
+                                w->plan.size < 0 ? MIN(w->size, ROOM_UNKNOWN) : w->size,
+                                w->plan.turn);
+        return blame(w->disk, joined_create(w->home, w->disk, w->size, &w->file));
+}
+
+static struct err *write_chunks(struct chunk_writer *w, struct str data, bool under_lock)
+{
+        while (data.n > 0) {
+                if (!w->file)
+                        TRY(begin_chunk(w));
+                uint64_t left = w->size - content_writer_size(w->file);
+                struct str piece = { data.p, (size_t)MIN((uint64_t)data.n, left) };
+                TRY(store__space_take(w->disk, piece.n));
+                TRY(blame(w->disk, under_lock ? disk_writer_write(w->disk, &w->file, piece)
+                                              : content_writer_write(w->file, piece.p, piece.n)));
+                if (piece.n == left)
+                        TRY(end_chunk(w));
+                data = str_skip(data, piece.n);
+        }
+        return NULL;
+}
+
+struct err *chunk_writer_write(struct chunk_writer *w, const void *data, size_t n, bool under_lock)
+{
+        TRY(check_intact(w));
+        return remember(w, write_chunks(w, (struct str){ data, n }, under_lock));
+}
+
+void chunk_writer_write_back(struct chunk_writer *w)
+{
+        if (w->file)
+                content_writer_write_back(w->file);
+}
+
+struct err *chunk_writer_read(struct chunk_writer *w, uint64_t offset, void *p, size_t n)
+{
+        struct record_chunk chunk;
+        char *to = p;
+        TRY(check_intact(w));
+        TRY(await_all(w));
+        for (struct str rest = buf_str(&w->into->chunks);
+             n > 0 && record_chunk_next(&rest, &chunk);) {
+                if (offset >= chunk.size) {
+                        offset -= chunk.size;
+                        continue;
+                }
+                size_t take = (size_t)MIN((uint64_t)n, chunk.size - offset);
+                TRY(content_read_once(joined_disk(w->into, w->home, chunk.id)->contents, chunk.id,
+                                      chunk.size, offset, to, take));
+                to += take;
+                n -= take;
+                offset = 0;
+        }
+        if (!w->file && n > 0)
+                return err_new(ERR_UNAVAILABLE,
+                               "the data of a committed write cannot be read back");
+        return w->file ? content_writer_read(w->file, n > 0 ? offset : 0, to, n)
+                       : NULL; /* this also flushes its buffer */
+}
+
+struct err *chunk_writer_finish(struct chunk_writer *w)
+{
+        TRY(check_intact(w));
+        if (w->file)
+                TRY(remember(w, end_chunk(w)));
+        return await_all(w);
+}
+
+void chunk_writer_free(struct chunk_writer *w)
+{
+        if (!w)
+                return;
+        err_free(await_all(w));
+        disk_writer_abort(w->disk, w->file);
+        free(w);
+}

@@ -1,0 +1,46 @@
+/* store/chunks.h: objects whose chunks are spread over this node's disks (docs/design/large-objects.md).
+ * Threads: workers. */
+#ifndef ORLOP_STORE_CHUNKS_H
+#define ORLOP_STORE_CHUNKS_H
+
+#include "store/store.h"
+
+#define STORE_SPREAD_MIN                                                                           \
+        ((uint64_t)64 << 20) /* smaller data is spread only if its bucket asks for chunks */
+
+/* What a bucket wants for its data. All zero: one file. */
+struct chunk_policy {
+        uint64_t limit,
+                chunk_size; /* data of at least `limit` bytes has chunks of this size; limit 0: none has */
+        bool may_spread; /* chunks may be on other disks than their record */
+        bool replicated; /* other nodes have the same bytes */
+        unsigned part;   /* not 0: the data is this part of an upload */
+};
+struct chunk_hooks {
+        /* `size` is -1 if it is unknown. Must not block. */
+        struct chunk_policy (*policy)(void *arg, const struct obj_key *key, int64_t size);
+        /* Reads exactly n bytes of a version from other nodes. */
+        struct err *(*fetch)(void *arg, const struct obj_key *key, const struct obj_meta *m,
+                             uint64_t offset, void *p, size_t n);
+        void *arg;
+};
+/* Call it once, before the first request. */
+void store_set_chunk_hooks(struct store *s, struct chunk_hooks hooks);
+
+/* Whether a chunk of the key is on a disk that is not in service, or that cannot be determined. Reads no data. */
+bool store_lacks_chunks(struct store *s, const struct obj_key *key);
+/* Counts such records of a bucket. */
+MUST_CHECK struct err *store_count_lacking(struct store *s, uint64_t bid, uint64_t *ret);
+/* Fetches the chunks that are missing and, with `verify`, those that are corrupt. UNSUPPORTED: the data is not spread. */
+MUST_CHECK struct err *store_repair_chunks(struct store *s, const struct obj_key *key, bool verify);
+/* Reads this node's own bytes of a version, and starts no repair. CONFLICT: it has another version. */
+MUST_CHECK struct err *store_read_own(struct store *s, const struct obj_key *key,
+                                      struct stamp stamp, uint64_t offset, void *p, size_t n);
+/* Begins a put that consists of hard links to the files of `from`. UNSUPPORTED: the data must be copied. */
+MUST_CHECK struct err *store_put_link(struct store *s, const struct obj_key *key,
+                                      struct content *from, struct put **ret);
+/* Deletes the chunks whose records were on disks that are detached. CONFLICT: a disk is away, or is being rebuilt. */
+MUST_CHECK struct err *store_release_chunks(struct store *s, uint64_t *ret_files,
+                                            uint64_t *ret_bytes);
+
+#endif
