@@ -10,6 +10,7 @@
 #include "base/hash.h"
 #include "client/plan.h"
 #include "client/priv.h"
+#include "client/ranges.h"
 #include "os/clock.h"
 
 #define READ_SIZE ((size_t)256 << 10)
@@ -28,6 +29,7 @@ struct get {
         uint64_t start, length;   /* of the body within the object; length of the whole body */
         uint64_t done;            /* bytes given to the caller */
         struct cksum_ctx *cksum;  /* null: not verified */
+        bool in_ranges;           /* the first answer only gave the head */
         bool begun;               /* the caller has been told of a version */
         enum { PLAN_ASSUME, PLAN_SURVEY, PLAN_NONE } plan; /* what the next request asks for */
 };
@@ -141,6 +143,15 @@ static struct err *read_reply(void *reply, void *p, size_t n, size_t *ret_n)
         return http_reply_read(reply, p, n, ret_n);
 }
 
+static bool deliver(void *get, const void *p, size_t n)
+{
+        struct get *g = get;
+        if (g->cksum)
+                cksum_update(g->cksum, p, n);
+        g->done += n;
+        return g->write(g->arg, p, n);
+}
+
 static enum orlop_code read_body(struct get *g, source_fn *read, void *from, char *piece, struct orlop_error *ret_error)
 {
         for (;;) {
@@ -150,10 +161,7 @@ static enum orlop_code read_body(struct get *g, source_fn *read, void *from, cha
                         return client__error_of(ret_error, e);
                 if (n == 0)
                         return ORLOP_OK;
-                if (g->cksum)
-                        cksum_update(g->cksum, piece, n);
-                g->done += n;
-                if (!g->write(g->arg, piece, n))
+                if (!deliver(g, piece, n))
                         return client__error(ret_error, ORLOP_CANCELLED, "cancelled");
         }
 }
@@ -195,6 +203,16 @@ static bool worth_resuming(const struct get *g, enum orlop_code code)
         return (code == ORLOP_CONNECTION || code == ORLOP_TIMEOUT) && g->done < g->length && (g->done == 0 || !g->o->archive_path);
 }
 
+/* Ranges of two versions could not be told apart without a checksum. */
+static bool wants_ranges(const struct get *g, const struct http_reply *r)
+{
+        struct orlop_info info;
+        if (g->h->streams <= 1 || g->begun || g->o->archive_path || http_reply_status(r) == 203)
+                return false;
+        client__info(r, &info);
+        return info.size >= RANGES_BODY_MIN && info.cksum_value[0];
+}
+
 static enum orlop_code get_all(struct get *g, char *piece, struct orlop_error *ret_error)
 {
         enum orlop_code code = ORLOP_OK;
@@ -203,12 +221,41 @@ static enum orlop_code get_all(struct get *g, char *piece, struct orlop_error *r
                 code = get_send(g, &r, ret_error);
                 if (code)
                         return code == ORLOP_RANGE && g->begun ? changed(ret_error) : code;
-                code = take_reply(g, r, piece, ret_error);
+                g->in_ranges = wants_ranges(g, r);
+                code = g->in_ranges ? first_head(g, r, NULL, ret_error) : take_reply(g, r, piece, ret_error);
                 http_reply_close(r);
                 if (code ? !worth_resuming(g, code) : g->begun)
                         break;
         }
         return code;
+}
+
+struct room {
+        char *p;
+        size_t left;
+};
+
+static bool fill(void *room, const void *p, size_t n)
+{
+        struct room *to = room;
+        if (n > to->left)
+                return false;
+        to->p = mempcpy(to->p, p, n);
+        to->left -= n;
+        return true;
+}
+
+/* Reads a range as the continuation of the first answer, so it must have the same version. */
+static enum orlop_code read_range(void *get, uint64_t offset, char *p, size_t n, struct orlop_error *ret_error)
+{
+        const struct get *whole = get;
+        const struct orlop_get_options o = { .offset = (int64_t)(whole->start + offset), .length = (int64_t)n };
+        struct room room = { p, n };
+        struct get g = { .h = whole->h, .b = whole->b, .object = whole->object, .o = &o, .write = fill, .arg = &room, .info = whole->info,
+                         .start = whole->start + offset, .length = n, .begun = true, .plan = PLAN_NONE };
+        AUTO_FREE char *piece = malloc(READ_SIZE);
+        enum orlop_code code = piece ? get_all(&g, piece, ret_error) : client__error(ret_error, ORLOP_NO_MEMORY, "out of memory");
+        return !code && room.left > 0 ? changed(ret_error) : code;
 }
 
 static enum orlop_code verify(struct get *g, struct orlop_error *ret_error)
@@ -235,6 +282,8 @@ enum orlop_code orlop_get(struct orlop *h, const struct orlop_bucket *b, const c
         if (!piece)
                 return client__error(ret_error, ORLOP_NO_MEMORY, "out of memory");
         enum orlop_code code = get_all(&g, piece, ret_error);
+        if (!code && g.in_ranges)
+                code = client__read_ranges(&(struct ranges){ h, g.length, read_range, deliver, &g }, ret_error);
         if (!code)
                 code = verify(&g, ret_error);
         cksum_free(g.cksum);

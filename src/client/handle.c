@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "client/priv.h"
+#include "client/ranges.h"
 #include "client/watch.h"
 #include "os/clock.h"
 #include "os/tls.h"
@@ -50,6 +51,16 @@ static struct err *retry_from_environment(struct orlop *h)
         if (!str_duration(str_of(text), &ns) || ns < 0)
                 return err_new(ERR_INVALID, "ORLOP_RETRY: expected a duration like 30s or 5m, not \"%s\"", text);
         orlop_set_retry(h, (unsigned)MIN(ns / NS_PER_MS, (int64_t)INT32_MAX), ORLOP_RETRY_DISCOVER | ORLOP_RETRY_FIRST);
+        return NULL;
+}
+
+static struct err *streams_from_environment(struct orlop *h)
+{
+        const char *text = pick(NULL, "ORLOP_STREAMS", NULL, "1");
+        uint64_t n;
+        if (!str_u64(str_of(text), &n) || n < 1 || n > RANGES_STREAMS_MAX)
+                return err_new(ERR_INVALID, "ORLOP_STREAMS: expected a number from 1 to %u, not \"%s\"", RANGES_STREAMS_MAX, text);
+        h->streams = (unsigned)n;
         return NULL;
 }
 
@@ -103,6 +114,8 @@ enum orlop_code orlop_open(const struct orlop_options *o, struct orlop **ret, st
                 e = find_token(h, o);
         if (!e)
                 e = retry_from_environment(h);
+        if (!e)
+                e = streams_from_environment(h);
         if (e) {
                 orlop_close(h);
                 enum orlop_code code = client__error_of(ret_error, e);

@@ -27,6 +27,7 @@ struct orlop {
         _Atomic int64_t target_lost_ns; /* when a request last lost the target of its redirect */
         atomic_bool latest;         /* orlop_set_latest() */
         int64_t timeout_ns;         /* the longest wait for the next byte */
+        unsigned streams;           /* ORLOP_STREAMS */
         char *user_agent;
         bool (*interrupted)(void *arg); /* of the options; may be null */
         void *interrupted_arg;
