@@ -495,6 +495,7 @@ static void test_fsck(void **state)
         assert_ok(test_put(t.s, "o", data));
         assert_ok(store_rename(t.s, &key, &far, false));
         assert_ok(store_repair_chunks(t.s, &far, false));
+        await_files(CHUNKS + 1);
         store_close(t.s);
         for (unsigned i = 0; i < DISKS; i++)
                 assert_ok(store_fsck(&t.paths[i], 1, FSCK_REPAIR, collect, &said, &alone[i]));

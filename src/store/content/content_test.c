@@ -274,7 +274,7 @@ static void test_self(void **state)
 {
         AUTO_FREE char *p = data_of(1, 1000), *big = data_of(9, CONTENT_SELF_REPLACED_MAX + 1);
         struct str self = { big, CONTENT_SELF_REPLACED_MAX };
-        struct content_id id = make(p, 1000, 1000, STR("first"), false), none = { 1, 2 };
+        struct content_id id = make(p, 1000, 1000, STR("first"), false), none = { .hi = 1, .lo = 2 };
         struct content_file *f;
         AUTO_BUF struct buf b = BUF_INIT;
         char path[CONTENT_PATH], byte = 'x';

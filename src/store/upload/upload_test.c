@@ -971,7 +971,7 @@ static void test_example(void **state)
         static const char want_value[] = "01640100000000000000020000000000000003000000000000000110"
                                          "3030313132323333343435353636373759fd7c2c";
         struct upload_key k = { 7, UPLOAD_ROW_PART, "0123456789abcdef", 5 };
-        struct part_row row = { 100, 1, CKSUM_XXHASH, STR("0011223344556677"), { 2, 3 } };
+        struct part_row row = { 100, 1, CKSUM_XXHASH, STR("0011223344556677"), { .hi = 2, .lo = 3 } };
         AUTO_BUF struct buf b = BUF_INIT;
         char raw[UPLOAD_KEY_MAX], hex[256];
         struct str key = upload_row_key(&k, raw);
