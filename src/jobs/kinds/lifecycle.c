@@ -402,6 +402,7 @@ static void end_walk(struct pass *p, struct life *l)
         if (l->moving)
                 p->moving = l->bid;
         list_remove(&l->link);
+        ASSERT(p->walks.next != &l->link && p->walks.prev != &l->link);
         buf_fini(&l->after);
         buf_fini(&l->last.custom);
         arena_fini(&l->arena);
