@@ -10,6 +10,8 @@ static inline bool member_is_stopping(const struct cluster_member *m)
         return m->up && m->down_ns != 0;
 }
 
+/* Adds the primary's route to the cluster port, before that starts. */
+MUST_CHECK struct err *cluster_handover_routes(struct cluster *c);
 /* Returns true when an epoch without this target has begun, and the other nodes know it. The node keeps its lease.
  * Returns false if the cluster cannot do without the target, or is stopping too. It blocks for some seconds at most. */
 bool cluster_hand_over_keys(struct cluster *c);

@@ -681,6 +681,7 @@ static struct err *start(struct service *v, struct settings *s)
         TRY(etl_new(&v->node, v->pool, s->etl.n > 0 ? s->etl.p : NULL, v->launcher, &v->node.etl));
         TRY(jobs_new(&v->node, v->pool, &job_kinds, &v->jobs));
         if (v->port != NULL) {
+                TRY(cluster_handover_routes(v->node.cluster));
                 TRY(flow_routes(&v->node, ao.rpc));
                 TRY(jobs_join(v->jobs, ao.rpc));
         } else {

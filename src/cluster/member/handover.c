@@ -87,13 +87,18 @@ static struct err *handle_handover(struct rpc_req *rq)
         return rpc_reply_json(rq, json_object());
 }
 
-const struct rpc_route cluster__handover_routes[] = {
+static const struct rpc_route routes[] = {
         { .method = "POST",
           .path = "/cluster/handover",
           .cls = POOL_CONTROL,
           .handle = handle_handover },
         { .method = NULL },
 };
+
+struct err *cluster_handover_routes(struct cluster *c)
+{
+        return c->many != NULL ? rpc_server_add(c->many->rpc, routes, c->many) : NULL;
+}
 
 /* ---- at the target ---- */
 

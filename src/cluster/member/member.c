@@ -353,7 +353,6 @@ static struct err *routes_add(struct many *m)
         TRY(rpc_server_add(m->rpc, cluster__join_routes, m));
         TRY(rpc_server_add(m->rpc, cluster__find_routes, m));
         TRY(rpc_server_add(m->rpc, cluster__heir_routes, m));
-        TRY(rpc_server_add(m->rpc, cluster__handover_routes, m));
         return rpc_server_add(m->rpc, cluster__relay_routes, m);
 }
 

@@ -216,10 +216,6 @@ void cluster__moved_locate(void *arg, struct rpc_peer *peer);
 MUST_CHECK struct err *cluster__address_parse(struct str address, struct rpc_peer *p);
 extern const struct rpc_route cluster__moved_routes[];
 
-/* ---- handover.c ---- */
-
-extern const struct rpc_route cluster__handover_routes[];
-
 /* ---- credentials.c ---- */
 
 /* Reads keys.json, NOT_FOUND. */

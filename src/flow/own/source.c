@@ -4,6 +4,7 @@
 
 #include "os/backoff.h"
 #include "os/clock.h"
+#include "store/faults.h"
 
 #define DISK_WAIT_NS (4 * NS_PER_SEC) /* a failed disk is taken out within a second or two */
 #define STEP (512u * 1024u) /* bytes per read */
@@ -73,7 +74,7 @@ struct err *flow__store_put_begin(struct node *n, const struct obj_key *key, int
         struct err *e;
         do
                 e = store_put_begin(n->store, key, size, ret);
-        while (err_code(e) == ERR_UNAVAILABLE && backoff_retry(&retry, &e));
+        while (err_code(e) == ERR_UNAVAILABLE && !store_disk_hangs(n->store) && backoff_retry(&retry, &e));
         return e;
 }
 
