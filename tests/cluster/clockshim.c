@@ -10,6 +10,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <sys/time.h>
 #include <time.h>
 #include <unistd.h>
@@ -87,4 +88,14 @@ int gettimeofday(struct timeval *tv, void *zone)
         tv->tv_sec = ts.tv_sec;
         tv->tv_usec = (suseconds_t)(ts.tv_nsec / 1000);
         return 0;
+}
+
+/* The store judges a file's age by its change time, which the kernel sets by the real clock. */
+int fstatat64(int dirfd, const char *path, struct stat64 *st, int flags)
+{
+        int (*real)(int, const char *, struct stat64 *, int) = (int (*)(int, const char *, struct stat64 *, int))dlsym(RTLD_NEXT, "fstatat64");
+        int r = real(dirfd, path, st, flags);
+        if (r == 0)
+                add(&st->st_ctim, fixed_ns);
+        return r;
 }
