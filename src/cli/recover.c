@@ -8,6 +8,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "cli/backup/calls.h"
 #include "cli/recover_version.h"
 #include "meta/version.h"
 
@@ -188,6 +189,9 @@ static bool one(struct recovery *r, const struct object *o)
         AUTO_ERR struct err *e = k->versioned || !o->current ? restore_version(r, &k->bucket, o, uri, id, &missing) : NULL;
         if (o->current && skip_rest(r))
                 e = err_first(e, restore_object(r, &k->bucket, o, &missing));
+        if (e == NULL && !missing && call_is_damaged(r->cli->h, &k->bucket, str_of(o->name), id, o->size))
+                e = err_new(ERR_EXISTS, "it is damaged in the cluster: delete %s%s there, and run this command again",
+                            id[0] ? "version " : "it", id);
         if (!o->current)
                 snprintf(uri + strlen(uri), sizeof(uri) - strlen(uri), "?versionId=%s", id);
         if (e != NULL)

@@ -87,15 +87,26 @@ static struct err *tell_content(struct store *s, const struct obj_key *key)
         return e;
 }
 
+struct extraction {
+        struct store *store;
+        struct buf done; /* bucket IDs: a bucket is visited once for each disk */
+};
+
 static struct err *one_bucket(void *arg, uint64_t bid)
 {
-        struct store *s = arg;
+        struct extraction *x = arg;
+        struct store *s = x->store;
         struct scan *sc;
         struct str name;
         struct obj_meta m;
         struct err *e = NULL;
         if (bid & BID_SLICES)
                 return NULL;
+        for (struct buf_reader r = buf_reader_of(buf_str(&x->done)); r.p != r.end;)
+                if (buf_get_u64(&r) == bid)
+                        return NULL;
+        buf_add_u64(&x->done, bid);
+        TRY(buf_err(&x->done));
         TRY(store_scan_open_versions(s, bid, STR_NONE, STR_NONE, false, &sc));
         while (e == NULL && store_scan_next(sc, true, &name, &m)) {
                 const struct obj_key key = { bid, name };
@@ -129,7 +140,9 @@ static struct err *extract(const char *dir, char *others)
         TRY(store_owner(dir, cluster, target));
         const struct store_options o = { .paths = dirs, .npaths = n, .cluster_uuid = cluster, .target_id = target };
         TRY(store_open(&o, &s));
-        struct err *e = store_buckets_each(s, one_bucket, s);
+        struct extraction x = { .store = s, .done = BUF_INIT };
+        struct err *e = store_buckets_each(s, one_bucket, &x);
+        buf_fini(&x.done);
         store_close(s);
         const uint64_t end = 0;
         return e != NULL ? e : tell(&end, sizeof(end));

@@ -7,6 +7,7 @@
 #include "os/crew.h"
 #include "os/date.h"
 #include "store/bucket_names.h"
+#include "store/chunks.h"
 #include "store/commit/commit.h"
 #include "store/describe.h"
 #include "store/engine.h"
@@ -68,7 +69,7 @@ static struct err *repair(struct scrub *w, struct mp_set *set, struct mountpath 
 }
 
 /* No other copy is whole here. Outside of the set. */
-static void make_anew(struct scrub *w, const struct mountpath *mp, const struct obj_key *key, struct err *e)
+static void make_anew(struct scrub *w, const struct mountpath *mp, const struct obj_key *key, bool disk_away, struct err *e)
 {
         if (mirror__made_anew(w->store, key)) {
                 err_free(e);
@@ -76,6 +77,11 @@ static void make_anew(struct scrub *w, const struct mountpath *mp, const struct 
                 return;
         }
         AUTO_BUF struct buf text = BUF_INIT;
+        if (disk_away && store_lacks_chunks(w->store, key)) { /* health must not advise deleting it */
+                log_err(LOG_WARN, LOG_FOLDER, e, "%s: %s cannot be verified until a missing disk is back", mp->path,
+                        store__object_text(w->store, key, &text));
+                return;
+        }
         w->unrepaired++;
         log_err(LOG_ERROR, LOG_FOLDER, e, "%s: %s is corrupt, and no intact copy exists", mp->path,
                 store__object_text(w->store, key, &text));
@@ -98,9 +104,10 @@ static struct err *visit(struct scrub *w, struct mountpath *mp, struct str k, st
                 e = mirror__arrange(set, &key); /* copies that are missing */
         if (!e && !bad && !left && r.born)
                 store__refresh_description(mp, &key);
+        bool disk_away = !bad && set->unopened;
         store__set_leave(set);
         if (left)
-                make_anew(w, mp, &key, left);
+                make_anew(w, mp, &key, disk_away, left);
         w->report.objects++;
         w->report.bytes += bad || r.layout ? 0 : r.size;
         return e;

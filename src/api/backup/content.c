@@ -59,17 +59,24 @@ static struct err *open_version(struct api_req *r, struct str text, struct flow_
 static struct err *read_stored(struct api_req *r)
 {
         static const struct json_field fields[] = { { "version", JSON_F_STR, 0, -1 } };
+        bool no_data; /* the caller only checks that the version can be opened */
         struct str version = STR_NONE;
         AUTO_BUF struct buf line = BUF_INIT;
         struct json_w w;
         r->role_target = true;
         TRY(api_value(r, fields, ARRAY_LEN(fields), "backup-read", &version));
+        TRY(api_param_bool(r, "no_data", &no_data));
         struct reading *v = arena_new(r->arena, struct reading);
         if (v == NULL)
                 return err_static(ERR_NO_MEMORY);
         TRY(api__reserve_held(r, OBJECT_STEP));
         TRY(version.n > 0 ? open_version(r, version, &v->object)
                           : flow_open(r->node, r->bucket, r->object, FLOW_OPEN(.stored = true), r->arena, &v->object));
+        if (no_data) {
+                flow_object_close(&v->object);
+                api_reply_empty(r, 200);
+                return NULL;
+        }
         jw_init(&w, &line, false);
         api__backup_record(&w, r->object, &v->object.meta, false);
         buf_addc(&line, '\n');

@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#define INLINE_MAX (32u << 10) /* such objects are stored with their metadata record */
+
 void call_query(const struct orlop_bucket *b, struct buf *query)
 {
         buf_printf(query, "provider=%s", b->provider);
@@ -63,4 +65,35 @@ enum orlop_code call_state(struct orlop *h, const char *query, const json_t *val
                                    .query = query,
                                    .action = value ? "restore-state" : NULL };
         return send(h, &call, value, ret, ret_error);
+}
+
+/* An earlier release ignores no_data. */
+static bool refuse_data(void *arg, const void *p, size_t n)
+{
+        (void)arg;
+        (void)p;
+        return n == 0;
+}
+
+bool call_is_damaged(struct orlop *h, const struct orlop_bucket *b, struct str name,
+                     const char *version, uint64_t size)
+{
+        AUTO_BUF struct buf path = BUF_INIT, query = BUF_INIT;
+        struct orlop_error error = { .code = ORLOP_OK };
+        char value[64];
+        if (size <= INLINE_MAX || strcmp(b->provider, "ais") != 0)
+                return false;
+        snprintf(value, sizeof(value), "{\"version\":\"%s\"}", version);
+        buf_printf(&path, "/v1/objects/%s/", b->name);
+        buf_add_percent(&path, name, true);
+        call_query(b, &query);
+        buf_adds(&query, STR("&no_data=true"));
+        const struct orlop_call call = { .method = "POST",
+                                         .path = buf_cstr(&path),
+                                         .query = buf_cstr(&query),
+                                         .action = "backup-read",
+                                         .value = value };
+        return call.path && call.query &&
+               orlop_call_stream(h, &call, NULL, refuse_data, NULL, &error) != ORLOP_OK &&
+               strcmp(error.tcode, "ErrCorrupted") == 0;
 }

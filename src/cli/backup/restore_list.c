@@ -4,6 +4,7 @@
 #include "cli/backup/calls.h"
 #include "cli/backup/pack.h"
 #include "cli/backup/restore.h"
+#include "meta/version.h"
 #include "os/backoff.h"
 
 #define TRIES 6u     /* at a cluster that does not answer, some 20 s */
@@ -309,6 +310,44 @@ static const struct list_entry *twin_of(const struct list_entry *e, struct group
                           : NULL;
 }
 
+/* Reports a version that the cluster lists but cannot open. */
+static bool report_if_damaged(struct restoring *r, const struct list_entry *e)
+{
+        char id[17];
+        version_id_text(has_id(e) ? e->born : 0, id);
+        if (!call_is_damaged(r->cli->h, &r->to, e->name, id, e->size))
+                return false;
+        tell_damaged(r, e,
+                     err_new(ERR_EXISTS,
+                             "its version %s is damaged in the cluster: delete that version with "
+                             "\"orlop versions rm\" and restore again, or use another bucket",
+                             id));
+        return true;
+}
+
+/* The cluster lists the same versions as the backup, but may have lost their data. */
+static int restore_listed(struct restoring *r, struct unpacker *u, struct group want,
+                          struct group have)
+{
+        struct list_entry *e = &want.list->e[want.first];
+        bool damaged = false;
+        for (size_t i = 0; r->to_versions && i < want.n; i++)
+                damaged |= report_if_damaged(r, &have.list->e[have.first + i]);
+        if (r->to_versions || !call_is_damaged(r->cli->h, &r->to, e->name, "", e->size)) {
+                atomic_fetch_add(&r->there, !damaged);
+                return CLI_OK;
+        }
+        if (!r->overwrite) {
+                tell_damaged(r, e,
+                             err_new(ERR_EXISTS,
+                                     "it is damaged in the cluster: --overwrite replaces it"));
+                return CLI_OK;
+        }
+        json_object_del(e->record, "born"); /* or the cluster would keep its data */
+        int code = restore_version(r, u, want.list, e, false);
+        return code == CLI_PARTIAL ? CLI_OK : code;
+}
+
 /* Writes the missing versions with their IDs, and then checks which version is current. */
 static int restore_history(struct restoring *r, struct unpacker *u, struct group want,
                            struct group have)
@@ -316,10 +355,11 @@ static int restore_history(struct restoring *r, struct unpacker *u, struct group
         struct list_entry *newest = &want.list->e[want.first];
         const struct list_entry *current = have.n > 0 ? &have.list->e[have.first] : NULL;
         bool hidden = current && current->born > newest->born && !same(newest, current);
-        bool changed = hidden, written = false;
+        bool changed = hidden, written = false, damaged = false;
         int code = CLI_OK;
         for (size_t i = want.n; i-- > 0 && (!code || code == CLI_PARTIAL);) {
                 const struct list_entry *twin = twin_of(newest + i, have);
+                damaged |= twin && twin->born == newest[i].born && report_if_damaged(r, twin);
                 if (twin && same(newest + i, twin))
                         continue;
                 changed = changed || twin;
@@ -340,7 +380,7 @@ static int restore_history(struct restoring *r, struct unpacker *u, struct group
                 code = restore_version(r, u, want.list, newest, false);
         } else if (changed && !r->overwrite) {
                 keep(r, newest);
-        } else if (!written) {
+        } else if (!written && !damaged) {
                 atomic_fetch_add(&r->there, 1);
         }
         return code == CLI_PARTIAL ? CLI_OK : code;
@@ -364,14 +404,16 @@ static int restore_name(struct restoring *r, struct unpacker *u, struct group al
                 want.n = 1;
                 n = same(&want.list->e[want.first], &have.list->e[have.first]) ? 1 : -1;
         }
-        if (n == (long)want.n) {
-                atomic_fetch_add(&r->there, 1);
-                return CLI_OK;
-        }
+        if (n == (long)want.n)
+                return restore_listed(r, u, want, have);
         if (n < 0 && !r->overwrite) {
                 keep(r, &want.list->e[want.first]);
                 return CLI_OK;
         }
+        /* Only the metadata differs, so the cluster would keep its data. */
+        if (n < 0 && !r->to_versions && have.list->e[have.first].born == want.list->e[want.first].born &&
+            call_is_damaged(r->cli->h, &r->to, have.list->e[have.first].name, "", have.list->e[have.first].size))
+                return restore_listed(r, u, want, have);
         for (size_t i = want.n - (size_t)MAX(n, 0L); i > 0; i--) {
                 struct list_entry *e = &want.list->e[want.first + i - 1];
                 int code = restore_version(r, u, want.list, e, n == 0 && i == want.n);

@@ -1,6 +1,7 @@
 /* store/chunk/repair.c: see repair.h. */
 #include "store/chunk/repair.h"
 #include "os/fault.h"
+#include "store/bucket_names.h"
 #include "store/cache.h"
 #include "store/chunk/disks.h"
 #include "store/chunk/relink.h"
@@ -166,16 +167,46 @@ struct err *store_count_lacking(struct store *s, uint64_t bid, uint64_t *ret)
         return NULL;
 }
 
+static bool has_chunk_on(const struct record *r, const struct mountpath *mp)
+{
+        struct record_chunk c;
+        for (struct str rest = r->chunks; record_chunk_next(&rest, &c);)
+                if (c.id.disk && c.id.disk == mp->digest)
+                        return true;
+        return false;
+}
+
+#define NAMED_MAX 1000u /* the rest is counted */
+
+static struct err *name_one(struct walk *w, struct mountpath *home, const struct obj_key *key,
+                            const struct record *r)
+{
+        AUTO_BUF struct buf text = BUF_INIT;
+        /* A disk that was never opened has no digest. */
+        bool affected = w->leaving->digest ? has_chunk_on(r, w->leaving)
+                                           : chunks_are_lacking(home, r->chunks);
+        if (affected && ++w->found <= NAMED_MAX)
+                log_warn("%s: %s is declared lost: this node's copy lacks some chunks",
+                         w->leaving->path, store__object_text(home->store, key, &text));
+        return NULL;
+}
+
+void chunks_name_given_up(struct mountpath *mp)
+{
+        struct walk w = { .visit = name_one, .leaving = mp };
+        log_err(LOG_WARN, LOG_FOLDER, walk(mp->store, &w),
+                "%s: some of the objects that lose chunks cannot be listed", mp->path);
+        if (w.found > 0)
+                log_warn("%s: %llu objects of other disks lose chunks with it", mp->path,
+                         (unsigned long long)w.found);
+}
+
 static struct err *evacuate_one(struct walk *w, struct mountpath *home, const struct obj_key *key,
                                 const struct record *r)
 {
         AUTO_BUF struct buf b = BUF_INIT;
         struct record now;
-        struct record_chunk c;
-        bool affected = false;
-        for (struct str rest = r->chunks; !affected && record_chunk_next(&rest, &c);)
-                affected = c.id.disk == w->leaving->digest;
-        if (!affected)
+        if (!has_chunk_on(r, w->leaving))
                 return NULL;
         w->found++;
         struct err *e = replace_chunks(home, key, *r, false);

@@ -7,5 +7,7 @@
 
 /* Moves all guests away from a disk that takes no new objects. The caller is not in a set. */
 MUST_CHECK struct err *chunks_evacuate(struct mountpath *leaving);
+/* Logs the objects of other disks that have chunks on this disk, which is declared lost. */
+void chunks_name_given_up(struct mountpath *mp);
 
 #endif

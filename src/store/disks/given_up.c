@@ -1,5 +1,6 @@
 /* store/disks/given_up.c: which objects go with a disk that is detached without being emptied. */
 #include "store/bucket_names.h"
+#include "store/chunk/repair.h"
 #include "store/disks/background.h"
 #include "store/disks/given_up.h"
 #include "store/engine.h"
@@ -36,6 +37,7 @@ void store__name_given_up(struct store *s, struct mountpath *mp)
 {
         struct records_iter *it = NULL;
         uint64_t n = 0;
+        chunks_name_given_up(mp);
         if (!mountpath_enter(mp)) {
                 log_warn("%s: its objects are declared lost; they cannot be listed because the disk is unreadable", mp->path);
                 return;
