@@ -45,7 +45,7 @@ static struct chunk_policy policy_of(void *node, const struct obj_key *key, int6
         if (!is_slice && flow__shape_for_write(s, b, size < 0 ? INT64_MAX : (uint64_t)size,
                                                store_small_max(n->store)) != 0)
                 return policy; /* the data stays here only until it has slices */
-        policy.limit = flow_chunk_limit(&b->props);
+        policy.limit = b->props.chunks.chunk_size > 0 ? flow_chunk_limit(&b->props) : 0;
         policy.chunk_size = b->props.chunks.chunk_size;
         policy.replicated = !is_slice && flow__is_replicated(s, b) &&
                             bucket_copies(&b->props) > 1 && s->placement.n > 1;
