@@ -47,8 +47,9 @@ class Site:
         return self
 
     def orlop(self, *words, token=None, check=True, stdin="secret word"):
+        clock = {k: v for k, v in os.environ.items() if k in ("LD_PRELOAD", "CLOCKSHIM_DAYS")}  # of tests/time/ahead
         r = subprocess.run([ORLOP, "--endpoint", f"http://127.0.0.1:{self.admin_port}", *map(str, words)], input=stdin, text=True,
-                           capture_output=True, env={"ORLOP_TOKEN": token or self.root} if self.root else {}, timeout=120)
+                           capture_output=True, env={**clock, "ORLOP_TOKEN": token or self.root} if self.root else clock, timeout=120)
         assert r.returncode == 0 or not check, (words, r.stderr)
         return r
 
