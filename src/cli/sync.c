@@ -23,6 +23,7 @@ struct thing {
         char *object; /* the object's name below the root, if its file has another; else null. Heap */
         uint64_t size;
         int64_t written_s;
+        bool chunked;
         char cksum[132]; /* of an object; "" if it has none */
         uint64_t cloud, etag; /* hashes of the cloud that it came from and of its ETag there, by its metadata; 0: none */
 };
@@ -142,6 +143,7 @@ static bool add_object(void *arg, const struct orlop_entry *e)
         if (!t || (!t->object && strcmp(name, below) != 0))
                 return s->failed = true, false;
         t->written_s = cli__when_s(e->modified);
+        t->chunked = e->chunked;
         str_copy(t->cksum, sizeof(t->cksum), str_of(e->checksum));
         t->cloud = hash_of_pair(e->custom, STR("source:"));
         t->etag = hash_of_pair(e->custom, STR("ETag:"));
@@ -270,9 +272,28 @@ static bool digest_of(const struct sync *s, const struct side *side, const struc
         return true;
 }
 
+static bool ignore_data(void *arg, const void *p, size_t n)
+{
+        (void)arg;
+        (void)p;
+        (void)n;
+        return true;
+}
+
+/* An object is still listed after a disk with some of its chunks was lost, but it cannot be opened. */
+static bool lacks_chunks(const struct sync *s, const struct thing *to)
+{
+        if (!to->chunked || to->size == 0)
+                return false;
+        AUTO_FREE char *object = cli__join(s->to.at.object, to->object ? to->object : to->name);
+        const struct orlop_get_options first_byte = { .length = 1 };
+        enum orlop_code code = object ? orlop_get(s->cli->h, &s->to.at.bucket, object, &first_byte, ignore_data, NULL, NULL, NULL) : ORLOP_NO_MEMORY;
+        return code != ORLOP_OK && code != ORLOP_DENIED;
+}
+
 static bool is_same(struct sync *s, const struct thing *from, const struct thing *to)
 {
-        if (from->size != to->size)
+        if (from->size != to->size || lacks_chunks(s, to))
                 return false;
         bool has_file = s->from.local || s->to.local;
         const char *cksum = s->from.local ? to->cksum : from->cksum, *other = to->cksum;

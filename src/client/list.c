@@ -5,6 +5,7 @@
 #define LIST_NO_RECURSION 2048u
 #define LIST_NAME_SIZE 32u
 #define ENTRY_DIRECTORY 256u
+#define ENTRY_CHUNKED 8192u
 
 struct list_state {
         char *uuid, *token; /* of the next page; heap */
@@ -98,6 +99,7 @@ static bool hand_out(const json_t *entries, bool (*fn)(void *arg, const struct o
                         .location = text_of(j, "location"),
                         .copies = (unsigned)MIN(number_of(json_object_get(j, "copies")), 1000u),
                         .modified = text_of(j, "modified"),
+                        .chunked = number_of(json_object_get(j, "flags")) & ENTRY_CHUNKED,
                 };
                 if (!fn(arg, &e))
                         return false;

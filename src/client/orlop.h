@@ -195,6 +195,7 @@ struct orlop_entry {
         const char *checksum, *version, *atime, *custom, *location; /* "" if not known */
         unsigned copies;
         const char *modified; /* last write, as RFC 3339; "" if not known */
+        bool chunked;         /* it is stored in several files, which may be on several disks */
 };
 /* Calls fn for each object whose name begins with `prefix` (null: all), in order, page by page; fn returns false to stop (CANCELLED).
  * `start_after` (null: from the start) is exclusive. */
