@@ -321,8 +321,10 @@ int cli__report_rebalance(struct cli *c, const struct cli_args *a, const char *w
         struct moved m = { .objects = 0 };
         char count[32], bytes[32];
         bool decommission = strcmp(what, "decommission") == 0;
+        bool drains = decommission || strcmp(what, "maintenance") == 0 ||
+                      (strcmp(what, "shutdown") == 0 && a->npos > 0);
         /* No rebalance is named if it is disabled, if the node is down, or if the command is repeated. */
-        bool unfinished = id[0] || (decommission && !cli_has(a, "no-rebalance") && is_waiting(c, a, NAMED_NODES, false));
+        bool unfinished = id[0] || (drains && !cli_has(a, "no-rebalance") && is_waiting(c, a, NAMED_NODES, false));
         bool wait = cli_has(a, "wait") && unfinished;
         int code = wait ? wait_rebalance(c, a, id, &m) : CLI_OK;
         bool leaves = cli_has(a, "wait") && decommission;

@@ -49,6 +49,7 @@ struct subject {
         const struct cluster_member *member;
         const struct cluster_node *node; /* null: its member is down */
         bool target;
+        bool whole; /* named by its member's ID, which stands for the target if there is one */
         unsigned flags;
 };
 struct change {
@@ -72,8 +73,9 @@ static struct err *find_subject(struct api_req *r, struct str id, struct subject
         if (m == NULL)
                 return err_new(ERR_NODE_NOT_FOUND, "node " STR_FMT " not present in Smap v%lu", STR_ARG(id),
                                (unsigned long)r->snap->smap_version);
-        bool target = str_eq(id, str_of(m->target)) || m->proxy[0] == '\0';
+        bool target = m->target[0] != '\0' && !str_eq(id, str_of(m->proxy));
         *ret = (struct subject){ .member = m, .target = target, .id = target ? m->target : m->proxy };
+        ret->whole = str_eq(id, str_of(m->id));
         ret->flags = target ? m->target_flags : m->proxy_flags;
         ret->node = snapshot_node(r->snap, str_of(ret->id));
         return NULL;
@@ -280,7 +282,7 @@ static struct err *apply(struct api_req *r, const struct change *c, const struct
         case START_MAINTENANCE:
                 return maintain(r, s);
         case STOP_MAINTENANCE:
-                if (!(s->flags & NODE_MAINTENANCE))
+                if (!((s->flags | (s->whole ? s->member->proxy_flags : 0)) & NODE_MAINTENANCE))
                         return NULL; /* wire: fine as well */
                 TRY(api__leave_drop(r->api, s->id));
                 /* Of both nodes of the process: it may have been shut down as a whole. */

@@ -122,6 +122,7 @@ static struct err *tell_leases(struct many *m, const struct before *lead)
         struct err *e = cluster__epochs_clone(&s->epochs, &epochs);
         unsigned n = s->member_count;
         bool spares = has_spares(s), replicated = is_replicated(s);
+        bool any_replicated = s->buckets.replicated > 0 && s->epochs.current.n > 1;
         char(*ids)[2][NODE_ID_MAX + 1] = calloc((size_t)n + 1, sizeof(*ids));
         if (!e && !(ids && (list = calloc((size_t)n + 1, sizeof(*list))))) {
                 cluster__epochs_fini(&epochs);
@@ -140,6 +141,7 @@ static struct err *tell_leases(struct many *m, const struct before *lead)
                 LOCK_SCOPE(&m->lease);
                 m->leases.spares = spares;
                 m->leases.replicated = replicated;
+                m->leases.any_replicated = any_replicated;
                 e = cluster__leases_state(&m->leases, list, n, clock_mono_ns());
                 if (!e && lead)
                         succeed(m, lead);

@@ -233,6 +233,9 @@ static void test_whole_cluster_stops(void **state)
         cluster__leases_condemn(&l, "m-c");
         assert_true(cluster__leases_goodbye(&l, "m-b", 1));
         assert_null(cluster__leases_dead(&l, t + NS_PER_SEC, "m-a", 0));
+        l.replicated = false; /* a bucket with one copy changes nothing */
+        l.any_replicated = true;
+        assert_true(cluster__leases_one_stays(&l, "m-b"));
         tick(&l, t + NS_PER_SEC, t + LEASE_BACK_NS + 1);
         assert_string_equal(cluster__leases_dead(&l, t + LEASE_BACK_NS + 1, "m-a", 0), "m-b");
         cluster__leases_fini(&l);

@@ -176,7 +176,7 @@ bool cluster__leases_one_stays(const struct leases *l, const char *leaving)
                 targets += x->target[0] != '\0';
                 staying += x->target[0] != '\0' && x->up && !x->gone && !x->stopping && strcmp(x->id, leaving) != 0;
         }
-        return l->replicated && targets >= 3 && staying < 2;
+        return (l->replicated || l->any_replicated) && targets >= 3 && staying < 2;
 }
 
 static bool is_silent(const struct leases *l, const struct lease_entry *x, int64_t now_ns)

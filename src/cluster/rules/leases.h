@@ -60,6 +60,7 @@ struct leases {
         unsigned n;
         bool spares; /* what a target has can be had without it: the others do not wait for its restart */
         bool replicated; /* every bucket has copies on other targets, whose writes wait until it is declared down */
+        bool any_replicated; /* at least one bucket is replicated */
 };
 /* What one member looks like in the state. */
 struct lease_member {
