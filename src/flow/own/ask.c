@@ -59,7 +59,7 @@ bool flow__peer_is_down(struct node *n, const struct rpc_peer *peer)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         const struct cluster_member *m = snapshot_member(s, str_of(peer->id));
-        return m == NULL || !m->up;
+        return m != NULL && !m->up;
 }
 
 static struct err *rpc_of(struct node *n, struct rpc_client **ret)
