@@ -111,9 +111,7 @@ def test_members(cold, props):
     names = random.Random(1).sample(list(members)[::2], 100)
     items = [{"objname": "s.tar", "archpath": n} for n in names]
     cold.batch("b", items[:1])  # builds the index
-    cold.node.stop()
     cold.cool()
-    cold.node.start()
     assert [body for _, body in cold.batch("b", items)] == [members[n] for n in names]
     assert cold.passed() >= 50
 
