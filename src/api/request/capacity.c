@@ -211,13 +211,21 @@ struct err *capacity_check_props(struct node *n, const struct snapshot *s, const
                 bck_text(&b->bck, uri), shortage);
 }
 
-struct err *capacity_check_leave(struct node *n, const struct snapshot *s, const bool *gone)
+/* Describes the node that would overflow if all data moved to `next`; "" if there is none. */
+static struct err *find_shortage_of_move(struct node *n, const struct snapshot *s,
+                                         const struct placement *next, const bool *gone,
+                                         char ret[static SHORTAGE_TEXT])
 {
         AUTO_JSON json_t *shares = json_array();
-        char shortage[SHORTAGE_TEXT];
         TRY(gather(n, s, shares));
         struct load all = load_of_all(s, shares);
-        TRY(find_shortage(s, shares, &all, &all, &s->placement, gone, shortage));
+        return find_shortage(s, shares, &all, &all, next, gone, ret);
+}
+
+struct err *capacity_check_leave(struct node *n, const struct snapshot *s, const bool *gone)
+{
+        char shortage[SHORTAGE_TEXT];
+        TRY(find_shortage_of_move(n, s, &s->placement, gone, shortage));
         if (shortage[0] == '\0')
                 return NULL;
         return err_new(ERR_NO_SPACE,
@@ -229,13 +237,10 @@ struct err *capacity_check_leave(struct node *n, const struct snapshot *s, const
 struct err *capacity_check_weights(struct node *n, const struct snapshot *s,
                                    const uint32_t *weights)
 {
-        AUTO_JSON json_t *shares = json_array();
         struct placement next = s->placement;
         char shortage[SHORTAGE_TEXT];
         next.weights = weights_differ(weights, next.n) ? weights : NULL;
-        TRY(gather(n, s, shares));
-        struct load all = load_of_all(s, shares);
-        TRY(find_shortage(s, shares, &all, &all, &next, NULL, shortage));
+        TRY(find_shortage_of_move(n, s, &next, NULL, shortage));
         if (shortage[0] == '\0')
                 return NULL;
         return err_new(ERR_NO_SPACE,
