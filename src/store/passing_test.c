@@ -102,6 +102,8 @@ static void test_sizes(void **state)
                 assert_int_equal(room[n], 'x');
                 assert_null(cache_peek(t.s->cache, &key, obj_key_digest(&key)));
                 assert_ok(content_read(c, 1, room + 1, 100)); /* the descriptor is as it was */
+                assert_ok(content_read(c, 0, room, sizes[i])); /* now the page cache has it */
+                assert_int_equal(room_of(c), 0);
                 content_unref(c);
         }
 }
