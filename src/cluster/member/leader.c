@@ -222,7 +222,9 @@ static struct err *take_over(struct many *m)
         bool key;
         TRY(cluster__keys_rotate(m, s, &key)); /* redirects need one from the beginning */
         /* The others' branch is lost: who has seen more of it must take this one as a whole. */
+        mutex_lock(&c->publish);
         bool recovered = m->recoveries > c->local.recoveries;
+        mutex_unlock(&c->publish);
         if (recovered)
                 s->generation++;
         if (other || !config_str_at(s->config->c, CONFIG_O_PROXY_PRIMARY_URL)[0]) {

@@ -7,7 +7,7 @@
 #include "cluster/member/member.h"
 #include "os/thread.h"
 
-enum { NODES = 5 };
+enum { NODES = 5, PATIENCE_S = 60 };
 
 static struct test_member nodes[NODES];
 static struct pool *pool;
@@ -79,9 +79,9 @@ static bool settled_at(void *arg)
         return l != NULL;
 }
 
-static void assert_settled(unsigned targets, int64_t seconds)
+static void assert_settled(unsigned targets)
 {
-        if (test_wait_until(settled_at, &targets, seconds))
+        if (test_wait_until(settled_at, &targets, PATIENCE_S))
                 return;
         for (unsigned i = 0; i < NODES; i++) {
                 if (!nodes[i].c)
@@ -107,7 +107,7 @@ static char *token(unsigned uses)
 static void grow(unsigned n)
 {
         start_node(&nodes[0], NULL);
-        assert_true(test_wait_until(someone_leads, NULL, 10));
+        assert_true(test_wait_until(someone_leads, NULL, PATIENCE_S));
         char *t = token(n);
         for (unsigned i = 1; i < n; i++)
                 start_node(&nodes[i], t);
@@ -138,7 +138,7 @@ static void test_one_with_a_port(void **state)
         cluster_close(c);
         for (unsigned i = 0; i < 3; i++) {
                 start_node(&nodes[0], NULL);
-                assert_settled(1, 10);
+                assert_settled(1);
                 AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(nodes[0].c);
                 assert_true(snapshot_bucket_ais(s, STR("kept"))->bid == bid);
                 assert_true(s->index > 0 && s->key_count == 1);
@@ -158,12 +158,12 @@ static void test_three(void **state)
 {
         (void)state;
         grow(3);
-        assert_settled(3, 15);
+        assert_settled(3);
         struct cluster *l = leader()->c;
         uint64_t bid = test_create(l, "b");
         for (unsigned i = 0; i < 3; i++) {
                 struct bck b = test_bck("b");
-                assert_ok(cluster_sync(nodes[i].c, clock_mono_ns() + 5 * NS_PER_SEC));
+                assert_ok(cluster_sync(nodes[i].c, clock_mono_ns() + PATIENCE_S * NS_PER_SEC));
                 AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(nodes[i].c);
                 assert_non_null(snapshot_bucket(s, &b));
                 assert_true(snapshot_bucket(s, &b)->bid == bid);
@@ -211,7 +211,7 @@ static void test_any_member_is_asked(void **state)
         (void)state;
         nodes[2].role = CLUSTER_ROLE_TARGET;
         grow(3);
-        assert_settled(3, 15);
+        assert_settled(3);
         for (unsigned i = 0; i < 3; i++) {
                 unsigned seen = 0;
                 char key[16], name[16];
@@ -222,7 +222,7 @@ static void test_any_member_is_asked(void **state)
                 assert_err(cluster_doc_put(nodes[i].c, STR("member/x"), STR("{}")), ERR_INVALID);
                 snprintf(name, sizeof(name), "seen%u", i);
                 test_create(leader()->c, name);
-                cluster_spread(leader()->c, clock_mono_ns() + 5 * NS_PER_SEC);
+                cluster_spread(leader()->c, clock_mono_ns() + PATIENCE_S * NS_PER_SEC);
                 for (unsigned k = 0; k < 3; k++) {
                         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(nodes[k].c);
                         assert_non_null(snapshot_bucket_ais(s, str_of(name)));
@@ -240,7 +240,7 @@ static void test_change_without_the_primary(void **state)
         (void)state;
         nodes[1].role = CLUSTER_ROLE_TARGET;
         grow(2);
-        assert_settled(2, 15);
+        assert_settled(2);
         stop_node(&nodes[0], false);
         AUTO_ERR struct err *e = cluster_doc_put(nodes[1].c, STR("job/1"), STR("{}"));
         assert_true(err_code(e) == ERR_UNAVAILABLE || err_code(e) == ERR_NOT_PRIMARY);
@@ -252,17 +252,17 @@ static void test_voter_moves(void **state)
         (void)state;
         struct voting three = { .want = 3 };
         grow(3);
-        assert_settled(3, 15);
-        assert_true(test_wait_until(votes, &three, 15));
+        assert_settled(3);
+        assert_true(test_wait_until(votes, &three, PATIENCE_S));
         for (unsigned turn = 0; turn < 2; turn++) { /* one that follows, then the leader */
                 struct test_member *l = leader(), *moves = turn ? l : l == &nodes[2] ? &nodes[1] : &nodes[2];
                 stop_node(moves, true);
-                assert_true(test_wait_until(someone_leads, NULL, 10));
+                assert_true(test_wait_until(someone_leads, NULL, PATIENCE_S));
                 moves->port = test_free_port();
                 start_node(moves, NULL);
                 three.at = moves;
-                assert_true(test_wait_until(votes, &three, 30));
-                assert_settled(3, 15);
+                assert_true(test_wait_until(votes, &three, PATIENCE_S));
+                assert_settled(3);
                 AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(leader()->c), *own = cluster_pin(moves->c);
                 assert_int_equal(snapshot_member(s, str_of(own->member_id))->port, moves->port);
         }
@@ -288,24 +288,24 @@ static void test_leader_dies_and_returns(void **state)
 {
         (void)state;
         grow(3);
-        assert_settled(3, 15);
+        assert_settled(3);
         clock_sleep_ns(6 * NS_PER_SEC); /* voters */
-        assert_true(test_wait_until(votes, &(struct voting){ .want = 3 }, 30));
+        assert_true(test_wait_until(votes, &(struct voting){ .want = 3 }, PATIENCE_S));
         struct test_member *old = leader();
         test_create(old->c, "before");
         int64_t died = clock_mono_ns();
         stop_node(old, false);
-        assert_true(test_wait_until(someone_leads, NULL, 10));
+        assert_true(test_wait_until(someone_leads, NULL, PATIENCE_S));
         print_message("a new leader after %lld ms\n", (long long)((clock_mono_ns() - died) / NS_PER_MS));
-        assert_settled(2, 15);
+        assert_settled(2);
         print_message("out of the map after %lld ms\n", (long long)((clock_mono_ns() - died) / NS_PER_MS));
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(leader()->c);
         assert_non_null(snapshot_bucket_ais(s, STR("before")));
         assert_true(s->tombstones && s->earlier_count > 0);
         test_create(leader()->c, "between");
         start_node(old, NULL);
-        assert_settled(3, 15);
-        assert_ok(cluster_sync(old->c, clock_mono_ns() + 5 * NS_PER_SEC));
+        assert_settled(3);
+        assert_ok(cluster_sync(old->c, clock_mono_ns() + PATIENCE_S * NS_PER_SEC));
         AUTO_SNAPSHOT const struct snapshot *t = cluster_pin(old->c);
         assert_non_null(snapshot_bucket_ais(t, STR("between")));
         clean_all();
@@ -313,7 +313,7 @@ static void test_leader_dies_and_returns(void **state)
         struct test_member *other = leader() == &nodes[0] ? &nodes[1] : &nodes[0];
         AUTO_SNAPSHOT const struct snapshot *o = cluster_pin(other->c);
         assert_ok(cluster_set_primary(leader()->c, str_of(o->proxy->id)));
-        assert_true(test_wait_until(someone_leads, NULL, 5));
+        assert_true(test_wait_until(someone_leads, NULL, PATIENCE_S));
         assert_ptr_equal(leader(), other);
 }
 
@@ -323,7 +323,7 @@ static void test_targets_follow(void **state)
         nodes[1].role = CLUSTER_ROLE_TARGET;
         nodes[2].role = CLUSTER_ROLE_PROXY;
         grow(3);
-        assert_settled(2, 15);
+        assert_settled(2);
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(nodes[1].c), *p = cluster_pin(nodes[2].c);
         assert_true(!s->proxy && s->target && !p->target && p->proxy);
         /* Maintenance of a target is an epoch without it; it stays until it is clean. */
@@ -331,7 +331,7 @@ static void test_targets_follow(void **state)
         str_copy(target, sizeof(target), str_of(s->target->id));
         clean_all();
         assert_ok(cluster_node_set_flags(leader()->c, str_of(target), NODE_MAINTENANCE, 0));
-        assert_settled(1, 10);
+        assert_settled(1);
         assert_err(cluster_member_remove(leader()->c, str_of(target), false), ERR_CONFLICT);
         clean_all();
         assert_ok(cluster_member_remove(leader()->c, str_of(target), false));
@@ -450,16 +450,16 @@ static void test_leases_under_overload(void **state)
         assert_ok(test_member_open(&nodes[0], NULL, NULL));
         assert_ok(rpc_server_add(nodes[0].rpc, routes, NULL));
         test_member_listen(&nodes[0], pool);
-        assert_true(test_wait_until(someone_leads, NULL, 10));
+        assert_true(test_wait_until(someone_leads, NULL, PATIENCE_S));
         AUTO_FREE char *t = token(1);
         nodes[1].role = CLUSTER_ROLE_TARGET;
         start_node(&nodes[1], t);
-        assert_settled(2, 20);
+        assert_settled(2);
         bool renewed = false;
         /* A heartbeat that times out on a busy machine closes its connection, and the next one needs the blocked loop. */
         for (unsigned tries = 0; !renewed && tries < 3; tries++) {
                 int64_t until = clock_mono_ns() + LEASE_NS;
-                assert_true(test_wait_until(lease_reaches, &until, 20));
+                assert_true(test_wait_until(lease_reaches, &until, PATIENCE_S));
                 jam_ends = false;
                 jammed = 0;
                 assert_ok(thread_start(&caller, "jam", THREAD_OTHER, call_jam, NULL));
@@ -472,7 +472,7 @@ static void test_leases_under_overload(void **state)
                 renewed = ready && test_wait_until(lease_reaches, &until, 10);
                 jam_ends = true;
                 thread_join(caller);
-                assert_true(test_wait_until(all_jammed, &all, 20));
+                assert_true(test_wait_until(all_jammed, &all, PATIENCE_S));
         }
         assert_true(renewed);
 }

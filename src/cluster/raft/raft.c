@@ -18,11 +18,11 @@
 
 #ifdef __SANITIZE_THREAD__
 /* The two libraries are not instrumented: libuv closes descriptors behind the sanitizer's back, so that their numbers seem to be shared
- * when they are used again (also those that a dialling thread made), and libraft formats its trace into one static buffer, whichever of its instances writes. */
+ * when they are used again (also those that a dialling thread or a pump made), and libraft formats its trace into one static buffer, whichever of its instances writes. */
 const char *__tsan_default_suppressions(void);
 const char *__tsan_default_suppressions(void)
 {
-        return "called_from_lib:libuv.so.1\ncalled_from_lib:libraft.so.0\nrace:dial_main\n";
+        return "called_from_lib:libuv.so.1\ncalled_from_lib:libraft.so.0\nrace:dial_main\nrace:^socketpair$\n";
 }
 #endif
 
