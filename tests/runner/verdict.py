@@ -21,11 +21,12 @@ def read(reports: pathlib.Path) -> Iterator[tuple[str, str, str]]:
     for file in sorted(reports.glob("*.xml")):
         try:
             for case in ElementTree.parse(file).iter("testcase"):
-                name = case.get("name", "")
+                name, output = case.get("name", ""), case.findtext("system-out", "")
+                cause = "; ".join(re.findall(r"^(?:\[ +(?:ERROR|LINE) +\] ---|SUMMARY:) (.*)", output, re.M))
                 for e in case.findall("*[@message]"):
                     whole_module = e.get("message") == "collection skipped"
-                    yield name, e.tag, e.text or "" if whole_module else e.attrib["message"]
-                for part in re.findall(r"^\[  SKIPPED \] (\w+)$", case.findtext("system-out", ""), re.M):
+                    yield name, e.tag, e.text or "" if whole_module else e.attrib["message"] + cause
+                for part in re.findall(r"^\[  SKIPPED \] (\w+)$", output, re.M):
                     yield name, "skipped", f"{name} {part}"  # CTest knows only whole cmocka programs
         except ElementTree.ParseError as error:
             yield "", "error", f"{file}: {error}"

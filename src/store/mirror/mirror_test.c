@@ -335,6 +335,8 @@ static void put_when_there_is_space(struct store *s, const char *name)
         int64_t end = clock_mono_ns() + 60 * NS_PER_SEC;
         struct err *e;
         while ((e = test_put(s, name, STR("content"))) != NULL && clock_mono_ns() < end) {
+                if (err_code(e) != ERR_NO_SPACE && err_code(e) != ERR_UNAVAILABLE)
+                        break;
                 err_free(e);
                 clock_sleep_ns(50 * NS_PER_MS);
         }
