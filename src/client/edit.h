@@ -26,6 +26,6 @@ enum orlop_code client_upload_part(struct orlop_upload *u, unsigned number,
 /* As orlop_upload_complete(). With the condition EDIT_ABSENT or "any", the object gets `custom`. */
 enum orlop_code client_upload_complete(struct orlop_upload *u, unsigned nparts,
                                        const char *condition, const char *const *custom,
-                                       struct orlop_error *ret_error);
+                                       struct orlop_info *ret_info, struct orlop_error *ret_error);
 
 #endif

@@ -172,12 +172,14 @@ static void upload_free(struct orlop_upload *u)
 
 enum orlop_code orlop_upload_complete(struct orlop_upload *u, unsigned nparts, struct orlop_error *ret_error)
 {
-        return client_upload_complete(u, nparts, NULL, NULL, ret_error);
+        struct orlop_info info;
+        return client_upload_complete(u, nparts, NULL, NULL, &info, ret_error);
 }
 
 enum orlop_code client_upload_complete(struct orlop_upload *u, unsigned nparts, const char *condition, const char *const *custom,
-                                       struct orlop_error *ret_error)
+                                       struct orlop_info *ret_info, struct orlop_error *ret_error)
 {
+        AUTO_REPLY struct http_reply *r = NULL;
         AUTO_REQUEST struct client_request rq;
         AUTO_BUF struct buf value = BUF_INIT, body = BUF_INIT;
         struct json_w w;
@@ -198,10 +200,12 @@ enum orlop_code client_upload_complete(struct orlop_upload *u, unsigned nparts, 
         client__envelope(&body, "mpt-complete", "", buf_cstr(&value));
         rq.work_ns = u->bytes / COMPLETION_BYTES_PER_MS * NS_PER_MS;
         rq.body = buf_str(&body);
-        enum orlop_code code = client__do(u->h, &rq, NULL, NULL, ret_error);
-        if (!code)
-                upload_free(u);
-        return code;
+        enum orlop_code code = client__do(u->h, &rq, NULL, &r, ret_error);
+        if (code)
+                return code;
+        client__info(r, ret_info);
+        upload_free(u);
+        return ORLOP_OK;
 }
 
 void orlop_upload_abort(struct orlop_upload *u)

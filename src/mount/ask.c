@@ -148,6 +148,14 @@ struct facts mount__facts(const struct orlop_info *info)
         return f;
 }
 
+struct facts mount__facts_at(const struct orlop_info *info, const char *path)
+{
+        struct facts f = mount__facts(info);
+        f.etag = digest(info->etag);
+        f.path = digest(path);
+        return f;
+}
+
 struct facts mount__facts_listed(const struct orlop_entry *e)
 {
         const char *mtime = strstr(e->custom, FILE_MTIME ":");
@@ -229,9 +237,7 @@ int mount__head(struct mount *m, const char *path, struct facts *ret, struct orl
         do
                 error = mount__errno(orlop_head(m->h, &m->o.bucket, path, info, NULL));
         while (mount__again(m, &p, &error));
-        *ret = error ? (struct facts){ .kind = KIND_ABSENT } : mount__facts(info);
-        ret->etag = error ? 0 : digest(info->etag);
-        ret->path = digest(path);
+        *ret = error ? (struct facts){ .kind = KIND_ABSENT } : mount__facts_at(info, path);
         return error == ENOENT ? 0 : error;
 }
 

@@ -291,6 +291,21 @@ static int check_saved(const struct claim *c)
         return 0;
 }
 
+/* After the rename, nothing would show that another client had replaced the object. */
+static int check_before_rename(struct file *f, const char *path)
+{
+        struct facts *stored = &f->inode->stored;
+        if (stored->cksum || stored->size == 0 || !path[0])
+                return 0;
+        int error = mount__identify(f->m, path, stored);
+        if (error != ESTALE)
+                return error;
+        LOCK_SCOPE(&f->m->lock);
+        stored->unmatched = true;
+        mount__outdate(f->inode);
+        return 0;
+}
+
 static int follow_rename(struct file *f, const char *path)
 {
         struct facts *stored = &f->inode->stored, now;
@@ -332,6 +347,8 @@ static int prepare_rename(const struct claim *from, const struct claim *to, bool
         error = mount__check_new(to);
         if (!error)
                 error = mount__each_file(from, store_if_dirty);
+        if (!error)
+                error = mount__each_file(from, check_before_rename);
         if (!error)
                 error = describe(from, ret);
         if (!error)

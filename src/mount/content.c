@@ -375,15 +375,14 @@ int mount__content_read(struct file *f, const char *path, char *p, size_t n, uin
         return error;
 }
 
-/* As confirm(), and records the ETag for later opens and for the check for conflicts. */
-static int identify(struct file *f, const char *path)
+int mount__identify(struct mount *m, const char *path, struct facts *stored)
 {
-        struct facts *stored = &f->inode->stored, now;
-        int error = mount__head(f->m, path, &now, NULL);
+        struct facts now;
+        int error = mount__head(m, path, &now, NULL);
         if (error)
                 return error;
-        LOCK_SCOPE(&f->m->lock);
-        if (!mount__unchanged(f->m, stored, &now))
+        LOCK_SCOPE(&m->lock);
+        if (!mount__unchanged(m, stored, &now))
                 return ESTALE;
         stored->etag = now.etag;
         stored->path = now.path;
@@ -400,8 +399,8 @@ int mount__content_open(struct file *f, const char *path, bool reads)
         struct piece *piece = wanted ? piece_new(f, path, 0, x.facts.size) : NULL;
         mutex_unlock(&m->lock);
         if (!piece)
-                return identify(f, path);
-        int error = mount__is_ambiguous(m, &x.facts) ? identify(f, path) : 0;
+                return mount__identify(m, path, &f->inode->stored);
+        int error = mount__is_ambiguous(m, &x.facts) ? mount__identify(m, path, &f->inode->stored) : 0;
         if (!error)
                 error = fetch(&piece->x);
         LOCK_SCOPE(&m->lock);

@@ -181,6 +181,15 @@ static int open_claimed(const struct claim *c, struct mount_inode *inode, int fl
         return error;
 }
 
+bool mount_keeps_cache(struct mount_handle *h)
+{
+        struct mount_inode *inode = h->file->inode;
+        LOCK_SCOPE(&h->file->m->lock);
+        bool same = inode->open_etag == inode->stored.etag;
+        inode->open_etag = inode->stored.etag;
+        return same || !mount__is_ambiguous(h->file->m, &inode->stored);
+}
+
 int mount_open(struct mount *m, struct mount_inode *inode, int flags, struct mount_handle **ret)
 {
         AUTO_CLAIM struct claim c;

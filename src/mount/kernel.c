@@ -279,7 +279,7 @@ static void do_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
         struct mount_handle *h = NULL;
         int error = mount_reopens_open(reopens, fuse_req_ctx(req)->pid, node_of(req, ino), fi->flags, &h);
         fi->fh = (uintptr_t)h;
-        fi->keep_cache = 1;
+        fi->keep_cache = !error && mount_keeps_cache(h);
         fi->noflush = (fi->flags & (O_ACCMODE | O_TRUNC)) == O_RDONLY;
         if (error)
                 fuse_reply_err(req, error);
@@ -300,7 +300,7 @@ static void do_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_
         }
         struct fuse_entry_param e = entry_of(k, node);
         fi->fh = (uintptr_t)h;
-        fi->keep_cache = 1;
+        fi->keep_cache = mount_keeps_cache(h);
         if (fuse_reply_create(req, &e, fi) != 0) {
                 close_unwanted(h);
                 mount_forget(k->m, node, 1);

@@ -77,6 +77,9 @@ int mount_rename(struct mount *m, struct mount_inode *from, const char *leaf,
 
 /* Opens a file with the flags of open(2). ESTALE: the name has another inode by now. */
 int mount_open(struct mount *m, struct mount_inode *inode, int flags, struct mount_handle **ret);
+/* Whether the kernel may keep the data that it cached before this open. Without a checksum, a renamed
+ * object cannot be told from another client's. */
+bool mount_keeps_cache(struct mount_handle *h);
 /* Looks a file up and opens it in one step, without ESTALE. O_CREAT and O_EXCL apply. */
 int mount_open_name(struct mount *m, struct mount_inode *folder, const char *leaf, int flags,
                     struct mount_inode **ret_inode, struct mount_handle **ret);

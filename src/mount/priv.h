@@ -31,7 +31,7 @@ struct facts {
         enum kind kind;
         uint64_t size;
         uint64_t cksum, version; /* their digests; 0: not known */
-        uint64_t etag, path;     /* digests from a HEAD. A rename can change the ETag */
+        uint64_t etag, path;     /* digests from a HEAD or a write. A rename can change the ETag */
         int64_t mtime_ns;
         bool exact_time; /* the time is that of FILE_MTIME */
         bool marked;     /* the folder has a marker */
@@ -70,6 +70,7 @@ struct mount_inode {
         struct facts stored;
         uint64_t size;
         int64_t mtime_ns;
+        uint64_t open_etag; /* stored.etag at the last open */
         struct file *file; /* while it is open */
         bool was_read;     /* the kernel probably has its data */
         bool abandoned;    /* close() failed */
@@ -160,6 +161,8 @@ struct facts mount__facts_listed(const struct orlop_entry *e);
 bool mount__join(struct path *ret, const char *a, const char *b);
 /* The "key=value" that stores a time. */
 void mount__time_text(int64_t mtime_ns, char ret[static TIME_TEXT]);
+/* As mount__facts(), with the ETag, from the response to a HEAD or a write of `path`. */
+struct facts mount__facts_at(const struct orlop_info *info, const char *path);
 /* Whether both have the same data, as far as that can be known. */
 bool mount__same(const struct facts *a, const struct facts *b);
 /* Whether a deleted and recreated object could have these facts too, except for its ETag and time. */
@@ -247,6 +250,8 @@ int mount__check_new(const struct claim *c);
 
 /* ---- content.c: reading objects. Here and below, `path` is that of the caller's claim ---- */
 
+/* Checks that the server still has this version, and records its ETag there. ESTALE. */
+int mount__identify(struct mount *m, const char *path, struct facts *stored);
 /* Checks that the server still has the inode's version, and may fetch a small file. ESTALE. */
 int mount__content_open(struct file *f, const char *path, bool reads);
 /* Reads exactly n bytes of the stored version. */

@@ -44,7 +44,7 @@ static int put(struct storing *s, int fd, uint64_t size)
                 error = mount__errno(
                         orlop_put(m->h, &m->o.bucket, s->path, &body.source, &o, &info, &s->why));
         if (!error)
-                s->result = mount__facts(&info);
+                s->result = mount__facts_at(&info, s->path);
         return error;
 }
 
@@ -87,7 +87,7 @@ static int send_edit(struct storing *s, const struct facts *old, const struct cl
         if (error == ENOTSUP)
                 return rewrite(s, old, edit, changes);
         if (!error)
-                s->result = mount__facts(&info);
+                s->result = mount__facts_at(&info, s->path);
         return error == EBUSY && s->why.status == 412 ? EAGAIN : error;
 }
 
@@ -225,6 +225,9 @@ int mount__store(struct file *f, const char *path)
         s.custom[1] = f->inode->kind == KIND_LINK ? FILE_LINK "=1" : NULL;
         int error = send_draft(&s);
         if (!error) {
+                bool lacks_etag = !s.result.etag && mount__is_ambiguous(f->m, &s.result);
+                if (lacks_etag && !s.result.unmatched) /* earlier releases do not send it */
+                        s.result.unmatched = mount__identify(f->m, path, &s.result) != 0;
                 stored(f, &s.result);
                 mount__draft_reset(f);
                 return 0;

@@ -220,6 +220,7 @@ int mount__upload_finish(struct file *f, const char *path, struct facts *ret,
         struct backoff p = { .failures = 0 };
         char mtime[TIME_TEXT];
         const char *custom[] = { mtime, NULL };
+        struct orlop_info info = { .size = 0 };
         int error = u->remote ? send_rest(u, d->sent.size, ret_error) : ENOTSUP;
         if (error)
                 return error;
@@ -227,13 +228,15 @@ int mount__upload_finish(struct file *f, const char *path, struct facts *ret,
         do
                 error = mount__errno(client_upload_complete(
                         u->remote, u->parts, d->intent == DRAFT_REPLACES ? "any" : EDIT_ABSENT,
-                        custom, ret_error));
+                        custom, &info, ret_error));
         while (mount__again(f->m, &p, &error));
         if (!error)
                 u->remote = NULL;
         else if (p.failures == 0 || (error != ENOENT && error != EBUSY))
                 return error;
-        if (mount__head(f->m, path, ret, NULL) == 0 && mount__is_result(ret, &d->sent))
+        uint64_t etag = mount__facts_at(&info, path).etag;
+        if (mount__head(f->m, path, ret, NULL) == 0 && mount__is_result(ret, &d->sent) &&
+            (!etag || etag == ret->etag || !mount__is_ambiguous(f->m, ret)))
                 return 0; /* also if only the response was lost */
         *ret = d->sent;
         ret->unmatched = true;

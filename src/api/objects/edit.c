@@ -28,6 +28,24 @@ struct str api__object_etag(struct api_req *r, const struct obj_meta *m)
                           str_base36((uint64_t)m->mtime_ns, text));
 }
 
+void api__written_etag(struct api_req *r, const struct obj_meta *m)
+{
+        if (m->cksum.n == 0 && r->bucket->bck.provider == PROVIDER_AIS)
+                http_resp_header(r->rs, "Etag", api__object_etag(r, m));
+}
+
+void api__completed_etag(struct api_req *r, struct stamp stamp)
+{
+        struct obj_meta m;
+        if (api_param(r, "edit-if").n == 0)
+                return;
+        AUTO_ERR struct err *e = flow_head(r->node, r->bucket, r->object, r->arena, &m);
+        if (!e && stamp_cmp(m.stamp, stamp) == 0)
+                api__written_etag(r, &m);
+        else
+                http_resp_header(r->rs, "Etag", STR("\"unknown\""));
+}
+
 static bool creates(const struct api_req *r)
 {
         return str_eq(api_param(r, "edit-if"), STR(EDIT_ABSENT));
@@ -107,6 +125,7 @@ static struct err *commit(struct api_req *r, struct editing *x)
         api__count_done(r, API_OP_PUT, x->received);
         api_reply_empty(r, 200);
         api__object_headers(&m, &r->rs->head);
+        api__written_etag(r, &m);
         return NULL;
 }
 

@@ -6,6 +6,10 @@
 
 /* The ETag of a native HEAD, in the request's arena. */
 struct str api__object_etag(struct api_req *r, const struct obj_meta *m);
+/* Adds that ETag to the response of a write, if the object has no checksum to identify it. */
+void api__written_etag(struct api_req *r, const struct obj_meta *m);
+/* The same for a completion with edit-if. If the object has changed since, the ETag matches none. */
+void api__completed_etag(struct api_req *r, struct stamp stamp);
 /* The rights that this edit requires. */
 uint32_t api__edit_access(const struct api_req *r);
 /* PUT with append_type=edit. */

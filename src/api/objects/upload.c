@@ -182,9 +182,11 @@ struct err *api__upload_complete(struct api_req *r)
         TRY(upload_id(r, &id));
         TRY(flow_upload_parts(r->node, r->bucket, r->object, id, r->arena, &have, &have_n));
         TRY(decode_parts(r, have_n, &parts, &n));
-        TRY(flow_upload_complete(r->node, r->bucket, r->object, id, parts, n, &o, NULL));
+        struct stamp stamp = { 0 };
+        TRY(flow_upload_complete(r->node, r->bucket, r->object, id, parts, n, &o, &stamp));
         api__count_completed(r);
         api_reply_empty(r, 200);
+        api__completed_etag(r, stamp);
         return NULL;
 }
 

@@ -30,8 +30,10 @@ static struct err *put_end(struct api_req *r, void *arg, struct err *e)
         TRY(flow_put_commit(put, r->arena, &m, &noop));
         api__count_done(r, API_OP_PUT, m.size);
         api_reply_empty(r, 200);
-        if (!noop)
+        if (!noop) {
                 api__object_headers(&m, &r->rs->head);
+                api__written_etag(r, &m);
+        }
         return NULL;
 }
 
