@@ -43,6 +43,7 @@ struct flow_open_options {
         /* These two are for a target that is not the owner. NOT_OWNER: send the request to the owner instead. */
         bool nearby; /* if that saves a transfer: it has a copy or a slice of a large object, or reads the object often */
         bool hot;    /* in any case, and it caches what it does not store */
+        const struct obj_meta *current; /* with either: the version that the owner has just named; no arena is needed then */
         /* In a cloud bucket: */
         bool range_only; /* a partial read caches nothing, unless checksum.validate_cold_get requires the whole object */
         bool latest;    /* the cloud's current object, even if the bucket disables cold reads */
@@ -82,7 +83,6 @@ struct flow_put_options {
         bool skip_vc;                 /* do not compare with the old content */
         bool custom_replace;          /* else merged into the old set (wire rule) */
         struct obj_cond cond;
-        bool fetched;                 /* the bytes come from the cloud in which the bucket lives: they are not sent there */
         bool moves;                   /* the object has another name here, which goes: no quota is touched */
         bool rewrites;                /* other bytes for the version that `cond` names, which stays the same for clients */
         bool parts_suffice;           /* of an upload: its parts have checksums, and are not read to make one of the whole */

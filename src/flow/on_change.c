@@ -17,7 +17,7 @@
 #include "flow/own/kept_index.h"
 #include "flow/object/upload_sweep.h"
 #include "flow/object/write_ids.h"
-#include "flow/object/cloud.h"
+#include "flow/cloud/object.h"
 #include "flow/hub/hub.h"
 #include "flow/own/begin.h"
 #include "flow/own/limits.h"

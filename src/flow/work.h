@@ -94,7 +94,7 @@ struct flow_work {
         } stripes[FLOW_KEY_LISTS];
 
         struct mutex lock;   /* RANK_FLOW; guards all below */
-        struct list arrivals[FLOW_KEY_LISTS]; /* struct flow_arrival of object/arrival.c, by digest */
+        struct list arrivals[FLOW_KEY_LISTS]; /* struct flow_arrival of cloud/arrival.c, by digest */
         struct buf sizes[8]; /* layout/sizes.c */
         unsigned next_sizes;
         struct coded_trims *trims;

@@ -51,7 +51,7 @@ BRANCHES = {
     "authoritative": re.compile(r"\bflow_is_authoritative\("),  # the same question, as jobs ask it
     "coded": re.compile(r"\b(?:flow__|bucket_)is_coded(?:_now)?\(|\bcoding\.id\b|\bec\.enabled\b"),
 }
-OWN_MODULES = ("backend/", "ec/", "meta/", "flow/coded", "flow/cloud/", "flow/object/cloud", "flow/protocol/",
+OWN_MODULES = ("backend/", "ec/", "meta/", "flow/coded", "flow/cloud/", "flow/protocol/",
                "flow/object/commit.c", "flow/list/cloud_list.c",
                "api/buckets/cloud.c", "api/buckets/ec.c", "jobs/kinds/cloud.c", "jobs/kinds/ec.c",
                "cluster/state/coding_state.c")

@@ -105,14 +105,14 @@ static const struct cluster_node *next_target(struct api_req *r, struct str name
 struct err *hub__serve_place(struct api_req *r, struct str name)
 {
         struct flow_object o;
-        bool suspect = false;
+        bool suspect = backend_hub_is_suspect(r->node->backends, r->bucket, name);
         uint64_t digest = snapshot_digest(r->bucket, name);
         r->role_target = true;
         if (api__sign_number(r->rq->query, ROUTE_HOT_KEY) != 0 && !snapshot_owns(r->snap, digest))
                 return serve_hot(r, name, digest);
-        struct err *e = flow_hub_open_place(r->node, r->bucket, name, &(struct flow_fetch_options){ .partial = range_of(r).n > 0 }, r->arena, &o,
-                                            &suspect);
-        if (err_code(e) == ERR_CONFLICT || err_code(e) == ERR_NOT_OWNER)
+        const struct flow_fetch_options how = { .partial = range_of(r).n > 0 };
+        struct err *e = flow_open(r->node, r->bucket, name, FLOW_OPEN(.stored = true, .unaliased = true, .download = true, .arriving = &how), r->arena, &o);
+        if (err_code(e) == ERR_NOT_FOUND || err_code(e) == ERR_CONFLICT || err_code(e) == ERR_NOT_OWNER)
                 return err_recode(e, ERR_UNAVAILABLE, "this target no longer holds the file; repeat the download");
         TRY(e);
         bool may_spread = (o.content != NULL || o.meta.layout != 0) && !suspect && !api__query_has(r->rq->query, ROUTE_HOT_KEY);

@@ -2,7 +2,7 @@
  *
  * One that lives in a cloud becomes known to the cluster when a client first asks for it: the node
  * that is asked looks whether the cloud has it, and has the leader add it. From then on it is a
- * bucket like others, whose objects come here as they are read (flow/object/cloud.c). */
+ * bucket like others, whose objects come here as they are read (flow/cloud/object.c). */
 #include "api/request/bucket_find.h"
 
 #include <limits.h>

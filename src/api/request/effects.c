@@ -3,7 +3,7 @@
 
 #include "flow/crypt/data_key.h"
 #include "flow/object/retention.h"
-#include "flow/object/tags.h"
+#include "flow/cloud/tags.h"
 #include "flow/object/version_id.h"
 #include "os/clock.h"
 #include "os/date.h"

@@ -6,7 +6,7 @@
 #include "api/request/effects.h"
 #include "api/request/loop.h"
 #include "cluster/buckets.h"
-#include "flow/object/tags.h"
+#include "flow/cloud/tags.h"
 #include "flow/object/version_id.h"
 #include "meta/hub.h"
 #include "os/clock.h"

@@ -14,7 +14,7 @@
 #include "api/s3/write.h"
 #include "flow/object/condition.h"
 #include "flow/object/decrypt.h"
-#include "flow/object/tags.h"
+#include "flow/cloud/tags.h"
 #include "meta/edit.h"
 
 struct appending {

@@ -18,7 +18,7 @@
 #include "flow/object/decrypt.h"
 #include "flow/object/retention.h"
 #include "flow/object/reuse.h"
-#include "flow/object/tags.h"
+#include "flow/cloud/tags.h"
 #include "flow/object/version_id.h"
 #include "flow/object/versions.h"
 #include "flow/own/owner.h"

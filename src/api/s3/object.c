@@ -13,7 +13,7 @@
 #include "api/s3/request.h"
 #include "api/s3/rules.h"
 #include "flow/object/decrypt.h"
-#include "flow/object/tags.h"
+#include "flow/cloud/tags.h"
 #include "flow/site/sites.h"
 #include "os/clock.h"
 #include "s3/write.h"

@@ -1,7 +1,7 @@
 /* api/s3/signed.c: see signed.h.
  *
  * Nothing of this node's goes along, and nothing here answers in the cloud's place: it alone knows what the signature is worth. A
- * change drops the copy here before its last byte leaves, as all changes of clouds do (flow/object/cloud.c).
+ * change drops the copy here before its last byte leaves, as all changes of clouds do (flow/cloud/object.c).
  * Between nodes the request has a path of its own, which nodes that do not know of this refuse. */
 #include "api/s3/signed.h"
 

@@ -4,7 +4,6 @@
  * owner that accepts responds with the version and the item's place in it. This costs no further call. */
 #include "flow/batch/batch_priv.h"
 #include "flow/object/heat.h"
-#include "flow/object/nearby.h"
 #include "flow/own/pins.h"
 #include "flow/replica/holders.h"
 #include "meta/hub.h"
@@ -54,7 +53,10 @@ bool flow__batch_open_offered(struct flow_batch *b, unsigned i, const struct bat
         const struct obj_meta current = { .stamp = a->stamp,
                                           .size = a->place.object_size,
                                           .layout = a->place.layout };
-        if (b->entries[i].offer == BATCH_OFFER_HOT)
-                return flow__open_described_hot(b->node, it->bucket, it->name, &current, ret);
-        return flow__open_described(b->node, it->bucket, it->name, &current, ret);
+        bool hot = b->entries[i].offer == BATCH_OFFER_HOT;
+        const struct flow_open_options how = {
+                .stored = true, .hot = hot, .nearby = !hot, .current = &current
+        };
+        AUTO_ERR struct err *e = flow_open(b->node, it->bucket, it->name, &how, NULL, ret);
+        return e == NULL;
 }

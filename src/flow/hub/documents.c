@@ -7,6 +7,7 @@
  *   POST /data/hub/document?bid&name=REPO&kind&what&age&brief&offline&pinned, with the seed → a document as it is stored */
 #include "flow/hub/priv.h"
 
+#include "flow/cloud/fill.h"
 #include "flow/cloud/copy.h"
 #include "flow/own/claim.h"
 #include "os/backoff.h"
@@ -133,20 +134,10 @@ static struct err *load(struct node *n, const struct bucket *b, struct str name,
 
 static struct err *save(struct node *n, const struct bucket *b, struct str name, const struct hub_document *d)
 {
-        AUTO_ARENA struct arena a;
         AUTO_BUF struct buf bytes = BUF_INIT;
-        struct flow_put *put;
-        struct obj_meta stored;
-        bool noop;
-        arena_init(&a, 512, 0);
         encode(d, &bytes);
         TRY(buf_err(&bytes));
-        TRY(flow_put_begin(n, b, name, &(struct flow_put_options){ .size = (int64_t)bytes.n, .fetched = true }, &put));
-        struct err *e = flow_put_write(put, bytes.p, bytes.n);
-        if (e == NULL)
-                return flow_put_commit(put, &a, &stored, &noop);
-        flow_put_abort(put);
-        return e;
+        return flow__fill_from((struct cache_fill){ n, b, name, .replaces = true }, flow__memory_source(buf_str(&bytes)));
 }
 
 /* ---- at the owner ---- */

@@ -11,18 +11,16 @@
 
 #include <stdio.h>
 
-#include "flow/object/heat.h"
-#include "flow/object/nearby.h"
 #include "flow/cloud/copy.h"
-#include "flow/cloud/range.h"
-#include "flow/object/peer_reader.h"
+#include "flow/cloud/fill.h"
+#include "flow/cloud/open.h"
+#include "flow/object/heat.h"
 #include "flow/own/claim.h"
 #include "flow/replica/holders.h"
 #include "os/random.h"
 
 #define HOLDERS_MAX 64u
 #define SUFFIXES_MAX 65536u /* a target among N owns one of N names, on average */
-#define STEP ((size_t)1 << 20)
 
 enum op {
         OP_FIND,  /* at: where to fetch it, if it is read later; may be empty */
@@ -65,49 +63,16 @@ struct copying {
         char name[OBJECT_NAME_MAX + 1];
 };
 
-static struct err *write_all(struct node *n, const struct flow_object *from, struct flow_put *put)
-{
-        AUTO_FREE char *piece = malloc(STEP);
-        if (piece == NULL)
-                return err_static(ERR_NO_MEMORY);
-        for (uint64_t at = 0; at < from->meta.size; at += STEP) {
-                size_t length = (size_t)MIN((uint64_t)STEP, from->meta.size - at);
-                if (n->backends != NULL && backends_are_ending(n->backends))
-                        return err_static(ERR_CANCELLED);
-                TRY(flow_object_read(from, at, piece, length));
-                TRY(flow_put_write(put, piece, length));
-        }
-        return NULL;
-}
-
-static struct err *store_copy(const struct copying *c, const struct flow_object *from, struct arena *a)
-{
-        struct flow_put_options o = { .size = (int64_t)from->meta.size, .custom = from->meta.custom, .has_custom = true, .custom_replace = true,
-                                      .fetched = true, .verify = from->meta.cksum.n > 0, .verify_type = from->meta.cksum_type,
-                                      .verify_value = from->meta.cksum };
-        struct flow_put *put;
-        struct obj_meta stored;
-        bool noop;
-        TRY(flow_put_begin(c->node, c->bucket, str_of(c->name), &o, &put));
-        struct err *e = write_all(c->node, from, put);
-        if (e == NULL)
-                return flow_put_commit(put, a, &stored, &noop);
-        flow_put_abort(put);
-        return e;
-}
-
 static struct err *copy(const struct copying *c)
 {
         AUTO_ARENA struct arena a;
         struct flow_object from = { .content = NULL };
-        const struct cluster_member *owner;
         arena_init(&a, 1024, 0);
         AUTO_ERR struct err *absent = flow_head_present(c->node, c->bucket, str_of(c->name), &a, &from.meta);
         if (absent == NULL) /* an earlier task has just finished */
                 return NULL;
-        TRY(flow__owner_of(c->snap, c->bucket, c->original, &owner));
-        TRY(flow__open_at(c->node, owner, c->bucket, c->original, &a, &from));
-        struct err *e = store_copy(c, &from, &a);
+        TRY(flow_open(c->node, c->bucket, c->original, FLOW_OPEN(.stored = true, .unaliased = true, .cached = true, .anywhere = true), &a, &from));
+        struct err *e = flow__fill_from((struct cache_fill){ c->node, c->bucket, str_of(c->name), from.meta, .replaces = true }, flow__source_of(&from));
         flow_object_close(&from);
         return e;
 }
@@ -172,20 +137,6 @@ static bool holds_replica(struct node *n, const struct bucket *b, struct str nam
         return s->target != NULL && has_whole_replicas(s, b) && !snapshot_owns(s, digest) && flow__holds(&s->placement, b, digest, s->target->id);
 }
 
-static bool open_replica(struct node *n, const struct bucket *b, struct str name, struct flow_object *ret)
-{
-        struct content *c;
-        if (!holds_replica(n, b, name))
-                return false;
-        AUTO_ERR struct err *e = store_open_object(n->store, &(struct obj_key){ b->bid, name }, &c);
-        if (e != NULL)
-                return false;
-        *ret = (struct flow_object){ .content = c, .meta = *content_meta(c) };
-        if (ret->meta.layout != 0) /* it is not converted yet */
-                flow_object_close(ret);
-        return ret->content != NULL;
-}
-
 /* Appends the name under which this target has the file, if it does. */
 static struct err *find_here(struct node *n, const struct bucket *b, struct str name, struct buf *ret)
 {
@@ -195,9 +146,9 @@ static struct err *find_here(struct node *n, const struct bucket *b, struct str 
         struct scan *scan;
         struct str stored;
         arena_init(&a, 1024, 0);
-        struct flow_object replica = { .content = NULL };
-        struct err *e = open_replica(n, b, name, &replica) ? NULL : flow_head_present(n, b, name, &a, &meta);
-        flow_object_close(&replica);
+        AUTO_ERR struct err *absent = store_head(n->store, &(struct obj_key){ b->bid, name }, &a, &meta);
+        bool has_replica = absent == NULL && meta.layout == 0 && !meta.deferred && holds_replica(n, b, name);
+        struct err *e = has_replica ? NULL : flow_head_present(n, b, name, &a, &meta);
         if (e == NULL) {
                 buf_adds(ret, name);
                 return buf_err(ret);
@@ -212,37 +163,10 @@ static struct err *find_here(struct node *n, const struct bucket *b, struct str 
         return err_first(store_scan_close(scan), buf_err(ret));
 }
 
-/* One stream is one transfer to the hub. Several are used only if a job asks for them. */
-static struct flow_fetch_options one_stream(const struct flow_fetch_options *o)
-{
-        struct flow_fetch_options how = o != NULL ? *o : (struct flow_fetch_options){ .workers = 0 };
-        if (how.workers == 0 && how.above == 0)
-                how.workers = 1;
-        return how;
-}
-
-/* Takes an error of the stored object, and removes that name from its start. Users do not know the name, and it is so long
- * that the cause would be cut off in a job's error. */
-static struct err *without_name(struct err *e, const struct bucket *b, struct str name)
-{
-        char text[1024], start[512];
-        if (e == NULL)
-                return NULL;
-        snprintf(start, sizeof(start), "hf://%s/" STR_FMT ": ", b->bck.name, STR_ARG(name));
-        struct str rest = str_of(err_text(e, text, sizeof(text)));
-        while (str_starts(rest, str_of(start)))
-                rest = str_skip(rest, strlen(start));
-        if (rest.p == text)
-                return e;
-        enum err_code code = e->code;
-        err_free(e);
-        return err_new(code, STR_FMT, STR_ARG(rest));
-}
-
 static struct err *perform(struct node *n, const struct bucket *b, enum op op, struct str name, const struct hub_source *source,
                            const struct flow_fetch_options *o, struct buf *ret)
 {
-        struct flow_fetch_options how = one_stream(o);
+        struct flow_fetch_options how = o != NULL ? *o : (struct flow_fetch_options){ .above = 0 };
         if (n->store == NULL)
                 return err_static(ERR_NOT_OWNER);
         if (op == OP_DROP)
@@ -250,7 +174,7 @@ static struct err *perform(struct node *n, const struct bucket *b, enum op op, s
         if (source->at.n > 0)
                 TRY(backend_hub_expect(n->backends, b, name, source));
         if (op == OP_FETCH)
-                return without_name(flow_fetch(n, b, name, &how), b, name);
+                return flow_fetch(n, b, name, &how);
         TRY(find_here(n, b, name, ret));
         if (op == OP_COPY && ret->n == 0 && !holds_replica(n, b, name))
                 start_copy(n, b, name);
@@ -274,36 +198,6 @@ struct err *hub__serve_file(struct rpc_req *rq)
                 return err_new(ERR_MALFORMED, "invalid request for a file of the hub");
         TRY(perform(rq->ctx, b, (enum op)op, name, &source, NULL, &found));
         return rpc_reply_bytes(rq, found.n > 0 ? buf_str(&found) : STR(""));
-}
-
-/* Takes `full`, the failure to cache a file whose source this node knows, and reads the file from the hub. */
-static struct err *bypass_cache(struct node *n, const struct bucket *b, struct str name, struct err *full, struct arena *a,
-                                struct flow_object *ret)
-{
-        struct obj_meta m;
-        err_free(full);
-        TRY(flow_cloud_head(n, b, name, a, &m));
-        return flow__cold_range_open(n, b, name, &m, ret);
-}
-
-struct err *flow_hub_open_place(struct node *n, const struct bucket *b, struct str name, const struct flow_fetch_options *how,
-                                struct arena *a, struct flow_object *ret, bool *ret_suspect)
-{
-        struct flow_fetch_options stream = one_stream(how);
-        bool suspect = backend_hub_is_suspect(n->backends, b, name);
-        if (ret_suspect != NULL)
-                *ret_suspect = suspect;
-        if (open_replica(n, b, name, ret))
-                return NULL;
-        struct err *e = NULL;
-        if (how == NULL || suspect) /* nothing is sent before it is verified */
-                e = flow_fetch(n, b, name, &stream);
-        if (e == NULL)
-                e = flow_open(n, b, name, FLOW_OPEN(.stored = true, .unaliased = true, .download = how != NULL,
-                                                    .arriving = how == NULL || suspect ? NULL : &stream), a, ret);
-        if (err_code(e) == ERR_NO_SPACE)
-                e = bypass_cache(n, b, name, e, a, ret);
-        return err_code(e) == ERR_NOT_FOUND ? err_recode(e, ERR_CONFLICT, "the file has just been evicted") : without_name(e, b, name);
 }
 
 /* ---- on any node ---- */
@@ -447,38 +341,26 @@ static struct err *open_once(const struct hub_repo *r, const struct hub_entry *f
         struct file f;
         TRY(file_init(&f, r, s, file, a));
         TRY(locate(&f, HUB_NEAREST, &place));
-        if (place.here)
-                return flow_hub_open_place(r->node, r->bucket, place.name, how, a, ret, ret_suspect);
-        struct err *e = place.cached ? NULL : ask(&f, 0, OP_FETCH, NULL, &place);
-        if (err_code(e) == ERR_NO_SPACE) {
-                struct err *unknown = backend_hub_expect(r->node->backends, r->bucket, f.name, &f.source);
-                if (ret_suspect != NULL)
-                        *ret_suspect = backend_hub_is_suspect(r->node->backends, r->bucket, f.name);
-                return unknown != NULL ? err_first(unknown, e) : bypass_cache(r->node, r->bucket, f.name, e, a, ret);
-        }
-        TRY(e);
-        if (flow_can_spread(s)) {
+        struct err *e = place.here || place.cached ? NULL : ask(&f, 0, OP_FETCH, NULL, &place);
+        if (ret_suspect != NULL)
+                *ret_suspect = backend_hub_is_suspect(r->node->backends, r->bucket, place.name);
+        if (err_code(e) == ERR_NO_SPACE)
+                e = err_first(backend_hub_expect(r->node->backends, r->bucket, f.name, &f.source), e);
+        if (e != NULL)
+                return flow__bypass_full_cache(r->node, r->bucket, f.name, e, a, ret);
+        struct flow_open_options o = { .stored = true, .unaliased = true, .hot = true };
+        if (!place.here && flow_can_spread(s)) {
                 struct heat_read read = { .digest = snapshot_digest(r->bucket, place.name),
                                           .length = how != NULL && how->partial ? MIN(file->size, HUB_LARGE) : file->size };
                 flow_heat_count(r->node, &read, clock_mono_ns());
-                if (flow_heat_of(r->node, read.digest, clock_mono_ns()).warm && flow__open_hot(r->node, r->bucket, place.name, true, a, ret))
+                bool warm = flow_heat_of(r->node, read.digest, clock_mono_ns()).warm;
+                AUTO_ERR struct err *failed = warm ? flow_open(r->node, r->bucket, place.name, &o, a, ret) : NULL;
+                if (warm && failed == NULL)
                         return NULL;
         }
-        e = flow__open_at(r->node, place.member, r->bucket, place.name, a, ret);
-        if (e == NULL || !flow__is_replicated(s, r->bucket))
-                return e;
-        /* A new owner does not copy large data for a read, so the file may be only on another target. */
-        for (unsigned i = 0; i < s->member_count && e != NULL; i++) {
-                const struct cluster_member *m = &s->members[i];
-                if (!m->up || m->target[0] == '\0' || m == place.member)
-                        continue;
-                AUTO_ERR struct err *absent = flow__open_at(r->node, m, r->bucket, place.name, a, ret);
-                if (absent == NULL) {
-                        err_free(e);
-                        e = NULL;
-                }
-        }
-        return e;
+        o = (struct flow_open_options){ .stored = true, .unaliased = true, .anywhere = true, .download = how != NULL, .arriving = how };
+        e = flow_open(r->node, r->bucket, place.name, &o, a, ret);
+        return err_code(e) == ERR_NOT_FOUND ? err_recode(e, ERR_CONFLICT, "the file has just been evicted") : e;
 }
 
 struct err *flow_hub_open_file(const struct hub_repo *r, const struct hub_entry *file, const struct flow_fetch_options *how, struct arena *a,

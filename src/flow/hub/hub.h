@@ -79,12 +79,9 @@ enum hub_choice {
 MUST_CHECK struct err *flow_hub_locate(const struct hub_repo *r, const struct snapshot *s, const struct hub_entry *file, enum hub_choice choice,
                                        struct arena *a, struct hub_place *ret);
 /* Opens a file on any node. `how` is as flow_open_options.arriving, which applies only on its owner; null: it is cached first.
- * *ret_suspect as below; may be null. */
+ * *ret_suspect (may be null): readers may recently have got wrong bytes of it. */
 MUST_CHECK struct err *flow_hub_open_file(const struct hub_repo *r, const struct hub_entry *file, const struct flow_fetch_options *how,
                                           struct arena *a, struct flow_object *ret, bool *ret_suspect);
-/* Opens a place on its own target; the access has been decided. *ret_suspect: readers may recently have got wrong bytes of it. */
-MUST_CHECK struct err *flow_hub_open_place(struct node *n, const struct bucket *b, struct str name, const struct flow_fetch_options *how,
-                                           struct arena *a, struct flow_object *ret, bool *ret_suspect);
 
 /* Whether the job lru must leave this stored name alone, which was last read so long ago. */
 bool flow_hub_retains(struct node *n, const struct bucket *b, struct str name, int64_t age_ns);

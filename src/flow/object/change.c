@@ -3,13 +3,13 @@
  * A new name may be another target's. Then the content is copied to it under the rules of an ordinary write, and the
  * old name is removed if it still is what was copied; if it is not, whoever changed it did so after the rename. */
 #include "flow/changes/record.h"
-#include "flow/object/cloud.h"
+#include "flow/cloud/object.h"
 #include "flow/object/commit.h"
 #include "flow/object/condition.h"
 #include "flow/object/direct.h"
 #include "flow/own/kept_index.h"
 #include "flow/object/reuse.h"
-#include "flow/object/tags.h"
+#include "flow/cloud/tags.h"
 #include "flow/object/versions.h"
 #include "flow/object/write.h"
 #include "flow/own/begin.h"

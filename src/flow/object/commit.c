@@ -3,7 +3,7 @@
 
 #include "flow/changes/record.h"
 #include "flow/layout/layout.h"
-#include "flow/object/cloud.h"
+#include "flow/cloud/object.h"
 #include "flow/object/retention.h"
 #include "flow/object/versions.h"
 #include "flow/object/write.h"
@@ -11,7 +11,6 @@
 #include "flow/own/parts.h"
 #include "flow/protocol/table.h"
 #include "meta/features.h"
-#include "meta/hub.h"
 #include "os/clock.h"
 #include "os/date.h"
 
@@ -58,8 +57,6 @@ static struct err *apply_settings(struct flow_write *w, const struct bucket *b)
         flow_put_attrs(b, &attrs);
         /* An upload is removed after the commit. */
         attrs.fast = attrs.fast && (v->put != NULL || v->data.slices != NULL);
-        if (o->fetched)
-                attrs.mtime_ns = flow__cloud_mtime(o->custom);
         attrs.cksum_type = v->cksum_type;
         attrs.cksum = str_of(v->cksum);
         attrs.rewrites = o->rewrites;
@@ -78,12 +75,6 @@ static struct err *apply_settings(struct flow_write *w, const struct bucket *b)
                 flow__date_attrs(c->key, v->dated, &attrs);
         w->attrs = attrs;
         return buf_err(&c->locked);
-}
-
-/* Nobody writes to a hub's bucket, so there quotas limit the files that are cached. */
-bool flow__is_counted(const struct bucket *b, struct str key, const struct flow_put_options *o)
-{
-        return bck_is_hub(&b->bck) ? str_starts(key, STR(HUB_FILES)) : !o->fetched && !o->moves;
 }
 
 /* ---- data that is stored already ---- */
@@ -149,9 +140,8 @@ static struct err *admit(struct node *n, const struct bucket *b, struct str key,
                          const struct flow_version *v, struct flow_change *change,
                          struct flow_room *room)
 {
-        if (!v->options->fetched)
-                TRY(flow__change_begin(n, b, object_name_of(key), CHANGE_WRITE, 0, change));
-        if (flow__is_counted(b, key, v->options))
+        TRY(flow__change_begin(n, b, object_name_of(key), CHANGE_WRITE, 0, change));
+        if (!v->options->moves)
                 TRY(flow__room_take(n, b, key, v->data.size, room));
         return bucket_versions(&b->props) == VERSIONS_SUSPENDED ? flow__gather_null(n, b, key)
                                                                 : NULL;
@@ -177,8 +167,6 @@ static struct err *commit(struct node *n, const struct bucket *before, struct st
                 e = admit(n, b, key, v, &change, &room);
         if (e != NULL)
                 store_put_abort(put);
-        else if (v->options->fetched)
-                e = flow__cache_commit(n, b, key, v->seen_in, &c.write);
         else if (bck_is_remote(&b->bck))
                 e = flow__cloud_commit(n, b, key, &c.write, a);
         else

@@ -16,7 +16,6 @@ struct flow_version {
         enum cksum_type cksum_type;
         const char *cksum;
         const struct obj_meta *dated; /* see flow__put_date(); null: a new version */
-        uint64_t seen_in;             /* see flow__cache_commit() */
         /* The result: */
         struct obj_meta meta; /* its strings are in the arena */
         bool same;            /* the data was unchanged, so the version number stayed */
@@ -29,8 +28,6 @@ MUST_CHECK struct err *flow__commit(struct node *n, const struct bucket *b, stru
 /* Begins the put for this target's share of data that is stored already. */
 MUST_CHECK struct err *flow__put_in_place(struct node *n, const struct bucket *b, struct str name,
                                           const struct flow_source *data, struct put **ret);
-/* Whether quotas apply to a write. */
-bool flow__is_counted(const struct bucket *b, struct str key, const struct flow_put_options *o);
 /* Whether an upload or append can be committed without a put. Otherwise it is written like the body of a PUT. */
 bool flow__commits_in_place(struct node *n, const struct bucket *b);
 

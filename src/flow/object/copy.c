@@ -10,7 +10,7 @@
 #include "flow/crypt/plaintext.h"
 #include "flow/object/retention.h"
 #include "flow/object/reuse.h"
-#include "flow/object/tags.h"
+#include "flow/cloud/tags.h"
 #include "flow/object/versions.h"
 #include "flow/object/write.h"
 #include "flow/own/cause.h"

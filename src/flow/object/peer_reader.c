@@ -203,11 +203,3 @@ bool flow_object_fail_over(struct node *n, const struct obj_key *key, struct flo
         stat_add(&n->stats, STAT_READ_CONTINUED, 1);
         return true;
 }
-
-struct err *flow__open_at(struct node *n, const struct cluster_member *from, const struct bucket *b,
-                          struct str key, struct arena *a, struct flow_object *ret)
-{
-        *ret = (struct flow_object){ .content = NULL };
-        TRY(flow__peer_head(n, from, b, key, a, &ret->meta));
-        return flow__read_from(n, from, b, key, ret);
-}

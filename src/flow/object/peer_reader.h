@@ -13,10 +13,6 @@ MUST_CHECK struct err *flow__read_from(struct node *n, const struct cluster_memb
 /* The same from any target, which may also be this one by now. */
 MUST_CHECK struct err *flow__read_anywhere(struct node *n, const struct bucket *b, struct str key,
                                            struct flow_object *o);
-/* Opens whichever version that target has. */
-MUST_CHECK struct err *flow__open_at(struct node *n, const struct cluster_member *from,
-                                     const struct bucket *b, struct str key, struct arena *a,
-                                     struct flow_object *ret);
 
 /* Sets o->reader for the stored version in o->meta, whose transfer from its owner has broken. */
 MUST_CHECK struct err *flow_reopen(struct node *n, uint64_t bid, struct str name,

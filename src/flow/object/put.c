@@ -30,7 +30,6 @@ struct flow_put {
         struct flow_put_options o;
         char verify_value[CKSUM_HEX_MAX];
         char *custom;
-        uint64_t seen_in;
         const struct obj_meta *dated; /* null: the write is a new version */
         const struct flow_origin *origin;
         struct put *put;
@@ -70,11 +69,6 @@ struct err *flow_put_set_custom(struct flow_put *p, struct str custom)
         p->custom = copy;
         p->o.custom = (struct str){ copy, custom.n };
         return NULL;
-}
-
-void flow__put_seen_in(struct flow_put *p, uint64_t owners_epoch)
-{
-        p->seen_in = owners_epoch;
 }
 
 void flow_put_set_origin(struct flow_put *p, const struct flow_origin *origin)
@@ -156,7 +150,7 @@ static struct err *begin_data(struct flow_put *p, bool streams)
                         return NULL;
                 TRY(flow__check_owner(p->node, b, key.name));
         }
-        if (p->o.size > 0 && flow__is_counted(b, key.name, &p->o)) /* else a client sends much for nothing */
+        if (p->o.size > 0 && !p->o.moves) /* else a client sends much for nothing */
                 TRY(flow__room_check(p->node, b, key.name, (uint64_t)p->o.size));
         return flow__object_err(flow__store_put_begin(p->node, &key, p->o.size, &p->put), b, key.name);
 }
@@ -165,8 +159,7 @@ struct err *flow_put_begin(struct node *n, const struct bucket *b, struct str na
                            struct flow_put **ret)
 {
         AUTO_KEY struct data_key data_key;
-        if (!o->fetched)
-                TRY(backend_check_writable(&b->bck));
+        TRY(backend_check_writable(&b->bck));
         bool streams = may_stream(o) && flow_can_stream(n, b, o->size);
         if (!streams || !o->anywhere)
                 TRY(flow__check_owner(n, b, name));
@@ -177,7 +170,7 @@ struct err *flow_put_begin(struct node *n, const struct bucket *b, struct str na
         p->node = n;
         p->bucket = b;
         p->o = *o;
-        if (o->cond.kind != COND_STAMP && !o->fetched && !bck_is_system(&b->bck))
+        if (o->cond.kind != COND_STAMP && !bck_is_system(&b->bck))
                 p->o.cond.since = flow_cause().since;
         if (flow_key_exists(&data_key) && o->size >= 0)
                 p->o.size = (int64_t)s3_sealed_size((uint64_t)o->size);
@@ -307,7 +300,6 @@ static struct err *commit_version(struct flow_put *p, struct flow_version *v, st
         v->put = p->put;
         v->options = &p->o;
         v->dated = p->dated;
-        v->seen_in = p->seen_in;
         p->put = NULL;
         struct err *e = flow__commit(p->node, p->bucket, name, v, a);
         if (e == NULL && p->encrypts)

@@ -1,10 +1,14 @@
-/* flow/object/read.c: opening and describing one object.
+/* flow/object/read.c: opening and describing one object. flow_open() is the only place that chooses its source.
  *
  * A failure keeps the store's code and gets the text that clients parse: `<provider>://<bucket>/<object> does not
  * exist`. */
 #include "flow/cloud/cache.h"
-#include "flow/object/cloud_open.h"
-#include "flow/object/nearby.h"
+#include "flow/cloud/open.h"
+#include "flow/layout/local.h"
+#include "flow/object/block_reader.h"
+#include "flow/object/condition.h"
+#include "flow/object/current.h"
+#include "flow/object/heat.h"
 #include "flow/object/peer_reader.h"
 #include "flow/own/alias.h"
 #include "flow/own/ask.h"
@@ -14,14 +18,23 @@
 #include "meta/validation.h"
 #include "os/clock.h"
 #include "store/slices.h"
+#include "store/space.h"
 
 #define FETCHES_MAX 5u /* of one read: each time somebody else has dropped it again */
+#define VERIFY_AHEAD_MAX (UINT64_C(16) << 20)
+#define NEARLY_FULL (UINT64_C(256) << 20) /* the room is a sample, and can be gone when a repair needs it */
 
-/* Drops a stale copy of a cloud's object. That is also checked while a target is down, which may have changed the object. */
-static struct err *check_copy(struct node *n, const struct bucket *b, struct str name, const struct flow_ownership *o, bool validate)
+/* A full node may be unable to repair a file in the middle of a response, so it verifies the file while the read
+ * can still go to another copy. */
+static struct err *verify_if_full(struct node *n, struct content *c)
 {
-        return o->partial || validate ? flow_refresh(n, b, name) : NULL;
+        const struct obj_meta *m = content_meta(c);
+        if (m->layout != 0 || m->size > VERIFY_AHEAD_MAX || content_range_ready(c, 0, m->size) || store_room(n->store) > NEARLY_FULL)
+                return NULL;
+        return content_verify(c, 0, m->size);
 }
+
+/* ---- at the owner ---- */
 
 static struct err *open_confirmed(struct node *n, const struct flow_ownership *own, const struct bucket *b,
                                   struct str name, struct content **ret)
@@ -30,7 +43,7 @@ static struct err *open_confirmed(struct node *n, const struct flow_ownership *o
         struct content *c = NULL;
         struct err *e = store_open_object(n->store, &key, &c);
         if (e == NULL && flow__is_replicated(own->snap, b))
-                e = flow__verify_if_full(n, c);
+                e = verify_if_full(n, c);
         if (e == NULL || e->code == ERR_NOT_FOUND)
                 e = flow__confirm_read(n, own, b, name, e == NULL ? content_meta(c) : NULL, e);
         if (e == NULL)
@@ -85,7 +98,8 @@ static struct err *open_read(struct node *n, const struct flow_ownership *own, c
 {
         struct flow_object o = { .content = NULL };
         if (source != NULL) {
-                struct err *e = flow__confirm_relayed(n, own, b, name, flow__open_at(n, source, b, name, a, &o));
+                struct err *e = flow__peer_head(n, source, b, name, a, &o.meta);
+                e = flow__confirm_relayed(n, own, b, name, e != NULL ? e : flow__read_from(n, source, b, name, &o));
                 if (e != NULL) {
                         flow_object_close(&o);
                         return e;
@@ -110,8 +124,8 @@ static struct err *open_stored(struct node *n, const struct bucket *b, struct st
                 AUTO_OWN struct flow_ownership own = { NULL, 0, false };
                 const struct cluster_member *source = NULL;
                 struct err *e = flow_own(n, b, name, !validate, deadline, &own, &source);
-                if (e == NULL)
-                        e = check_copy(n, b, name, &own, validate);
+                if (e == NULL && (own.partial || validate)) /* a target that is down may have changed a cloud's object */
+                        e = flow_refresh(n, b, name);
                 if (e == NULL)
                         e = open_read(n, &own, b, name, a, source, ret);
                 if (!flow__read_again(n, &own, deadline, &e))
@@ -141,6 +155,149 @@ static struct err *open_owned(struct node *n, const struct bucket *b, struct str
         }
 }
 
+/* ---- at other nodes: a copy here is used only if it has the stamp that the owner has just reported ---- */
+
+static bool open_described(struct node *n, const struct bucket *b, struct str name, const struct obj_meta *current,
+                          struct flow_object *ret)
+{
+        struct flow_object o = { .meta = *current };
+        if (current->layout == 0 && n->store == NULL)
+                return false;
+        AUTO_ERR struct err *e = current->layout != 0 ? flow__read_from(n, NULL, b, name, &o)
+                                                      : store_open_object(n->store, &(struct obj_key){ b->bid, name }, &o.content);
+        if (e == NULL && o.content != NULL)
+                e = verify_if_full(n, o.content);
+        if (o.content != NULL && (e != NULL || content_meta(o.content)->layout != 0 ||
+                                  stamp_cmp(content_meta(o.content)->stamp, current->stamp) != 0)) {
+                content_unref(o.content);
+                return false;
+        }
+        if (e == NULL)
+                *ret = o;
+        return e == NULL;
+}
+
+static bool open_described_hot(struct node *n, const struct bucket *b, struct str name, const struct obj_meta *current,
+                              struct flow_object *ret)
+{
+        struct flow_object o = { .meta = *current };
+        if (!open_described(n, b, name, current, &o) && current->layout != 0)
+                return false;
+        AUTO_ERR struct err *e = o.content == NULL ? flow__read_cached(n, b, name, &o) : NULL;
+        if (e != NULL)
+                flow_object_close(&o);
+        *ret = o;
+        stat_add(&n->stats, STAT_READ_HOT, e == NULL);
+        return e == NULL;
+}
+
+static bool open_hot(struct node *n, const struct bucket *b, struct str name, bool unaliased, struct arena *a, struct flow_object *ret)
+{
+        if (unaliased || !bck_is_hub(&b->bck)) {
+                struct flow_question *q = n->store != NULL ? flow__question_join(n, b, name) : NULL;
+                struct obj_meta current;
+                return q != NULL && flow__question_finish(n, b, q, a, &current) && open_described_hot(n, b, name, &current, ret);
+        }
+        struct obj_meta present; /* the owner serves a file that is still arriving */
+        AUTO_ERR struct err *e = flow__aliases(n)->head(n, b, name, ALIAS_PRESENT, a, &present);
+        if (e == NULL)
+                e = flow__aliases(n)->open(n, b, name, &(struct flow_fetch_options){ .above = 0 }, a, ret);
+        return e == NULL;
+}
+
+static bool is_warm(struct node *n, const struct snapshot *s, const struct bucket *b, struct str name)
+{
+        return n->store != NULL && flow_can_spread(s) && flow_heat_of(n, snapshot_digest(b, name), clock_mono_ns()).warm;
+}
+
+static void cache_if_warm(struct node *n, const struct bucket *b, struct str name, struct flow_object *o)
+{
+        if (o->content != NULL || o->meta.layout == 0)
+                return;
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        if (is_warm(n, s, b, name))
+                err_free(flow__read_cached(n, b, name, o)); /* it remains readable without the cache */
+}
+
+static bool has_slice(struct node *n, const struct bucket *b, struct str name)
+{
+        struct slices *it;
+        struct store_slice slice;
+        AUTO_ERR struct err *e = store_slices_open(n->store, b->bid | BID_LAYOUTS, name, true, &it);
+        if (e != NULL)
+                return false;
+        bool found = store_slices_next(it, &slice);
+        e = store_slices_close(it);
+        return found;
+}
+
+/* A small object costs the same call whether the owner sends its data or only its metadata. */
+static bool is_worth_asking(struct node *n, const struct bucket *b, struct str name, struct arena *a)
+{
+        struct obj_meta here;
+        AUTO_ERR struct err *e = store_head(n->store, &(struct obj_key){ b->bid, name }, a, &here);
+        return e == NULL ? here.size > store_small_max(n->store) : b->props.data_slices > 0 && has_slice(n, b, name);
+}
+
+static bool open_nearby(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct flow_object *ret)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        const struct cluster_member *owner;
+        struct obj_meta current;
+        if (is_warm(n, s, b, name))
+                return open_hot(n, b, name, false, a, ret);
+        if (b->props.lru.enabled || flow_is_cache(b)) /* eviction goes by the reads that the owner sees */
+                return false;
+        if (n->store == NULL || !flow__is_replicated(s, b) || !is_worth_asking(n, b, name, a))
+                return false;
+        AUTO_ERR struct err *e = flow__owner_of(s, b, name, &owner);
+        if (e == NULL)
+                e = flow__peer_stat(n, owner, b, name, a, &current);
+        bool opened = e == NULL && open_described(n, b, name, &current, ret);
+        stat_add(&n->stats, STAT_READ_DIRECT, opened);
+        return opened;
+}
+
+/* NOT_OWNER: try again. */
+static struct err *open_away(struct node *n, const struct bucket *b, struct str name, bool unaliased, struct arena *a, struct flow_object *ret)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        const struct cluster_member *owner;
+        struct flow_object o = { .content = NULL };
+        TRY(flow__owner_of(s, b, name, &owner));
+        if (bck_is_remote(&b->bck) && !unaliased)
+                TRY(flow__peer_fetch(n, owner, b, name));
+        if (unaliased)
+                TRY((s->feature_level >= FEATURE_LEVEL_7 ? flow__peer_current : flow__peer_head)(n, owner, b, name, a, &o.meta));
+        else
+                TRY(flow__peer_stat(n, owner, b, name, a, &o.meta));
+        if (o.meta.layout == 0 && (flow__is_replicated(s, b) || s->earlier_count > 0) && open_described(n, b, name, &o.meta, ret))
+                return NULL;
+        struct err *e = flow__read_from(n, owner, b, name, &o);
+        /* A new owner does not copy large data for a read, and any owner's copy may be damaged. */
+        if (e != NULL && o.meta.layout == 0 && (flow__is_replicated(s, b) || s->earlier_count > 0)) {
+                AUTO_ERR struct err *nowhere = flow__read_from(n, NULL, b, name, &o);
+                if (nowhere == NULL) {
+                        err_free(e);
+                        e = NULL;
+                }
+        }
+        if (e == NULL)
+                *ret = o;
+        return err_code(e) == ERR_CONFLICT ? err_recode(e, ERR_NOT_OWNER, "the object changed while it was opened") : e;
+}
+
+/* The stored name of a hub's file is the hash of its data, so any replica is current. */
+static bool open_hub_replica(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct flow_object *ret)
+{
+        struct obj_meta here;
+        AUTO_ERR struct err *foreign = flow__check_owner(n, b, name);
+        if (foreign == NULL || n->store == NULL || !str_starts(name, STR(HUB_FILES)))
+                return false;
+        AUTO_ERR struct err *e = store_head(n->store, &(struct obj_key){ b->bid, name }, a, &here);
+        return e == NULL && here.layout == 0 && open_described(n, b, name, &here, ret);
+}
+
 static struct err *open_anywhere(struct node *n, const struct bucket *b, struct str name, const struct flow_open_options *o,
                                  struct arena *a, struct flow_object *ret)
 {
@@ -149,7 +306,7 @@ static struct err *open_anywhere(struct node *n, const struct bucket *b, struct 
                 if (err_code(e) != ERR_NOT_OWNER)
                         return e;
                 err_free(e);
-                e = flow__bypass_full_cache(n, b, name, flow__open_away(n, b, name, a, ret), a, ret);
+                e = flow__bypass_full_cache(n, b, name, open_away(n, b, name, o->unaliased, a, ret), a, ret);
                 if (!flow__ask_again(&deadline, &e))
                         return e;
         }
@@ -162,36 +319,21 @@ struct err *flow_open(struct node *n, const struct bucket *b, struct str name, c
         if (o == NULL)
                 o = &defaults;
         ASSERT(o->anywhere + o->nearby + o->hot <= 1);
-        if (!o->nearby && !o->hot)
+        bool opened = true;
+        if (o->current != NULL)
+                opened = (o->hot ? open_described_hot : open_described)(n, b, name, o->current, ret);
+        else if (o->hot || o->nearby)
+                opened = o->hot ? open_hot(n, b, name, o->unaliased, a, ret) : open_nearby(n, b, name, a, ret);
+        else if (!o->unaliased || o->cached || !open_hub_replica(n, b, name, a, ret))
                 TRY((o->anywhere ? open_anywhere : open_owned)(n, b, name, o, a, ret));
-        else if (!(o->hot ? flow__open_hot(n, b, name, o->unaliased, a, ret) : flow__open_nearby(n, b, name, a, ret)))
+        if (!opened)
                 return err_static(ERR_NOT_OWNER);
         if (o->download)
-                flow__cache_if_warm(n, b, name, ret);
+                cache_if_warm(n, b, name, ret);
         struct err *e = o->stored ? NULL : flow_object_decrypt(n, b, name, ret);
         if (e != NULL)
                 flow_object_close(ret);
         return e;
-}
-
-struct err *flow_head_present(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct obj_meta *ret)
-{
-        if (hub_is_alias(&b->bck, name))
-                return flow__aliases(n)->head(n, b, name, ALIAS_PRESENT, a, ret);
-        struct obj_key key = { b->bid, name };
-        int64_t deadline = clock_mono_ns() + FLOW_WAIT_NS;
-        for (;;) {
-                AUTO_OWN struct flow_ownership own = { NULL, 0, false };
-                const struct cluster_member *source = NULL;
-                struct err *e = flow_own(n, b, name, true, deadline, &own, &source);
-                if (e == NULL)
-                        e = check_copy(n, b, name, &own, false);
-                if (e == NULL)
-                        e = source == NULL ? flow__confirm_read(n, &own, b, name, ret, store_head(n->store, &key, a, ret)) :
-                                             flow__confirm_relayed(n, &own, b, name, flow__peer_head(n, source, b, name, a, ret));
-                if (!flow__read_again(n, &own, deadline, &e))
-                        return flow__object_err(e, b, name);
-        }
 }
 
 struct err *flow_head(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct obj_meta *ret)
@@ -201,7 +343,7 @@ struct err *flow_head(struct node *n, const struct bucket *b, struct str name, s
         struct err *e = b->bid != 0 && bucket_validates_reads(&b->props) ? flow_refresh(n, b, name) : NULL;
         if (e == NULL)
                 e = b->bid != 0 ? flow_head_present(n, b, name, a, ret) : err_static(ERR_NOT_FOUND); /* 0: a cloud's that is only looked at */
-        if ((err_code(e) != ERR_NOT_FOUND || !bck_is_remote(&b->bck)) && !flow__cloud_replaces_disk(n, b, e))
+        if (!flow__cloud_stands_in(n, b, e))
                 return e;
         err_free(e);
         return flow_cloud_head(n, b, name, a, ret);
@@ -222,4 +364,9 @@ struct err *flow_head_anywhere(struct node *n, const struct bucket *b, struct st
                 if (!flow__ask_again(&deadline, &e))
                         return e;
         }
+}
+
+struct err *flow_head_for_change(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct obj_meta *ret)
+{
+        return (bck_is_remote(&b->bck) ? flow_cloud_head : flow_head_anywhere)(n, b, name, a, ret);
 }

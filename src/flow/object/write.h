@@ -14,8 +14,6 @@ MUST_CHECK struct err *flow__write_anywhere(struct node *n, const struct bucket 
 MUST_CHECK struct err *flow__write_here(struct node *n, const struct bucket *b, struct str name,
                                         const struct flow_put_options *o,
                                         const struct flow_source *source, struct flow_written *ret);
-/* For a fetched object: sets `seen_in` of flow__cache_commit(), which saves a request to the cloud. */
-void flow__put_seen_in(struct flow_put *p, uint64_t owners_epoch);
 struct flow_version;
 /* The owner's half of flow_put_commit() for a streamed write, which has verified the data and may have `encrypted` it. */
 MUST_CHECK struct err *flow__put_commit_streamed(struct node *n, const struct bucket *b, struct str name, bool encrypted,

@@ -229,6 +229,8 @@ struct err *flow__object_err(struct err *e, const struct bucket *b, struct str n
 {
         if (e == NULL || e->code == ERR_NOT_OWNER)
                 return e;
+        if (e->code != ERR_NOT_FOUND && bck_is_hub(&b->bck) && str_starts(name, STR(HUB_FILES)))
+                return e; /* users do not know that name, and it is so long that a job would cut off the cause */
         char text[192];
         bck_text(&b->bck, text);
         if (e->code != ERR_NOT_FOUND)

@@ -26,7 +26,6 @@
 #include "flow/layout/later.h"
 #include "flow/layout/repair.h"
 #include "flow/layout/sweep.h"
-#include "flow/object/nearby.h"
 #include "flow/object/peer_reader.h"
 #include "flow/object/versions.h"
 #include "flow/object/write.h"
@@ -477,8 +476,9 @@ static struct err *read_nearby(struct cluster *c, const struct bucket *b, struct
         struct flow_object o;
         int told_before = h->told;
         arena_init(&a, 4096, 0);
-        if (snapshot_owns(&c->view->pub, snapshot_digest(b, h->name)) || !flow__open_nearby(&c->node, b, h->name, &a, &o))
+        if (snapshot_owns(&c->view->pub, snapshot_digest(b, h->name)))
                 return err_static(ERR_NOT_OWNER);
+        TRY(flow_open(&c->node, b, h->name, FLOW_OPEN(.stored = true, .nearby = true), &a, &o));
         tell(h, state_with(h, o.meta.stamp), told_before);
         struct err *e = check_data(&o);
         flow_object_close(&o);
@@ -498,10 +498,9 @@ static struct err *read_hot(struct cluster *c, const struct bucket *b, struct hi
         if (asking)
                 return err_static(ERR_NOT_OWNER);
         asking = true;
-        bool opened = flow__open_hot(&c->node, b, h->name, false, &a, &o);
+        struct err *refused = flow_open(&c->node, b, h->name, FLOW_OPEN(.stored = true, .hot = true), &a, &o);
         asking = false;
-        if (!opened)
-                return err_static(ERR_NOT_OWNER);
+        TRY(refused);
         tell(h, state_with(h, o.meta.stamp), told_before);
         require(o.meta.size <= sizeof(data), "an object has the wrong size");
         AUTO_ERR struct err *e = flow_object_read(&o, 0, data, (size_t)o.meta.size);

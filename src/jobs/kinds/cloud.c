@@ -1,6 +1,6 @@
 /* jobs/kinds/cloud.c: prefetch-listrange, blob-download (one object) and evict-listrange: objects of a bucket that lives in a cloud are brought here, or what lies here
  * of them goes. A name that does not exist is an error only when the client listed it; it never ends the job. */
-#include "flow/object/blob.h"
+#include "flow/cloud/blob.h"
 #include "flow/cloud/pieces.h"
 #include "jobs/core/launch.h"
 #include "jobs/core/names.h"

@@ -1,6 +1,6 @@
-/* flow/object/cloud_tags.c: see tags.h. */
+/* flow/cloud/tags.c: see tags.h. */
 #include "flow/crypt/data_key.h"
-#include "flow/object/tags.h"
+#include "flow/cloud/tags.h"
 #include "s3/read.h"
 
 struct err *flow_tags_of(struct node *n, const struct bucket *b, struct str name, struct str custom, struct arena *a, struct str *ret)

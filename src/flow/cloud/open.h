@@ -1,6 +1,6 @@
-/* flow/object/cloud_open.h (inside flow): what flow_open() does when the cache of a cloud misses. Threads: workers. */
-#ifndef ORLOP_FLOW_OBJECT_CLOUD_OPEN_H
-#define ORLOP_FLOW_OBJECT_CLOUD_OPEN_H
+/* flow/cloud/open.h (inside flow): what flow_open() does when the cache of a cloud misses. Threads: workers. */
+#ifndef ORLOP_FLOW_CLOUD_OPEN_H
+#define ORLOP_FLOW_CLOUD_OPEN_H
 
 #include "flow/flow.h"
 
@@ -13,7 +13,7 @@ MUST_CHECK struct err *flow__cloud_open(struct node *n, const struct bucket *b, 
 MUST_CHECK struct err *flow__bypass_full_cache(struct node *n, const struct bucket *b,
                                                struct str name, struct err *e, struct arena *a,
                                                struct flow_object *ret);
-/* Whether the cloud stands in for a disk of this target that is away and may have the cached copy. */
-bool flow__cloud_replaces_disk(struct node *n, const struct bucket *b, const struct err *e);
+/* Whether the cloud can respond after `e`: the object is not cached, or the disk of its copy is away. */
+bool flow__cloud_stands_in(struct node *n, const struct bucket *b, const struct err *e);
 
 #endif

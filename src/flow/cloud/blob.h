@@ -1,6 +1,6 @@
-/* flow/object/blob.h: watching and stopping a blob download that a GET has started, so that it can be shown as a job. Workers. */
-#ifndef ORLOP_FLOW_OBJECT_BLOB_H
-#define ORLOP_FLOW_OBJECT_BLOB_H
+/* flow/cloud/blob.h: watching and stopping a blob download that a GET has started, so that it can be shown as a job. Workers. */
+#ifndef ORLOP_FLOW_CLOUD_BLOB_H
+#define ORLOP_FLOW_CLOUD_BLOB_H
 
 #include "flow/flow.h"
 

@@ -1,31 +1,33 @@
-/* flow/object/cloud.c: objects of buckets that live in a cloud (docs/design/clouds.md).
+/* flow/cloud/object.c: objects of buckets that live in a cloud (docs/design/clouds.md).
  *
  * The cloud has the truth, what lies here is a copy. Whoever asks the cloud about a key and changes what lies here for it does so at the key's owner and under its
  * claim: so nobody brings an old content while a new one is on its way.
  *
  * A write goes to the cloud first. Before the step that makes it visible there, every copy is removed; if the outcome is not known then, or this node dies, nothing
  * old is left to be served, and the next reader asks the cloud. The step is made inside the gate of the epoch, so that the next owner does not ask too early. */
-#include "flow/object/cloud.h"
+#include "flow/cloud/object.h"
 
 #include "base/log.h"
-#include "flow/object/arrival.h"
+#include "flow/cloud/arrival.h"
 #include "flow/cloud/cache.h"
 #include "flow/cloud/repeat.h"
 #include "flow/object/condition.h"
 #include "flow/own/kept_index.h"
-#include "flow/object/tags.h"
-#include "flow/object/write.h"
+#include "flow/cloud/tags.h"
+#include "flow/cloud/fallback.h"
+#include "flow/cloud/fill.h"
 #include "flow/own/alias.h"
 #include "flow/own/begin.h"
 #include "flow/own/claim.h"
 #include "flow/own/damage.h"
 #include "flow/protocol/table.h"
+#include "flow/own/ask.h"
+#include "flow/replica/txn.h"
 #include "meta/features.h"
 #include "meta/validation.h"
 #include "os/clock.h"
 #include "os/date.h"
 #include "s3/read.h"
-#include "s3/when.h"
 #include "store/slices.h"
 
 #define CLAIM_WAIT_NS (300 * NS_PER_SEC) /* others may be moving a large content */
@@ -45,15 +47,24 @@ struct err *flow_fetch(struct node *n, const struct bucket *b, struct str name, 
         return flow__object_err(flow__arrival_wait(n, b, name, o), b, name);
 }
 
-int64_t flow__cloud_mtime(struct str custom)
+struct err *flow_head_present(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct obj_meta *ret)
 {
-        struct str date = store_custom_get(custom, STR("Last-Modified"));
-        int64_t seconds = 0, ns = 0;
-        if (date.n == 0)
-                date = store_custom_get(custom, STR("LastModified"));
-        if (s3_when_iso(date, &ns)) /* from another cluster */
-                return ns;
-        return s3_when_http(date, &seconds) ? seconds * NS_PER_SEC : 0;
+        if (hub_is_alias(&b->bck, name))
+                return flow__aliases(n)->head(n, b, name, ALIAS_PRESENT, a, ret);
+        struct obj_key key = { b->bid, name };
+        int64_t deadline = clock_mono_ns() + FLOW_WAIT_NS;
+        for (;;) {
+                AUTO_OWN struct flow_ownership own = { NULL, 0, false };
+                const struct cluster_member *source = NULL;
+                struct err *e = flow_own(n, b, name, true, deadline, &own, &source);
+                if (e == NULL && own.partial) /* the target that is down may have changed the object */
+                        e = flow_refresh(n, b, name);
+                if (e == NULL)
+                        e = source == NULL ? flow__confirm_read(n, &own, b, name, ret, store_head(n->store, &key, a, ret)) :
+                                             flow__confirm_relayed(n, &own, b, name, flow__peer_head(n, source, b, name, a, ret));
+                if (!flow__read_again(n, &own, deadline, &e))
+                        return flow__object_err(e, b, name);
+        }
 }
 
 struct err *flow_cloud_head(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct obj_meta *ret)
@@ -70,11 +81,6 @@ struct err *flow_cloud_head(struct node *n, const struct bucket *b, struct str n
 }
 
 /* ---- writing ---- */
-
-struct err *flow_head_for_change(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct obj_meta *ret)
-{
-        return (bck_is_remote(&b->bck) ? flow_cloud_head : flow_head_anywhere)(n, b, name, a, ret);
-}
 
 bool flow_is_authoritative(const struct bucket *b)
 {
@@ -296,25 +302,22 @@ static bool open_copy(struct node *n, const struct bucket *b, struct str name, c
 {
         if (there->size > WRITTEN_AGAIN_MAX)
                 return false;
-        AUTO_ERR struct err *e = flow_open(n, b, name, FLOW_OPEN(.stored = true, .cached = true), a, ret);
-        return e == NULL && flow__is_copy_of(&ret->meta, there);
+        AUTO_ERR struct err *e = flow_head_present(n, b, name, a, &ret->meta);
+        if (e == NULL)
+                e = ret->meta.layout != 0 ? flow__sliced_version_open(n, b, name, ret)
+                                          : store_open_object(n->store, &(struct obj_key){ b->bid, name }, &ret->content);
+        return e == NULL && flow__is_copy_of(ret->content != NULL ? content_meta(ret->content) : &ret->meta, there);
 }
 
 /* As if it had just come from there, and compared with the cloud's checksum: somebody else may have written meanwhile.
  * If that can not be done the next reader brings it. */
 static void write_again(struct node *n, const struct bucket *b, struct str name, struct flow_object *copy, struct arena *a)
 {
-        struct flow_source source = flow__source_of(copy);
-        struct flow_put_options o = { .size = (int64_t)source.size, .has_custom = true, .custom_replace = true, .fetched = true, .cond = { .kind = COND_ABSENT } };
-        struct backend_object there;
-        struct err *e = backend_head(n->backends, b, name, a, &there);
-        if (e == NULL && there.size == source.size && there.cksum.n > 0) {
-                o.custom = there.custom;
-                o.verify = true;
-                o.verify_type = there.cksum_type;
-                o.verify_value = there.cksum;
-                e = flow__write_here(n, b, name, &o, &source, NULL);
-        }
+        struct backend_object o;
+        struct err *e = backend_head(n->backends, b, name, a, &o);
+        if (e == NULL && o.size == copy->meta.size && o.cksum.n > 0)
+                e = flow__fill_from((struct cache_fill){ n, b, name, .of = { .custom = o.custom, .cksum_type = o.cksum_type, .cksum = o.cksum } },
+                                    flow__source_of(copy));
         err_free(e);
 }
 

@@ -1,19 +1,19 @@
-/* flow/object/cloud.h (inside flow): changes of objects whose bucket lives in a cloud. */
-#ifndef ORLOP_FLOW_OBJECT_CLOUD_H
-#define ORLOP_FLOW_OBJECT_CLOUD_H
+/* flow/cloud/object.h (inside flow): changes of objects whose bucket lives in a cloud. */
+#ifndef ORLOP_FLOW_CLOUD_OBJECT_H
+#define ORLOP_FLOW_CLOUD_OBJECT_H
 
 #include "flow/cloud/copy.h"
 
-/* Returns the cloud's modification time from an object's metadata, or 0 if the metadata has none. */
-int64_t flow__cloud_mtime(struct str custom);
 /* flow_protocol.commit in the cloud and here. Afterwards w->attrs.custom is the cloud's metadata, in the arena. */
-MUST_CHECK struct err *flow__cloud_commit(struct node *n, const struct bucket *b, struct str name, struct flow_write *w, struct arena *a);
+MUST_CHECK struct err *flow__cloud_commit(struct node *n, const struct bucket *b, struct str name,
+                                          struct flow_write *w, struct arena *a);
 /* A delete in the cloud and here; cond may be null. Absent already is fine. Bare errors. */
 MUST_CHECK struct err *flow__cloud_delete(struct node *n, const struct bucket *b, struct str name,
                                           const struct obj_cond *cond);
 /* flow_protocol.set_custom in the cloud and here. Bare errors. */
 MUST_CHECK struct err *flow__cloud_set_custom(struct node *n, const struct bucket *b,
-                                              struct str name, const struct stamp *only, struct str custom, bool replace);
+                                              struct str name, const struct stamp *only,
+                                              struct str custom, bool replace);
 /* For store_set_mend(): what proves bad here is made anew, from other targets if the bucket has redundancy, else from the cloud. */
 MUST_CHECK struct err *flow__mend(void *node, const struct obj_key *key);
 #endif

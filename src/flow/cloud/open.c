@@ -1,18 +1,21 @@
-/* flow/object/cloud_open.c: see cloud_open.h. */
-#include "flow/object/cloud_open.h"
+/* flow/cloud/open.c: see open.h. */
+#include "flow/cloud/open.h"
 
+#include "backend/hub.h"
 #include "flow/cloud/cache.h"
 #include "flow/cloud/range.h"
 #include "flow/cloud/pieces.h"
-#include "flow/object/arrival.h"
+#include "flow/cloud/arrival.h"
 #include "flow/own/begin.h"
 #include "meta/features.h"
 #include "os/clock.h"
 #include "store/slices.h"
 
-bool flow__cloud_replaces_disk(struct node *n, const struct bucket *b, const struct err *e)
+bool flow__cloud_stands_in(struct node *n, const struct bucket *b, const struct err *e)
 {
         char path[STORE_PATH_MAX];
+        if (err_code(e) == ERR_NOT_FOUND)
+                return bck_is_remote(&b->bck);
         return err_code(e) == ERR_UNAVAILABLE && flow_is_cache(b) &&
                !(b->props.features & FEATURE_DISABLE_COLD_GET) &&
                cluster_has_lease(n->cluster, clock_mono_ns()) && store_away(n->store, path);
@@ -29,7 +32,7 @@ static struct err *open_uncached(struct node *n, const struct bucket *b, struct 
 struct err *flow__bypass_full_cache(struct node *n, const struct bucket *b, struct str name,
                                     struct err *e, struct arena *a, struct flow_object *ret)
 {
-        if (!flow__cache_is_bypassed(b, e))
+        if (!flow__cache_is_bypassed(b, e) && !(bck_is_hub(&b->bck) && err_code(e) == ERR_NO_SPACE))
                 return e;
         err_free(e);
         return open_uncached(n, b, name, a, ret);
@@ -62,9 +65,13 @@ struct err *flow__cloud_open(struct node *n, const struct bucket *b, struct str 
                              const struct flow_open_options *o, struct err *miss, struct arena *a,
                              struct flow_object *ret)
 {
-        bool disk_away = flow__cloud_replaces_disk(n, b, miss);
-        if (!disk_away && (miss->code != ERR_NOT_FOUND || !bck_is_remote(&b->bck) ||
-                           (b->props.features & FEATURE_DISABLE_COLD_GET)))
+        if (miss->code == ERR_NOT_FOUND && bck_is_hub(&b->bck) &&
+            (o->arriving == NULL || backend_hub_is_suspect(n->backends, b, name))) {
+                err_free(miss); /* nothing is sent before it is verified */
+                return open_cold(n, b, name, NULL, a, ret);
+        }
+        bool disk_away = miss->code != ERR_NOT_FOUND;
+        if (!flow__cloud_stands_in(n, b, miss) || (b->props.features & FEATURE_DISABLE_COLD_GET))
                 return miss;
         err_free(miss);
         bool partial = o->arriving != NULL && o->arriving->partial;

@@ -1,4 +1,4 @@
-/* flow/object/arrival.c: see arrival.h.
+/* flow/cloud/arrival.c: see arrival.h.
  *
  * ASKING ──► COMING ──► STORING ──► ENDED
  *
@@ -7,19 +7,19 @@
  * by a worker of its own, so that nobody waits for a slow client. What was shown to a reader can not become another
  * object: then the flight fails, and with it all who follow. The flight leaves the list before the claim ends: nobody joins
  * an old one after a write. */
-#include "flow/object/arrival.h"
+#include "flow/cloud/arrival.h"
 
 #include <fcntl.h>
 
 #include "backend/hub.h"
-#include "flow/object/blob.h"
+#include "flow/cloud/blob.h"
 #include "flow/cloud/cache.h"
 #include "flow/cloud/copy.h"
 #include "flow/cloud/fallback.h"
 #include "flow/cloud/read.h"
 #include "flow/cloud/range.h"
 #include "flow/cloud/pieces.h"
-#include "flow/object/write.h"
+#include "flow/cloud/fill.h"
 #include "flow/own/begin.h"
 #include "flow/own/claim.h"
 #include "flow/work.h"
@@ -61,7 +61,7 @@ struct flow_arrival {
         bool watched, cancelled; /* see blob.h */
         struct arena arena;
         struct obj_meta meta;
-        struct flow_put *put;
+        struct cache_fill fill;
         bool writing;     /* the put has its turn, and nobody reads it back; */
         unsigned reading; /* so many want to */
         int source, file; /* the put's file, or -1, and our own descriptor of it for who follows; -1: nobody has asked */
@@ -202,19 +202,6 @@ static struct err *describe(struct flow_arrival *v, const struct backend_object 
         return v->meta.custom.p != NULL && v->meta.cksum.p != NULL ? NULL : err_static(ERR_NO_MEMORY);
 }
 
-static struct err *begin_put(struct flow_arrival *v, const struct backend_object *o, struct flow_put **ret)
-{
-        const struct bucket_props *props = &v->bucket->props;
-        struct flow_put_options how = { .size = (int64_t)o->size, .custom = o->custom, .has_custom = true, .custom_replace = true, .fetched = true,
-                                        .cond = { .kind = COND_ABSENT } };
-        if (o->cksum.n > 0 && (props->checksum.validate_cold_get || o->cksum_type == props->checksum.type)) {
-                how.verify = true; /* costs nothing when it is computed anyway */
-                how.verify_type = o->cksum_type;
-                how.verify_value = o->cksum;
-        }
-        return flow_put_begin(v->node, v->bucket, v->name, &how, ret);
-}
-
 static struct err *reserve(struct flow_arrival *v, uint64_t size)
 {
         if (!v->optional || !flow_is_cache(v->bucket) || size <= v->reserved)
@@ -236,17 +223,20 @@ static struct err *reserve_early(struct flow_arrival *v)
 
 static struct err *begin(struct flow_arrival *v)
 {
-        struct flow_put *put;
+        const struct bucket *b = v->bucket;
         v->begun_ns = clock_mono_ns();
+        if (bck_is_hub(&b->bck) && v->how.workers == 0 && v->how.above == 0)
+                v->how.workers = 1; /* a hub counts each stream as a transfer */
         TRY(reserve_early(v));
         TRY(cloud_read_open(v->node, v->bucket, v->name, &v->how, &v->in));
         const struct backend_object *o = cloud_read_object(v->in);
         TRY(reserve(v, o->size));
-        TRY(begin_put(v, o, &put));
-        flow__put_seen_in(put, snapshot_owners_epoch(v->snap));
+        TRY(describe(v, o)); /* others read neither this nor the fill while the state is ASKING */
+        v->fill = (struct cache_fill){ v->node, b, v->name, v->meta, .seen_in = snapshot_owners_epoch(v->snap) };
+        if (!b->props.checksum.validate_cold_get && o->cksum_type != b->props.checksum.type)
+                v->fill.of.cksum = STR_NONE; /* verifying it would take a second checksum */
+        TRY(flow__fill_begin(&v->fill));
         LOCK_SCOPE(&v->lock);
-        v->put = put;
-        TRY(describe(v, o));
         if (o->size >= FOLLOWED)
                 v->state = COMING;
         cond_broadcast(&v->moved);
@@ -261,8 +251,8 @@ static struct err *take(struct flow_arrival *v, struct str piece)
                 cond_wait(&v->moved, &v->lock);
         v->writing = true;
         mutex_unlock(&v->lock);
-        struct err *e = flow_put_write(v->put, piece.p, piece.n);
-        int fd = e == NULL ? store_put_file(flow_put_content(v->put), &there) : -1;
+        struct err *e = flow__fill_write(&v->fill, piece.p, piece.n);
+        int fd = e == NULL ? store_put_file(v->fill.put, &there) : -1;
         LOCK_SCOPE(&v->lock);
         v->writing = false;
         v->source = fd;
@@ -328,17 +318,11 @@ static void open_copy(struct flow_arrival *v)
 
 static struct err *finish(struct flow_arrival *v)
 {
-        AUTO_ARENA struct arena a;
-        struct obj_meta stored;
-        bool noop;
         mutex_lock(&v->lock);
-        struct flow_put *put = v->put;
-        v->put = NULL;
         v->state = v->state == COMING ? STORING : v->state;
         mutex_unlock(&v->lock);
         stat_remote(&v->node->stats, v->bucket->bid, STAT_REMOTE_GET_N, v->meta.size, clock_mono_ns() - v->begun_ns);
-        arena_init(&a, 1024, 0);
-        struct err *e = flow_put_commit(put, &a, &stored, &noop);
+        struct err *e = flow__fill_commit(&v->fill);
         v->uncached = err_code(e) == ERR_NO_SPACE || flow__cache_is_bypassed(v->bucket, e);
         if (e != NULL && e->code != ERR_PRECONDITION)
                 return e;
@@ -354,8 +338,7 @@ static bool undo(struct flow_arrival *v)
         cloud_read_close(v->in);
         v->in = NULL;
         LOCK_SCOPE(&v->lock);
-        flow_put_abort(v->put);
-        v->put = NULL;
+        flow__fill_end(&v->fill);
         v->source = -1;
         v->arrived = v->in_file = 0;
         if (v->shown)
@@ -657,7 +640,7 @@ static struct err *read_arriving(void *follower, uint64_t offset, void *p, size_
         wait_for(v, offset); /* it may be on its way into the store by now */
         if (v->state != ENDED) {
                 *ret_n = (size_t)MIN((uint64_t)n, readable(v) - offset);
-                struct err *e = store_put_read(flow_put_content(v->put), offset, p, *ret_n);
+                struct err *e = store_put_read(v->fill.put, offset, p, *ret_n);
                 mutex_unlock(&v->lock);
                 return e;
         }

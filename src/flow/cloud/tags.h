@@ -1,10 +1,10 @@
-/* flow/object/tags.h: the tags of an object, wherever they are stored.
+/* flow/cloud/tags.h: the tags of an object, wherever they are stored.
  *
  * An object of the cluster has them as a pair of its record. A cloud stores the tags of its own objects, and the cached
  * copy only has their number (BACKEND_PAIR_TAG_COUNT). A write to a cloud that has that pair, as an append does, keeps the
  * tags of the object that it replaces. Threads: workers. Errors: those of backend/backend.h. */
-#ifndef ORLOP_FLOW_OBJECT_TAGS_H
-#define ORLOP_FLOW_OBJECT_TAGS_H
+#ifndef ORLOP_FLOW_CLOUD_TAGS_H
+#define ORLOP_FLOW_CLOUD_TAGS_H
 
 #include "flow/flow.h"
 
