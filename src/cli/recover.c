@@ -176,6 +176,16 @@ static struct err *restore_version(struct recovery *r, const struct orlop_bucket
         return cli__version_write(r->cli, b, &version, &source);
 }
 
+static struct err *check_present(struct recovery *r, const struct orlop_bucket *b, const struct object *o, const char *id)
+{
+        struct err *e = call_check_data(r->cli->h, b, str_of(o->name), id, o->size);
+        if (err_code(e) != ERR_CORRUPT)
+                return e;
+        err_free(e);
+        return err_new(ERR_EXISTS, "it is damaged in the cluster: delete %s%s there, and run this command again",
+                       id[0] ? "version " : "it", id);
+}
+
 /* An object that the copy has as current is readable afterwards, even if a later delete marker hid it. */
 static bool one(struct recovery *r, const struct object *o)
 {
@@ -189,9 +199,8 @@ static bool one(struct recovery *r, const struct object *o)
         AUTO_ERR struct err *e = k->versioned || !o->current ? restore_version(r, &k->bucket, o, uri, id, &missing) : NULL;
         if (o->current && skip_rest(r))
                 e = err_first(e, restore_object(r, &k->bucket, o, &missing));
-        if (e == NULL && !missing && call_is_damaged(r->cli->h, &k->bucket, str_of(o->name), id, o->size))
-                e = err_new(ERR_EXISTS, "it is damaged in the cluster: delete %s%s there, and run this command again",
-                            id[0] ? "version " : "it", id);
+        if (e == NULL && !missing)
+                e = check_present(r, &k->bucket, o, id);
         if (!o->current)
                 snprintf(uri + strlen(uri), sizeof(uri) - strlen(uri), "?versionId=%s", id);
         if (e != NULL)

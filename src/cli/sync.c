@@ -12,10 +12,13 @@
 #include <unistd.h>
 
 #include "base/hash.h"
+#include "cli/backup/calls.h"
 #include "cli/guard.h"
 #include "cli/priv.h"
 #include "os/clock.h"
 #include "os/file.h"
+
+#define SPREAD_MIN ((uint64_t)32 << 20) /* a smaller object has spread slices only if its bucket asks for chunks */
 
 /* One file or object. */
 struct thing {
@@ -48,6 +51,7 @@ struct sync {
         json_t *planned; /* see cli__plan_path() */
         atomic_uint_fast64_t copied, same, removed;
         atomic_uint_fast64_t assumed; /* of `same`, those that were compared only by size and time */
+        uint64_t check_from;          /* objects of this size may have spread slices, which a listing does not show */
         bool exact;
 };
 
@@ -272,28 +276,31 @@ static bool digest_of(const struct sync *s, const struct side *side, const struc
         return true;
 }
 
-static bool ignore_data(void *arg, const void *p, size_t n)
+static uint64_t spread_from(const struct sync *s)
 {
-        (void)arg;
-        (void)p;
-        (void)n;
-        return true;
+        AUTO_JSON json_t *props = NULL;
+        AUTO_FREE char *text = NULL;
+        uint64_t limit = 0;
+        if (s->to.local || s->to.n == 0 || orlop_bucket_props(s->cli->h, &s->to.at.bucket, &text, NULL))
+                return SPREAD_MIN;
+        AUTO_ERR struct err *e = json_parse(str_of(text), SIZE_MAX, &props);
+        const char *size = e ? NULL : json_string_value(json_object_get(json_object_get(props, "chunks"), "objsize_limit"));
+        return size && str_size(str_of(size), &limit) && limit > 0 ? MIN(limit, SPREAD_MIN) : SPREAD_MIN;
 }
 
-/* An object is still listed after a disk with some of its chunks was lost, but it cannot be opened. */
-static bool lacks_chunks(const struct sync *s, const struct thing *to)
+/* An object is still listed after a disk with some of its chunks was lost. It is also copied again if the check fails. */
+static bool has_its_data(const struct sync *s, const struct thing *to)
 {
-        if (!to->chunked || to->size == 0)
-                return false;
+        if (s->to.local || (!to->chunked && to->size < s->check_from))
+                return true;
         AUTO_FREE char *object = cli__join(s->to.at.object, to->object ? to->object : to->name);
-        const struct orlop_get_options first_byte = { .length = 1 };
-        enum orlop_code code = object ? orlop_get(s->cli->h, &s->to.at.bucket, object, &first_byte, ignore_data, NULL, NULL, NULL) : ORLOP_NO_MEMORY;
-        return code != ORLOP_OK && code != ORLOP_DENIED;
+        AUTO_ERR struct err *e = object ? call_check_data(s->cli->h, &s->to.at.bucket, str_of(object), "", to->size) : NULL;
+        return object && !e;
 }
 
 static bool is_same(struct sync *s, const struct thing *from, const struct thing *to)
 {
-        if (from->size != to->size || lacks_chunks(s, to))
+        if (from->size != to->size || !has_its_data(s, to))
                 return false;
         bool has_file = s->from.local || s->to.local;
         const char *cksum = s->from.local ? to->cksum : from->cksum, *other = to->cksum;
@@ -566,6 +573,7 @@ static int sync_sides(struct sync *s, const struct cli_args *a, unsigned jobs)
                 if (!s->cli->dry) /* a dry run still lists what --force would delete */
                         return CLI_FAILED;
         }
+        s->check_from = spread_from(s);
         int copies = run_phase(s, a, jobs, sync_item, queue_copies);
         uint64_t bytes = atomic_load(&s->work.progress.bytes);
         code = copies ? copies : whole ? CLI_OK : CLI_PARTIAL;

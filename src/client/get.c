@@ -3,7 +3,10 @@
  * A body that breaks off is asked for again from where it stopped, at most three times, provided that the object is still the same: the answer's
  * size, version and checksum (or else its ETag) must not have changed.
  *
- * For an erasure-coded object the first answer may be a plan (plan.h). If that fails, ordinary requests get the rest. */
+ * For an erasure-coded object the first answer may be a plan (plan.h). If that fails, ordinary requests get the rest.
+ *
+ * A large body is read in ranges over several connections. The first response stays open meanwhile, because it still has
+ * the version after an overwrite or a delete. If a range fails, that response provides the rest. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -15,6 +18,7 @@
 
 #define READ_SIZE ((size_t)256 << 10)
 #define RESUMES_MAX 3
+#define BEFORE_RANGES ((uint64_t)1 << 20) /* comes from the first response, so that the first bytes do not wait for a range */
 #define SLICE_SILENCE_NS (10 * NS_PER_SEC)
 #define NO_PLANS_NS (30 * NS_PER_SEC)
 
@@ -29,7 +33,7 @@ struct get {
         uint64_t start, length;   /* of the body within the object; length of the whole body */
         uint64_t done;            /* bytes given to the caller */
         struct cksum_ctx *cksum;  /* null: not verified */
-        bool in_ranges;           /* the first answer only gave the head */
+        bool continues;           /* it is one range of a parallel download */
         bool begun;               /* the caller has been told of a version */
         enum { PLAN_ASSUME, PLAN_SURVEY, PLAN_NONE } plan; /* what the next request asks for */
 };
@@ -65,6 +69,8 @@ static enum orlop_code get_send(struct get *g, struct http_reply **ret, struct o
                 client__query_add(&rq, "archpath", g->o->archive_path);
         if (g->plan != PLAN_NONE)
                 client__header_add(&rq, "Orlop-Plan", g->plan == PLAN_SURVEY ? "survey" : "assume");
+        if (g->continues)
+                client__header_add(&rq, "Orlop-Continues", "1");
         if (g->done > 0) {
                 char text[64];
                 snprintf(text, sizeof(text), "bytes=%" PRIu64 "-%" PRIu64, g->start + g->done, g->start + g->length - 1);
@@ -152,9 +158,10 @@ static bool deliver(void *get, const void *p, size_t n)
         return g->write(g->arg, p, n);
 }
 
-static enum orlop_code read_body(struct get *g, source_fn *read, void *from, char *piece, struct orlop_error *ret_error)
+static enum orlop_code read_body(struct get *g, source_fn *read, void *from, uint64_t until, char *piece,
+                                 struct orlop_error *ret_error)
 {
-        for (;;) {
+        while (g->done < until) {
                 size_t n;
                 struct err *e = read(from, piece, READ_SIZE, &n);
                 if (e)
@@ -164,6 +171,7 @@ static enum orlop_code read_body(struct get *g, source_fn *read, void *from, cha
                 if (!deliver(g, piece, n))
                         return client__error(ret_error, ORLOP_CANCELLED, "cancelled");
         }
+        return ORLOP_OK;
 }
 
 /* Before the caller is told of a version, a failure is OK and leaves g->begun false. */
@@ -180,7 +188,7 @@ static enum orlop_code follow_plan(struct get *g, struct http_reply *r, char *pi
                 e = client__plan_open(&plan, g->h, MIN(g->h->timeout_ns, SLICE_SILENCE_NS));
         if (!e) {
                 enum orlop_code code = first_head(g, r, &plan, ret_error);
-                return code ? code : read_body(g, client__plan_read, &plan, piece, ret_error);
+                return code ? code : read_body(g, client__plan_read, &plan, UINT64_MAX, piece, ret_error);
         }
         if (e->code == ERR_CANCELLED)
                 return client__error(ret_error, ORLOP_CANCELLED, "cancelled");
@@ -190,27 +198,89 @@ static enum orlop_code follow_plan(struct get *g, struct http_reply *r, char *pi
         return ORLOP_OK;
 }
 
+/* ---- several connections ---- */
+
+static enum orlop_code read_range(void *parallel, uint64_t offset, char *p, size_t n, struct orlop_error *ret_error);
+
+struct parallel {
+        struct get *get;
+        uint64_t start;           /* of the ranges, within the body */
+        struct http_reply *first; /* has been read up to `first_at` */
+        uint64_t first_at;
+        int64_t first_read_ns;
+        struct err *first_failed;
+        char *piece;
+};
+
+/* Drops some bytes of the first response that the ranges have delivered. */
+static void advance_first(struct parallel *x)
+{
+        size_t n = 0;
+        ASSERT(x->first_at < x->get->done && !x->first_failed);
+        x->first_failed = http_reply_read(x->first, x->piece, (size_t)MIN(x->get->done - x->first_at, (uint64_t)READ_SIZE), &n);
+        if (!x->first_failed && n == 0)
+                x->first_failed = err_new(ERR_CLOSED, "the response was cut off");
+        x->first_at += n;
+        x->first_read_ns = clock_mono_ns();
+}
+
+static bool deliver_range(void *parallel, const void *p, size_t n)
+{
+        struct parallel *x = parallel;
+        for (size_t at = 0; at < n; at += READ_SIZE) {
+                if (!deliver(x->get, (const char *)p + at, MIN(n - at, READ_SIZE)))
+                        return false;
+                if (!x->first_failed && clock_mono_ns() - x->first_read_ns >= NS_PER_SEC) /* a server closes a stalled response */
+                        advance_first(x);
+        }
+        return true;
+}
+
+/* On success, either all is delivered or the first response continues where the ranges ended. */
+static enum orlop_code read_parallel(struct get *g, struct http_reply *r, char *piece, struct orlop_error *ret_error)
+{
+        /* Concurrent downloads use several connections already. This also bounds the memory of a process. */
+        static atomic_bool in_use;
+        struct parallel x = { g, g->done, r, g->done, clock_mono_ns(), NULL, piece };
+        if (atomic_exchange(&in_use, true))
+                return ORLOP_OK;
+        enum orlop_code code = client__read_ranges(&(struct ranges){ g->h, g->length - g->done, read_range, deliver_range, &x }, NULL);
+        atomic_store(&in_use, false);
+        while (code && code != ORLOP_CANCELLED && !x.first_failed && x.first_at < g->done)
+                advance_first(&x);
+        if (code && code != ORLOP_CANCELLED && x.first_failed)
+                return client__error_of(ret_error, x.first_failed);
+        err_free(x.first_failed);
+        return code == ORLOP_CANCELLED ? client__error(ret_error, code, "cancelled") : ORLOP_OK;
+}
+
+/* Ranges of two versions could not be told apart without a checksum. With `latest`, each range would ask the cloud. */
+static bool wants_ranges(const struct get *g)
+{
+        return g->h->streams > 1 && !g->h->latest && !g->o->archive_path && g->length >= RANGES_BODY_MIN && g->info.cksum_value[0];
+}
+
+/* ---- the whole read ---- */
+
 static enum orlop_code take_reply(struct get *g, struct http_reply *r, char *piece, struct orlop_error *ret_error)
 {
         if (http_reply_status(r) == 203 && http_reply_header(r, STR("Orlop-Plan")).p)
                 return follow_plan(g, r, piece, ret_error);
+        bool is_first = !g->begun;
         enum orlop_code code = g->begun ? next_head(g, r, ret_error) : first_head(g, r, NULL, ret_error);
-        return code ? code : read_body(g, read_reply, r, piece, ret_error);
+        if (!code && is_first && wants_ranges(g)) {
+                code = read_body(g, read_reply, r, BEFORE_RANGES, piece, ret_error);
+                if (!code)
+                        code = read_parallel(g, r, piece, ret_error);
+                if (g->done == g->length)
+                        return code;
+        }
+        return code ? code : read_body(g, read_reply, r, UINT64_MAX, piece, ret_error);
 }
 
 static bool worth_resuming(const struct get *g, enum orlop_code code)
 {
         return (code == ORLOP_CONNECTION || code == ORLOP_TIMEOUT) && g->done < g->length && (g->done == 0 || !g->o->archive_path);
-}
-
-/* Ranges of two versions could not be told apart without a checksum. */
-static bool wants_ranges(const struct get *g, const struct http_reply *r)
-{
-        struct orlop_info info;
-        if (g->h->streams <= 1 || g->begun || g->o->archive_path || http_reply_status(r) == 203)
-                return false;
-        client__info(r, &info);
-        return info.size >= RANGES_BODY_MIN && info.cksum_value[0];
 }
 
 static enum orlop_code get_all(struct get *g, char *piece, struct orlop_error *ret_error)
@@ -221,8 +291,7 @@ static enum orlop_code get_all(struct get *g, char *piece, struct orlop_error *r
                 code = get_send(g, &r, ret_error);
                 if (code)
                         return code == ORLOP_RANGE && g->begun ? changed(ret_error) : code;
-                g->in_ranges = wants_ranges(g, r);
-                code = g->in_ranges ? first_head(g, r, NULL, ret_error) : take_reply(g, r, piece, ret_error);
+                code = take_reply(g, r, piece, ret_error);
                 http_reply_close(r);
                 if (code ? !worth_resuming(g, code) : g->begun)
                         break;
@@ -246,13 +315,15 @@ static bool fill(void *room, const void *p, size_t n)
 }
 
 /* Reads a range as the continuation of the first answer, so it must have the same version. */
-static enum orlop_code read_range(void *get, uint64_t offset, char *p, size_t n, struct orlop_error *ret_error)
+static enum orlop_code read_range(void *parallel, uint64_t offset, char *p, size_t n, struct orlop_error *ret_error)
 {
-        const struct get *whole = get;
+        const struct parallel *x = parallel;
+        const struct get *whole = x->get;
+        offset += x->start;
         const struct orlop_get_options o = { .offset = (int64_t)(whole->start + offset), .length = (int64_t)n };
         struct room room = { p, n };
         struct get g = { .h = whole->h, .b = whole->b, .object = whole->object, .o = &o, .write = fill, .arg = &room, .info = whole->info,
-                         .start = whole->start + offset, .length = n, .begun = true, .plan = PLAN_NONE };
+                         .start = whole->start + offset, .length = n, .continues = true, .begun = true, .plan = PLAN_NONE };
         AUTO_FREE char *piece = malloc(READ_SIZE);
         enum orlop_code code = piece ? get_all(&g, piece, ret_error) : client__error(ret_error, ORLOP_NO_MEMORY, "out of memory");
         return !code && room.left > 0 ? changed(ret_error) : code;
@@ -282,8 +353,6 @@ enum orlop_code orlop_get(struct orlop *h, const struct orlop_bucket *b, const c
         if (!piece)
                 return client__error(ret_error, ORLOP_NO_MEMORY, "out of memory");
         enum orlop_code code = get_all(&g, piece, ret_error);
-        if (!code && g.in_ranges)
-                code = client__read_ranges(&(struct ranges){ h, g.length, read_range, deliver, &g }, ret_error);
         if (!code)
                 code = verify(&g, ret_error);
         cksum_free(g.cksum);

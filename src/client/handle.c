@@ -56,7 +56,7 @@ static struct err *retry_from_environment(struct orlop *h)
 
 static struct err *streams_from_environment(struct orlop *h)
 {
-        const char *text = pick(NULL, "ORLOP_STREAMS", NULL, "1");
+        const char *text = pick(NULL, "ORLOP_STREAMS", NULL, "4");
         uint64_t n;
         if (!str_u64(str_of(text), &n) || n < 1 || n > RANGES_STREAMS_MAX)
                 return err_new(ERR_INVALID, "ORLOP_STREAMS: expected a number from 1 to %u, not \"%s\"", RANGES_STREAMS_MAX, text);

@@ -12,6 +12,8 @@
 #define SMALL ((uint64_t)1 << 20) /* objects up to this size are fetched when they are opened */
 #define NEAR ((uint64_t)256 << 10)
 #define PIECE_MAX ((uint64_t)4 << 20)
+#define LONG_STREAM ((uint64_t)64 << 20)
+#define LONG_STREAM_PIECES 12u /* ahead of it, each on its own connection; they cover the chunks of six disks */
 #define DELIVERED_MAX 4096u /* ranges */
 #define IDLE_NS (10 * NS_PER_SEC)
 
@@ -314,10 +316,11 @@ static void read_ahead(struct file *f, const char *path, uint64_t at, size_t n)
         /* The read-ahead ends at a multiple of the step, so that it advances by whole pieces. */
         while (step < PIECE_MAX && 2 * step <= window)
                 step *= 2;
+        uint64_t pieces = window >= LONG_STREAM ? LONG_STREAM_PIECES : 2;
         if (s->start == at && s->run > n)
                 prefetch(f, path, (at - MIN(at, step)) / step * step, at);
         else
-                prefetch(f, path, s->end, MIN((s->end / step + 2) * step, f->draft.keep));
+                prefetch(f, path, s->end, MIN((s->end / step + pieces) * step, f->draft.keep));
 }
 
 /* Without checksums, only the data ID reveals an object that was deleted and written again. */

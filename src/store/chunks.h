@@ -13,8 +13,10 @@ struct chunk_policy {
         uint64_t limit,
                 chunk_size; /* data of at least `limit` bytes has chunks of this size; limit 0: none has */
         bool may_spread; /* chunks may be on other disks than their record */
-        bool replicated; /* other nodes have the same bytes */
+        bool replicated; /* other nodes have the same bytes, or can compute them */
         unsigned part;   /* not 0: the data is this part of an upload */
+        bool appended;   /* that upload is an append */
+        unsigned turn;   /* selects the disk on which a part begins */
 };
 struct chunk_hooks {
         /* `size` is -1 if it is unknown. Must not block. */
@@ -29,7 +31,9 @@ void store_set_chunk_hooks(struct store *s, struct chunk_hooks hooks);
 
 /* Whether a chunk of the key is on a disk that is not in service, or that cannot be determined. Reads no data. */
 bool store_lacks_chunks(struct store *s, const struct obj_key *key);
-/* Counts such records of a bucket. */
+/* Checks that every chunk can be opened here, or else be read elsewhere. It verifies no data that is here. */
+MUST_CHECK struct err *content_check_chunks(struct content *c);
+/* Counts the records of a bucket that lack chunks. */
 MUST_CHECK struct err *store_count_lacking(struct store *s, uint64_t bid, uint64_t *ret);
 /* Fetches the chunks that are missing and, with `verify`, those that are corrupt. UNSUPPORTED: the data is not spread. */
 MUST_CHECK struct err *store_repair_chunks(struct store *s, const struct obj_key *key, bool verify);

@@ -703,6 +703,16 @@ struct err *content_verify(struct content *c, uint64_t offset, uint64_t length)
         return e ? verify_blocks(c, e, offset, length) : NULL;
 }
 
+struct err *content_check_chunks(struct content *c)
+{
+        for (unsigned i = 0; i < c->nslots; i++) {
+                struct content_slot *s = &c->slots[i];
+                struct err *e = read_slot(c, s, 0, NULL, 0);
+                TRY(e ? verify_blocks(c, judge(c, e), s->offset, s->size) : NULL);
+        }
+        return NULL;
+}
+
 /* ---- past the page cache ---- */
 
 /* One of so many goes through it after all: what is asked for again and again gets in, and an epoch

@@ -72,9 +72,9 @@ static struct err *load(struct store *s, struct mp_set *set, const struct obj_ke
                 spread(set, key, &b, &r, &mp);
                 if (r.layout == RECORD_DEFERRED)
                         return err_new(ERR_CONFLICT, "the object's data has not been copied to this target yet");
-                if (record_is_spread(&r) && !store__is_replicated(s, key->bid) && mirror__number(set, key->bid).most <= 1 &&
-                    chunks_are_lacking(mp, r.chunks))
-                        return err_new(set->unopened && !(key->bid & BID_SLICES) ? ERR_UNAVAILABLE : ERR_CORRUPT,
+                if (record_is_spread(&r) && !(key->bid & BID_SLICES) && !store__is_replicated(s, key->bid) &&
+                    mirror__number(set, key->bid).most <= 1 && chunks_are_lacking(mp, r.chunks))
+                        return err_new(set->unopened ? ERR_UNAVAILABLE : ERR_CORRUPT,
                                        "some chunks of " STR_FMT " are on a disk that is not in service", STR_ARG(object_name_of(key->name)));
                 bool may_pass = (r.where == RECORD_FILE || r.where == RECORD_CHUNKS) && !r.layout && exceeds_memory(set, mp, key->bid);
                 struct err *e = content__load(mp, key, &r, may_pass, ret, &stale);

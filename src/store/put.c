@@ -209,6 +209,8 @@ static struct err *write_chunks(struct put *p, const void *data, size_t n)
 
 struct err *store_put_write(struct put *p, const void *data, size_t n)
 {
+        if (!p->chunks)
+                chunk_plan_grow(&p->plan, p->mp, p->size, n);
         if (p->plan.from > 0 && p->size + n >= p->plan.from)
                 return write_chunks(p, data, n);
         if (p->small.n + n > p->promised)
@@ -266,7 +268,7 @@ struct err *store_put_link(struct store *s, const struct obj_key *key, struct co
 {
         uint64_t size = from->record.size;
         struct chunk_policy policy = chunk_policy_of(s, key, (int64_t)size);
-        bool asked = policy.limit > 0 && size >= policy.limit, same_bucket = key->bid == from->key.bid;
+        bool asked = policy.limit > 0 && size >= policy.limit, same_bucket = key->bid == from->key.bid || policy.appended;
         struct put *p;
         if (from->nslots == 0 || size == 0 || (asked && !same_bucket && from->record.max_chunk_size != MIN(policy.chunk_size, size)))
                 return err_static(ERR_UNSUPPORTED);
@@ -317,7 +319,8 @@ void store_put_write_back(struct put *p)
 int store_put_file(const struct put *p, uint64_t *ret_size)
 {
         *ret_size = 0;
-        return p->writer && p->plan.from == 0 ? content_writer_file(p->writer, ret_size) : -1;
+        bool stays_one_file = p->plan.from == 0 && !(p->plan.spreads && p->size_hint < 0);
+        return p->writer && stays_one_file ? content_writer_file(p->writer, ret_size) : -1;
 }
 
 void store_put_abort(struct put *p)

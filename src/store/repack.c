@@ -5,6 +5,7 @@
  * go on with them. A crash, or a write that came in between, leaves the object as it was, and files that nobody names:
  * garbage. */
 #include "store/commit/commit.h"
+#include "store/chunk/disks.h"
 #include "store/chunk/writer.h"
 #include "store/describe.h"
 #include "store/disks/calls.h"
@@ -63,12 +64,12 @@ static struct err *write_files(struct repack *p)
         return store__describe(p->mp, &p->from->key, &p->record, joined_first(&p->files), false);
 }
 
-static bool lies_so(const struct record *r, const struct chunk_plan *plan, uint32_t chunks)
+static bool lies_so(struct mountpath *home, const struct record *r, const struct chunk_plan *plan, uint32_t chunks)
 {
         if (r->where != RECORD_CHUNKS || plan->from == 0)
                 return r->where != RECORD_CHUNKS && plan->from == 0;
         return r->max_chunk_size == MIN(plan->chunk_size, r->size) && chunks == (r->size + plan->chunk_size - 1) / plan->chunk_size &&
-               (chunks == 1 || record_is_spread(r) == plan->spreads);
+               !chunks_are_lacking(home, r->chunks) && (plan->spreads ? chunks_are_balanced(home, r) : !record_is_spread(r));
 }
 
 static struct err *write_all(struct repack *p)
@@ -139,7 +140,7 @@ static struct err *once(struct store *s, const struct obj_key *key, uint64_t chu
         p.mp = home_of(&p);
         *ret_changed = false;
         if (p.from->record.layout)
-                e = chunk_size == 0 ? NULL : err_new(ERR_UNSUPPORTED, STR_FMT " is erasure-coded, and slices cannot be rechunked", STR_ARG(key->name));
+                e = NULL; /* its slices have their own keys */
         else if (chunk_size > 0 && p.from->record.size > 0 && (p.from->record.size - 1) / chunk_size >= STORE_CHUNKS_MAX)
                 e = err_new(ERR_TOO_LARGE, STR_FMT ": the number of chunks of %llu bytes exceeds the maximum of %u",
                             STR_ARG(key->name), (unsigned long long)chunk_size, STORE_CHUNKS_MAX);
@@ -147,7 +148,7 @@ static struct err *once(struct store *s, const struct obj_key *key, uint64_t chu
                 e = err_new(ERR_BUSY, "mountpath %s is being detached or disabled", p.mp->path);
         else {
                 p.plan = plan_of(&p, chunk_size);
-                *ret_changed = !lies_so(&p.from->record, &p.plan, p.from->meta.chunks);
+                *ret_changed = !lies_so(p.mp, &p.from->record, &p.plan, p.from->meta.chunks);
                 e = *ret_changed ? repack(&p) : NULL;
                 mountpath_leave(p.mp);
         }

@@ -1,4 +1,4 @@
-"""One node of AIStore or MinIO for ./dev bench model-disk, from programs that the user provides."""
+"""One node of AIStore or MinIO for benchmarks, from programs that the user provides."""
 
 from __future__ import annotations
 
@@ -13,30 +13,33 @@ from lib.model_disk import Store
 from lib.orlop import Wire, free_port, until
 
 
-def start(stack: contextlib.ExitStack, home: pathlib.Path, *command: object, **env: str) -> None:
+def start(stack: contextlib.ExitStack, home: pathlib.Path, *command: object, **env: str) -> int:
     environment = {**os.environ, "HOME": str(home), **env}
     process = subprocess.Popen(list(map(str, command)), env=environment, stdout=subprocess.DEVNULL)
     stack.enter_context(process)
     stack.callback(process.kill)
+    return process.pid
 
 
 class AIStore(Store):
     """A proxy and a target. `programs` has aisnode, and the cluster configuration ais.json."""
 
-    def __init__(self, programs: pathlib.Path, data: pathlib.Path, home: pathlib.Path, stack: contextlib.ExitStack):
+    def __init__(self, programs: pathlib.Path, disks: list[pathlib.Path], home: pathlib.Path, stack: contextlib.ExitStack):
         super().__init__(free_port())
         config = json.loads((programs / "ais.json").read_text())
         config["proxy"] = dict.fromkeys(("primary_url", "original_url", "discovery_url"), f"http://127.0.0.1:{self.port}")
-        data.mkdir()
+        self.pids: list[int] = []
+        for disk in disks:
+            disk.mkdir()
         for role, port in ("proxy", self.port), ("target", free_port()):
             (folder := home / role).mkdir()
-            local = {"confdir": str(folder), "log_dir": str(folder / "log"), "fspaths": {str(data): "model"},
+            local = {"confdir": str(folder), "log_dir": str(folder / "log"), "fspaths": {str(disk): f"disk{i}" for i, disk in enumerate(disks)},
                      "host_net": {"hostname": "127.0.0.1", "port": str(port),
                                   "hostname_intra_control": "127.0.0.1", "port_intra_control": str(free_port())}}
             (folder / "ais.json").write_text(json.dumps(config))
             (folder / "local.json").write_text(json.dumps(local))
-            start(stack, home, programs / "aisnode", f"-config={folder}/ais.json", f"-local_config={folder}/local.json",
-                  f"-role={role}", "-ntargets=1")
+            self.pids.append(start(stack, home, programs / "aisnode", f"-config={folder}/ais.json", f"-local_config={folder}/local.json",
+                                   f"-role={role}", "-ntargets=1"))
 
     def request(self, method: str, path: str, body: str | bytes | None = None, **headers: str) -> bytes:
         if method != "PUT":
@@ -56,15 +59,15 @@ class AIStore(Store):
 
 
 class MinIO(Store):
-    """`programs` has minio and mc."""
+    """`programs` has minio and mc. It stores no parity, so that each byte is written once."""
 
     objects, batches = "/data/", ""
 
-    def __init__(self, programs: pathlib.Path, data: pathlib.Path, home: pathlib.Path, stack: contextlib.ExitStack):
+    def __init__(self, programs: pathlib.Path, disks: list[pathlib.Path], home: pathlib.Path, stack: contextlib.ExitStack):
         super().__init__(free_port())
         self.mc = [str(programs / "mc"), "--config-dir", str(home / "mc")]
-        start(stack, home, programs / "minio", "server", "--quiet", "--address", f"127.0.0.1:{self.port}", data,
-              MINIO_UPDATE="off", MINIO_BROWSER="off")
+        self.pids = [start(stack, home, programs / "minio", "server", "--quiet", "--address", f"127.0.0.1:{self.port}", *disks,
+                           MINIO_UPDATE="off", MINIO_BROWSER="off", MINIO_STORAGE_CLASS_STANDARD="EC:0")]
 
     def create_bucket(self) -> None:
         env = {**os.environ, "MC_HOST_m": f"http://minioadmin:minioadmin@127.0.0.1:{self.port}"}

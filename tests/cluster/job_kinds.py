@@ -226,7 +226,8 @@ def index(x, _b):
 @kind
 def rechunk(x, b):
     x.bucket(b, OBJECTS)
-    return Job(action(x, "POST", f"/v1/buckets/{b}", "rechunk", {"objsize-limit": 40_000, "chunk-size": 16384}), check=lambda _: x.objects(b) == OBJECTS)
+    return Job(action(x, "POST", f"/v1/buckets/{b}", "rechunk", {"objsize-limit": 40_000, "chunk-size": 16384}), check=lambda _: x.objects(b) == OBJECTS,
+               local=True)
 
 
 @kind

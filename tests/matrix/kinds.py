@@ -78,11 +78,12 @@ class Kind:
     """A bucket is created with redundancy=1, whatever the cluster's default, and then gets these."""
     features: tuple[str, ...] = ()
     late: str | None = None  # one more feature, which is enabled during the event
+    spread: bool = False  # its data has chunks on all disks of a node
 
     @property
     def name(self) -> str:
         late = [f"then-{self.late}"] if self.late else []
-        return "-".join([*(self.features or ["plain"]), *late])
+        return "-".join([*(self.features or ["plain"]), *late, *(["spread"] if self.spread else [])])
 
     @property
     def has_slices(self) -> bool:
@@ -121,3 +122,5 @@ COMBINED = [kind for kind in (*_DOUBLE, Kind(late="replicated"), Kind(late="slic
                               Kind(("coded",), "replicated"),
                               *redundant(_SINGLE + _DOUBLE))
             if kind not in BASIC]
+# Every sample has one of these.
+SPREAD = [Kind(features, spread=True) for features in (("replicated", "versioned"), ("sliced",))]

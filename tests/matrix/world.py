@@ -82,7 +82,8 @@ class World:
                 wire.expect(wire.create_bucket(b.client.bucket))
 
         def created() -> bool:
-            response = b.client.action("POST", "", "create-bck", {"redundancy": 1})
+            chunks = {"chunks": {"objsize_limit": "32KiB", "chunk_size": "32KiB"}} if b.kind.spread else {}
+            response = b.client.action("POST", "", "create-bck", {"redundancy": 1, **chunks})
             if response.status == 400 and b"redundancy" in response.body:  # a released version
                 response = b.client.action("POST", "", "create-bck")
             assert response.status in (OK, 409), str(response)

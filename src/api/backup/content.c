@@ -9,6 +9,7 @@
 #include "api/request/body.h"
 #include "api/request/reply.h"
 #include "api/route.h"
+#include "flow/object/chunks.h"
 #include "flow/object/versions.h"
 #include "flow/site/version.h"
 
@@ -59,24 +60,17 @@ static struct err *open_version(struct api_req *r, struct str text, struct flow_
 static struct err *read_stored(struct api_req *r)
 {
         static const struct json_field fields[] = { { "version", JSON_F_STR, 0, -1 } };
-        bool no_data; /* the caller only checks that the version can be opened */
         struct str version = STR_NONE;
         AUTO_BUF struct buf line = BUF_INIT;
         struct json_w w;
         r->role_target = true;
         TRY(api_value(r, fields, ARRAY_LEN(fields), "backup-read", &version));
-        TRY(api_param_bool(r, "no_data", &no_data));
         struct reading *v = arena_new(r->arena, struct reading);
         if (v == NULL)
                 return err_static(ERR_NO_MEMORY);
         TRY(api__reserve_held(r, OBJECT_STEP));
         TRY(version.n > 0 ? open_version(r, version, &v->object)
                           : flow_open(r->node, r->bucket, r->object, FLOW_OPEN(.stored = true), r->arena, &v->object));
-        if (no_data) {
-                flow_object_close(&v->object);
-                api_reply_empty(r, 200);
-                return NULL;
-        }
         jw_init(&w, &line, false);
         api__backup_record(&w, r->object, &v->object.meta, false);
         buf_addc(&line, '\n');
@@ -93,6 +87,23 @@ static struct err *read_stored(struct api_req *r)
         http_resp_header(r->rs, "Content-Type", STR("application/octet-stream"));
         http_resp_gen(r->rs, read_next, (int64_t)(v->line.n + v->object.meta.size), read_release,
                       v);
+        return NULL;
+}
+
+static struct err *check_data(struct api_req *r)
+{
+        static const struct json_field fields[] = { { "version", JSON_F_STR, 0, -1 } };
+        struct str version = STR_NONE;
+        struct flow_object o;
+        r->role_target = true;
+        if (str_eq(r->env.action, STR("check-version-data")))
+                TRY(api_value(r, fields, ARRAY_LEN(fields), "check-version-data", &version));
+        TRY(version.n > 0 ? open_version(r, version, &o)
+                          : flow_open(r->node, r->bucket, r->object, FLOW_OPEN(.stored = true, .cached = true), r->arena, &o));
+        struct err *e = flow_object_check(r->node, r->bucket, r->object, &o);
+        flow_object_close(&o);
+        TRY(e);
+        api_reply_empty(r, 200);
         return NULL;
 }
 
@@ -203,5 +214,7 @@ struct err *api__object_restore(struct api_req *r)
 
 const struct api_route api_routes_backup_objects[] = {
         { HTTP_POST, "objects", "backup-read", NEED_BUCKET | NEED_OBJECT, 0, read_stored, DOES_ADMINISTER },
+        { HTTP_POST, "objects", "check-data", NEED_BUCKET | NEED_OBJECT, ACCESS_HEAD_OBJ, check_data, DOES_READ },
+        { HTTP_POST, "objects", "check-version-data", NEED_BUCKET | NEED_OBJECT, 0, check_data, DOES_ADMINISTER },
         { .fn = NULL },
 };

@@ -60,12 +60,20 @@ void api__count_asked(struct api_req *r)
                 api__count_hot_asked(r->api, r->rq, r->bucket, r->op);
 }
 
+#define CONTINUED_MIN ((uint64_t)1 << 20) /* smaller reads do not pay for the lookup of a header */
+
 static void add_sums(struct flow_stats *s, struct stat_series *of, enum api_op op, uint64_t bytes, int64_t since_ns)
 {
         if (ops[op].size != STAT_COUNT)
                 stat_add_of(s, of, ops[op].size, (int64_t)bytes);
         if (ops[op].ns != STAT_COUNT)
                 stat_add_of(s, of, ops[op].ns, clock_mono_ns() - since_ns);
+}
+
+/* The first response of a parallel download has counted all of its bytes (client/get.c). */
+static uint64_t new_bytes(const struct http_req *rq, enum api_op op, uint64_t bytes)
+{
+        return bytes >= CONTINUED_MIN && op == API_OP_GET && http_req_header(rq, STR("Orlop-Continues")).p != NULL ? 0 : bytes;
 }
 
 void api__count_hot_done(struct api *a, const struct http_req *rq, const struct bucket *b, enum api_op op, uint64_t bytes)
@@ -75,7 +83,7 @@ void api__count_hot_done(struct api *a, const struct http_req *rq, const struct 
         if (!is_sent_on(rq))
                 stat_add_of(s, of, ops[op].asked, 1);
         stat_add_of(s, of, ops[op].done, 1);
-        add_sums(s, of, op, bytes, rq->start_ns);
+        add_sums(s, of, op, new_bytes(rq, op, bytes), rq->start_ns);
         if (op == API_OP_PUT && b->props.mirror.enabled) /* other writes are counted by their commit */
                 stat_activity(s, b->bid, ACTIVITY_PUT_COPIES, 1, bytes);
 }
@@ -85,7 +93,7 @@ void api__count_done(struct api_req *r, enum api_op op, uint64_t bytes)
         struct flow_stats *s = &r->node->stats;
         struct stat_series *of = stat_series(s, r->bucket->bid, NULL);
         stat_add_of(s, of, ops[op].done, 1);
-        add_sums(s, of, op, bytes, r->rq->start_ns);
+        add_sums(s, of, op, new_bytes(r->rq, op, bytes), r->rq->start_ns);
 }
 
 void api__count_part(struct api_req *r, uint64_t bytes)

@@ -67,33 +67,29 @@ enum orlop_code call_state(struct orlop *h, const char *query, const json_t *val
         return send(h, &call, value, ret, ret_error);
 }
 
-/* An earlier release ignores no_data. */
-static bool refuse_data(void *arg, const void *p, size_t n)
-{
-        (void)arg;
-        (void)p;
-        return n == 0;
-}
-
-bool call_is_damaged(struct orlop *h, const struct orlop_bucket *b, struct str name,
-                     const char *version, uint64_t size)
+struct err *call_check_data(struct orlop *h, const struct orlop_bucket *b, struct str name,
+                            const char *version, uint64_t size)
 {
         AUTO_BUF struct buf path = BUF_INIT, query = BUF_INIT;
         struct orlop_error error = { .code = ORLOP_OK };
-        char value[64];
         if (size <= INLINE_MAX || strcmp(b->provider, "ais") != 0)
-                return false;
-        snprintf(value, sizeof(value), "{\"version\":\"%s\"}", version);
+                return NULL;
+        AUTO_JSON json_t *value = json_pack("{s:s}", "version", version);
         buf_printf(&path, "/v1/objects/%s/", b->name);
         buf_add_percent(&path, name, true);
         call_query(b, &query);
-        buf_adds(&query, STR("&no_data=true"));
-        const struct orlop_call call = { .method = "POST",
-                                         .path = buf_cstr(&path),
-                                         .query = buf_cstr(&query),
-                                         .action = "backup-read",
-                                         .value = value };
-        return call.path && call.query &&
-               orlop_call_stream(h, &call, NULL, refuse_data, NULL, &error) != ORLOP_OK &&
-               strcmp(error.tcode, "ErrCorrupted") == 0;
+        struct orlop_call call = { .method = "POST",
+                                   .path = buf_cstr(&path),
+                                   .query = buf_cstr(&query),
+                                   .action = version[0] ? "check-version-data" : "check-data" };
+        if (!call.path || !call.query || !value)
+                return err_static(ERR_NO_MEMORY);
+        enum orlop_code code = send(h, &call, value, NULL, &error);
+        if (code && strcmp(error.tcode, "ErrCorrupted") == 0)
+                return err_static(ERR_CORRUPT);
+        /* Not found: a cloud has it, or it was deleted since. A release that lacks the action spreads no data. */
+        if (!code || code == ORLOP_NOT_FOUND || strstr(error.message, "invalid action"))
+                return NULL;
+        return err_new(ERR_UNAVAILABLE, "its data in the cluster cannot be checked: %s",
+                       error.message);
 }

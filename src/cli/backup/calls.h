@@ -16,9 +16,9 @@ enum orlop_code call_bucket(struct orlop *h, const char *method, const struct or
  * restore-state if there is a value. */
 enum orlop_code call_state(struct orlop *h, const char *query, const json_t *value, json_t **ret,
                            struct orlop_error *ret_error);
-/* Whether a listed object cannot be opened because data is missing, such as the chunks on a lost
- * disk. An empty `version` means the current one. The data is not verified. */
-bool call_is_damaged(struct orlop *h, const struct orlop_bucket *b, struct str name,
-                     const char *version, uint64_t size);
+/* Checks that the data of a listed object exists, without verifying it. An empty `version` means the current one.
+ * CORRUPT: data is lost, such as the chunks on a lost disk. UNAVAILABLE: that cannot be determined. */
+MUST_CHECK struct err *call_check_data(struct orlop *h, const struct orlop_bucket *b,
+                                       struct str name, const char *version, uint64_t size);
 
 #endif

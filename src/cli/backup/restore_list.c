@@ -310,13 +310,26 @@ static const struct list_entry *twin_of(const struct list_entry *e, struct group
                           : NULL;
 }
 
+/* Returns ERR_CORRUPT if the cluster has lost the data, and reports any other failure. */
+static enum err_code check_data(struct restoring *r, const struct list_entry *e, const char *version)
+{
+        struct err *why = call_check_data(r->cli->h, &r->to, e->name, version, e->size);
+        enum err_code code = err_code(why);
+        if (why && code != ERR_CORRUPT)
+                tell_damaged(r, e, why);
+        else
+                err_free(why);
+        return code;
+}
+
 /* Reports a version that the cluster lists but cannot open. */
 static bool report_if_damaged(struct restoring *r, const struct list_entry *e)
 {
         char id[17];
         version_id_text(has_id(e) ? e->born : 0, id);
-        if (!call_is_damaged(r->cli->h, &r->to, e->name, id, e->size))
-                return false;
+        enum err_code found = check_data(r, e, id);
+        if (found != ERR_CORRUPT)
+                return found != ERR_NONE;
         tell_damaged(r, e,
                      err_new(ERR_EXISTS,
                              "its version %s is damaged in the cluster: delete that version with "
@@ -333,8 +346,9 @@ static int restore_listed(struct restoring *r, struct unpacker *u, struct group 
         bool damaged = false;
         for (size_t i = 0; r->to_versions && i < want.n; i++)
                 damaged |= report_if_damaged(r, &have.list->e[have.first + i]);
-        if (r->to_versions || !call_is_damaged(r->cli->h, &r->to, e->name, "", e->size)) {
-                atomic_fetch_add(&r->there, !damaged);
+        enum err_code found = r->to_versions ? ERR_NONE : check_data(r, e, "");
+        if (found != ERR_CORRUPT) {
+                atomic_fetch_add(&r->there, !damaged && found == ERR_NONE);
                 return CLI_OK;
         }
         if (!r->overwrite) {
@@ -411,9 +425,11 @@ static int restore_name(struct restoring *r, struct unpacker *u, struct group al
                 return CLI_OK;
         }
         /* Only the metadata differs, so the cluster would keep its data. */
-        if (n < 0 && !r->to_versions && have.list->e[have.first].born == want.list->e[want.first].born &&
-            call_is_damaged(r->cli->h, &r->to, have.list->e[have.first].name, "", have.list->e[have.first].size))
-                return restore_listed(r, u, want, have);
+        if (n < 0 && !r->to_versions && have.list->e[have.first].born == want.list->e[want.first].born) {
+                enum err_code found = check_data(r, &have.list->e[have.first], "");
+                if (found != ERR_NONE)
+                        return found == ERR_CORRUPT ? restore_listed(r, u, want, have) : CLI_OK;
+        }
         for (size_t i = want.n - (size_t)MAX(n, 0L); i > 0; i--) {
                 struct list_entry *e = &want.list->e[want.first + i - 1];
                 int code = restore_version(r, u, want.list, e, n == 0 && i == want.n);

@@ -67,7 +67,7 @@ static struct err *broadcast(struct node *n, const struct snapshot *s, const str
         encode_refs(refs, count, &x->body);
         if (marked == NULL || x->calls == NULL || x->to == NULL || x->body.bad)
                 return err_static(ERR_NO_MEMORY);
-        for (unsigned i = 0; i < count && reach == SURVEY_PLACED; i++)
+        for (unsigned i = 0; i < count && reach != SURVEY_ALL; i++)
                 mark_targets(s, b, &refs[i], marked);
         snprintf(x->target, sizeof(x->target), "/data/layout/%s?bid=%lu&epoch=%lu", route, (unsigned long)b->bid,
                  (unsigned long)s->placement.epoch);
@@ -86,8 +86,11 @@ static struct err *broadcast(struct node *n, const struct snapshot *s, const str
 
 static void note_found(struct slice_survey *survey, unsigned i, size_t member, uint64_t layout, int index)
 {
-        if (index >= 0 && index < (int)layout_width(layout))
-                flow__slices_found(survey, i)[member] = (unsigned char)(index + 1);
+        if (index < 0 || (index & ~SLICE_PARTIAL) >= (int)layout_width(layout))
+                return;
+        size_t at = (size_t)i * survey->members + member;
+        survey->has_some[at] = (unsigned char)((index & ~SLICE_PARTIAL) + 1);
+        survey->has[at] = index & SLICE_PARTIAL ? 0 : survey->has_some[at];
 }
 
 struct err *flow__slice_survey(struct node *n, const struct snapshot *s, const struct bucket *b,
@@ -95,8 +98,9 @@ struct err *flow__slice_survey(struct node *n, const struct snapshot *s, const s
                                struct arena *a, struct slice_survey *ret)
 {
         AUTO_BROADCAST struct broadcast x = { .body = BUF_INIT };
-        struct slice_survey survey = { count, s->member_count, arena_zalloc(a, (size_t)count * s->member_count + 1), NULL };
-        if (survey.has == NULL)
+        size_t size = (size_t)count * s->member_count + 1;
+        struct slice_survey survey = { count, s->member_count, arena_zalloc(a, size), arena_zalloc(a, size), NULL };
+        if (survey.has == NULL || survey.has_some == NULL)
                 return err_static(ERR_NO_MEMORY);
         TRY(broadcast(n, s, b, "survey", refs, count, reach, a, &x));
         for (unsigned k = 0; k < x.n; k++) {
@@ -108,7 +112,7 @@ struct err *flow__slice_survey(struct node *n, const struct snapshot *s, const s
                                    (unsigned char)x.calls[k].body.p[i] - 1);
         }
         const struct cluster_member *self = s->target != NULL ? snapshot_member(s, str_of(s->target->id)) : NULL;
-        for (unsigned i = 0; i < count && self != NULL && n->store != NULL; i++) {
+        for (unsigned i = 0; i < count && self != NULL && n->store != NULL && reach != SURVEY_PEERS; i++) {
                 int index;
                 TRY(flow__slice_index(n, b->bid, &refs[i], &index));
                 note_found(&survey, i, (size_t)(self - s->members), refs[i].layout, index);

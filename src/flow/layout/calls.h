@@ -12,10 +12,12 @@ struct slice_survey {
         unsigned refs, members;
         /* For each layout, one byte for each member of the snapshot: its slice's index plus one, or 0. */
         unsigned char *has;
+        unsigned char *has_some; /* the same, but it includes the slices that lack chunks */
         const char *silent; /* a target that is up and was asked, but did not respond; or null */
 };
 enum survey_reach {
         SURVEY_PLACED, /* the targets that should have slices, now or in an unsettled placement, and this one */
+        SURVEY_PEERS,  /* the same without this one */
         SURVEY_ALL,
 };
 /* Asks the targets, after they have learned of the snapshot's epoch. */

@@ -5,6 +5,7 @@
 #include "flow/layout/calls.h"
 #include "flow/layout/read.h"
 #include "flow/layout/segments.h"
+#include "store/chunks.h"
 
 static struct err *load_segments(struct node *n, uint64_t bid, const struct layout_ref *ref,
                                  uint64_t size, struct arena *a, struct segments *ret)
@@ -58,6 +59,12 @@ struct err *flow_slice_open(struct node *n, const struct bucket *b, const struct
                 return err_static(ERR_NOT_FOUND);
         TRY(flow__layout_ref_check(ref));
         TRY(flow__slice_open(n, b->bid, ref, index, &c));
+        char memory[SLICE_NAME_MAX];
+        const struct obj_key key = flow__slice_key(b->bid, ref, memory);
+        if (content_meta(c)->chunks > 0 && store_lacks_chunks(n->store, &key)) {
+                content_unref(c);
+                return err_new(ERR_NOT_FOUND, "the slice lacks chunks");
+        }
         *ret = (struct flow_object){ .reader = flow_content_reader(c),
                                      .meta.size = content_meta(c)->size };
         return NULL;

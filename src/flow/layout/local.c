@@ -65,7 +65,7 @@ struct err *flow__slice_commit(struct node *n, struct put *put, unsigned index, 
         return epoch != 0 ? flow__end(n, pass, e) : e;
 }
 
-static int index_of(const struct obj_meta *m)
+int flow__slice_index_of(const struct obj_meta *m)
 {
         struct str about = store_slice_about_of(m);
         return about.n == 1 && (unsigned char)about.p[0] < LAYOUT_SLICES_MAX ? about.p[0] : -1;
@@ -81,7 +81,9 @@ struct err *flow__slice_index(struct node *n, uint64_t bid, const struct layout_
         struct err *e = store_head(n->store, &key, &a, &m);
         if (e != NULL && e->code != ERR_NOT_FOUND && !flow__is_damage(e))
                 return e;
-        *ret = e == NULL && !(m.chunks > 0 && store_lacks_chunks(n->store, &key)) ? index_of(&m) : -1;
+        *ret = e == NULL ? flow__slice_index_of(&m) : -1;
+        if (*ret >= 0 && m.chunks > 0 && store_lacks_chunks(n->store, &key))
+                *ret |= SLICE_PARTIAL;
         err_free(e);
         return NULL;
 }
@@ -93,7 +95,7 @@ struct err *flow__slice_open(struct node *n, uint64_t bid, const struct layout_r
         struct obj_key key = flow__slice_key(bid, ref, memory);
         struct content *c;
         TRY(store_open_object(n->store, &key, &c));
-        if (index_of(content_meta(c)) != (int)index) {
+        if (flow__slice_index_of(content_meta(c)) != (int)index) {
                 content_unref(c);
                 return err_static(ERR_NOT_FOUND);
         }

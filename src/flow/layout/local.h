@@ -27,7 +27,10 @@ MUST_CHECK struct err *flow__slice_begin(struct node *n, uint64_t bid, const str
 /* Commits it durably as the slice with this index, and ends the put whatever the outcome. If `epoch` is
  * not 0, it is committed under that epoch only, because another owner may count on the slice that it replaces. */
 MUST_CHECK struct err *flow__slice_commit(struct node *n, struct put *put, unsigned index, uint64_t epoch);
-/* The index of the slice that is here, or -1 if there is none or its record is damaged. */
+#define SLICE_PARTIAL 0x80 /* added to the index of a slice that has chunks on a disk that is not in service */
+/* The index in a slice's record, or -1. */
+int flow__slice_index_of(const struct obj_meta *m);
+/* The index of the slice that is here, possibly with SLICE_PARTIAL, or -1 if there is none or its record is damaged. */
 MUST_CHECK struct err *flow__slice_index(struct node *n, uint64_t bid, const struct layout_ref *ref, int *ret);
 /* Opens the slice with this index. NOT_FOUND. */
 MUST_CHECK struct err *flow__slice_open(struct node *n, uint64_t bid, const struct layout_ref *ref, unsigned index,

@@ -23,6 +23,8 @@
 struct input {
         enum { NOWHERE, HERE, AT_PEER } where;
         bool failed; /* at the place that a survey gave, so it is not tried again */
+        /* A slice that lacks chunks is not given up. After a failed read, it is used only if the others do not suffice. */
+        enum { COMPLETE, PARTIAL, IN_GAP } state;
         struct rpc_peer peer;
         struct content *content;
         struct read_ahead ahead;   /* of `content` */
@@ -40,6 +42,7 @@ struct slice_reader {
         char *table;               /* null: the layout has none */
         unsigned surveys;          /* 1: the likely targets were asked; 2: all were */
         uint64_t run, next, until; /* of the object: sequential reads began at `run`, and will reach `until` */
+        uint64_t computes_until;   /* not 0: it computes a slice of this target up to this offset */
         /* While decoding: */
         struct ec_codec *codec;
         unsigned char *pieces; /* `width` of them, EC_UNIT apart */
@@ -50,6 +53,10 @@ struct slice_reader {
 /* How far a slice will be read. Decoding needs whole pieces. */
 static uint64_t slice_end(const struct slice_reader *r, unsigned slice)
 {
+        if (r->in[slice].state == IN_GAP) /* a longer request could fail on a later gap */
+                return 0;
+        if (r->computes_until > 0)
+                return r->computes_until;
         if (r->segments.runs == NULL)
                 return flow__table_size(r->ref.layout);
         struct position last = ec_position_of(&r->segments, r->until - 1);
@@ -71,6 +78,23 @@ static void assign(struct slice_reader *r, struct input *in, const struct snapsh
         flow__pin(r->node, &r->pin, r->ref.layout, m);
 }
 
+/* Uses either the complete or the partial slices of a survey. */
+static void assign_found(struct slice_reader *r, const struct snapshot *s, const struct slice_survey *found, bool partial)
+{
+        for (unsigned i = 0; i < s->member_count; i++) {
+                const struct cluster_member *m = &s->members[i];
+                if (found->has_some[i] == 0 || (found->has[i] == 0) != partial)
+                        continue;
+                struct input *in = &r->in[found->has_some[i] - 1];
+                bool same = in->peer.port == m->port && strcmp(in->peer.host, m->host) == 0;
+                if (in->where != NOWHERE ? !same : same && in->failed && !partial)
+                        continue;
+                if (in->where == NOWHERE)
+                        assign(r, in, s, m);
+                in->state = partial ? PARTIAL : COMPLETE;
+        }
+}
+
 static struct err *survey(struct slice_reader *r)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(r->node->cluster);
@@ -80,16 +104,13 @@ static struct err *survey(struct slice_reader *r)
         arena_init(&a, 4096, 0);
         if (b == NULL)
                 return err_new(ERR_BUCKET_NOT_FOUND, "the bucket was removed");
-        TRY(flow__slice_survey(r->node, s, b, &r->ref, 1, r->surveys++ == 0 ? SURVEY_PLACED : SURVEY_ALL, &a, &found));
+        enum survey_reach reach = r->surveys++ == 0 ? SURVEY_PLACED : SURVEY_ALL;
+        TRY(flow__slice_survey(r->node, s, b, &r->ref, 1, r->computes_until > 0 ? SURVEY_PEERS : reach, &a, &found));
         for (unsigned i = 0; i < r->width; i++)
                 if (r->in[i].stream == NULL && r->in[i].content == NULL)
                         r->in[i].where = NOWHERE;
-        for (unsigned i = 0; i < s->member_count; i++) {
-                struct input *in = found.has[i] != 0 ? &r->in[found.has[i] - 1] : NULL;
-                if (in != NULL && in->where == NOWHERE && !(in->failed && in->peer.port == s->members[i].port &&
-                                                            strcmp(in->peer.host, s->members[i].host) == 0))
-                        assign(r, in, s, &s->members[i]);
-        }
+        assign_found(r, s, &found, false);
+        assign_found(r, s, &found, true);
         return NULL;
 }
 
@@ -163,12 +184,16 @@ static bool read_slice(struct slice_reader *r, unsigned slice, uint64_t from, vo
                 disconnect(in);
                 e = try_slice(r, slice, from, p, length);
         }
+        if (in->state != COMPLETE)
+                in->state = e == NULL ? PARTIAL : IN_GAP;
         if (e == NULL)
                 return true;
         if (in->where == HERE && flow__is_damage(e))
                 flow__mend_later(r->node, r->bid, &r->ref);
-        in->failed |= r->surveys > 0 && in->where != NOWHERE;
-        in->where = NOWHERE;
+        if (in->state == COMPLETE) {
+                in->failed |= r->surveys > 0 && in->where != NOWHERE;
+                in->where = NOWHERE;
+        }
         disconnect(in);
         if (in->content != NULL)
                 content_unref(in->content);
@@ -191,9 +216,11 @@ static struct err *gather(struct slice_reader *r, const struct position *at, uin
 {
         uint32_t have = 0;
         for (;;) {
-                for (unsigned i = 0; i < r->width && (unsigned)__builtin_popcount(have) < r->data; i++)
-                        if (!(have >> i & 1) && read_slice(r, i, at->stripe, r->pieces + (size_t)i * EC_UNIT, at->piece))
-                                have |= UINT32_C(1) << i;
+                for (int gaps = 0; gaps <= 1; gaps++)
+                        for (unsigned i = 0; i < r->width && (unsigned)__builtin_popcount(have) < r->data; i++)
+                                if (!(have >> i & 1) && (r->in[i].state == IN_GAP) == gaps &&
+                                    read_slice(r, i, at->stripe, r->pieces + (size_t)i * EC_UNIT, at->piece))
+                                        have |= UINT32_C(1) << i;
                 if ((unsigned)__builtin_popcount(have) == r->data)
                         break;
                 if (r->surveys >= 2)
@@ -205,21 +232,19 @@ static struct err *gather(struct slice_reader *r, const struct position *at, uin
         return NULL;
 }
 
-static struct err *load_stripe(struct slice_reader *r, const struct position *at)
+/* Reads or computes the pieces of a set of at most D slices. */
+static struct err *load_pieces(struct slice_reader *r, const struct position *at, uint32_t wanted)
 {
         unsigned have[BUCKET_DATA_SLICES_MAX], want[BUCKET_DATA_SLICES_MAX], nhave = 0, nwant = 0;
         unsigned char *from[BUCKET_DATA_SLICES_MAX], *to[BUCKET_DATA_SLICES_MAX];
         struct ec_decoder *decoder;
         uint32_t read;
-        if (r->stripe == at->stripe)
-                return NULL;
-        r->stripe = UINT64_MAX;
         TRY(gather(r, at, &read));
         for (unsigned i = 0; i < r->width; i++) {
                 if (read >> i & 1) {
                         from[nhave] = r->pieces + (size_t)i * EC_UNIT;
                         have[nhave++] = i;
-                } else if (i < r->data) {
+                } else if (wanted >> i & 1) {
                         to[nwant] = r->pieces + (size_t)i * EC_UNIT;
                         want[nwant++] = i;
                 }
@@ -229,6 +254,15 @@ static struct err *load_stripe(struct slice_reader *r, const struct position *at
                 ec_decode(decoder, at->piece, from, to);
                 ec_decoder_free(decoder);
         }
+        return NULL;
+}
+
+static struct err *load_stripe(struct slice_reader *r, const struct position *at)
+{
+        if (r->stripe == at->stripe)
+                return NULL;
+        r->stripe = UINT64_MAX;
+        TRY(load_pieces(r, at, (UINT32_C(1) << r->data) - 1));
         r->stripe = at->stripe;
         return NULL;
 }
@@ -356,4 +390,31 @@ struct err *flow__slices_source(struct node *n, uint64_t bid, const struct layou
         *ret = (struct flow_source){ .size = size };
         TRY(flow__slices_open(n, bid, ref, size, &ret->reader));
         return select_range(ret->reader.arg, 0, size);
+}
+
+/* Each byte of a slice depends only on the bytes at the same offset in the other slices, so stripes do not matter. */
+static struct err *compute(struct slice_reader *r, unsigned index, uint64_t offset, char *p, size_t length)
+{
+        ASSERT(index < r->width && length > 0);
+        r->computes_until = offset + length;
+        for (unsigned i = 0; i < r->width; i++)
+                if (r->in[i].where == HERE)
+                        r->in[i].where = NOWHERE;
+        TRY(start_decoding(r));
+        for (size_t done = 0; done < length; done += EC_UNIT) {
+                const struct position at = { .stripe = offset + done, .piece = (uint32_t)MIN(length - done, (size_t)EC_UNIT) };
+                TRY(load_pieces(r, &at, UINT32_C(1) << index));
+                memcpy(p + done, r->pieces + (size_t)index * EC_UNIT, at.piece);
+        }
+        return NULL;
+}
+
+struct err *flow__slices_compute(struct node *n, uint64_t bid, const struct layout_ref *ref, unsigned index,
+                                 uint64_t offset, void *p, size_t length)
+{
+        struct flow_reader reader = { .ops = NULL };
+        TRY(flow__slices_open(n, bid, ref, length, &reader));
+        struct err *e = compute(reader.arg, index, offset, p, length);
+        flow_reader_close(reader);
+        return e;
 }

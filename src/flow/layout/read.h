@@ -16,6 +16,9 @@ MUST_CHECK struct err *flow__slices_open(struct node *n, uint64_t bid, const str
 /* Opens all of a version as a source. The caller closes its reader, also after an error. */
 MUST_CHECK struct err *flow__slices_source(struct node *n, uint64_t bid, const struct layout_ref *ref, uint64_t size,
                                            struct flow_source *ret);
+/* Computes a range of one slice from the slices of other targets. It does not use this target's store. */
+MUST_CHECK struct err *flow__slices_compute(struct node *n, uint64_t bid, const struct layout_ref *ref, unsigned index,
+                                            uint64_t offset, void *p, size_t length);
 /* The layout's table of segments after a read or a selection; empty if it has none. */
 struct str flow__slices_table(const struct slice_reader *r);
 

@@ -2,6 +2,7 @@
 #include "flow/layout/repair.h"
 
 #include "flow/layout/calls.h"
+#include "flow/layout/patch.h"
 #include "flow/layout/read.h"
 #include "flow/layout/sizes.h"
 #include "flow/layout/write.h"
@@ -102,7 +103,7 @@ struct err *flow__layout_diagnose(struct node *n, const struct snapshot *s, cons
         unsigned needed = layout_data(ref->layout);
         arena_init(&a, 4096, 0);
         AUTO_ERR struct err *unknown = flow__slice_survey(n, s, b, ref, 1, SURVEY_ALL, &a, &survey);
-        if (unknown != NULL || flow__slices_distinct(s, survey.has, NULL) < needed) /* the version may have been replaced */
+        if (unknown != NULL || flow__slices_distinct(s, survey.has_some, NULL) < needed) /* the version may have been replaced */
                 return e;
         verify_slices(n, s, &key, &a, &survey);
         unsigned intact = flow__slices_distinct(s, survey.has, NULL);
@@ -132,9 +133,10 @@ static struct err *repair_locked(struct node *n, const struct snapshot *s, const
         TRY(flow__slice_survey(n, s, b, ref, 1, SURVEY_PLACED, &a, &survey));
         if (flow__slices_distinct(s, survey.has, NULL) < needed)
                 TRY(flow__slice_survey(n, s, b, ref, 1, SURVEY_ALL, &a, &survey));
-        unsigned anywhere = flow__slices_distinct(s, survey.has, NULL);
+        unsigned anywhere = flow__slices_distinct(s, survey.has_some, NULL);
         if (damaged != NULL)
                 survey.has[damaged - s->members] = 0;
+        flow__slices_patch(n, s, b->bid, ref, &t, damaged, &survey);
         if (flow__slices_distinct(s, survey.has, &t) < t.n) {
                 TRY(find_size(n, s, b, ref, anywhere < needed, &size));
                 if (size == 0)

@@ -10,6 +10,7 @@
 #include "flow/replica/receive.h"
 #include "flow/replica/routes.h"
 #include "flow/replica/sync.h"
+#include "store/chunks.h"
 #include "store/read_ahead.h"
 
 #define SEND_STEP ((uint64_t)256 * 1024)
@@ -160,6 +161,18 @@ static struct err *do_send(struct rpc_req *rq)
         return NULL;
 }
 
+static struct err *do_patch(struct rpc_req *rq)
+{
+        const struct node *n = rq->ctx;
+        char memory[SLICE_NAME_MAX];
+        struct layout_ref ref;
+        uint64_t bid;
+        TRY(read_ref(rq, &bid, &ref));
+        const struct obj_key key = flow__slice_key(bid, &ref, memory);
+        TRY(store_repair_chunks(n->store, &key, rpc_query(rq, "verify").n > 0));
+        return rpc_reply_bytes(rq, STR(""));
+}
+
 /* ---- lists ---- */
 
 static struct err *do_survey(struct rpc_req *rq)
@@ -254,6 +267,8 @@ const struct rpc_route flow__layout_routes[] = {
         { .method = "GET", .path = "/data/layout/slice", .cls = POOL_PEER, .handle = do_send },
         { .method = "PUT", .path = "/data/layout/survey", .cls = POOL_PEER, .handle = do_survey },
         { .method = "PUT", .path = "/data/layout/release", .cls = POOL_PEER, .handle = do_release },
+        /* Its callers occupy workers of the class JOBS, and it waits for those of PEER. */
+        { .method = "PUT", .path = "/data/layout/patch", .cls = POOL_BACKEND, .handle = do_patch },
         { .method = "PUT", .path = "/data/layout/repair", .cls = POOL_JOBS, .handle = do_repair },
         { .method = "PUT", .path = "/data/layout/convert", .cls = POOL_JOBS, .handle = do_convert },
         { .method = "PUT", .path = "/data/layout/garbage", .cls = POOL_JOBS, .handle = do_garbage },

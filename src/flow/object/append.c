@@ -3,7 +3,10 @@
  * In a replicated bucket an append is an upload whose parts are the pieces (upload_records.h). Its handle is
  * "owner|<id of the upload>_<pieces so far>||". Elsewhere the pieces gather in one file on the target that the handle
  * names, "<target>|<id of the store>||". If the object is another target's by the flush, the file is sent there as an
- * ordinary write. */
+ * ordinary write.
+ *
+ * An append to a large object is always such an upload. Its first piece links the files of the object, and the flush links
+ * those of all pieces. */
 #define LOG_FOLDER "flow"
 #include <stdio.h>
 
@@ -13,11 +16,13 @@
 #include "flow/object/commit.h"
 #include "flow/object/parts_crypt.h"
 #include "flow/object/parts_reader.h"
+#include "flow/object/reuse.h"
 #include "flow/object/upload_finished.h"
 #include "flow/object/upload_quota.h"
 #include "flow/object/write.h"
 
 #define FLUSH_TRIES 8u
+#define MEAN_FILE_MIN ((uint64_t)128 << 10) /* data in smaller files is copied, which merges them */
 
 /* Both parts are empty for an empty handle. */
 static struct err *parse_handle(struct str handle, struct str *ret_target, struct str *ret_id)
@@ -125,6 +130,35 @@ static struct err *begin_replicated(struct node *n, const struct bucket *b, stru
         return begin_piece(n, b, name, str_of(id), 0, ret);
 }
 
+/* Makes the object the first piece. *ret_done stays false if this target cannot link its files. */
+static struct err *begin_linked(struct node *n, const struct bucket *b, const struct flow_origin *origin, struct flow_append *ret,
+                                bool *ret_done)
+{
+        AUTO_ARENA struct arena a;
+        AUTO_UPLOAD struct upload_record u = { .node = NULL };
+        char id[FLOW_UPLOAD_ID_MAX];
+        struct content *old;
+        struct flow_part first = { .node = n, .counted = { .node = n, .bid = b->bid } };
+        arena_init(&a, 1024, 0);
+        TRY(flow__upload_count(&first, origin->size));
+        TRY(flow__upload_new(n, b, origin->key.name, UPLOAD_APPEND, STR_NONE, id));
+        TRY(open_replicated(n, b, origin->key.name, str_of(id), false, &a, &u));
+        first.bid = u.uploads->bid;
+        const struct obj_key key = { first.bid, flow__part_name(str_of(u.parts), 1, first.name) };
+        AUTO_ERR struct err *unlinked = flow__origin_link(n, origin, &key, &first.put, &old);
+        if (unlinked == NULL) {
+                struct flow_source data = flow__content_source(old);
+                data.origin = origin;
+                struct err *e = flow__upload_part_commit(&first, &data, CKSUM_NONE, STR_NONE);
+                content_unref(old);
+                if (err_code(e) != ERR_CONFLICT) /* otherwise the disks have changed, and nothing was done */
+                        TRY(e);
+                unlinked = e;
+        }
+        *ret_done = unlinked == NULL;
+        return begin_piece(n, b, origin->key.name, str_of(id), *ret_done, ret);
+}
+
 static void set_local_handle(struct node *n, const char *id, struct flow_append *a)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
@@ -160,10 +194,17 @@ static struct err *begin_new(struct node *n, const struct bucket *b, const struc
         err_free(e);
         if (by.kind == ENCRYPTION_NONE)
                 by = flow_object_encryption(old.meta.custom);
-        e = flow_uploads_are_replicated(s, b) ? begin_replicated(n, b, key->name, &by, ret)
-                                               : begin_local(n, key, STR_NONE, by.kind != ENCRYPTION_NONE, &by, ret);
+        struct flow_origin origin;
+        bool linked = false;
+        if (by.kind == ENCRYPTION_NONE && old.meta.chunks <= MIN(old.meta.size / MEAN_FILE_MIN, (uint64_t)STORE_CHUNKS_MAX / 2) &&
+            flow_origin_of(n, b, key->name, &old, b, &origin) != NULL)
+                e = begin_linked(n, b, &origin, ret, &linked);
+        else if (flow__uploads_have_records(n, s, b))
+                e = begin_replicated(n, b, key->name, &by, ret);
+        else
+                e = begin_local(n, key, STR_NONE, by.kind != ENCRYPTION_NONE, &by, ret);
         struct flow_source source = flow__source_of(&old);
-        if (e == NULL && source.size > 0)
+        if (e == NULL && source.size > 0 && !linked)
                 e = flow__source_each(&source, to_append, ret);
         flow_object_close(&old);
         return e;
@@ -303,7 +344,18 @@ static struct err *kept_metadata(struct node *n, const struct bucket *b, struct 
         return buf_err(pairs);
 }
 
-/* A plain file becomes the object where it is. Anything else is written like the body of a PUT.
+static bool links_pieces(const struct flush *f)
+{
+        const struct bucket_props *p = &f->bucket->props;
+        if (f->data.parts == NULL || f->plaintext.by.kind != ENCRYPTION_NONE || f->data.size < REUSE_MIN ||
+            f->data.parts->n > f->data.size / MEAN_FILE_MIN)
+                return false;
+        /* The pieces are spread, which an only copy must not be unless its bucket asks for that. */
+        return flow__uploads_can_link(f->node, f->upload.snap, f->bucket) &&
+               (f->data.size >= p->chunks.objsize_limit || flow_uploads_are_replicated(f->upload.snap, f->bucket));
+}
+
+/* Plain files become the object where they are. Anything else is written like the body of a PUT.
  * PRECONDITION: the object has changed meanwhile. */
 static struct err *write_object(struct flush *f)
 {
@@ -316,11 +368,11 @@ static struct err *write_object(struct flush *f)
         o.key = &key;
         if (!by_default) /* an encrypted append makes an encrypted object */
                 TRY(flow_key_new(f->node, &f->plaintext.by, NULL, false, &key));
-        if (f->data.unfinished != NULL && !by_default && flow__commits_in_place(f->node, f->bucket)) {
+        if ((f->data.unfinished != NULL || links_pieces(f)) && !by_default && flow__commits_in_place(f->node, f->bucket)) {
                 TRY(compute_checksum(f, f->bucket->props.checksum.type));
                 struct flow_version v = { .data = f->data, .options = &o, .cksum_type = f->cksum_type, .cksum = f->cksum };
                 struct err *e = flow__commit(f->node, f->bucket, f->name, &v, &f->arena);
-                if (err_code(e) != ERR_NOT_OWNER)
+                if (err_code(e) != ERR_NOT_OWNER || f->local == NULL)
                         return e;
                 err_free(e);
         }

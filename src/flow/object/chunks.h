@@ -19,6 +19,10 @@ static inline uint64_t flow_chunk_size(const struct bucket_props *p, uint64_t si
         uint64_t limit = flow_chunk_limit(p);
         return limit > 0 && size >= limit ? p->chunks.chunk_size : 0;
 }
+/* Checks that all data of an object that was opened as it is stored still exists. It reads data only if some is missing,
+ * or if another target has the object. CORRUPT: data is lost. Any other error leaves that open. Workers. */
+MUST_CHECK struct err *flow_object_check(struct node *n, const struct bucket *b, struct str name,
+                                         struct flow_object *o);
 /* Tells the store which data to spread, and where other nodes have it. Once, at the start. */
 void flow__chunks_connect(struct node *n);
 

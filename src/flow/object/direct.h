@@ -8,8 +8,6 @@
  * requires flow_put_begin(). Loops. */
 bool flow_put_small_now(struct node *n, const struct snapshot *s, const struct bucket *b, struct str name, struct str data,
                         const struct put_attrs *attrs, store_put_done_fn *done, void *arg) MUST_CHECK;
-/* Stores this target's copy of an object in chunks of this size, or in one piece (0). Errors of store_repack(). Workers. */
-MUST_CHECK struct err *flow_repack(struct node *n, const struct bucket *b, struct str name, uint64_t chunk_size);
 /* Deletes this target's part of every bucket, when it leaves the cluster. Workers. */
 MUST_CHECK struct err *flow_drop_all_data(struct node *n, const struct snapshot *s);
 

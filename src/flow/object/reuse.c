@@ -8,9 +8,6 @@
 #include "flow/own/begin.h"
 #include "flow/own/cause.h"
 
-#define REUSE_MIN                                                                                  \
-        ((uint64_t)8 << 20) /* smaller data is copied, which takes fewer syncs and calls */
-
 const struct flow_origin *flow_origin_of(struct node *n, const struct bucket *from, struct str key,
                                          const struct flow_object *o, const struct bucket *to,
                                          struct flow_origin *memory)

@@ -4,6 +4,9 @@
 
 #include "flow/own/origin.h"
 
+/* Smaller data is copied, which takes fewer syncs and calls. */
+#define REUSE_MIN ((uint64_t)8 << 20)
+
 /* Describes an open object in `memory`, which borrows the key. Null: a copy into `to` cannot reuse its files. */
 const struct flow_origin *flow_origin_of(struct node *n, const struct bucket *from, struct str key,
                                          const struct flow_object *o, const struct bucket *to,

@@ -1,6 +1,6 @@
 /* flow/object/upload.c: multipart uploads until their completion, which is in complete.c.
  *
- * An upload to a replicated bucket is replicated too (upload_records.h). Any other is stored on the target where it began,
+ * An upload to a bucket with replicas or chunks has records (upload_records.h). Any other is stored on the target where it began,
  * and its id is "<id of the store><digest of that target, base 36>". */
 #include "flow/object/upload.h"
 
@@ -76,7 +76,7 @@ struct err *flow_upload_create(struct node *n, const struct bucket *b, struct st
                 TRY(flow_pair_set(custom, CUSTOM_SEALED, str_of(data_key.pair), &keyed));
                 custom = buf_str(&keyed);
         }
-        if (flow_uploads_are_replicated(s, b))
+        if (flow__uploads_have_records(n, s, b))
                 return flow__upload_new(n, b, name, UPLOAD_MULTIPART, custom, ret_id);
         TRY(store_upload_create(n->store, &key, custom, id));
         snprintf(ret_id, FLOW_UPLOAD_ID_MAX, "%s%s", id, str_base36(s->target->digest, digest));

@@ -30,6 +30,16 @@ bool flow_uploads_are_replicated(const struct snapshot *s, const struct bucket *
         return s->feature_level >= FEATURE_LEVEL_REDUNDANCY && b->props.redundancy > 1 && flow__expected_targets(s) > 1;
 }
 
+bool flow__uploads_can_link(struct node *n, const struct snapshot *s, const struct bucket *b)
+{
+        return s->feature_level >= FEATURE_LEVEL_8 && !b->props.mirror.enabled && flow__commits_in_place(n, b);
+}
+
+bool flow__uploads_have_records(struct node *n, const struct snapshot *s, const struct bucket *b)
+{
+        return flow_uploads_are_replicated(s, b) || (b->props.chunks.objsize_limit > 0 && flow__uploads_can_link(n, s, b));
+}
+
 /* ---- the system buckets ---- */
 
 static struct str redundancy_text(unsigned copies, unsigned data_slices, char memory[static REDUNDANCY_TEXT_MAX])
@@ -77,7 +87,7 @@ static struct err *do_create(struct rpc_req *rq)
         uint64_t copies, data_slices;
         TRY(rpc_query_u64(rq, "copies", 0, &copies));
         TRY(rpc_query_u64(rq, "data", 0, &data_slices));
-        if (copies < 2 || copies > BUCKET_COPIES_MAX || data_slices == 1 || data_slices > BUCKET_DATA_SLICES_MAX)
+        if (copies < (data_slices > 0 ? 2 : 1) || copies > BUCKET_COPIES_MAX || data_slices == 1 || data_slices > BUCKET_DATA_SLICES_MAX)
                 return err_new(ERR_MALFORMED, "no bucket can have this redundancy");
         TRY(create_here(rq->ctx, (unsigned)copies, (unsigned)data_slices));
         return rpc_reply_bytes(rq, STR(""));
@@ -175,13 +185,16 @@ struct err *flow__upload_new(struct node *n, const struct bucket *b, struct str 
         AUTO_BUF struct buf pairs = BUF_INIT;
         char memory[REDUNDANCY_TEXT_MAX], random[UPLOAD_RANDOM_ID + 1], text[24];
         struct put *put;
-        TRY(ensure_bucket(n, &b->props, redundancy_text(b->props.redundancy, b->props.data_slices, memory)));
+        static const struct bucket_props one_copy = { .redundancy = 1 };
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        const struct bucket_props *like = flow_uploads_are_replicated(s, b) ? &b->props : &one_copy;
+        TRY(ensure_bucket(n, like, redundancy_text(like->redundancy, like->data_slices, memory)));
         random_id(random, UPLOAD_RANDOM_ID);
         snprintf(ret_id, FLOW_UPLOAD_ID_MAX, "%s_%s", random, memory);
         TRY(locate(n, b, name, kind, str_of(ret_id), &u));
-        if (u.uploads->props.redundancy != b->props.redundancy || u.uploads->props.data_slices != b->props.data_slices)
+        if (bucket_copies(&u.uploads->props) != like->redundancy || u.uploads->props.data_slices != like->data_slices)
                 return err_new(ERR_CONFLICT, "ais://%s stores unfinished uploads, and its redundancy was changed: set it back to %s",
-                               u.uploads->bck.name, bucket_redundancy_text(&b->props, text));
+                               u.uploads->bck.name, bucket_redundancy_text(like, text));
         add_pair(&pairs, PAIR_CUSTOM, custom);
         add_pair(&pairs, PAIR_NAME, name);
         TRY(buf_err(&pairs));
@@ -439,9 +452,14 @@ struct err *flow__uploads_list(struct node *n, const struct bucket *b, bool owne
         AUTO_LISTING struct listing l = { .snap = s, .arena = a, .owned = owned };
         char prefix[UPLOAD_KEY_TARGET_AT + 1];
         snprintf(prefix, sizeof(prefix), UPLOAD_KEY_MAGIC "%c/%016lx/", UPLOAD_MULTIPART, (unsigned long)b->bid);
-        for (size_t at = 0; (l.uploads = flow_next_uploads_bucket(s, &at)) != NULL;)
-                TRY(list(n, &l, (struct flow_list_options){ .prefix = str_of(prefix), .local = owned && has_all_it_owns(n, &l) },
-                         visit_upload));
+        for (size_t at = 0; (l.uploads = flow_next_uploads_bucket(s, &at)) != NULL;) {
+                struct err *e = list(n, &l, (struct flow_list_options){ .prefix = str_of(prefix), .local = owned && has_all_it_owns(n, &l) },
+                                     visit_upload);
+                /* The uploads that have one copy do not make the listing of a replicated bucket depend on every target. */
+                if (err_code(e) != ERR_UNAVAILABLE || l.uploads->props.redundancy > 1 || !flow_uploads_are_replicated(s, b))
+                        TRY(e);
+                err_free(e);
+        }
         *ret = keep_array(&l, &l.about);
         *ret_n = (unsigned)(l.about.n / sizeof(**ret));
         return l.failed ? err_static(ERR_NO_MEMORY) : NULL;

@@ -211,7 +211,7 @@ static uint32_t slices_anywhere(const struct layout_ref *ref)
         for (struct cluster *c = w.t; c < w.t + TARGETS; c++) {
                 int index = -1;
                 require(!c->member || flow__slice_index(&c->node, w.bucket.bid, ref, &index) == NULL, "a slice cannot be read");
-                found |= index >= 0 ? UINT32_C(1) << index : 0;
+                found |= index >= 0 && !(index & SLICE_PARTIAL) ? UINT32_C(1) << index : 0;
         }
         return found;
 }
@@ -657,6 +657,8 @@ static void begin(void)
                 w.level = FEATURE_LEVEL_REDUNDANCY;
         if (sim.may_lose && rnd(2) == 0 && DISKS_KEEP_RECORDS)
                 disks_open(rnd(2) ? an_owner(&(struct history){ .name = STR("a") }) : &w.t[rnd(members)]);
+        if (disks.target != NULL && copies > 1 && sim.seed % 3 == 0)
+                disks_spread();
         memset(sim.releases, 0, sizeof(sim.releases));
         w.bucket.props.data_slices = choose_slices(copies);
         if (coded)
@@ -864,6 +866,7 @@ int main(void)
                 cmocka_unit_test(test_source_crashes_during_a_copy),
                 cmocka_unit_test(test_holder_returns_with_an_old_copy),
                 cmocka_unit_test(test_owner_returns_with_a_deleted_version),
+                cmocka_unit_test(test_spread_data_loses_a_disk),
                 cmocka_unit_test(test_disk_returns_with_a_deleted_version),
                 cmocka_unit_test(test_disk_returns_after_its_name_has_moved),
                 cmocka_unit_test(test_disk_returns_after_a_purge),

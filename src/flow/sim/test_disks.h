@@ -5,6 +5,8 @@
 #ifndef ORLOP_FLOW_SIM_TEST_DISKS_H
 #define ORLOP_FLOW_SIM_TEST_DISKS_H
 
+#include "flow/object/chunks.h"
+#include "store/chunks.h"
 #include "store/disks/background.h"
 
 #ifdef ORLOP_STORE_MEM /* a disk would return empty, without any sign of that */
@@ -41,6 +43,16 @@ static void disks_open(struct cluster *c)
         replace_store(c, disks.store);
 }
 
+/* From now on, each file or slice has chunks on both disks. */
+static void disks_spread(void)
+{
+        SAY("data is spread");
+        flow__chunks_connect(&disks.target->node);
+        w.level = FEATURE_LEVEL_8;
+        w.bucket.props.chunks.objsize_limit = SMALL_MAX + 1;
+        w.bucket.props.chunks.chunk_size = 3 * SMALL_MAX / 2;
+}
+
 static void disks_close(void)
 {
         if (disks.target == NULL)
@@ -51,7 +63,7 @@ static void disks_close(void)
         disks.target = NULL;
 }
 
-/* The one that has the first name, if any has. */
+/* The one that has the first name, if any has. In even seeds, a spread version loses its other disk instead. */
 static void disk_fails(void)
 {
         AUTO_ARENA struct arena a;
@@ -59,7 +71,7 @@ static void disk_fails(void)
         bool changed;
         arena_init(&a, 4096, 0);
         AUTO_ERR struct err *e = store_record_head(disks.store, &(struct obj_key){ w.bucket.bid, histories->name }, &a, &head);
-        disks.away = disks.paths[e == NULL ? head.mountpath : rnd(2)];
+        disks.away = disks.paths[e == NULL ? head.mountpath ^ (w.level >= FEATURE_LEVEL_8 && sim.seed % 2 == 0) : rnd(2)];
         SAY("disk %s of %s fails", strrchr(disks.away, '/') + 1, disks.target->id);
         flow__staged_expire(&disks.target->node, INT64_MAX);
         require(store_mountpath_fail(disks.store, disks.away, &changed) == NULL && changed, "a disk cannot fail");

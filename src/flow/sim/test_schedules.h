@@ -217,6 +217,29 @@ static void test_disk_is_lost_while_the_other_holder_is_down(void **state)
         end();
 }
 
+/* A keeps the record of its copy or slice. After the repair, its data must replace that of B. */
+static void test_spread_data_loses_a_disk(void **state)
+{
+        (void)state;
+        for (unsigned data_slices = 0; data_slices <= 2; data_slices += 2) {
+                uint64_t lacking;
+                start(4, 2, data_slices, false);
+                disks_open(A);
+                disks_spread();
+                world_inform_all();
+                must_write(PUT_SLICED);
+                lose_disk(A);
+                uint64_t bid = w.bucket.bid | (data_slices > 0 ? BID_SLICES | BID_LAYOUTS : 0);
+                require(store_count_lacking(disks.store, bid, &lacking) == NULL && lacking == 1, "no chunk was lost");
+                require(request(READ, A, histories), "a lost chunk fails a read");
+                require(rebalance_all(), "the loss of a disk is not repaired");
+                require(store_count_lacking(disks.store, bid, &lacking) == NULL && lacking == 0, "a chunk was not repaired");
+                down(B);
+                require(request(READ, A, histories), "the repaired data cannot be read");
+                end();
+        }
+}
+
 static void test_disk_returns_with_a_deleted_version(void **state)
 {
         (void)state;

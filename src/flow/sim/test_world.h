@@ -25,6 +25,7 @@
 #include "flow/own/pins.h"
 #include "flow/own/test_docs.h"
 #include "flow/replica/chain.h"
+#include "flow/replica/ranges.h"
 #include "flow/replica/routes.h"
 #include "flow/replica/stage.h"
 #include "meta/placement.h"
@@ -736,7 +737,7 @@ static void open_target(struct cluster *c)
                                                    flow__stage_routes,   flow__layout_routes,
                                                    flow__list_routes,    flow__coded_routes,
                                                    flow__join_routes,    flow__chain_routes,
-                                                   flow__write_id_routes,
+                                                   flow__write_id_routes, flow__range_routes,
                                                    flow__upload_finished_routes };
         char address[64];
         struct str host;

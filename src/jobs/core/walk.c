@@ -100,7 +100,8 @@ static void add_name(void *page, const struct flow_list_entry *e)
 {
         struct page *p = page;
 
-        if (!job__is_ours(p->snap, p->bucket, e->name) || (p->walk->versions && !p->walk->versions(p->walk->arg, e->meta)))
+        if ((!p->walk->held && !job__is_ours(p->snap, p->bucket, e->name)) ||
+            (p->walk->versions && !p->walk->versions(p->walk->arg, e->meta)))
                 return;
         p->names[p->n] = str_arena(p->arena, e->name);
         p->no_memory |= p->names[p->n++].p == NULL;

@@ -16,6 +16,7 @@ struct job_walk {
         bool total; /* the job is over when all are visited: they are counted, for who watches */
         bool far;  /* each visit waits for a cloud: many more at a time */
         bool here; /* of a bucket that lives in a cloud: only what lies here; else all that the cloud has */
+        bool held;    /* it also visits names of other owners, of which this node may have a copy */
         bool unmoved; /* a kind that works on its own disks also visits objects that have not moved here yet */
         /* Not null: visits the keys of all versions that it accepts, given `arg`; also in a removed bucket that is retained. */
         bool (*versions)(void *arg, const struct obj_meta *m);

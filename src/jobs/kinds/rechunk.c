@@ -1,13 +1,16 @@
 /* jobs/kinds/rechunk.c: rechunk: has the contents of a bucket's objects lie in chunks, or as one, as their sizes ask for.
  *
+ * Each target changes its own copies and slices.
  * Only files change: stamps, versions and what readers see stay. An object that is written meanwhile lies as its writer
  * left it. What can not be done for one object is noted, and the job goes on; a full disk ends it.
  *
  * The job that a change of chunks.* starts reads the properties for each object, so it excludes no other. */
 #include "flow/object/chunks.h"
-#include "flow/object/direct.h"
+#include "jobs/core/attempt.h"
 #include "jobs/core/launch.h"
+#include "jobs/core/names.h"
 #include "jobs/core/walk.h"
+#include "store/slices.h"
 
 #include <stdio.h>
 
@@ -35,25 +38,27 @@ static uint64_t chunk_size_for(struct job *j, uint64_t bid, const struct rechunk
         return r->limit > 0 && size >= r->limit ? r->chunk : 0;
 }
 
-static struct err *repack(struct job *j, const struct bucket *b, struct str name, const struct rechunk *r)
+static struct err *repack(struct job *j, const struct obj_key *key, bool fast, const struct rechunk *r)
 {
         AUTO_ARENA struct arena arena;
+        struct store *store = job_node(j)->store;
         struct obj_meta meta;
+        bool changed;
 
         arena_init(&arena, 4096, 0);
-        TRY(flow_head_present(job_node(j), b, name, &arena, &meta));
-        TRY(flow_repack(job_node(j), b, name, chunk_size_for(j, b->bid, r, meta.size)));
-        job_progress(j, 1, meta.size);
-        return NULL;
+        TRY(store_head(store, key, &arena, &meta));
+        if (meta.deferred)
+                return err_new(ERR_UNSUPPORTED, STR_FMT " has not been copied to all of its targets yet", STR_ARG(key->name));
+        return store_repack(store, key, chunk_size_for(j, key->bid & ~(BID_SLICES | BID_LAYOUTS), r, meta.size), fast, &changed);
 }
 
-static struct err *visit(struct job *j, const struct bucket *b, struct str name, void *arg)
+static struct err *rechunk_key(struct job *j, const struct obj_key *key, bool fast, const struct rechunk *r)
 {
-        struct err *e = repack(j, b, name, arg);
+        struct err *e = repack(j, key, fast, r);
 
         for (unsigned i = 1; i < TRIES_MAX && err_code(e) == ERR_PRECONDITION; i++) {
                 err_free(e);
-                e = repack(j, b, name, arg);
+                e = repack(j, key, fast, r);
         }
         switch (err_code(e)) {
         case ERR_NOT_FOUND: /* deleted, or replaced, meanwhile */
@@ -70,6 +75,60 @@ static struct err *visit(struct job *j, const struct bucket *b, struct str name,
         }
 }
 
+/* An object counts once, at its owner. */
+static struct err *visit(struct job *j, const struct bucket *b, struct str name, void *arg)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(job_node(j)->cluster);
+        AUTO_ARENA struct arena arena;
+        struct obj_meta meta;
+
+        arena_init(&arena, 4096, 0);
+        if (!object_is_older(name) && job__is_ours(s, b, name)) {
+                struct err *e = flow_head_present(job_node(j), b, name, &arena, &meta);
+
+                if (err_code(e) != ERR_NOT_FOUND && err_code(e) != ERR_CORRUPT) /* those are met again below */
+                        TRY(e);
+                if (!e)
+                        job_progress(j, 1, meta.size);
+                err_free(e);
+        }
+        return rechunk_key(j, &(struct obj_key){ b->bid, name }, b->props.fast, arg);
+}
+
+/* Sets `key` to the first slice from it on whose object has the prefix, or empties it. No scan stays open during the work. */
+static struct err *find_slice(struct store *store, uint64_t bid, struct str prefix, struct buf *key)
+{
+        char memory[SLICE_NAME_MAX];
+        struct slices *it;
+        struct store_slice x;
+
+        TRY(store_slices_open(store, bid | BID_LAYOUTS, buf_str(key), false, &it));
+        buf_clear(key);
+        if (store_slices_next(it, &x) && str_starts(x.name, prefix))
+                buf_adds(key, store_slice_key(bid | BID_LAYOUTS, x.name, x.write, memory).name);
+        return err_first(store_slices_close(it), buf_err(key));
+}
+
+static struct err *rechunk_slices(struct job *j, uint64_t bid, struct str prefix, const struct rechunk *r)
+{
+        AUTO_BUF struct buf key = BUF_INIT;
+
+        for (buf_adds(&key, prefix); job_go_on(j); buf_addc(&key, SLICE_SEPARATOR)) {
+                TRY(buf_err(&key));
+                TRY(find_slice(job_node(j)->store, bid, prefix, &key));
+                if (key.n == 0)
+                        return NULL;
+                TRY(rechunk_key(j, &(struct obj_key){ bid | BID_SLICES | BID_LAYOUTS, buf_str(&key) }, false, r));
+        }
+        return job__cancelled();
+}
+
+static bool has_data(void *arg, const struct obj_meta *m)
+{
+        (void)arg;
+        return !m->marker && !m->tombstone && !m->moved;
+}
+
 static struct err *rechunk(struct job *j, void *plan)
 {
         const struct job_plan *p = plan;
@@ -77,7 +136,14 @@ static struct err *rechunk(struct job *j, void *plan)
         struct rechunk r = { .limit = 0 };
 
         TRY(job__plan_args(p, fields, ARRAY_LEN(fields), &r, &doc));
-        return job__each(j, &(struct job_walk){ .bid = p->bid, .sel = p->names, .fn = visit, .arg = &r, .total = true, .here = true });
+        TRY(job__each(j, &(struct job_walk){ .bid = p->bid, .sel = p->names, .fn = visit, .arg = &r, .total = true, .here = true,
+                                             .held = true, .versions = has_data }));
+        TRY(rechunk_slices(j, p->bid, p->names && p->names->sel.kind == SELECT_PREFIX ? p->names->sel.prefix : STR(""), &r));
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(job_node(j)->cluster);
+        if (snapshot_misses_target(s))
+                job_note_error(j, err_new(ERR_UNAVAILABLE, "a target is down, so its data was left as it is: "
+                                                           "run the job again when it is back"));
+        return NULL;
 }
 
 static struct err *fill(struct job_plan *p, const struct bucket *b, struct str prefix, const struct rechunk *r)

@@ -30,6 +30,12 @@ bool chunk_disk_is_usable(const struct mountpath *mp)
                !atomic_load(&mp->hangs_ns) && atomic_load(&mp->fault) == DISK_SOUND;
 }
 
+uint64_t chunk_disk_load(const struct mountpath *mp, uint64_t bytes)
+{
+        unsigned weight = atomic_load(&mp->share);
+        return bytes * 1024 / MAX(weight, 1u);
+}
+
 bool chunks_are_lacking(struct mountpath *home, struct str chunks)
 {
         for (struct record_chunk c; record_chunk_next(&chunks, &c);) {

@@ -13,6 +13,8 @@ struct mountpath *chunk_disk_enter(struct mountpath *home, struct content_id id)
 MUST_CHECK struct err *chunk_disk_absent(struct content_id id);
 /* Whether a disk takes new chunks. */
 bool chunk_disk_is_usable(const struct mountpath *mp);
+/* So many bytes in relation to the weight of their disk. */
+uint64_t chunk_disk_load(const struct mountpath *mp, uint64_t bytes);
 /* Whether one of these chunks is on a disk that is not in service. */
 bool chunks_are_lacking(struct mountpath *home, struct str chunks);
 /* Whether every guest is on a disk that takes new objects in this set. */

@@ -35,8 +35,7 @@ struct mountpath *joined_choose(struct joined *j, struct mountpath *home, uint64
         uint64_t least = UINT64_MAX;
         for (unsigned i = 0, n = atomic_load(&s->nmp); j->spreads && i < n; i++) {
                 struct mountpath *mp = s->mp[(home->index + turn % n + i) % n];
-                unsigned weight = atomic_load(&mp->share);
-                uint64_t load = j->bytes ? j->bytes[mp->index] * 1024 / MAX(weight, 1u) : 0;
+                uint64_t load = j->bytes ? chunk_disk_load(mp, j->bytes[mp->index]) : 0;
                 if (load < least && has_room(mp, size)) {
                         best = mp;
                         least = load;

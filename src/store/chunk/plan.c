@@ -7,6 +7,7 @@
 #define CHUNKS_USUAL_MAX                                                                           \
         4096u /* chunks grow so that an object has no more, unless its bucket sets their size */
 #define PART_MIN ((uint64_t)1 << 20)
+#define ROOM_CHECK_STEP ((uint64_t)1 << 20)
 
 void store_set_chunk_hooks(struct store *s, struct chunk_hooks hooks)
 {
@@ -42,16 +43,32 @@ static uint64_t divide_up(uint64_t a, uint64_t b)
         return a / b + (a % b != 0);
 }
 
-/* A part stays one chunk, so that 10,000 parts fit into a record. The parts of a small upload stay at home. */
-static struct chunk_plan plan_part(unsigned part, int64_t size)
+/* Completing an upload links the chunks of its parts. The parts of a small multipart upload stay at home. */
+static struct chunk_plan plan_part(const struct store *s, struct chunk_policy policy,
+                                   struct chunk_plan plan)
 {
-        if (size < (int64_t)PART_MIN || part - 1 < STORE_SPREAD_MIN / 2 / (uint64_t)size)
-                return (struct chunk_plan){ 0 };
-        return (struct chunk_plan){ .from = 1,
-                                    .chunk_size = (uint64_t)size,
-                                    .size = size,
-                                    .turn = part - 1,
-                                    .spreads = true };
+        bool asked = policy.limit > 0;
+        uint64_t size = (uint64_t)plan.size, chunk_size = asked ? policy.chunk_size : CHUNK_UNIT;
+        if (!asked && !(plan.spreads && policy.replicated))
+                return plan;
+        plan.turn = policy.turn;
+        if (policy.appended) { /* the size of the object is not known yet */
+                plan.from = s->o.small_max + 1;
+                plan.chunk_size =
+                        MAX(chunk_size, plan.size < 0 ? 0 : divide_up(size, CHUNKS_USUAL_MAX));
+        } else if (plan.size < 0) {
+                plan.from = asked ? policy.limit : STORE_SPREAD_MIN;
+                plan.chunk_size = chunk_size;
+        } else if (asked && size > s->o.small_max && policy.part >= divide_up(policy.limit, size)) {
+                bool few = divide_up(size, chunk_size) <= CHUNKS_USUAL_MAX / policy.part;
+                plan.from = 1;
+                plan.chunk_size = few ? chunk_size : size;
+        } else if (policy.replicated && plan.spreads && size >= PART_MIN &&
+                   policy.part > STORE_SPREAD_MIN / 2 / size) {
+                plan.from = 1;
+                plan.chunk_size = size; /* so that 10,000 parts fit into a record */
+        }
+        return plan;
 }
 
 struct chunk_plan chunk_plan_of(struct mountpath *home, struct chunk_policy policy, int64_t size)
@@ -61,7 +78,7 @@ struct chunk_plan chunk_plan_of(struct mountpath *home, struct chunk_policy poli
         };
         uint64_t known = size > 0 ? (uint64_t)size : 0;
         if (policy.part > 0)
-                return plan.spreads && policy.replicated ? plan_part(policy.part, size) : plan;
+                return plan_part(home->store, policy, plan);
 
         bool asked = policy.limit > 0 && (size < 0 || known >= policy.limit);
         bool large = plan.spreads && (size < 0 || known >= STORE_SPREAD_MIN) &&
@@ -77,6 +94,46 @@ struct chunk_plan chunk_plan_of(struct mountpath *home, struct chunk_policy poli
                         CHUNK_UNIT;
         }
         return plan;
+}
+
+void chunk_plan_grow(struct chunk_plan *plan, struct mountpath *home, uint64_t size, size_t n)
+{
+        if (!plan->spreads || plan->size >= 0 ||
+            size / ROOM_CHECK_STEP == (size + n) / ROOM_CHECK_STEP)
+                return;
+        uint64_t room = store__space_room(home);
+        if (room >= n + 2 * CHUNK_UNIT + size / 8 || chunk_room(home->store) / 2 <= room)
+                return;
+        plan->from = size + 1;
+        plan->chunk_size = CHUNK_UNIT;
+        plan->overflows = true;
+}
+
+static uint64_t bytes_on(const struct mountpath *mp, const struct mountpath *home,
+                         struct str chunks)
+{
+        uint64_t sum = 0;
+        for (struct record_chunk c; record_chunk_next(&chunks, &c);)
+                if (c.id.disk ? c.id.disk == mp->digest : mp == home)
+                        sum += c.size;
+        return sum;
+}
+
+/* joined_choose() gives a disk its last chunk while no disk with room has less. */
+bool chunks_are_balanced(struct mountpath *home, const struct record *r)
+{
+        uint64_t least = UINT64_MAX, most = 0;
+        for (unsigned i = 0; i < atomic_load(&home->store->nmp); i++) {
+                struct mountpath *mp = home->store->mp[i];
+                if (!chunk_disk_is_usable(mp) || !mountpath_enter(mp))
+                        continue;
+                uint64_t bytes = bytes_on(mp, home, r->chunks);
+                most = MAX(most, chunk_disk_load(mp, bytes - MIN(bytes, r->max_chunk_size)));
+                if (store__space_room(mp) >= r->max_chunk_size)
+                        least = MIN(least, chunk_disk_load(mp, bytes));
+                mountpath_leave(mp);
+        }
+        return most <= least;
 }
 
 uint64_t chunk_plan_next(const struct chunk_plan *plan, unsigned n, uint64_t offset)

@@ -10,11 +10,17 @@ struct chunk_plan {
         int64_t size;  /* of the data, or -1 */
         unsigned turn; /* see joined_choose() */
         bool spreads;
+        bool overflows; /* the first chunk ends at `from`, because its disk is nearly full */
 };
 /* Asks the hook, if there is one. */
 struct chunk_policy chunk_policy_of(struct store *s, const struct obj_key *key, int64_t size);
 /* The plan for data of this size, or of an unknown size (-1), whose record will be on `home`. */
 struct chunk_plan chunk_plan_of(struct mountpath *home, struct chunk_policy policy, int64_t size);
+/* Call it before n bytes are added to a file of `size` bytes. Data of an unknown size continues in chunks if its disk is
+ * nearly full and the other disks have more room. */
+void chunk_plan_grow(struct chunk_plan *plan, struct mountpath *home, uint64_t size, size_t n);
+/* Whether no chunk of the record would be better placed on another disk, such as one that was attached since. */
+bool chunks_are_balanced(struct mountpath *home, const struct record *r);
 /* The size of the chunk that follows n chunks with `offset` bytes. */
 uint64_t chunk_plan_next(const struct chunk_plan *plan, unsigned n, uint64_t offset);
 /* The bytes that all usable disks can still take. */

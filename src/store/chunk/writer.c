@@ -53,7 +53,8 @@ struct err *chunk_writer_new(struct joined *into, struct mountpath *home, const 
                                     .file = first,
                                     .disk = home,
                                     .nsyncs = nsyncs };
-        w->size = first ? MAX(plan.from, plan.chunk_size) : 0;
+        if (first)
+                w->size = plan.overflows ? plan.from : MAX(plan.from, plan.chunk_size);
         ASSERT(!first || content_writer_size(first) < w->size);
         into->spreads = plan.spreads;
         *ret = w;
