@@ -14,6 +14,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include "os/cached.h"
 #include "os/file_priv.h"
 #include "os/missing.h"
 
@@ -92,6 +93,18 @@ void file_will_need(int fd, int64_t offset, int64_t n)
                                 (void)posix_fadvise(fd, offset, MIN(stop - offset, (int64_t)USUAL_LIMIT), POSIX_FADV_WILLNEED);
                 offset = stop;
         }
+}
+
+/* Waits for the first and the last whole page. One that was evicted is read again only without cachestat(2). */
+void cached_await(int dirfd, const char *path, int64_t offset, int64_t n)
+{
+        AUTO_FD int fd = openat(dirfd, path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+        const int64_t probes[] = { offset + MAX(n - getpagesize(), (int64_t)0), offset };
+        char byte;
+
+        for (unsigned i = 0; fd >= 0 && i < ARRAY_LEN(probes); i++)
+                if (has_pages(fd, probes[i], 1) != 0 && pread(fd, &byte, 1, probes[i]) < 0)
+                        return;
 }
 
 struct err *file_pread_full(int fd, void *p, size_t n, int64_t offset)

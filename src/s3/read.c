@@ -94,7 +94,10 @@ enum s3_code s3_read_delete(struct arena *a, struct str text, struct s3_delete *
                 return c;
         unsigned n = s3__read_count(root, "Object");
         struct s3_delete d = { .quiet = str_eq(str_trim(xml_child_text(root, "Quiet")), STR("true")) };
-        if (n == 0 || n > S3_DELETE_KEYS_MAX)
+        if (n > S3_DELETE_KEYS_MAX)
+                return s3_fault_set(f, S3_MALFORMED_XML, "DeleteObjects accepts at most %d keys, and this request has %u; split it",
+                                    S3_DELETE_KEYS_MAX, n);
+        if (n == 0)
                 return s3__read_bad(f, root);
         d.keys = arena_alloc(a, n * sizeof(*d.keys));
         if (d.keys == NULL)

@@ -65,6 +65,14 @@ struct content {
         struct list reader, waiting; /* readers.c: where it is entered, and discards that wait for it */
 };
 
+/* A range is passing when the page cache would only be a detour for it: it is not cached, its bucket
+ * is larger than memory, and it fills more than half of its blocks. Returns the memory that
+ * content_pass() takes, a multiple of FILE_ALIGN; 0: it is not passing, or too long for one read. */
+size_t content_passing(const struct content *c, uint64_t offset, uint64_t length);
+/* Reads and verifies a passing range by one read of the disk; `to` is a multiple of FILE_ALIGN. Returns its
+ * first byte. Null: read it as any other, which tells what is wrong or finds another copy. */
+char *content_pass(struct content *c, uint64_t offset, uint64_t length, char *to);
+
 /* bytes and files bound what it holds. */
 MUST_CHECK struct err *cache_new(size_t bytes, unsigned files, struct cache **ret);
 /* Another bound of its bytes; what is above it goes at once. Returns how much has gone in this way in all. One thread. */

@@ -718,16 +718,15 @@ struct err *content_check_chunks(struct content *c)
 /* One of so many goes through it after all: what is asked for again and again gets in, and an epoch
  * hardly displaces anything. */
 #define KEEP_EACH 32u
-#define PASS_MAX (STORE_WINDOW_MAX / 4)
 
 size_t content_passing(const struct content *c, uint64_t offset, uint64_t length)
 {
-        if (!c->may_pass || length == 0 || length > PASS_MAX || offset >= c->record.size || content_is_streamed(c))
+        if (!c->may_pass || length == 0 || length > READ_LARGE_MAX || offset >= c->record.size || content_is_streamed(c))
                 return 0;
         const struct content_slot *s = &c->slots[slot_at(c, offset)];
         const struct content_file *f = atomic_load(&s->file);
         size_t room = f && offset + length <= s->offset + s->size ? content_file_passing(f, offset - s->offset, length) : 0;
-        return length > room / 2 ? room : 0;
+        return length > room / 2 && room <= READ_LARGE_MAX ? room : 0;
 }
 
 char *content_pass(struct content *c, uint64_t offset, uint64_t length, char *to)
@@ -740,6 +739,24 @@ char *content_pass(struct content *c, uint64_t offset, uint64_t length, char *to
         atomic_fetch_add(&c->store->stat_verify_bytes, length);
         atomic_fetch_add(&c->store->stat_passed, 1);
         return to + (offset - s->offset) % CONTENT_BLOCK;
+}
+
+size_t content_request(struct content *c, struct read_ahead *a, uint64_t offset)
+{
+        size_t room = content_passing(c, offset, a->end - offset);
+        if (room == 0)
+                content_read_ahead(c, a, offset);
+        return room;
+}
+
+struct err *content_collect(struct content *c, uint64_t offset, uint64_t length, struct read_buffer buffer, char **ret_data)
+{
+        size_t room = buffer.p ? content_passing(c, offset, length) : 0;
+        char *data = room > 0 && room <= buffer.size ? content_pass(c, offset, length, buffer.p) : NULL;
+        if (!data)
+                TRY(content_verify(c, offset, length));
+        *ret_data = data;
+        return NULL;
 }
 
 /* ---- the time of the last read ---- */

@@ -15,6 +15,7 @@
 #include "os/thread.h"
 #include "store/chunks.h"
 #include "store/content/identity.h"
+#include "store/disks/read_queue.h"
 #include "store/records/record.h"
 #include "store/records/records.h"
 #include "store/store.h"
@@ -70,6 +71,7 @@ struct mountpath {
         _Atomic int state;      /* enum mountpath_state; FAILED: reads go on, writes are refused */
         _Atomic unsigned users; /* scans, puts in progress, background: close waits for them */
         _Atomic unsigned reading; /* threads that read its data files now */
+        struct read_queue read_queue;
         _Atomic uint64_t unrepaired; /* see mountpath_info */
         _Atomic int64_t scrubbed_ns; /* the date of the last whole scrub; 0: not read yet */
         _Atomic bool closing;   /* disabled: closed when the last user leaves */

@@ -252,6 +252,7 @@ void store_close(struct store *s)
         mirror__free(s->mirror);
         for (unsigned i = 0; i < s->nmp; i++) {
                 mountpath__close(s->mp[i]);
+                read_queue_fini(&s->mp[i]->read_queue);
                 mutex_fini(&s->mp[i]->reserve_lock);
                 counts_fini(&s->mp[i]->counts);
                 mutex_fini(&s->mp[i]->counts.lock);

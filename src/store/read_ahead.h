@@ -1,6 +1,7 @@
 /* store/read_ahead.h: a reader announces its range, and the disk reads its blocks all at once.
  *
- * The blocks go into the page cache, so a reader that stalls holds no memory and no thread.
+ * The store chooses whether they go into the page cache, where a reader that stalls holds no memory
+ * and no thread, or into the reader's buffer. Both kinds wait for room in the disk's read queue.
  * Threads: workers. */
 #ifndef ORLOP_STORE_READ_AHEAD_H
 #define ORLOP_STORE_READ_AHEAD_H
@@ -31,5 +32,19 @@ static inline void content_read_ahead(struct content *c, struct read_ahead *a, u
         content_will_need(c, from, to - from);
         a->requested = to;
 }
+
+/* As content_read_ahead(), for a reader that can send from a buffer. Returns 0 if the reads have
+ * started. Otherwise content_collect() does them, and this is the size of the buffer for it. */
+size_t content_request(struct content *c, struct read_ahead *a, uint64_t offset);
+
+/* Aligned to FILE_ALIGN. All zero: the reader has no memory to spare. */
+struct read_buffer {
+        char *p;
+        size_t size;
+};
+/* Waits for a range and verifies it. *ret_data is its first byte in the buffer, or null if the
+ * range is in the page cache, as after content_verify(). */
+MUST_CHECK struct err *content_collect(struct content *c, uint64_t offset, uint64_t length,
+                                       struct read_buffer buffer, char **ret_data);
 
 #endif

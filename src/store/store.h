@@ -111,15 +111,8 @@ MUST_CHECK struct err *content_parts(struct content *c, uint64_t offset, uint64_
 MUST_CHECK struct err *content_verify(struct content *c, uint64_t offset, uint64_t length);
 /* Reads and verifies bytes. Exactly n. */
 MUST_CHECK struct err *content_read(struct content *c, uint64_t offset, void *p, size_t n);
-/* A range is passing when the page cache would only be a detour for it: it is not cached, its bucket
- * is larger than memory, and it fills more than half of its blocks. Returns the memory that
- * content_pass() takes, a multiple of FILE_ALIGN; 0: it is not passing, or too long for one read. */
-size_t content_passing(const struct content *c, uint64_t offset, uint64_t length);
-/* Reads and verifies a passing range by one read of the disk; `to` is a multiple of FILE_ALIGN. Returns its
- * first byte. Null: read it as any other, which tells what is wrong or finds another copy. */
-char *content_pass(struct content *c, uint64_t offset, uint64_t length, char *to);
 #define STORE_WINDOW_MAX ((size_t)8 << 20)
-/* Memory for many of them, n bytes. Null: windows have a sixteenth of the memory already. */
+/* Memory for the buffers of many ranges (read_ahead.h), n bytes. Null: windows have a sixteenth of the memory already. */
 char *store_window_take(struct store *s, size_t n);
 /* Gives it back. Null is fine. Loops may call it. */
 void store_window_give(struct store *s, char *window, size_t n);

@@ -191,24 +191,23 @@ static void release_bulk(void *p)
         bulk_give(p);
 }
 
-/* False: it was not read, and is sent as any other. */
-static bool send_passing(struct api_req *r, struct content *c, uint64_t offset, uint64_t length)
+/* Reads and verifies a range. *ret_sent: it arrived in a buffer, which is now the response's body. */
+static struct err *read_range(struct api_req *r, struct content *c, uint64_t offset, uint64_t length, bool *ret_sent)
 {
-        size_t room = content_passing(c, offset, length);
-        if (room == 0)
-                return false;
-        AUTO_ERR struct err *refused = api__reserve_held(r, MAX(room, BULK_SIZE));
-        if (refused != NULL)
-                return false;
-        char *p = room <= BULK_SIZE ? bulk_take() : aligned_alloc(FILE_ALIGN, room);
+        size_t room = content_request(c, &(struct read_ahead){ .end = offset + length }, offset);
+        AUTO_ERR struct err *refused = room > 0 ? api__reserve_held(r, MAX(room, BULK_SIZE)) : NULL;
         void (*release)(void *) = room <= BULK_SIZE ? release_bulk : free;
-        const char *first = p != NULL ? content_pass(c, offset, length, p) : NULL;
-        if (first == NULL) {
-                release(p);
-                return false;
-        }
-        http_resp_mem(r->rs, (struct str){ first, length }, release, p);
-        return true;
+        struct read_buffer buffer = { NULL, 0 };
+        char *data = NULL;
+        if (room > 0 && refused == NULL)
+                buffer = (struct read_buffer){ room <= BULK_SIZE ? bulk_take() : aligned_alloc(FILE_ALIGN, room), room };
+        struct err *e = content_collect(c, offset, length, buffer, &data);
+        *ret_sent = data != NULL;
+        if (data != NULL)
+                http_resp_mem(r->rs, (struct str){ data, length }, release, buffer.p);
+        else
+                release(buffer.p);
+        return e;
 }
 
 /* A short range of an encrypted object is decrypted before the status is sent, so that damage is a proper error. */
@@ -232,19 +231,20 @@ struct err *api__object_send(struct api_req *r, struct flow_object *o, uint64_t 
         struct content *c = o->content;
         if (flow_object_decrypts(o) && length <= OBJECT_STEP)
                 return send_decrypted(r, o, offset, (size_t)length);
-        if (c != NULL && !api__on_loop() && send_passing(r, c, offset, length)) {
-                content_touch(c);
-                flow_object_close(o);
-                return NULL;
-        }
         bool ready = c != NULL && (content_mem(c).p != NULL || length == 0 ||
                                    content_range_ready(c, offset, length));
         if (!ready)
                 TRY(api__needs_worker());
         if (c != NULL && !ready && length <= OBJECT_VERIFY_AT_ONCE) {
-                struct err *e = content_verify(c, offset, length);
+                bool sent;
+                struct err *e = read_range(r, c, offset, length, &sent);
                 if (e != NULL)
                         return send_other_copy(r, o, offset, length, e);
+                if (sent) {
+                        content_touch(c);
+                        flow_object_close(o);
+                        return NULL;
+                }
                 ready = content_range_ready(c, offset, length);
         }
         TRY(ready ? api__object_body(r->rq, r->rs, c, offset, length) :

@@ -32,7 +32,7 @@ struct batch_entry {
         struct flow_reader reader;   /* in place of `content` */
         struct batch_stream *stream; /* it comes from there */
         bool unpacked;               /* a member that does not lie in its shard as it is: read by `member` when it is due */
-        bool passing;                /* it waits for a window */
+        uint32_t room;               /* the bytes that it needs in a window, until it was read; 0: none */
         bool gathered;               /* a window's helper reads it by a reader of its own, from slices or ciphertext */
         uint64_t member_at;          /* then: where it begins in its shard, if it is a member */
         char *mem;                   /* its place in the window; once read, its first byte */
@@ -76,6 +76,7 @@ struct flow_batch {
                 char *mem;             /* made when it is first needed */
                 size_t size;
                 unsigned end;          /* it holds items before this one */
+                bool refused;          /* the node had no memory for it */
         } window;
         struct flow_spool *changed;    /* all contents, if they were changed: each from its offset on */
         struct flow_batch_work work;
@@ -116,8 +117,10 @@ bool flow__batch_open_offered(struct flow_batch *b, unsigned i, const struct bat
 
 /* ---- window.c ---- */
 
-/* Notes whether an entry that was found is for a window. */
-void flow__batch_window_expect(struct flow_batch *b, struct batch_entry *x);
+/* Notes that an entry needs so many bytes in a window. */
+void flow__batch_window_expect(struct flow_batch *b, struct batch_entry *x, size_t room);
+/* What a gathered entry needs; 0 if it is read when it is due. */
+size_t flow__batch_gather_room(const struct batch_entry *x);
 /* Reads the entries that wait for it, from the one that is due on, as far as there is room. */
 void flow__batch_window_fill(struct flow_batch *b);
 /* Frees its memory. */

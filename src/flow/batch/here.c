@@ -33,12 +33,15 @@ static size_t bytes_held(const struct flow_object *o)
 static void request(struct flow_batch *b, struct batch_entry *x)
 {
         struct content *c = stored_content(&(struct flow_object){ .content = x->content, .reader = x->reader });
-        if (!c || x->passing || x->mem || x->ahead.end > 0 || b->requested >= REQUESTED_MAX)
+        if (!c || x->room > 0 || x->mem || x->ahead.end > 0 || b->requested >= REQUESTED_MAX)
                 return;
         x->ahead.end = x->offset + x->size;
-        x->requested = (uint32_t)MIN(x->size, READ_AHEAD_WINDOW);
+        if (x->content && !b->window.refused)
+                flow__batch_window_expect(b, x, content_request(c, &x->ahead, x->offset));
+        else
+                content_read_ahead(c, &x->ahead, x->offset);
+        x->requested = x->room > 0 ? 0 : (uint32_t)MIN(x->size, READ_AHEAD_WINDOW);
         b->requested += x->requested;
-        content_read_ahead(c, &x->ahead, x->offset);
 }
 
 /* The item that is due makes room for later ones. */
@@ -57,7 +60,7 @@ void flow__batch_adopt(struct flow_batch *b, unsigned i, const struct flow_objec
         b->held_bytes += bytes_held(o);
         x->content = o->content;
         x->reader = o->reader;
-        flow__batch_window_expect(b, x);
+        flow__batch_window_expect(b, x, flow__batch_gather_room(x));
         request(b, x);
 }
 
@@ -117,7 +120,7 @@ void flow__batch_find(struct flow_batch *b, const struct snapshot *s, unsigned i
                 return;
         }
         if (x->unpacked) {
-                flow__batch_window_expect(b, x);
+                flow__batch_window_expect(b, x, flow__batch_gather_room(x));
                 return;
         }
         if (b->o.offers && flow__batch_accept(b, i, &o)) {
@@ -231,7 +234,7 @@ struct err *flow__batch_take_here(struct flow_batch *b, struct flow_parts *to, u
         uint64_t at = x->offset + b->at, n = x->size - b->at;
         if (!x->unpacked && !x->mem && !x->content && !x->reader.ops)
                 TRY(flow__batch_reopen(b, b->cur));
-        if (x->passing && b->at == 0)
+        if (x->room > 0 && b->at == 0)
                 flow__batch_window_fill(b);
         request_more(b);
         if (b->cur + 1 == b->window.end)

@@ -1,6 +1,6 @@
-/* flow/batch/window.c: passing ranges (store.h) of a batch come from the disks side by side, some
- * megabytes at a time, and leave from the memory into which they were read.
- * So do gathered items, whose readers cannot read ahead.
+/* flow/batch/window.c: reads the items of a batch that need a buffer side by side, some megabytes at
+ * a time. These are the ranges for which the store asks (content_request()), and gathered items,
+ * whose readers cannot read ahead.
  *
  * No helper outlives the call, so a reader who stops holds the memory alone. What does not get into
  * a window, for whatever reason, is read as any other content. */
@@ -17,18 +17,15 @@ struct filling {
         _Atomic unsigned next;
 };
 
-static size_t room_of(const struct batch_entry *x)
+size_t flow__batch_gather_room(const struct batch_entry *x)
 {
-        if (x->content)
-                return content_passing(x->content, x->offset, x->size);
         return x->gathered && x->size > GATHER_MIN && x->size <= GATHER_MAX ? file_direct_room((size_t)x->size) : 0;
 }
 
-void flow__batch_window_expect(struct flow_batch *b, struct batch_entry *x)
+void flow__batch_window_expect(struct flow_batch *b, struct batch_entry *x, size_t room)
 {
-        size_t room = room_of(x);
-        x->passing = room > 0;
-        if (x->passing && !b->window.mem)
+        x->room = (uint32_t)room;
+        if (!b->window.mem)
                 b->window.size = MIN(b->window.size + room, STORE_WINDOW_MAX);
 }
 
@@ -39,38 +36,49 @@ static unsigned share_out(struct flow_batch *b)
         size_t used = 0;
         for (unsigned i = b->cur; i < b->count; i++) {
                 struct batch_entry *x = &b->entries[i];
-                if (!x->passing || x->err || x->stream)
+                if (x->room == 0 || x->err || x->stream)
                         continue;
-                if (!x->gathered && !x->content && !x->reader.ops)
-                        err_free(flow__batch_reopen(b, i)); /* told when it is due */
-                size_t room = room_of(x);
-                if (room > b->window.size - used && count > 0)
+                if (x->room > b->window.size - used && count > 0)
                         break;
-                x->passing = false;
-                if (room == 0 || room > b->window.size)
+                bool closed = !x->unpacked && !x->content && !x->reader.ops;
+                AUTO_ERR struct err *e = closed ? flow__batch_reopen(b, i) : NULL; /* reported when it is due */
+                if (e || x->room > b->window.size) {
+                        x->room = 0;
                         continue;
+                }
                 x->mem = b->window.mem + used;
                 b->window.end = i + 1;
-                used += room;
+                used += x->room;
                 count++;
         }
         return count;
 }
 
-static bool gather(const struct flow_batch *b, unsigned i)
+static struct err *gather(struct flow_object *o, uint64_t offset, const struct batch_entry *x)
+{
+        TRY(flow_object_select(o, offset, x->size));
+        return flow_object_read(o, offset, x->mem, (size_t)x->size);
+}
+
+/* The members of one shard are read at the same time, so each needs its own reader. */
+static struct err *gather_member(const struct flow_batch *b, unsigned i)
 {
         const struct batch_entry *x = &b->entries[i];
         AUTO_ARENA struct arena a;
         struct flow_object o;
         arena_init(&a, 1024, 0);
-        AUTO_ERR struct err *e = flow_open(b->node, b->items[i].bucket, b->items[i].name, NULL, &a, &o);
-        if (e)
-                return false;
-        e = stamp_cmp(o.meta.stamp, x->stamp) == 0 ? flow_object_select(&o, x->member_at + x->offset, x->size) : err_static(ERR_CONFLICT);
-        if (!e)
-                e = flow_object_read(&o, x->member_at + x->offset, x->mem, (size_t)x->size);
+        TRY(flow_open(b->node, b->items[i].bucket, b->items[i].name, NULL, &a, &o));
+        struct err *e = stamp_cmp(o.meta.stamp, x->stamp) == 0 ? gather(&o, x->member_at + x->offset, x) : err_static(ERR_CONFLICT);
         flow_object_close(&o);
-        return !e;
+        return e;
+}
+
+static struct err *read_entry(struct flow_batch *b, unsigned i)
+{
+        struct batch_entry *x = &b->entries[i];
+        if (x->content)
+                return content_collect(x->content, x->offset, x->size, (struct read_buffer){ x->mem, x->room }, &x->mem);
+        return x->unpacked ? gather_member(b, i) : gather(&(struct flow_object){ .reader = x->reader }, x->offset, x);
 }
 
 static void read_some(void *arg)
@@ -78,18 +86,22 @@ static void read_some(void *arg)
         struct filling *f = arg;
         for (unsigned i; (i = atomic_fetch_add(&f->next, 1)) < f->b->window.end;) {
                 struct batch_entry *x = &f->b->entries[i];
-                if (x->mem && x->content)
-                        x->mem = content_pass(x->content, x->offset, x->size, x->mem);
-                else if (x->mem && !gather(f->b, i))
+                AUTO_ERR struct err *e = x->mem ? read_entry(f->b, i) : NULL; /* reported when it is due */
+                if (e)
                         x->mem = NULL;
+                x->room = 0;
         }
 }
 
-/* The kernel reads them side by side then. */
+/* The items are requested again, into the page cache. */
 static void do_without(struct flow_batch *b)
 {
-        for (unsigned i = b->cur; i < b->count; i++)
-                b->entries[i].passing = false;
+        for (struct batch_entry *x = b->entries + b->cur; x < b->entries + b->count; x++) {
+                if (x->room > 0)
+                        x->ahead.end = 0;
+                x->room = 0;
+        }
+        b->window.refused = true;
         b->unrequested = b->cur;
 }
 

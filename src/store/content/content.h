@@ -29,7 +29,7 @@ struct content_io {
         struct err *(*open)(void *arg, int dirfd, const char *path, int *ret_fd);
         struct err *(*pread)(void *arg, int fd, void *p, size_t n, int64_t offset);
         struct err *(*read_direct)(void *arg, int fd, void *p, size_t n, int64_t offset);
-        void (*will_need)(void *arg, int fd, int64_t offset, int64_t n);
+        void (*will_need)(void *arg, struct content_id id, int fd, int64_t offset, int64_t n);
         void *arg;
 };
 /* Has content_file_open() and the reads of its files use them. Call it before the first open. */
@@ -91,6 +91,8 @@ MUST_CHECK struct err *content_file_open_as(struct content_dir *d, struct conten
                                             enum content_opening how, struct content_file **ret);
 /* Starts to read the blocks of a range, all at once, and does not wait for them. */
 void content_file_will_need(struct content_file *f, uint64_t offset, uint64_t length);
+/* Waits until such a read has ended, successfully or not. The file may have been closed or removed. */
+void content_await_read(struct content_dir *d, struct content_id id, int64_t offset, int64_t length);
 /* As content_file_open with the size that the footer tells: for fsck, when the record is lost. */
 MUST_CHECK struct err *content_file_open_any(struct content_dir *d, struct content_id id, struct content_file **ret);
 /* Closes it. Null is fine. */

@@ -10,6 +10,7 @@
 
 #include "base/hash.h"
 #include "os/bulk.h"
+#include "os/cached.h"
 #include "store/content/content_priv.h"
 
 enum {
@@ -41,7 +42,7 @@ static struct err *read_at(const struct content_file *f, void *p, size_t n, int6
 static void start_reading(const struct content_file *f, uint64_t offset, uint64_t n)
 {
         if (f->io.will_need)
-                f->io.will_need(f->io.arg, f->fd, (int64_t)offset, (int64_t)n);
+                f->io.will_need(f->io.arg, f->id, f->fd, (int64_t)offset, (int64_t)n);
         else
                 file_will_need(f->fd, (int64_t)offset, (int64_t)n);
 }
@@ -54,6 +55,14 @@ void content_file_will_need(struct content_file *f, uint64_t offset, uint64_t le
                 to = f->size + (atomic_load(&f->footer) ? 0 : f->footer_n);
         if (length > 0 && !file_is_cached(f->fd, (int64_t)from, (int64_t)(to - from)))
                 start_reading(f, from, to - from);
+}
+
+void content_await_read(struct content_dir *d, struct content_id id, int64_t offset, int64_t length)
+{
+        char path[CONTENT_PATH];
+
+        content__path(id, "", path);
+        cached_await(d->content_fd, path, offset, length);
 }
 
 static struct err *in_its_file(const struct content_file *f, struct err *e)

@@ -168,6 +168,7 @@ struct err *mountpath__new(struct store *s, const char *path, const char *label,
                 return err_new(ERR_INVALID, "mountpath \"%s\": expecting an absolute path of less than 496 bytes", path);
         }
         str_copy(mp->label, sizeof mp->label, str_of(label ? label : ""));
+        read_queue_init(&mp->read_queue);
         mutex_init(&mp->reserve_lock, "reserve of a disk", RANK_LEAF);
         mutex_init(&mp->counts.lock, "usage of buckets", RANK_OS); /* records are read under it */
         *ret = mp;

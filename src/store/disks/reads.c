@@ -14,6 +14,7 @@ struct read {
         int dirfd, fd;
         int64_t offset, length;
         char *aligned;
+        struct started_read previous; /* of its slot in the read queue */
         struct content_id id;
         struct err *(*read_self)(struct content_file *f, struct buf *b);
         enum records_family family;
@@ -110,48 +111,76 @@ static struct err *read_file(void *arg, int fd, void *p, size_t n, int64_t offse
         return e;
 }
 
-static struct err *perform_direct(void *call)
+static void await_previous(struct mountpath *mp, const struct started_read *previous)
 {
-        struct read *r = call;
-        return file_read_direct(r->fd, r->aligned, (size_t)r->length, r->offset);
+        if (previous->length == 0 || !mountpath_enter(mp))
+                return;
+        content_await_read(mp->contents, previous->file, previous->offset, previous->length);
+        mountpath_leave(mp);
 }
 
-/* A helper gets its own buffer, because the disk may still fill it after the caller has left. */
-static struct err *read_direct(void *mp, int fd, void *p, size_t n, int64_t offset)
+/* Reads into r->aligned, or without that buffer starts a read into the page cache. Starting can
+ * wait too, for the file's extents. */
+static struct err *perform_queued(void *call)
 {
-        if (!disk_hands_over(mp))
-                return file_read_direct(fd, p, n, offset);
-        struct read r = { .fd = fcntl(fd, F_DUPFD_CLOEXEC, 0),
-                          .aligned = aligned_alloc(FILE_ALIGN, file_direct_room(n)),
-                          .offset = offset,
-                          .length = (int64_t)n };
-        struct err *e = r.fd >= 0 && r.aligned != NULL ? run(mp, perform_direct, STR_NONE, &r)
-                                                       : err_static(ERR_NO_MEMORY);
-        if (e == NULL && r.aligned != NULL)
-                memcpy(p, r.aligned, n);
+        struct read *r = call;
+        await_previous(r->base.mp, &r->previous);
+        if (r->aligned != NULL)
+                return file_read_direct(r->fd, r->aligned, (size_t)r->length, r->offset);
+        file_will_need(r->fd, r->offset, r->length);
+        return NULL;
+}
+
+/* A helper gets its own descriptor and buffer, because it may outlive the caller. */
+static struct err *perform_on_helper(const struct read *borrowed)
+{
+        struct read r = *borrowed;
+        char *to = borrowed->aligned;
+        size_t n = (size_t)r.length;
+        r.fd = fcntl(r.fd, F_DUPFD_CLOEXEC, 0);
+        r.aligned = to != NULL ? aligned_alloc(FILE_ALIGN, file_direct_room(n)) : NULL;
+        struct err *e = r.fd < 0 || (to != NULL && r.aligned == NULL)
+                                ? err_static(ERR_NO_MEMORY)
+                                : run(r.base.mp, perform_queued, STR_NONE, &r);
+        if (e == NULL && to != NULL && r.aligned != NULL)
+                memcpy(to, r.aligned, n);
         free(r.aligned);
         cleanup_fd(&r.fd);
         return e;
 }
 
-static struct err *perform_will_need(void *call)
+/* Every requested range reaches the disk here. With p null, it goes into the page cache. */
+static struct err *submit(struct mountpath *mp, int fd, struct started_read range, void *p)
 {
-        struct read *r = call;
-        file_will_need(r->fd, r->offset, r->length);
-        return NULL;
+        struct read_slot *slot =
+                read_queue_take(&mp->read_queue, (uint64_t)range.length, &mp->stuck_reads);
+        if (slot == NULL)
+                return disk_hung(mp);
+        struct read r = { .base.mp = mp,
+                          .fd = fd,
+                          .offset = range.offset,
+                          .length = range.length,
+                          .aligned = p,
+                          .previous = slot->last };
+        struct err *e = disk_hands_over(mp) ? perform_on_helper(&r) : perform_queued(&r);
+        if (e == NULL)
+                slot->last = p == NULL ? range : (struct started_read){ .length = 0 };
+        read_queue_give(slot);
+        return e;
 }
 
-/* Starting reads can wait too: for the file's extents, or for room in the disk's queue. */
-static void will_need(void *mp, int fd, int64_t offset, int64_t n)
+static struct err *read_direct(void *mp, int fd, void *p, size_t n, int64_t offset)
 {
-        if (!disk_hands_over(mp)) {
-                file_will_need(fd, offset, n);
-                return;
+        return submit(mp, fd, (struct started_read){ .offset = offset, .length = (int64_t)n }, p);
+}
+
+static void will_need(void *mp, struct content_id id, int fd, int64_t offset, int64_t n)
+{
+        AUTO_ERR struct err *e = NULL; /* the read reports a hang */
+        for (int64_t done = 0, step; e == NULL && done < n; done += step) {
+                step = MIN(n - done, (int64_t)READ_LARGE_MAX);
+                e = submit(mp, fd, (struct started_read){ id, offset + done, step }, NULL);
         }
-        struct read r = { .fd = fcntl(fd, F_DUPFD_CLOEXEC, 0), .offset = offset, .length = n };
-        if (r.fd >= 0)
-                err_free(run(mp, perform_will_need, STR_NONE, &r)); /* the read reports a hang */
-        cleanup_fd(&r.fd);
 }
 
 void disk_guard_files(struct mountpath *mp)
