@@ -356,14 +356,15 @@ static struct err *send_stream(struct http_reply *r, const struct http_client_re
         return NULL;
 }
 
-/* After "Expect: 100-continue": waits until the peer agrees, refuses, or a second has passed. */
-static struct err *await_continue(struct http_reply *r, bool *ret_stop)
+/* After "Expect: 100-continue": waits until the peer agrees or refuses, by default for a second. */
+static struct err *await_continue(struct http_reply *r, const struct http_client_request *rq, bool *ret_stop)
 {
         struct client_patience all = r->patience;
         struct err *e = NULL;
         bool go = false;
 
-        r->patience.total_deadline_ns = MIN(all.total_deadline_ns, clock_mono_ns() + CONTINUE_WAIT_NS);
+        if (!rq->needs_continue)
+                r->patience.total_deadline_ns = MIN(all.total_deadline_ns, clock_mono_ns() + CONTINUE_WAIT_NS);
         while (!e && !go && !r->have_head) {
                 e = client__reply_fill(r);
                 if (!e)
@@ -371,7 +372,7 @@ static struct err *await_continue(struct http_reply *r, bool *ret_stop)
         }
         r->patience = all;
         *ret_stop = r->have_head;
-        if (err_code(e) == ERR_TIMEOUT && clock_mono_ns() < all.total_deadline_ns) {
+        if (err_code(e) == ERR_TIMEOUT && !rq->needs_continue && clock_mono_ns() < all.total_deadline_ns) {
                 err_free(e); /* RFC 9110 §10.1.1: a client should not wait indefinitely */
                 return NULL;
         }
@@ -392,7 +393,7 @@ static struct err *send_request(struct http_reply *r, const struct http_client_r
         TRY(buf_err(&head));
         TRY(send_all(r, head.p, head.n, !together && !ask && follows, &stop));
         if (ask && !stop)
-                TRY(await_continue(r, &stop));
+                TRY(await_continue(r, rq, &stop));
         if (!together && !stop && rq->body_read)
                 TRY(send_stream(r, rq, &stop));
         else if (!together && !stop)
@@ -492,7 +493,11 @@ struct err *http_client_send(struct http_client *c, const struct http_client_req
         TRY(check_request(rq));
         conn = pool_take(c, &rq->endpoint, rq->peer_id);
         if (conn) {
-                struct err *e = attempt(c, rq, NULL, conn, deadline, &again, ret);
+                struct http_client_request first = *rq;
+
+                if (rq->ask_after_idle_ns > 0 && clock_mono_ns() - conn->idle_since_ns < rq->ask_after_idle_ns)
+                        first.expect_continue = false;
+                struct err *e = attempt(c, &first, NULL, conn, deadline, &again, ret);
 
                 if (!e || !again || !may_repeat(rq))
                         return e;
@@ -545,7 +550,7 @@ struct err *http_client_begin(struct http_client *c, const struct http_client_re
         bool answered = (*ret)->have_head;
 
         if (!e && !answered)
-                e = await_continue(*ret, &answered);
+                e = await_continue(*ret, rq, &answered);
         if (e) {
                 (*ret)->failed = true;
                 http_reply_close(*ret);

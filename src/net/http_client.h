@@ -86,6 +86,8 @@ struct http_client_request {
         int64_t body_length; /* of body_read; -1: unknown, sent chunked. A callback that gives another number: INVALID
                               */
         bool expect_continue;           /* ask before sending the body; waits for the answer at most 1 s */
+        bool needs_continue;            /* then: waits as for a response, so a silent peer gets none of the body */
+        int64_t ask_after_idle_ns;      /* then: http_client_send() does not ask if its connection was idle for less time */
         bool replay_any;                /* see above */
         bool own_agent;                 /* `head` says who asks */
         bool clear;                     /* between nodes: the answer's body may come in clear (tls_take_clear()) */

@@ -424,6 +424,44 @@ static void test_patience(void **state)
         stop();
 }
 
+/* Responds with 201 if the client has asked first, and never agrees to /silent. */
+static void serve_asked(int fd, unsigned nth)
+{
+        char head[8192];
+
+        (void)nth;
+        while (read_head(fd, head, sizeof(head))) {
+                bool asked = strstr(head, "Expect: 100-continue") != NULL;
+
+                if (asked && !strstr(head, "/silent"))
+                        say(fd, "HTTP/1.1 100 Continue\r\n\r\n");
+                if (!read_pattern(fd, 0, 3))
+                        return;
+                say(fd, asked ? "HTTP/1.1 201 Created\r\nContent-Length: 0\r\n\r\n" : "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n");
+        }
+}
+
+static void test_asks_unless_the_peer_has_just_responded(void **state)
+{
+        struct http_reply *r = NULL;
+
+        (void)state;
+        start(serve_asked, NULL);
+        struct http_client_request rq = request("PUT", "/");
+        rq.body = STR("\0\1\2");
+        rq.expect_continue = rq.needs_continue = true;
+        rq.ask_after_idle_ns = 3600 * NS_PER_SEC;
+        assert_int_equal(put(&rq), 201); /* a new connection */
+        assert_int_equal(put(&rq), 200);
+        rq.ask_after_idle_ns = 1;
+        clock_sleep_ns(NS_PER_MS);
+        assert_int_equal(put(&rq), 201);
+        rq.target = STR("/silent");
+        rq.idle_timeout_ns = 1500 * NS_PER_MS;
+        assert_err(http_client_send(srv.client, &rq, &r), ERR_TIMEOUT);
+        stop();
+}
+
 /* Connections that close under our hands. */
 
 static void serve_once(int fd, unsigned nth)
@@ -792,6 +830,7 @@ static void test_proxy(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_asks_unless_the_peer_has_just_responded),
                 cmocka_unit_test(test_kinds),    cmocka_unit_test(test_uploads),   cmocka_unit_test(test_refusals),
                 cmocka_unit_test(test_patience), cmocka_unit_test(test_replay),    cmocka_unit_test(test_broken),
                 cmocka_unit_test(test_limits),   cmocka_unit_test(test_endpoints), cmocka_unit_test(test_bad_requests),

@@ -131,6 +131,8 @@ struct rpc_request {
         void *body_arg;
         int64_t body_length;            /* of body_read; -1: unknown */
         bool expect_continue;           /* the peer may refuse before the body is sent */
+        bool needs_continue;            /* see http_client.h, also for the next member */
+        int64_t ask_after_idle_ns;
         bool contents;                  /* the answer is contents of objects: in clear, where both nodes trust the network */
         bool replay_any;                /* may be sent twice: GET, HEAD, PUT and DELETE always may, on a kept connection
                                            that was closed */

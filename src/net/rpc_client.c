@@ -126,6 +126,8 @@ static struct err *http_request(const struct rpc_client *c, const struct rpc_pee
                 .body_arg = rq->body_arg,
                 .body_length = rq->body_length,
                 .expect_continue = rq->expect_continue,
+                .needs_continue = rq->needs_continue,
+                .ask_after_idle_ns = rq->ask_after_idle_ns,
                 .replay_any = rq->replay_any,
                 .clear = rq->contents && tls_network_trusted(),
                 .total_timeout_ns = left,

@@ -8,6 +8,7 @@
 #include "os/fault.h"
 #include "store/atime.h"
 #include "store/content/content_priv.h"
+#include "store/read_ahead.h"
 #include "store/test_store.h"
 
 #define LARGEST ((size_t)256 * 1024)
@@ -194,6 +195,28 @@ static void test_ranges(void **state)
         }
 }
 
+/* A reader whose buffer is too small gets the range in the page cache. Damage is an error in both cases. */
+static void test_request_and_collect(void **state)
+{
+        AUTO_FD int fd = put_it(100000);
+        (void)state;
+        for (unsigned i = 0; i < 4; i++) {
+                bool fits = i % 2 == 0, damaged = i >= 2;
+                char *got = NULL;
+                if (i == 2)
+                        flip(fd, 70000);
+                struct content *c = open_cold(fd);
+                size_t n = content_request(c, &(struct read_ahead){ .end = 100000 }, 1);
+                assert_true(n > 100000);
+                struct read_buffer buffer = { room, fits ? n : n - FILE_ALIGN };
+                AUTO_ERR struct err *e = content_collect(c, 1, 99999, buffer, &got);
+                assert_int_equal(err_code(e), damaged ? ERR_CORRUPT : ERR_NONE);
+                assert_ptr_equal(got, fits && !damaged ? room + 1 : NULL);
+                assert_int_equal(content_range_ready(c, 1, 99999), !fits && !damaged);
+                content_unref(c);
+        }
+}
+
 /* As a disk with larger blocks does. */
 static void test_refused(void **state)
 {
@@ -302,6 +325,7 @@ int main(void)
                 cmocka_unit_test_setup_teardown(test_often_read_stays, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_damage, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_ranges, setup, teardown),
+                cmocka_unit_test_setup_teardown(test_request_and_collect, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_refused, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_replaced_meanwhile, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_time_of_the_read, setup, teardown),

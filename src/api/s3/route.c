@@ -30,6 +30,8 @@
 #include "s3/read.h"
 
 #define SHORT (256 * 1024) /* bytes of a content that is received before its owner is asked: what an upload may hold anyway (request/body.c) */
+#define UNASKED_MAX ((int64_t)32 << 10)   /* a body that the owner's loop receives before it can refuse it */
+#define RESPONSIVE_NS (250 * NS_PER_MS) /* an owner that has responded so recently gets such a body at once */
 #define LONG_CALL_NS (6 * 3600 * NS_PER_SEC) /* a call to a member that is declared down ends at once */
 
 /* ---- the side that asks ---- */
@@ -250,7 +252,8 @@ static struct err *call(struct s3_req *q, const struct cluster_member *m, bool *
         TRY(buf_err(&head));
         TRY(buf_err(&target));
         struct rpc_request rq = { .method = q->form != NULL ? "PUT" : http_method_name(q->r->rq->method), .target = buf_str(&target), .head = buf_str(&head),
-                                  .contents = q->r->rq->method == HTTP_GET && q->t.key.n > 0, .ret_answered = ret_answered };
+                                  .contents = q->r->rq->method == HTTP_GET && q->t.key.n > 0, .ret_answered = ret_answered,
+                                  .needs_continue = true };
         if (takes_long(q))
                 rq.idle_timeout_ns = LONG_CALL_NS;
         if (is_to_come(q) && may_hold_connection(q->r->api))
@@ -262,6 +265,8 @@ static struct err *call(struct s3_req *q, const struct cluster_member *m, bool *
                 rq.body_arg = &body;
                 rq.body_length = length;
                 rq.expect_continue = true;
+                if (can_send_again(q) && length > 0 && length <= UNASKED_MAX && q->r->bucket->props.redundancy > 1)
+                        rq.ask_after_idle_ns = RESPONSIVE_NS;
         } else if (!takes_long(q)) {
                 rq.deadline_ns = clock_mono_ns() + API_CALL_NS;
         }

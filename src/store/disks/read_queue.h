@@ -16,7 +16,7 @@
 #define READ_SMALL_MAX ((uint64_t)512 << 10)
 #define READ_SMALL_DEPTH 128u
 #define READ_LARGE_MAX ((uint64_t)2 << 20)
-#define READ_LARGE_DEPTH 16u
+#define READ_LARGE_DEPTH 32u
 
 /* A read that may be in flight. Length 0: none. */
 struct started_read {
