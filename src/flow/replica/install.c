@@ -344,6 +344,18 @@ struct err *flow__replica_prefetch(struct node *n, const struct snapshot *s, con
         return e;
 }
 
+/* A rebalance shows what repairs and takeovers have brought to this target. */
+static void count_received(const struct installing *in)
+{
+        if (in->o->is_write && !in->o->data.complete)
+                return;
+        for (size_t i = 0; i < in->n; i++)
+                if (in->rows[i].data != NULL) {
+                        atomic_fetch_add(&in->node->received.objects, 1);
+                        atomic_fetch_add(&in->node->received.bytes, in->rows[i].meta.size);
+                }
+}
+
 struct err *flow__replica_install(struct node *n, const struct snapshot *s, const struct bucket *b,
                                   const struct name_state *state, const struct install_options *o)
 {
@@ -364,6 +376,8 @@ struct err *flow__replica_install(struct node *n, const struct snapshot *s, cons
         struct err *e = plan_rows(&in, &a);
         if (e == NULL && !changes_nothing(&in, order))
                 e = flow__replica_replace(n, s, b->bid, here, in.rows, in.n);
+        if (e == NULL)
+                count_received(&in);
         if (e == NULL && o->data.complete) {
                 e = in.no_space;
                 in.no_space = NULL;
