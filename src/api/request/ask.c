@@ -169,7 +169,10 @@ static struct err *pass_on(struct api_req *r, const struct cluster_member *m, st
         rq.head = buf_str(&head);
         TRY(rpc_send(c, &peer, &rq, &reply));
         *ret_answered = true;
-        return api__take_answer(r, reply, ret_index);
+        if (http_reply_header(reply, STR("Orlop-Not-Owner")).p == NULL)
+                return api__take_answer(r, reply, ret_index);
+        http_reply_close(reply);
+        return err_static(ERR_NOT_OWNER);
 }
 
 static struct str own_target(const struct api_req *r)
@@ -292,6 +295,21 @@ struct err *api__relay_member(struct api_req *r, const struct cluster_member *m,
         http_resp_reset(r->rs);
         api_reply_empty(r, 502);
         return NULL;
+}
+
+struct err *api__relay_owner(struct api_req *r, const struct cluster_member *m, bool *ret_again)
+{
+        bool answered;
+        uint64_t index;
+        struct str target = str_printf(r->arena, STR_FMT "?" STR_FMT, STR_ARG(r->rq->path), STR_ARG(r->rq->query));
+        if (target.p == NULL)
+                return err_static(ERR_NO_MEMORY);
+        struct err *e = pass_on(r, m, target, &answered, &index);
+        bool lost = !answered && (err_code(e) == ERR_CLOSED || err_code(e) == ERR_TIMEOUT);
+        *ret_again = api__did_nothing(err_code(e), answered) || (lost && r->rq->method == HTTP_GET);
+        if (*ret_again || !lost)
+                return e;
+        return err_recode(e, ERR_UNAVAILABLE, "target %s does not respond, and the change may or may not take effect", m->target);
 }
 
 /* ---- the same question to several ---- */

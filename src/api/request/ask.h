@@ -40,6 +40,8 @@ MUST_CHECK struct err *api__relay_again(struct api_req *r, struct err *e);
 /* Passes a request on to this member, as a request for `target` ("/v1/daemon?what=…", raw). One
  * that can not be reached: 502 without a body (wire). */
 MUST_CHECK struct err *api__relay_member(struct api_req *r, const struct cluster_member *m, struct str target);
+/* Passes a request on to its object's owner, as one attempt of api__do_at(). */
+MUST_CHECK struct err *api__relay_owner(struct api_req *r, const struct cluster_member *m, bool *ret_again);
 
 /* Makes the answer of another node, whose status is in Orlop-Status, that of this request;
  * *ret_index is its Orlop-Index. Takes the reply, also on error. */

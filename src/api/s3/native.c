@@ -8,6 +8,7 @@
 #include "api/request/bucket_find.h"
 #include "api/request/effects.h"
 #include "api/request/rate.h"
+#include "api/request/reply.h"
 #include "api/request/tokens.h"
 #include "api/s3/authorize.h"
 #include "api/s3/find.h"
@@ -110,28 +111,54 @@ struct err *s3_native_begin_change(struct api_req *r, enum s3_op op, struct str 
         return NULL;
 }
 
-struct err *s3_native_route(struct s3_req *q, bool *ret_done)
+struct performing {
+        struct s3_req *q;
+        s3_native_fn *perform;
+        void *arg;
+        bool *responded;
+};
+
+static struct err *try_owner(void *performing, bool *ret_again)
 {
-        struct api_req *r = q->r;
-        *ret_done = false;
-        if (s3_ops[q->t.op].where == S3_AT_LEADER) {
-                TRY(api__relay_primary(r, ret_done));
-                return *ret_done ? NULL : api__find_bucket(r); /* the request may have a newer snapshot now */
-        }
-        if (s3_ops[q->t.op].where == S3_HERE || r->internal)
-                return NULL;
+        const struct performing *p = performing;
+        struct api_req *r = p->q->r;
         const struct cluster_node *owner = snapshot_owner_of(r->snap, snapshot_digest(r->bucket, r->object));
         const struct cluster_member *m = owner != NULL ? snapshot_member(r->snap, str_of(owner->member)) : NULL;
         if (m == NULL)
                 return err_new(ERR_UNAVAILABLE, "no target is active");
-        if (api__is_own(r, owner))
-                return NULL;
-        struct str target = str_printf(r->arena, STR_FMT "?" STR_FMT, STR_ARG(r->rq->path), STR_ARG(r->rq->query));
-        if (target.p == NULL)
-                return err_static(ERR_NO_MEMORY);
-        TRY(api__relay_member(r, m, target));
-        *ret_done = true;
-        return r->rs->status != 502 ? NULL : err_new(ERR_UNAVAILABLE, "target %s, which stores the object, does not respond", owner->id);
+        *p->responded = !api__is_own(r, owner);
+        if (*p->responded)
+                return api__relay_owner(r, m, ret_again);
+        struct err *e = p->perform(p->q, p->arg);
+        *ret_again = err_code(e) == ERR_NOT_OWNER;
+        return e;
+}
+
+struct err *s3_native_do(struct s3_req *q, s3_native_fn *perform, void *arg, bool *ret_responded)
+{
+        struct api_req *r = q->r;
+        *ret_responded = false;
+        if (s3_ops[q->t.op].where == S3_AT_LEADER) {
+                TRY(api__relay_primary(r, ret_responded));
+                if (*ret_responded)
+                        return NULL;
+                TRY(api__find_bucket(r)); /* the request may have a newer snapshot now */
+        } else if (s3_ops[q->t.op].where != S3_HERE && !r->internal) {
+                return api__do_at(r, try_owner, &(struct performing){ q, perform, arg, ret_responded },
+                                  "the object's owner does not respond");
+        }
+        struct err *e = perform(q, arg);
+        if (err_code(e) == ERR_NOT_PRIMARY) {
+                *ret_responded = true;
+                return api__relay_again(r, e);
+        }
+        if (err_code(e) != ERR_NOT_OWNER)
+                return e;
+        /* The first node repeats the request. One of an earlier release passes the 503 on. */
+        api_reply_err(r, err_recode(e, ERR_UNAVAILABLE, "the cluster is changing: try again"));
+        http_resp_headerf(r->rs, "Orlop-Not-Owner", "yes");
+        *ret_responded = true;
+        return NULL;
 }
 
 struct err *s3_native_run(struct s3_req *q, struct str body, struct str *ret)
@@ -141,7 +168,5 @@ struct err *s3_native_run(struct s3_req *q, struct str body, struct str *ret)
         struct err *e = native_error(q, s3_handle(q));
         *ret = e == NULL ? str_arena(r->arena, r->rs->mem) : STR_NONE;
         http_resp_reset(r->rs);
-        if (err_code(e) == ERR_NOT_OWNER || err_code(e) == ERR_NOT_PRIMARY)
-                return err_recode(e, ERR_UNAVAILABLE, "the cluster is changing: try again");
         return e;
 }

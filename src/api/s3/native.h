@@ -14,8 +14,10 @@ MUST_CHECK struct err *s3_native_begin(struct api_req *r, enum s3_op op, struct 
 MUST_CHECK struct err *s3_native_begin_change(struct api_req *r, enum s3_op op,
                                               struct str canned_acl, struct str document,
                                               struct s3_req **ret);
-/* Passes the request on to the node that performs the operation. *ret_done: that node has responded. */
-MUST_CHECK struct err *s3_native_route(struct s3_req *q, bool *ret_done);
+typedef struct err *s3_native_fn(struct s3_req *q, void *arg);
+/* Calls `perform`, or passes the request on to the node that must, and follows a change of the owner.
+ * *ret_responded: the request has its response, and not from `perform`. */
+MUST_CHECK struct err *s3_native_do(struct s3_req *q, s3_native_fn *perform, void *arg, bool *ret_responded);
 /* Performs it on this node. *ret is the body of S3's response, in the arena; the request has no response yet. After an
  * error of S3, q->fault has its code. */
 MUST_CHECK struct err *s3_native_run(struct s3_req *q, struct str body, struct str *ret);

@@ -30,17 +30,19 @@ static bool is_unset(const struct s3_req *q)
                code != S3_NO_SUCH_BUCKET;
 }
 
+static struct err *read_document(struct s3_req *q, void *ret_document)
+{
+        return s3_native_run(q, STR_NONE, ret_document);
+}
+
 static struct err *show_one(struct api_req *r, const struct s3_setting *s, struct json_w *w, bool *ret_done)
 {
         struct s3_req *q;
         struct str document;
         TRY(s3_native_begin(r, s->get, &q));
-        TRY(s3_native_route(q, ret_done));
-        if (*ret_done)
-                return NULL;
-        struct err *e = s3_native_run(q, STR_NONE, &document);
+        struct err *e = s3_native_do(q, read_document, &document, ret_done);
         if (e == NULL)
-                return s3_setting_from_s3(s, r->arena, document, w);
+                return *ret_done ? NULL : s3_setting_from_s3(s, r->arena, document, w);
         if (!is_unset(q))
                 return e;
         err_free(e);
@@ -76,12 +78,27 @@ static struct err *check_named_key(struct api_req *r, const json_t *value)
                                        STR_ARG(name));
 }
 
+struct new_value {
+        const char *name;
+        const json_t *json;
+};
+
+static struct err *apply(struct s3_req *q, void *new_value)
+{
+        const struct new_value *v = new_value;
+        struct str unused;
+        if (q->t.op == S3_OP_PUT_ENCRYPTION)
+                TRY(check_named_key(q->r, v->json));
+        TRY_WRAP(s3_native_run(q, q->whole_body, &unused), "%s", v->name);
+        api_reply_empty(q->r, 200);
+        return NULL;
+}
+
 /* value null: the operation takes none. */
 static struct err *change(struct api_req *r, const struct s3_setting *s, enum s3_op op, const json_t *value)
 {
         AUTO_BUF struct buf document = BUF_INIT;
         struct s3_req *q;
-        struct str unused;
         char what[64];
         bool done;
         struct str canned_acl = op == S3_OP_PUT_OBJECT_ACL ? json_str(json_object_get(value, "ACL")) : STR_NONE;
@@ -90,13 +107,7 @@ static struct err *change(struct api_req *r, const struct s3_setting *s, enum s3
         TRY(s3_native_begin_change(r, op, canned_acl, buf_str(&document), &q));
         if (canned_acl.n > 0 && json_object_size(value) > 1)
                 return err_new(ERR_INVALID, "acl: expecting either \"ACL\" or \"Grants\", but not both");
-        TRY(s3_native_route(q, &done));
-        if (!done && op == S3_OP_PUT_ENCRYPTION)
-                TRY(check_named_key(r, value));
-        if (!done) {
-                TRY_WRAP(s3_native_run(q, buf_str(&document), &unused), "%s", s->name);
-                api_reply_empty(r, 200);
-        }
+        TRY(s3_native_do(q, apply, &(struct new_value){ s->name, value }, &done));
         snprintf(what, sizeof(what), "changed (%s)", s->name);
         if (!r->internal && !is_about_object(r) && r->rs->status == 200)
                 api__log_done(r, &r->bck, what);

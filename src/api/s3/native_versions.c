@@ -164,23 +164,26 @@ static struct err *restore(struct api_req *r)
         return NULL;
 }
 
-static struct err *drop(struct api_req *r)
+static struct err *drop_here(struct s3_req *q, void *request)
 {
+        struct api_req *r = request;
         struct obj_meta m;
-        struct s3_req *q;
         struct str unused;
         uint64_t id;
-        bool done;
-        TRY(check_named(r));
-        TRY(s3_native_begin(r, S3_OP_DELETE_OBJECT, &q));
-        TRY(s3_native_route(q, &done));
-        if (done)
-                return NULL;
         TRY(resolve(r, &id));
         TRY(explain(r, flow_find_version(r->node, r->bucket, r->object, id, r->arena, &unused, &m), "")); /* S3 would succeed */
         TRY(s3_native_run(q, STR_NONE, &unused));
         api_reply_empty(r, 200);
         return NULL;
+}
+
+static struct err *drop(struct api_req *r)
+{
+        struct s3_req *q;
+        bool unused;
+        TRY(check_named(r));
+        TRY(s3_native_begin(r, S3_OP_DELETE_OBJECT, &q));
+        return s3_native_do(q, drop_here, r, &unused);
 }
 
 const struct api_route api_routes_versions[] = {
