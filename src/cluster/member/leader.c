@@ -64,10 +64,12 @@ static bool has_spares(const struct state *s)
         return s->buckets.replicated > 0 || s->buckets.coded != NULL;
 }
 
-/* Whether there are replicated buckets, and no others except caches of clouds. */
-static bool is_replicated(const struct state *s)
+/* Caches of clouds do not count as buckets with one copy. */
+static enum lease_buckets replicated_buckets(const struct state *s)
 {
-        return s->buckets.replicated > 0 && s->buckets.single_copy == 0 && s->epochs.current.n > 1;
+        if (s->buckets.replicated == 0 || s->epochs.current.n < 2)
+                return REPLICATED_NONE;
+        return s->buckets.single_copy == 0 ? REPLICATED_ALL : REPLICATED_SOME;
 }
 
 /* Who gave leases before this leader, and who can say something of it. */
@@ -121,8 +123,8 @@ static struct err *tell_leases(struct many *m, const struct before *lead)
         const struct state *s = &c->state;
         struct err *e = cluster__epochs_clone(&s->epochs, &epochs);
         unsigned n = s->member_count;
-        bool spares = has_spares(s), replicated = is_replicated(s);
-        bool any_replicated = s->buckets.replicated > 0 && s->epochs.current.n > 1;
+        bool spares = has_spares(s);
+        enum lease_buckets replicated = replicated_buckets(s);
         char(*ids)[2][NODE_ID_MAX + 1] = calloc((size_t)n + 1, sizeof(*ids));
         if (!e && !(ids && (list = calloc((size_t)n + 1, sizeof(*list))))) {
                 cluster__epochs_fini(&epochs);
@@ -141,7 +143,6 @@ static struct err *tell_leases(struct many *m, const struct before *lead)
                 LOCK_SCOPE(&m->lease);
                 m->leases.spares = spares;
                 m->leases.replicated = replicated;
-                m->leases.any_replicated = any_replicated;
                 e = cluster__leases_state(&m->leases, list, n, clock_mono_ns());
                 if (!e && lead)
                         succeed(m, lead);

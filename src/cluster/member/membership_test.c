@@ -182,7 +182,8 @@ static int set_up(void **state)
                 assert_ok(cluster__state_member_put(&next, &m));
         }
         commit(&next, cluster__state_place(&next, false));
-        w.leases.spares = w.leases.replicated = true;
+        w.leases.spares = true;
+        w.leases.replicated = REPLICATED_ALL;
         cluster__leases_lead(&w.leases, w.now_ns, true);
         run(2 * NS_PER_SEC);
         memset(&w.n, 0, sizeof(w.n));

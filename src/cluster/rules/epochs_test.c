@@ -223,7 +223,7 @@ static void test_whole_cluster_stops(void **state)
 {
         (void)state;
         const struct lease_member all[] = { { "m-a", "a", true, 1, false, false }, { "m-b", "b", true, 1, false, false }, { "m-c", "c", true, 1, false, false } };
-        struct leases l = { .spares = true, .replicated = true };
+        struct leases l = { .spares = true, .replicated = REPLICATED_ALL };
         int64_t t = 1000 * NS_PER_SEC;
         assert_ok(cluster__leases_state(&l, all, ARRAY_LEN(all), t));
         cluster__leases_lead(&l, t, true);
@@ -233,8 +233,7 @@ static void test_whole_cluster_stops(void **state)
         cluster__leases_condemn(&l, "m-c");
         assert_true(cluster__leases_goodbye(&l, "m-b", 1));
         assert_null(cluster__leases_dead(&l, t + NS_PER_SEC, "m-a", 0));
-        l.replicated = false; /* a bucket with one copy changes nothing */
-        l.any_replicated = true;
+        l.replicated = REPLICATED_SOME; /* a bucket with one copy changes nothing */
         assert_true(cluster__leases_one_stays(&l, "m-b"));
         tick(&l, t + NS_PER_SEC, t + LEASE_BACK_NS + 1);
         assert_string_equal(cluster__leases_dead(&l, t + LEASE_BACK_NS + 1, "m-a", 0), "m-b");

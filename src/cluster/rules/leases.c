@@ -176,7 +176,7 @@ bool cluster__leases_one_stays(const struct leases *l, const char *leaving)
                 targets += x->target[0] != '\0';
                 staying += x->target[0] != '\0' && x->up && !x->gone && !x->stopping && strcmp(x->id, leaving) != 0;
         }
-        return (l->replicated || l->any_replicated) && targets >= 3 && staying < 2;
+        return l->replicated != REPLICATED_NONE && targets >= 3 && staying < 2;
 }
 
 static bool is_silent(const struct leases *l, const struct lease_entry *x, int64_t now_ns)
@@ -188,7 +188,7 @@ static bool is_silent(const struct leases *l, const struct lease_entry *x, int64
                 return true;
         if (cluster__leases_one_stays(l, x->id))
                 return silence > LEASE_BACK_NS;
-        return x->waited || silence > (l->replicated ? LEASE_BACK_REPLICATED_NS : l->spares ? LEASE_BACK_SPARED_NS : LEASE_BACK_NS);
+        return x->waited || silence > (l->replicated == REPLICATED_ALL ? LEASE_BACK_REPLICATED_NS : l->spares ? LEASE_BACK_SPARED_NS : LEASE_BACK_NS);
 }
 
 bool cluster__leases_is_dead(const struct leases *l, const struct lease_entry *x, int64_t now_ns, const char *self)

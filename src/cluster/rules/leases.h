@@ -59,8 +59,11 @@ struct leases {
         struct lease_entry *list; /* sorted by member id; heap */
         unsigned n;
         bool spares; /* what a target has can be had without it: the others do not wait for its restart */
-        bool replicated; /* every bucket has copies on other targets, whose writes wait until it is declared down */
-        bool any_replicated; /* at least one bucket is replicated */
+        enum lease_buckets {
+                REPLICATED_NONE,
+                REPLICATED_SOME,
+                REPLICATED_ALL, /* nothing depends on a target's restart, and writes wait until it is declared down */
+        } replicated;
 };
 /* What one member looks like in the state. */
 struct lease_member {
