@@ -53,6 +53,7 @@
 
 #define DRAIN_NS (15 * NS_PER_SEC) /* for requests in flight at the end */
 #define REDIRECTS_NS (250 * NS_PER_MS) /* for clients that were sent here just before the handover */
+#define SUCCESSION_NS (2500 * NS_PER_MS) /* until a new primary lets targets return */
 #define END_NS (30 * NS_PER_SEC)   /* for the whole end */
 #define STALLED_PERIODS 3          /* of timeout.send_file_time: a training run may pause for long */
 
@@ -711,6 +712,18 @@ static void finish_requests(struct service *v)
                 clock_sleep_ns(10 * NS_PER_MS);
 }
 
+/* If a primary restarted before its successor lets targets return, its port would accept connections and leave them
+ * waiting. So it exits that much later, unless its vote may be needed. Meanwhile clients are refused and go elsewhere. */
+static bool awaits_successor(struct cluster *c)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
+        const struct cluster_member *me = snapshot_member(s, str_of(s->member_id));
+        for (const struct cluster_member *m = s->members; m < s->members + s->member_count; m++)
+                if (m != me && m->proxy[0] != '\0' && (!m->up || member_is_stopping(m)))
+                        return false;
+        return cluster_is_leader(c) && s->proxy_count > 1 && me != NULL && member_is_stopping(me);
+}
+
 /* Clients first: what was begun ends well, as a node of the cluster, which holds its lease until then. */
 static void stop(struct service *v)
 {
@@ -731,8 +744,10 @@ static void stop(struct service *v)
                 api_stop(v->api);
         task_stop(&v->expired.task);
         cluster_date_stop();
+        bool lingers = v->serving && awaits_successor(v->node.cluster);
         if (v->node.cluster != NULL)
                 cluster_stop(v->node.cluster);
+        int64_t exit_ns = clock_mono_ns() + SUCCESSION_NS;
         cluster_port_stop(v->port);
         ending_step("jobs");
         jobs_withdrawal_stop(v->withdrawal);
@@ -762,6 +777,8 @@ static void stop(struct service *v)
         flow_master_keys_free(v->node.master_keys);
         tls_ctx_free(v->tls);
         ending_done();
+        if (lingers)
+                clock_sleep_ns(MAX(exit_ns - clock_mono_ns(), 0));
         if (v->log != NULL)
                 logfile_close(v->log);
 }
