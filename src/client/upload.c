@@ -170,6 +170,28 @@ static void upload_free(struct orlop_upload *u)
         free(u);
 }
 
+/* If the target fails, its successor completes the upload. After a refusal there, the first attempt may have taken effect. */
+static enum orlop_code send_completion(struct orlop *h, struct client_request *rq, struct http_reply **ret, struct orlop_error *ret_error)
+{
+        enum orlop_code code = client__do(h, rq, NULL, ret, ret_error);
+        if (!code || !rq->lost_target || rq->was_refused)
+                return code;
+        enum orlop_code again = code;
+        while (again && rq->lost_target && client__await_failover(h))
+                again = client__do(h, rq, NULL, ret, NULL);
+        if (!again) {
+                client__failover_done(h);
+                return ORLOP_OK;
+        }
+        if (again == ORLOP_CANCELLED)
+                return client__error(ret_error, again, "cancelled");
+        if (ret_error) {
+                size_t used = strlen(ret_error->message);
+                snprintf(ret_error->message + used, sizeof(ret_error->message) - used, "; the upload may or may not be complete");
+        }
+        return code;
+}
+
 enum orlop_code orlop_upload_complete(struct orlop_upload *u, unsigned nparts, struct orlop_error *ret_error)
 {
         struct orlop_info info;
@@ -200,7 +222,7 @@ enum orlop_code client_upload_complete(struct orlop_upload *u, unsigned nparts, 
         client__envelope(&body, "mpt-complete", "", buf_cstr(&value));
         rq.work_ns = u->bytes / COMPLETION_BYTES_PER_MS * NS_PER_MS;
         rq.body = buf_str(&body);
-        enum orlop_code code = client__do(u->h, &rq, NULL, &r, ret_error);
+        enum orlop_code code = send_completion(u->h, &rq, &r, ret_error);
         if (code)
                 return code;
         client__info(r, ret_info);

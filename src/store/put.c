@@ -177,6 +177,11 @@ bool store_put_disk_has_left(const struct put *p)
         return false;
 }
 
+bool store_put_disk_is_gone(const struct put *p)
+{
+        return (p->size_hint < 0 || (uint64_t)p->size_hint > p->small_max) && store__contents_missing(p->mp);
+}
+
 static struct err *create_file(struct put *p, int64_t size_hint)
 {
         return p->under_lock ? disk_writer_new(p->mp, size_hint, &p->writer) : content_writer_new(p->mp->contents, size_hint, &p->writer);

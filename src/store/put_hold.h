@@ -9,5 +9,7 @@
 struct put *store_put_hold(struct put *p);
 /* Before the first write: the put will only be read and aborted, so it is neither mirrored nor written back early. */
 void store_put_scratch(struct put *p);
+/* Whether the put will need a file on a disk whose directories have vanished. */
+bool store_put_disk_is_gone(const struct put *p);
 
 #endif

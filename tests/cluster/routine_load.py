@@ -29,7 +29,10 @@ class S3:
         self.close = self.wire.close
 
     def call(self, method, path, body=None):
-        return Wire.expect(self.wire.request(method, self.path + path, body))
+        reply = self.wire.request(method, self.path + path, body)
+        if reply[0] == 503:  # with its whole message
+            raise Unavailable(reply[2])
+        return Wire.expect(reply)
 
     def get(self, name, offset=0, length=0, begun=lambda: None):
         with contextlib.closing(self.wire.conn) as conn:
@@ -49,12 +52,13 @@ class S3:
     def put(self, name, data):
         self.call("PUT", f"/{name}", data)
 
-    def multipart(self, name, parts):
+    def multipart(self, name, parts, sent=lambda: None):
         created = self.call("POST", f"/{name}?uploads")[2].decode()
         path, listed = f"/{name}?uploadId={re.search('<UploadId>(.*?)<', created)[1]}", ""
         for number, part in enumerate(parts, 1):
             etag = self.call("PUT", f"{path}&partNumber={number}", part)[1]["ETag"]
             listed += f"<Part><PartNumber>{number}</PartNumber><ETag>{etag}</ETag></Part>"
+        sent()
         result = self.call("POST", path, f"<CompleteMultipartUpload>{listed}</CompleteMultipartUpload>")[2]
         if b"<Error>" in result:  # a slow completion has sent its status already
             raise (Unavailable if b"ServiceUnavailable" in result else AssertionError)(result)

@@ -92,9 +92,12 @@ class Liborlop:
     def put(self, name: str, data: bytes) -> None:
         self._call("put", self.handle, self.bucket, name.encode(), self._source(data), None, None)
 
-    def multipart(self, name: str, parts: Sequence[bytes]) -> None:
+    def multipart(self, name: str, parts: Sequence[bytes],
+                  sent: Callable[[], object] = lambda: None) -> None:
+        """`sent` is called before the completion."""
         upload = c.c_void_p()
         self._call("upload_begin", self.handle, self.bucket, name.encode(), c.byref(upload))
         for number, part in enumerate(parts, 1):
             self._call("upload_part", upload, number, self._source(part))
+        sent()
         self._call("upload_complete", upload, len(parts))

@@ -170,14 +170,14 @@ static bool is_read(const struct s3_req *q)
 }
 
 /* The call of q failed; takes e. IO: it can be repeated, because it is a read or the peer has none
- * of its body. */
+ * of its body. So can the creation of an upload, whose ID no client has seen. */
 static struct err *judge_call(const struct s3_req *q, struct err *e, const struct rpc_peer *peer, uint64_t sent)
 {
         if (err_code(e) != ERR_CLOSED && err_code(e) != ERR_TIMEOUT)
                 return e;
-        if (is_read(q) || (q->body.rules.length != 0 && sent == 0))
+        if (is_read(q) || q->t.op == S3_OP_CREATE_UPLOAD || (q->body.rules.length != 0 && sent == 0))
                 return err_recode(e, ERR_IO, "%s does not respond", peer->id);
-        return err_recode(e, ERR_UNAVAILABLE, "%s has disconnected", peer->id);
+        return err_recode(e, ERR_UNAVAILABLE, "%s has disconnected, and the write may or may not take effect", peer->id);
 }
 
 static struct err *passed(struct s3_req *q, void *arg, struct err *e)

@@ -38,6 +38,7 @@ struct flow_stream {
         struct put *kept;   /* for a new owner: the chain's put, a scratch copy, or null */
         bool scratch;
         bool has_slot;
+        bool resent;    /* the caller has the data, and can send it once more */
         bool abandoned; /* the data has ended, and its commit will never be requested */
         char names[];
 };
@@ -106,7 +107,7 @@ static struct err *open_remotely(struct flow_stream *x, const struct write_plan 
 static struct err *check_owner_has_copy(struct flow_stream *x)
 {
         struct err *e = is_owner(x) ? NULL : x->chain.broken;
-        if (e == NULL || (e->code == ERR_UNAVAILABLE && x->kept != NULL))
+        if (e == NULL || (e->code == ERR_UNAVAILABLE && (x->kept != NULL || x->resent)))
                 return NULL;
         x->chain.broken = NULL;
         return e;
@@ -122,7 +123,7 @@ static struct err *begin_copies(struct flow_stream *x, const struct bucket *into
                 h.n = 1;
         for (unsigned i = 0; i < h.n; i++) {
                 if (flow__is_self(x->snap, p->ids[h.at[i]]))
-                        TRY(store_put_begin(x->node->store, &key, (int64_t)x->size, &x->chain.put));
+                        TRY(flow__store_put_begin(x->node, &key, (int64_t)x->size, &x->chain.put));
                 else
                         buf_printf(&x->holders, "%s,", p->ids[h.at[i]]);
         }
@@ -347,6 +348,7 @@ static struct err *send_once(struct flow_stream *x, const struct flow_source *da
                 e = flow__source_each(data, flow__writer_write, x);
         if (err_code(e) == ERR_UNAVAILABLE || err_code(e) == ERR_CONFLICT)
                 return err_recode(e, ERR_NOT_OWNER, "a target is not ready");
+        x->resent = true;
         return e != NULL ? e : end_and_commit(x, r, a);
 }
 

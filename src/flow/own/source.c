@@ -5,6 +5,7 @@
 #include "os/backoff.h"
 #include "os/clock.h"
 #include "store/faults.h"
+#include "store/put_hold.h"
 
 #define DISK_WAIT_NS (4 * NS_PER_SEC) /* a failed disk is taken out within a second or two */
 #define STEP (512u * 1024u) /* bytes per read */
@@ -68,12 +69,25 @@ static struct err *to_put(void *put, const void *p, size_t n)
         return store_put_write(put, p, n);
 }
 
+/* The file is created only with the first data, which the caller cannot receive a second time. */
+static struct err *begin_on_present_disk(struct node *n, const struct obj_key *key, int64_t size, struct put **ret)
+{
+        struct put *put;
+        TRY(store_put_begin(n->store, key, size, &put));
+        if (store_put_disk_is_gone(put)) {
+                store_put_abort(put);
+                return err_new(ERR_UNAVAILABLE, "the disk of the object has failed");
+        }
+        *ret = put;
+        return NULL;
+}
+
 struct err *flow__store_put_begin(struct node *n, const struct obj_key *key, int64_t size, struct put **ret)
 {
         struct backoff retry = { .first_ns = 50 * NS_PER_MS, .deadline_ns = clock_mono_ns() + DISK_WAIT_NS };
         struct err *e;
         do
-                e = store_put_begin(n->store, key, size, ret);
+                e = begin_on_present_disk(n, key, size, ret);
         while (err_code(e) == ERR_UNAVAILABLE && !store_disk_hangs(n->store) && backoff_retry(&retry, &e));
         return e;
 }
@@ -81,7 +95,9 @@ struct err *flow__store_put_begin(struct node *n, const struct obj_key *key, int
 struct err *flow__source_to_put(struct node *n, const struct obj_key *key, const struct flow_source *s, struct put **ret)
 {
         struct put *put;
-        TRY(store_put_begin(n->store, key, (int64_t)s->size, &put));
+        int64_t size = (int64_t)s->size;
+        /* A completion can wait for a failing disk. Other callers may hold a write lock. */
+        TRY(s->parts != NULL ? flow__store_put_begin(n, key, size, &put) : store_put_begin(n->store, key, size, &put));
         struct err *e = flow__source_each(s, to_put, put);
         if (e != NULL)
                 store_put_abort(put);

@@ -12,6 +12,7 @@
 #include "flow/replica/calls.h"
 #include "flow/replica/name_limit.h"
 #include "flow/replica/sync.h"
+#include "store/faults.h"
 
 #define RETRY_NS (20 * NS_PER_MS)
 
@@ -139,6 +140,8 @@ static struct err *try_begin(struct flow_txn *t, const struct bucket *b, struct 
                                           : flow__enter_epoch(n, t->own.snap->placement.epoch, &t->pass);
         if (e != NULL)
                 flow_own_end(&t->own);
+        if (err_code(e) == ERR_UNAVAILABLE && !cluster_has_lease(n->cluster, clock_mono_ns()))
+                return err_recode(e, ERR_CONFLICT, "the lease has just expired"); /* the next attempt waits for it */
         return e;
 }
 
@@ -252,8 +255,8 @@ struct err *flow__txn_end(struct flow_txn *t, struct err *e)
         if (t->replicated != NULL) {
                 bool locked = true;
                 store_name_end(t->node->store, &t->change);
-                if (flow__is_damage(e))
-                        e = err_recode(e, ERR_UNAVAILABLE, "a disk is failing; repeat the request");
+                if (flow__is_damage(e) || (err_code(e) == ERR_UNAVAILABLE && store_disk_is_failing(t->node->store)))
+                        e = err_recode(e, ERR_UNAVAILABLE, "a disk is failing, and the write may or may not take effect");
                 if (e == NULL && t->change.revised)
                         e = confirm(t, &locked);
                 for (unsigned i = 0; e == NULL && t->change.revised && i < t->change.nreleased; i++)
