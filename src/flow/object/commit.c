@@ -13,6 +13,7 @@
 #include "meta/features.h"
 #include "os/clock.h"
 #include "os/date.h"
+#include "store/faults.h"
 
 /* ---- the attributes ---- */
 
@@ -183,6 +184,13 @@ static struct err *commit(struct node *n, const struct bucket *before, struct st
         return NULL;
 }
 
+/* Only a condition can miss the object. Otherwise the files of the data have vanished before the record was written. */
+static bool has_lost_files(struct node *n, const struct flow_version *v, const struct err *e)
+{
+        return err_code(e) == ERR_NOT_FOUND &&
+               (v->options->cond.kind == COND_NONE || store_disk_is_failing(n->store));
+}
+
 struct err *flow__commit(struct node *n, const struct bucket *b, struct str key,
                          struct flow_version *v, struct arena *a)
 {
@@ -190,8 +198,14 @@ struct err *flow__commit(struct node *n, const struct bucket *b, struct str key,
                 return commit(n, b, key, v, v->put, a);
         for (unsigned i = 1;; i++) {
                 struct put *put = NULL;
-                TRY(flow__put_in_place(n, b, key, &v->data, &put));
-                struct err *e = commit(n, b, key, v, put, a);
+                struct err *e = flow__put_in_place(n, b, key, &v->data, &put);
+                if (e != NULL && !has_lost_files(n, v, e))
+                        return e;
+                if (e == NULL)
+                        e = commit(n, b, key, v, put, a);
+                if (has_lost_files(n, v, e))
+                        e = err_recode(e, i < IN_PLACE_TRIES ? ERR_CONFLICT : ERR_UNAVAILABLE,
+                                       "a disk has failed");
                 if (err_code(e) != ERR_CONFLICT || i == IN_PLACE_TRIES)
                         return e;
                 err_free(e); /* the targets or the disks changed in between, and nothing was done */
