@@ -398,16 +398,24 @@ static void wait_equal(void)
 {
         int64_t end = soon(30);
         struct answer a, b;
-        bool same = false;
+        bool same = false, fenced = false;
 
+        /* Only one fence: each adds a log entry, which the followers apply a heartbeat later. */
         while (!same && clock_mono_ns() < end) {
                 unsigned leader = proc_leader();
-                same = ask_once(leader, OP_FENCE_GET, 0, 0, &a) && a.code == ERR_NONE;
+                same = ask_once(leader, fenced ? OP_STATUS : OP_FENCE_GET, 0, 0, &a) && a.code == ERR_NONE;
+                fenced |= same;
                 for (unsigned id = 1; same && id <= n_procs; id++)
                         same = ask_once(id, OP_STATUS, 0, 0, &b) && b.status.last_index == a.status.last_index &&
                                b.status.applied_index == b.status.last_index && b.status.state_hash == a.status.state_hash;
                 clock_sleep_ns(50 * NS_PER_MS);
         }
+        for (unsigned id = 1; !same && id <= n_procs; id++)
+                if (ask_once(id, OP_STATUS, 0, 0, &a))
+                        print_message("voter %u: term %lu, leader %lu, last %lu, applied %lu, hash %lx\n", id,
+                                      (unsigned long)a.status.role.term, (unsigned long)a.status.role.leader_id,
+                                      (unsigned long)a.status.last_index, (unsigned long)a.status.applied_index,
+                                      (unsigned long)a.status.state_hash);
         assert_true(same);
 }
 
