@@ -33,7 +33,7 @@ static size_t bytes_held(const struct flow_object *o)
 static void request(struct flow_batch *b, struct batch_entry *x)
 {
         struct content *c = stored_content(&(struct flow_object){ .content = x->content, .reader = x->reader });
-        if (!c || x->room > 0 || x->mem || x->ahead.end > 0 || b->requested >= REQUESTED_MAX)
+        if (!c || content_mem(c).p || x->room > 0 || x->mem || x->ahead.end > 0 || b->requested >= REQUESTED_MAX)
                 return;
         x->ahead.end = x->offset + x->size;
         if (x->content && !b->window.refused)

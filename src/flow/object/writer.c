@@ -6,6 +6,7 @@
 #include "flow/layout/read.h"
 #include "flow/layout/write.h"
 #include "flow/object/commit.h"
+#include "flow/object/held_body.h"
 #include "flow/own/ask.h"
 #include "flow/own/begin.h"
 #include "flow/own/damage.h"
@@ -23,6 +24,7 @@
 #define COMMIT_BYTES_PER_S (UINT64_C(2) << 20)
 #define RESEND_AGAIN_NS (20 * NS_PER_MS)
 #define SCRATCH_ROOM_SHARE 4u /* a scratch copy takes at most a quarter of the room */
+#define HELD_STREAMS_MAX 8    /* further streams keep their data in scratch files */
 
 struct flow_stream {
         struct node *node;
@@ -34,8 +36,9 @@ struct flow_stream {
         struct layout_ref ref;       /* the key's name, and the id */
         struct slice_stream *slices; /* null: the data is stored as copies */
         struct chain chain;
-        struct buf holders; /* the chain's targets */
-        struct put *kept;   /* for a new owner: the chain's put, a scratch copy, or null */
+        struct buf holders;    /* the chain's targets */
+        struct put *kept;      /* for a new owner: the chain's put, a scratch copy, or null */
+        struct held_body held; /* instead of a scratch copy */
         bool scratch;
         bool has_slot;
         bool resent;    /* the caller has the data, and can send it once more */
@@ -61,6 +64,11 @@ bool flow_has_streams(struct node *n)
 static bool is_owner(const struct flow_stream *x)
 {
         return flow__is_self(x->snap, x->owner->target);
+}
+
+static bool keeps_data(const struct flow_stream *x)
+{
+        return x->kept != NULL || x->held.size > 0;
 }
 
 static struct err *call_owner(const struct flow_stream *x, struct buf *target,
@@ -107,7 +115,7 @@ static struct err *open_remotely(struct flow_stream *x, const struct write_plan 
 static struct err *check_owner_has_copy(struct flow_stream *x)
 {
         struct err *e = is_owner(x) ? NULL : x->chain.broken;
-        if (e == NULL || (e->code == ERR_UNAVAILABLE && (x->kept != NULL || x->resent)))
+        if (e == NULL || (e->code == ERR_UNAVAILABLE && (keeps_data(x) || x->resent)))
                 return NULL;
         x->chain.broken = NULL;
         return e;
@@ -169,7 +177,11 @@ static void keep_copy(struct flow_stream *x)
         struct store *store = x->node->store;
         if (x->chain.put != NULL) {
                 x->kept = store_put_hold(x->chain.put);
-        } else if (x->size <= store_room(store) / SCRATCH_ROOM_SHARE) {
+                return;
+        }
+        bool held = atomic_load(&x->node->work->streams) <= HELD_STREAMS_MAX &&
+                    flow__held_body_init(&x->held, store, x->size);
+        if (!held && x->size <= store_room(store) / SCRATCH_ROOM_SHARE) {
                 err_free(store_put_begin(store, &x->plan.key, (int64_t)x->size, &x->kept));
                 x->scratch = x->kept != NULL;
                 if (x->scratch)
@@ -235,6 +247,8 @@ struct err *flow__writer_write(void *stream, const void *p, size_t n)
         struct flow_stream *x = stream;
         if (n > x->size - x->written)
                 return err_new(ERR_INVALID, "the data is longer than announced");
+        if (x->held.size > 0)
+                flow__held_body_write(&x->held, x->written, p, n);
         x->written += n;
         if (x->scratch)
                 write_scratch(x, p, n);
@@ -395,12 +409,13 @@ struct err *flow__writer_commit(struct flow_stream *x, struct write_report *r, s
         struct err *e = end_and_commit(x, r, a);
         if (err_code(e) == ERR_IO)
                 return err_recode(e, ERR_UNAVAILABLE, "a disk is failing; repeat the request");
-        if (err_code(e) != ERR_NOT_OWNER || (x->slices == NULL && x->kept == NULL))
+        if (err_code(e) != ERR_NOT_OWNER || (x->slices == NULL && !keeps_data(x)))
                 return e;
         err_free(e);
         if (x->slices != NULL)
                 return resend_slices(x, r, a);
-        const struct flow_source data = flow__put_source(x->kept);
+        const struct flow_source data =
+                x->kept != NULL ? flow__put_source(x->kept) : flow__held_body_source(&x->held);
         return flow__writer_resend(x->node, &x->plan, &data, r, a);
 }
 
@@ -412,6 +427,7 @@ void flow__writer_free(struct flow_stream *x)
                 flow__release_later(x->node, x->plan.key.bid, &x->ref);
         flow__slice_stream_free(x->slices);
         store_put_abort(x->kept);
+        flow__held_body_fini(&x->held);
         flow__chain_fini(&x->chain);
         flow__unpin(x->node, &x->pin);
         if (x->has_slot)

@@ -47,7 +47,7 @@ static unsigned count_waiting(void)
 {
         unsigned n = 0;
         LOCK_SCOPE(&queue.large.lock);
-        LIST_FOREACH(link, &queue.large.waiting)
+        LIST_FOREACH (link, &queue.large.waiting)
                 n++;
         return n;
 }

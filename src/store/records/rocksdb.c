@@ -241,6 +241,8 @@ static rocksdb_options_t *family_options(const struct records_env *e, enum recor
                 break;
         case RECORDS_SMALL:
                 rocksdb_options_set_write_buffer_size(o, 40 * MIB); /* the journal's files end before it is full */
+                rocksdb_options_set_memtable_prefix_bloom_size_ratio(o, 0.002);
+                rocksdb_options_set_memtable_whole_key_filtering(o, 1); /* most reads are for older objects */
                 rocksdb_options_set_optimize_filters_for_hits(o, 1); /* what is asked for has a record */
                 rocksdb_options_set_enable_blob_files(o, 1); /* compactions move keys, not contents */
                 rocksdb_options_set_min_blob_size(o, 512);
