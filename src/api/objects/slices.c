@@ -82,6 +82,7 @@ static struct err *send_slice(struct api_req *r, struct flow_object *o)
         struct str range = http_req_header(r->rq, STR("Range"));
         if (range.n == 0 || http_range(range, o->meta.size, &offset, &length) != RANGE_ONE)
                 return err_new(ERR_RANGE, "a request for a slice requires one range inside it");
+        TRY(flow_object_select(o, offset, length));
         api__object_status(r->rs, true, offset, length, o->meta.size);
         return api__object_send(r, o, offset, length);
 }

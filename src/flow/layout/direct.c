@@ -6,6 +6,7 @@
 #include "flow/layout/read.h"
 #include "flow/layout/segments.h"
 #include "store/chunks.h"
+#include "store/read_ahead.h"
 
 static struct err *load_segments(struct node *n, uint64_t bid, const struct layout_ref *ref,
                                  uint64_t size, struct arena *a, struct segments *ret)
@@ -51,9 +52,37 @@ struct err *flow_slice_plan(struct node *n, const struct snapshot *s, const stru
         return load_segments(n, b->bid, ref, size, a, &ret->segments);
 }
 
+struct open_slice {
+        struct content *content;
+        struct read_ahead ahead;
+};
+
+static struct err *select_range(struct flow_object *o, uint64_t offset, uint64_t length)
+{
+        struct open_slice *x = o->reader.arg;
+        x->ahead = (struct read_ahead){ .end = offset + length };
+        return NULL;
+}
+
+static struct err *read_range(void *arg, uint64_t offset, void *p, size_t n)
+{
+        struct open_slice *x = arg;
+        content_read_ahead(x->content, &x->ahead, offset);
+        return content_read(x->content, offset, p, n);
+}
+
+static void close_slice(void *arg)
+{
+        content_unref(((struct open_slice *)arg)->content);
+        free(arg);
+}
+
 struct err *flow_slice_open(struct node *n, const struct bucket *b, const struct layout_ref *ref,
                             unsigned index, struct flow_object *ret)
 {
+        static const struct flow_reader_ops ops = { .read = read_range,
+                                                    .select = select_range,
+                                                    .close = close_slice };
         struct content *c;
         if (n->store == NULL)
                 return err_static(ERR_NOT_FOUND);
@@ -65,7 +94,12 @@ struct err *flow_slice_open(struct node *n, const struct bucket *b, const struct
                 content_unref(c);
                 return err_new(ERR_NOT_FOUND, "the slice lacks chunks");
         }
-        *ret = (struct flow_object){ .reader = flow_content_reader(c),
-                                     .meta.size = content_meta(c)->size };
+        struct open_slice *x = calloc(1, sizeof(*x));
+        if (x == NULL) {
+                content_unref(c);
+                return err_static(ERR_NO_MEMORY);
+        }
+        x->content = c;
+        *ret = (struct flow_object){ .reader = { &ops, x }, .meta.size = content_meta(c)->size };
         return NULL;
 }
