@@ -86,7 +86,7 @@ static struct err *tolerate(struct filling *f, struct output *o, struct err *e)
         if (e == NULL)
                 return NULL;
         drop(o);
-        o->failed = true;
+        o->failed = e->code != ERR_NO_SPACE; /* a full owner is not replaced, and refuses the write itself */
         f->failed++;
         if (!f->streamed || f->n - f->failed < f->segments.data)
                 return e;

@@ -23,7 +23,7 @@ MUST_CHECK struct err *flow__slice_stream_begin(struct node *n, const struct sna
 MUST_CHECK struct err *flow__slice_stream_write(struct slice_stream *x, const void *p, size_t n);
 /* Makes the slices durable after the last byte. *ret_stored is their number, at least D. */
 MUST_CHECK struct err *flow__slice_stream_end(struct slice_stream *x, unsigned *ret_stored);
-/* Whether this member of the stream's snapshot has failed to take its slice. */
+/* Whether this member of the stream's snapshot has failed to take its slice, other than for lack of space. */
 bool flow__slice_stream_missed(const struct slice_stream *x, const struct cluster_member *m);
 /* Frees it, and drops slices that have not ended. Null is fine. */
 void flow__slice_stream_free(struct slice_stream *x);
