@@ -49,6 +49,12 @@ struct err *flow_object_check(struct node *n, const struct bucket *b, struct str
         return e;
 }
 
+struct err *flow_repack(struct node *n, const struct obj_key *key, uint64_t chunk_size, bool fast)
+{
+        bool changed;
+        return store_repack(n->store, key, chunk_size, fast, &changed);
+}
+
 /* Does nothing unless this is the name of a part. Each append begins on another disk. */
 static void describe_part(struct str name, struct chunk_policy *policy, uint64_t *ret_bid)
 {
@@ -90,7 +96,8 @@ static struct chunk_policy policy_of(void *node, const struct obj_key *key, int6
         if (policy.part > 0 && (b->props.chunks.objsize_limit == 0 || !policy.may_spread))
                 policy.limit = 0;
         policy.chunk_size = b->props.chunks.chunk_size;
-        policy.replicated = flow__is_replicated(s, b) && bucket_copies(&b->props) > 1 && s->placement.n > 1;
+        policy.replicated =
+                flow__is_replicated(s, b) && bucket_copies(&b->props) > 1 && s->placement.n > 1;
         return policy;
 }
 

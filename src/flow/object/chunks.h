@@ -19,6 +19,10 @@ static inline uint64_t flow_chunk_size(const struct bucket_props *p, uint64_t si
         uint64_t limit = flow_chunk_limit(p);
         return limit > 0 && size >= limit ? p->chunks.chunk_size : 0;
 }
+/* Stores this target's copy or slice in chunks of this size, or as a bucket without that setting would (0). Errors of
+ * store_repack(). Workers. */
+MUST_CHECK struct err *flow_repack(struct node *n, const struct obj_key *key, uint64_t chunk_size,
+                                   bool fast);
 /* Checks that all data of an object that was opened as it is stored still exists. It reads data only if some is missing,
  * or if another target has the object. CORRUPT: data is lost. Any other error leaves that open. Workers. */
 MUST_CHECK struct err *flow_object_check(struct node *n, const struct bucket *b, struct str name,

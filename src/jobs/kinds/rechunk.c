@@ -43,13 +43,12 @@ static struct err *repack(struct job *j, const struct obj_key *key, bool fast, c
         AUTO_ARENA struct arena arena;
         struct store *store = job_node(j)->store;
         struct obj_meta meta;
-        bool changed;
 
         arena_init(&arena, 4096, 0);
         TRY(store_head(store, key, &arena, &meta));
         if (meta.deferred)
                 return err_new(ERR_UNSUPPORTED, STR_FMT " has not been copied to all of its targets yet", STR_ARG(key->name));
-        return store_repack(store, key, chunk_size_for(j, key->bid & ~(BID_SLICES | BID_LAYOUTS), r, meta.size), fast, &changed);
+        return flow_repack(job_node(j), key, chunk_size_for(j, key->bid & ~(BID_SLICES | BID_LAYOUTS), r, meta.size), fast);
 }
 
 static struct err *rechunk_key(struct job *j, const struct obj_key *key, bool fast, const struct rechunk *r)
