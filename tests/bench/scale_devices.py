@@ -59,7 +59,7 @@ class Disks:
     def _add(self, folder: pathlib.Path, stack: contextlib.ExitStack) -> pathlib.Path:
         folder.mkdir(parents=True)
         disk = LoopFs("ext4", folder, 2048)
-        disk.attach()
+        disk.attach(journal_mib=128)  # a full journal would stop all writes to the disk
         stack.callback(disk.detach)
         disk.mount("noinit_itable")
         self.disks.append(disk)
