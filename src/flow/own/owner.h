@@ -30,7 +30,7 @@ struct flow_ownership {
 /* Makes this node ready to act on a key: waits until an epoch that gives it the key is open (bounded by
  * deadline_mono_ns), checks the lease, takes over what an earlier owner may hold (rule 2). for_read: a large content
  * stays where it is; then *ret_source (may be null if !for_read) names the target it must be read from
- * (flow__open_at), else null; it lives as long as ret->snap.
+ * (flow__read_from), else null; it lives as long as ret->snap.
  * NOT_OWNER: the caller redirects (snapshot_owner_of); UNAVAILABLE: no lease, not open in time, or an earlier owner is
  * down or does not answer. */
 MUST_CHECK struct err *flow_own(struct node *n, const struct bucket *b, struct str name, bool for_read,
