@@ -136,9 +136,10 @@ static struct err *gather_first(struct s3_req *q)
         return content != NULL ? s3_take_body(q, gather, gathered, content) : err_static(ERR_NO_MEMORY);
 }
 
+/* In a cloud bucket too, NOT_OWNER is returned only before the cloud is changed. */
 static bool can_send_again(const struct s3_req *q)
 {
-        return s3_is_upload(q) && q->r->rq->body_mem.p != NULL && !bck_is_remote(&q->r->bck);
+        return s3_is_upload(q) && q->r->rq->body_mem.p != NULL;
 }
 
 /* Makes a body that is in memory readable from its start. */
@@ -265,7 +266,8 @@ static struct err *call(struct s3_req *q, const struct cluster_member *m, bool *
                 rq.body_arg = &body;
                 rq.body_length = length;
                 rq.expect_continue = true;
-                if (can_send_again(q) && length > 0 && length <= UNASKED_MAX && q->r->bucket->props.redundancy > 1)
+                if (can_send_again(q) && length > 0 && length <= UNASKED_MAX &&
+                    q->r->bucket->props.redundancy > 1 && !bck_is_remote(&q->r->bck))
                         rq.ask_after_idle_ns = RESPONSIVE_NS;
         } else if (!takes_long(q)) {
                 rq.deadline_ns = clock_mono_ns() + API_CALL_NS;

@@ -249,6 +249,15 @@ static struct err *confirm(struct flow_txn *t, bool *locked)
                                                           "may not take effect") : NULL;
 }
 
+/* Takes e. Without a new revision, no metadata record refers to the data. */
+static struct err *disk_error(const struct flow_txn *t, struct err *e)
+{
+        if (t->adds_data && !t->change.revised)
+                return err_recode(e, ERR_UNAVAILABLE, "a disk is failing; repeat the request");
+        return err_recode(e, ERR_UNAVAILABLE,
+                          "a disk is failing, and the write may or may not take effect");
+}
+
 struct err *flow__txn_end(struct flow_txn *t, struct err *e)
 {
         e = flow__end(t->node, t->pass, e);
@@ -256,7 +265,7 @@ struct err *flow__txn_end(struct flow_txn *t, struct err *e)
                 bool locked = true;
                 store_name_end(t->node->store, &t->change);
                 if (flow__is_damage(e) || (err_code(e) == ERR_UNAVAILABLE && store_disk_is_failing(t->node->store)))
-                        e = err_recode(e, ERR_UNAVAILABLE, "a disk is failing, and the write may or may not take effect");
+                        e = disk_error(t, e);
                 if (e == NULL && t->change.revised)
                         e = confirm(t, &locked);
                 for (unsigned i = 0; e == NULL && t->change.revised && i < t->change.nreleased; i++)

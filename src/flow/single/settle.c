@@ -29,6 +29,7 @@
 /* A target reads the time off its own clock for as long as its last lease runs, and may be a tenth too fast: after so much
  * more than when it was declared down, all its stamps are past. */
 #define PAST_NS (3 * NS_PER_SEC)
+#define PAST_POLL_NS (200 * NS_PER_MS) /* the target may return before then */
 
 /* ---- who must be asked ---- */
 
@@ -78,7 +79,13 @@ static struct err *ask(struct settling *s, const struct cluster_member *m, struc
 
 struct err *flow__settle_without(struct settling *s, const struct cluster_member *m)
 {
-        if ((s->use != FLOW_REPLACES && !s->cloud) || cluster_time_ns(s->node->cluster) <= m->down_ns + PAST_NS)
+        int64_t wait_ns = m->down_ns + PAST_NS - cluster_time_ns(s->node->cluster);
+        /* A cloud bucket tolerates the failure, so its requests wait instead of failing. */
+        if (s->cloud && wait_ns >= 0 && wait_ns + PAST_POLL_NS < s->deadline - clock_mono_ns()) {
+                clock_sleep_ns(PAST_POLL_NS);
+                return err_new(ERR_CONFLICT, "target %s has just gone down", m->target);
+        }
+        if ((s->use != FLOW_REPLACES && !s->cloud) || wait_ns >= 0)
                 return err_new(ERR_UNAVAILABLE, "target %s is down and may hold a newer version", m->target);
         s->partial = true;
         return NULL;

@@ -49,7 +49,8 @@ struct settling {
 MUST_CHECK struct err *flow__settle(struct node *n, struct flow_ownership *o,
                                     const struct bucket *b, struct flow_takeover *t,
                                     stand_in_fn *stand_in);
-/* Goes on without a target that is down. UNAVAILABLE, unless the operation is right whatever that target holds. */
+/* Goes on without a target that is down. UNAVAILABLE, unless the operation is right whatever that target holds.
+ * CONFLICT: it is too early for a cloud bucket; try again. */
 MUST_CHECK struct err *flow__settle_without(struct settling *s, const struct cluster_member *m);
 /* Whether a state with this stamp replaces the local one. */
 bool flow__settle_is_newer(const struct settling *s, struct stamp stamp);
