@@ -55,6 +55,12 @@ static void range_header(struct client_request *rq, const struct orlop_get_optio
         client__header_add(rq, "Range", text);
 }
 
+/* With `latest`, each range would ask the cloud. */
+static bool may_use_ranges(const struct get *g)
+{
+        return g->h->streams > 1 && !g->h->latest && !g->o->archive_path;
+}
+
 /* Asks from what is already here. */
 static enum orlop_code get_send(struct get *g, struct http_reply **ret, struct orlop_error *ret_error)
 {
@@ -69,6 +75,8 @@ static enum orlop_code get_send(struct get *g, struct http_reply **ret, struct o
                 client__query_add(&rq, "archpath", g->o->archive_path);
         if (g->plan != PLAN_NONE)
                 client__header_add(&rq, "Orlop-Plan", g->plan == PLAN_SURVEY ? "survey" : "assume");
+        if (!g->begun && may_use_ranges(g))
+                client__header_add(&rq, "Orlop-Parallel", "1");
         if (g->continues)
                 client__header_add(&rq, "Orlop-Continues", "1");
         if (g->done > 0) {
@@ -254,10 +262,10 @@ static enum orlop_code read_parallel(struct get *g, struct http_reply *r, char *
         return code == ORLOP_CANCELLED ? client__error(ret_error, code, "cancelled") : ORLOP_OK;
 }
 
-/* Ranges of two versions could not be told apart without a checksum. With `latest`, each range would ask the cloud. */
+/* Ranges of two versions could not be told apart without a checksum. */
 static bool wants_ranges(const struct get *g)
 {
-        return g->h->streams > 1 && !g->h->latest && !g->o->archive_path && g->length >= RANGES_BODY_MIN && g->info.cksum_value[0];
+        return may_use_ranges(g) && g->length >= RANGES_BODY_MIN && g->info.cksum_value[0];
 }
 
 /* ---- the whole read ---- */

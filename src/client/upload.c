@@ -27,19 +27,28 @@ static void object_request(struct client_request *rq, const char *method, const 
 
 /* ---- append: pieces go to a handle, flush makes them visible ---- */
 
-static enum orlop_code append_step(struct orlop *h, const struct orlop_bucket *b, const char *object, const char *type, char *handle,
-                                   size_t size, const struct orlop_source *body, struct orlop_error *ret_error)
+struct append {
+        char handle[2048];
+        char base[64]; /* the state of the object that the flush requires; empty if the server names none */
+};
+
+static enum orlop_code append_step(struct orlop *h, const struct orlop_bucket *b, const char *object, const char *type, struct append *a,
+                                   const struct orlop_source *body, struct orlop_error *ret_error)
 {
         AUTO_REQUEST struct client_request rq;
         object_request(&rq, "PUT", b, object);
         client__query_add(&rq, "append_type", type);
-        client__query_add(&rq, "append_handle", handle);
+        client__query_add(&rq, "append_handle", a->handle);
+        if (a->base[0])
+                client__header_add(&rq, "Orlop-Append-Base", a->base);
         rq.source = body;
         struct http_reply *r;
         enum orlop_code code = client__do(h, &rq, NULL, &r, ret_error);
         if (code)
                 return code;
-        client__copy_header(r, "Ais-Append-Handle", handle, size);
+        client__copy_header(r, "Ais-Append-Handle", a->handle, sizeof(a->handle));
+        a->base[0] = '\0';
+        client__copy_header(r, "Orlop-Append-Base", a->base, sizeof(a->base));
         http_reply_close(r);
         return ORLOP_OK;
 }
@@ -47,13 +56,13 @@ static enum orlop_code append_step(struct orlop *h, const struct orlop_bucket *b
 enum orlop_code orlop_append(struct orlop *h, const struct orlop_bucket *b, const char *object, const struct orlop_source *body,
                              struct orlop_error *ret_error)
 {
-        char handle[2048] = "";
-        enum orlop_code code = append_step(h, b, object, "append", handle, sizeof(handle), body, ret_error);
+        struct append a = { .base = "wanted" };
+        enum orlop_code code = append_step(h, b, object, "append", &a, body, ret_error);
         if (code)
                 return code;
-        if (!handle[0])
+        if (!a.handle[0])
                 return client__error(ret_error, ORLOP_FAILED, "the server gave no handle to append to");
-        return append_step(h, b, object, "flush", handle, sizeof(handle), NULL, ret_error);
+        return append_step(h, b, object, "flush", &a, NULL, ret_error);
 }
 
 /* ---- edits ---- */

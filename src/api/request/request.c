@@ -362,6 +362,15 @@ void api__core_finish(struct api_req *r, struct err *e)
         api__request_end(r);
 }
 
+#define PARALLEL_BODY_MIN ((int64_t)64 << 20) /* as RANGES_BODY_MIN in client/ranges.h */
+
+/* A parallel download closes its first response when its ranges have delivered the data. */
+static bool may_close_early(const struct http_req *rq, const struct http_resp *rs)
+{
+        return rs->length >= PARALLEL_BODY_MIN &&
+               http_req_header(rq, STR("Orlop-Parallel")).p != NULL;
+}
+
 void api__core_sent(void *ctx, struct http_req *rq, struct http_resp *rs, uint64_t bytes,
                     bool complete)
 {
@@ -373,7 +382,7 @@ void api__core_sent(void *ctx, struct http_req *rq, struct http_resp *rs, uint64
                              bytes + rq->about.received +
                                      (uint64_t)MAX(rq->body_length, (int64_t)0));
         traffic_count(l != NULL ? l->traffic : NULL, rq, rs->status, bytes, complete);
-        if (!complete && rq->method == HTTP_GET)
+        if (!complete && rq->method == HTTP_GET && !may_close_early(rq, rs))
                 stat_add(&api->node->stats, STAT_ERR_HTTP_WRITE_N, 1);
 }
 

@@ -8,12 +8,17 @@
  * An append to a large object is always such an upload. Its first piece links the files of the object, and the flush links
  * those of all pieces. */
 #define LOG_FOLDER "flow"
+#include "flow/object/append.h"
+
+#include <inttypes.h>
 #include <stdio.h>
 
+#include "base/hash.h"
 #include "base/log.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/object/append_crypt.h"
 #include "flow/object/commit.h"
+#include "flow/object/condition.h"
 #include "flow/object/parts_crypt.h"
 #include "flow/object/parts_reader.h"
 #include "flow/object/reuse.h"
@@ -267,10 +272,36 @@ void flow_append_abort(struct flow_append *a)
 
 /* ---- the flush ---- */
 
+/* The condition that the object stays as it is now, and its text. */
+static struct err *read_base(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct obj_cond *ret,
+                             char ret_text[static FLOW_APPEND_BASE_MAX])
+{
+        struct obj_meta now;
+        struct err *e = flow_head_for_change(n, b, name, a, &now);
+        if (err_code(e) != ERR_NOT_FOUND)
+                TRY(e);
+        *ret = e == NULL ? flow_unchanged(b, &now) : (struct obj_cond){ .kind = COND_ABSENT };
+        uint64_t version = ret->cksum.n > 0 ? hash_xxh64(ret->cksum.p, ret->cksum.n, 0) : ret->stamp.hlc;
+        snprintf(ret_text, FLOW_APPEND_BASE_MAX, "%" PRIx64 "-%" PRIx32, version, ret->stamp.node);
+        err_free(e);
+        return NULL;
+}
+
+struct err *flow_append_base(struct node *n, const struct bucket *b, struct str name, char ret[static FLOW_APPEND_BASE_MAX])
+{
+        AUTO_ARENA struct arena a;
+        struct obj_cond unchanged;
+        arena_init(&a, 1024, 0);
+        return read_base(n, b, name, &a, &unchanged, ret);
+}
+
 struct flush {
         struct node *node;
         const struct bucket *bucket;
         struct str name;
+        struct str base;           /* from flow_append_base(), or empty */
+        struct obj_cond unchanged; /* if there is a base */
+        bool outdated;             /* the object differs from the base */
         struct arena arena;
         struct upload_record upload; /* if the append is replicated, with `pieces` */
         struct parts_reader pieces;
@@ -364,6 +395,8 @@ static struct err *write_object(struct flush *f)
         bool by_default = flow_bucket_encryption(f->node, f->bucket).kind != ENCRYPTION_NONE;
         struct flow_put_options o;
         TRY(kept_metadata(f->node, f->bucket, f->name, &pairs, &o));
+        if (f->base.n > 0)
+                o.cond = f->unchanged;
         o.size = (int64_t)f->data.size;
         o.key = &key;
         if (!by_default) /* an encrypted append makes an encrypted object */
@@ -379,6 +412,18 @@ static struct err *write_object(struct flush *f)
         return (f->local != NULL ? flow__write_anywhere : flow__write_here)(f->node, f->bucket, f->name, &o, &f->data, NULL);
 }
 
+static struct err *check_base(struct flush *f)
+{
+        char now[FLOW_APPEND_BASE_MAX];
+        if (f->base.n == 0)
+                return NULL;
+        TRY(read_base(f->node, f->bucket, f->name, &f->arena, &f->unchanged, now));
+        f->outdated = !str_eq(f->base, str_of(now));
+        if (f->outdated)
+                return err_new(ERR_PRECONDITION, "the object has changed since this append began: check the object and repeat the append");
+        return NULL;
+}
+
 static struct err *flush(struct flush *f, struct str handle, enum cksum_type expect_type, struct str expect)
 {
         struct str target, id;
@@ -390,6 +435,7 @@ static struct err *flush(struct flush *f, struct str handle, enum cksum_type exp
                 return err_new(ERR_BAD_CHECKSUM, "BAD CHECKSUM: expected %s(" STR_FMT "), got %s", cksum_type_name(expect_type),
                                STR_ARG(expect), f->cksum);
         for (unsigned i = 0; i < FLUSH_TRIES; i++) {
+                TRY(check_base(f));
                 struct err *e = write_object(f);
                 if (err_code(e) != ERR_PRECONDITION)
                         return e;
@@ -401,12 +447,19 @@ static struct err *flush(struct flush *f, struct str handle, enum cksum_type exp
 struct err *flow_append_flush(struct node *n, const struct bucket *b, struct str name, struct str handle,
                               enum cksum_type expect_type, struct str expect)
 {
-        struct flush f = { .node = n, .bucket = b, .name = name };
+        return flow_append_flush_onto(n, b, name, handle, STR_NONE, expect_type, expect);
+}
+
+struct err *flow_append_flush_onto(struct node *n, const struct bucket *b, struct str name, struct str handle, struct str base,
+                                   enum cksum_type expect_type, struct str expect)
+{
+        struct flush f = { .node = n, .bucket = b, .name = name, .base = base };
         arena_init(&f.arena, 4096, 0);
         struct err *e = flush(&f, handle, expect_type, expect);
         flow__parts_plaintext_close(&f.plaintext);
         flow__parts_close(&f.pieces);
-        struct err *stays = e == NULL && f.local == NULL ? flow__upload_finished(&f.upload) : store_unfinished_close(f.local, e == NULL);
+        bool over = e == NULL || f.outdated;
+        struct err *stays = over && f.local == NULL ? flow__upload_finished(&f.upload) : store_unfinished_close(f.local, over);
         log_err(LOG_WARN, LOG_FOLDER, stays, "a flushed append could not be removed from the list");
         flow__upload_close(&f.upload);
         arena_fini(&f.arena);
