@@ -213,7 +213,9 @@ class Twins:
 
     def _put(self, path, name, data, headers, more):
         reply = self.wire.exchange("PUT", f"/v1/objects/{self.bck}/{name}{path}{more}", headers, data)
-        return _plain(reply, *self.names.values())
+        status, lines, body = _plain(reply, *self.names.values())
+        # The ETag of an object without a checksum ends with its modification time.
+        return status, [(k, re.sub(r'--\w+"$', "", v) if k == "etag" else v) for k, v in lines], body
 
     def each(self, call):
         """The same change to both, along any path."""
