@@ -1,5 +1,6 @@
 """People of an issuer: names, logins, removals, restores, and the quotas and buckets of teams."""
 import base64
+import contextlib
 import hashlib
 import json
 import time
@@ -23,7 +24,7 @@ def issuer(tmp_path_factory):
     pair = make_cert(folder)
     made = Issuer(folder, *pair)
     made.add_key("k")
-    made.cert = pair[0]
+    made.cert, made.pair = pair[0], pair
     yield made
     made.close()
 
@@ -144,6 +145,54 @@ def test_key_files_and_omitted_groups(site, issuer):
     assert explain(site, issuer.token("k", iss=url, aud="orlop", sub="repo:a/b"))["roles"] == ["build"]
     seen = explain(site, id_token(issuer, "many", groups=None, _claim_names={"groups": "src1"}))
     assert not seen["accepted"] and "too many" in seen["hints"][0]
+
+
+def test_issuers_with_the_same_url(issuer, tmp_path):
+    def keys(name):
+        return ["--keys-file", site.file({"keys": [{**own.keys[name]["jwk"], "kid": "same"}]})]
+
+    def bearer(name):
+        return own.token(name, "same", aud="orlop", sub="pod", groups=["ml"], iat=START)
+
+    with contextlib.closing(Issuer(tmp_path, *issuer.pair)) as own, Node() as node:
+        site = Site(node.port, folder=tmp_path).close()
+        site.bucket("data", "o")
+        for name in "east", "west", "unknown":
+            own.add_key(name)
+        for name in "east", "west":
+            site.orlop("issuer", "add", name, own.url, "--audience", "orlop", *keys(name))
+        for words in (["set", "east", *keys("west")], ["add", "twin", own.url, "--audience", "orlop", *keys("west")],
+                      ["add", "twin", own.url, "--audience", "orlop", "--issuer-ca", issuer.cert]):
+            assert "different keys" in site.orlop("issuer", *words, check=False).stderr
+        site.orlop("role", "add", "readers", "--bucket", "data=ro", "--group", "west:ml")
+        site.orlop("role", "add", "default", "--bucket", "data=ro", "--group", "ml")
+        for name, role in ("east", "default"), ("west", "readers"):
+            seen = explain(site, bearer(name))
+            assert (seen["user"], seen["groups"], seen["roles"]) == (f"{name}:pod", [f"{name}:ml"], [role])
+        assert not explain(site, bearer("unknown"))["accepted"]
+        work = credentials(site, bearer("west"))
+        assert work() == {True}
+        site.orlop("issuer", "rm", "west")
+        assert work() == {False} and explain(site, bearer("east"))["accepted"]
+
+
+def test_restart_while_the_issuer_is_down(issuer, tmp_path):
+    def accepted_after_restart():
+        assert node.stop() == 0
+        node.start()
+        return [explain(site, bearer)["accepted"] for bearer in bearers]
+
+    with Node() as node:
+        with contextlib.closing(Issuer(tmp_path, *issuer.pair)) as own:
+            own.cert = issuer.cert
+            for kid in "withdrawn", "k":
+                own.add_key(kid)
+            site = prepare(Site(node.port), own)
+            bearers = [own.token(kid, aud="orlop") for kid in own.keys]
+            assert accepted_after_restart() == [True, True]
+            del own.keys["withdrawn"]
+            assert accepted_after_restart() == [False, True]
+        assert accepted_after_restart() == [False, True]
 
 
 @pytest.mark.parametrize("kind", ["role", "group"])

@@ -12,6 +12,7 @@ struct explanation {
         struct api_req *r;
         json_t *answer, *hints;
         const struct auth_grant *grant; /* null: the token is refused */
+        const json_t *person;           /* its description, if an issuer has signed it */
         char reason[256];
 };
 
@@ -86,7 +87,8 @@ static struct err *explain_claims(struct explanation *x, const json_t *claims)
         AUTO_JSON json_t *issuers = NULL;
         struct str url = json_str(json_object_get(claims, "iss"));
         TRY(external_issuers(x->r->node->cluster, &issuers));
-        const json_t *issuer = external_issuer(issuers, url);
+        const json_t *issuer = x->person != NULL ? external_issuer_of(issuers, x->person)
+                                                 : external_issuer(issuers, url);
         if (url.n > 0)
                 json_object_set(x->answer, "issuer", json_object_get(claims, "iss"));
         if (is_fault(x, AUTH_AUDIENCE))
@@ -132,6 +134,7 @@ struct err *authn_explain(struct api_req *r)
                                     json_string(err_text(refusal, x.reason, sizeof(x.reason))));
         } else {
                 x.grant = g->whole != NULL ? g->whole : g;
+                x.person = g->external;
                 json_object_update_new(answer, json_pack("{s:b, s:s, s:b}", "accepted", 1, "user",
                                                          g->user, "admin", g->admin));
                 if (g->external != NULL)

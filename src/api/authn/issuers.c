@@ -70,6 +70,45 @@ static struct err *apply(struct api_req *r, json_t *doc)
                          : err_recode(e, ERR_INVALID, "the primary cannot fetch the issuer's keys");
 }
 
+/* The keys of an issuer's key file, or null. The caller json_decref()s. */
+static json_t *keys_of(const json_t *issuer)
+{
+        AUTO_JSON json_t *file = NULL;
+        err_free(json_parse_file(json_str(json_object_get(issuer, "keys")), SIZE_MAX, &file));
+        return json_incref(json_object_get(file, "keys"));
+}
+
+static bool have_different_keys(const json_t *issuer, const json_t *other)
+{
+        AUTO_JSON json_t *ours = keys_of(issuer), *theirs = keys_of(other);
+        const json_t *a, *b;
+        size_t i, k;
+        json_array_foreach (ours, i, a)
+                json_array_foreach (theirs, k, b)
+                        if (json_equal(json_object_get(a, "n"), json_object_get(b, "n")) ||
+                            json_equal(json_object_get(a, "x"), json_object_get(b, "x")))
+                                return false;
+        return ours != NULL && theirs != NULL;
+}
+
+/* Kubernetes clusters often have the same URL. Only their keys tell their tokens apart. */
+static struct err *check_distinct(struct cluster *c, struct str name, const json_t *doc)
+{
+        AUTO_JSON json_t *all = NULL;
+        const char *other_name;
+        json_t *other;
+        TRY(users_all(c, USERS_ISSUER, &all));
+        json_object_foreach (all, other_name, other)
+                if (!str_eq(name, str_of(other_name)) &&
+                    json_equal(json_object_get(doc, "url"), json_object_get(other, "url")) &&
+                    !have_different_keys(doc, other))
+                        return err_new(ERR_EXISTS,
+                                       "issuer %s already has this URL: both require --keys-file, "
+                                       "with different keys",
+                                       other_name);
+        return NULL;
+}
+
 struct err *authn_issuer_add(struct api_req *r)
 {
         AUTO_JSON json_t *all = NULL,
@@ -87,12 +126,11 @@ struct err *authn_issuer_add(struct api_req *r)
         TRY(apply(r, doc));
         TRY(external_issuers(c, &all));
         const json_t *same = external_issuer(all, json_str(json_object_get(doc, "url")));
-        if (json_object_get(same, "name") != NULL)
-                return err_new(ERR_EXISTS, "issuer %s already has this URL",
-                               json_string_value(json_object_get(same, "name")));
+        TRY(check_distinct(c, name, doc));
         if (json_array_size(all) >= ISSUERS_MAX)
                 return err_new(ERR_INVALID, "a cluster has at most %u issuers", ISSUERS_MAX);
-        bool first = json_array_size(all) == 0 || json_is_true(json_object_get(same, "default"));
+        bool first = json_array_size(all) == 0 || (json_object_get(same, "name") == NULL &&
+                                                   json_is_true(json_object_get(same, "default")));
         json_object_set_new(doc, "default", json_boolean(first));
         if (!users_any(c, USERS_KEY)) /* auth.client_auth_required needs one */
                 TRY(authn_make_key(r->api->token_keys, c));
@@ -118,6 +156,8 @@ struct err *authn_issuer_set(struct api_req *r)
         if (!json_equal(json_object_get(doc, "url"), json_object_get(old, "url")))
                 return err_new(ERR_INVALID,
                                "an issuer's URL cannot be changed: add another issuer");
+        if (json_object_get(r->env.doc, "keys") != NULL)
+                TRY(check_distinct(r->node->cluster, r->items[2], doc));
         TRY(users_swap(r->node->cluster, USERS_ISSUER, r->items[2], old, doc));
         api_reply_empty(r, 200);
         return NULL;
@@ -161,6 +201,7 @@ struct err *authn_issuer_remove(struct api_req *r)
         TRY(users_check_own(c, USERS_ISSUER, r->items[2]));
         TRY(delete_of_users(c, USERS_S3KEY, prefix));
         TRY(delete_of_users(c, USERS_GROUPS, prefix));
+        TRY(users_put(c, USERS_ISSUER_KEYS, r->items[2], NULL));
         /* Without its issuer, "NAME:GROUP" would be a group of the default issuer. */
         TRY(users_remove_items(c, USERS_ROLE, "groups", str_starts, prefix));
         TRY(users_swap(c, USERS_ISSUER, r->items[2], old, NULL));

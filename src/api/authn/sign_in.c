@@ -55,8 +55,7 @@ static struct err *read_life(struct api_req *r, const json_t *person, int64_t *r
         AUTO_JSON json_t *issuers = NULL;
         char text[32];
         TRY(external_issuers(r->node->cluster, &issuers));
-        struct str url = json_str(json_object_get(json_object_get(person, AUTH_CLAIM_JWT), "iss"));
-        const json_t *set = json_object_get(external_issuer(issuers, url), "login_lifetime");
+        const json_t *set = json_object_get(external_issuer_of(issuers, person), "login_lifetime");
         const json_t *asked = json_object_get(r->env.doc, "expires_in");
         int64_t most_ns = set != NULL ? json_integer_value(set) : LOGIN_NS;
         *ret_ns = asked != NULL ? json_integer_value(asked) : most_ns;

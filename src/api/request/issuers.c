@@ -11,6 +11,7 @@
 #include "api/state.h"
 #include "api/users/credentials.h"
 #include "api/users/external.h"
+#include "api/users/issuer_keys.h"
 #include "api/users/people.h"
 #include "base/log.h"
 #include "net/http_proxy.h"
@@ -131,15 +132,14 @@ static struct err *get_json(struct issuer *s, struct str url, json_t **ret)
         return json_parse(buf_str(&body), ANSWER_MAX, ret);
 }
 
-static struct err *fetch(struct issuer *s, const char *url, struct key_set **ret)
+static struct err *fetch(struct issuer *s, const char *url, json_t **ret)
 {
-        AUTO_JSON json_t *about = NULL, *keys = NULL;
+        AUTO_JSON json_t *about = NULL;
         AUTO_BUF struct buf where = BUF_INIT;
         struct str base = str_of(url);
         if (s->fixed_keys[0] != '\0') {
-                TRY_WRAP(json_parse_file(str_of(s->fixed_keys), ANSWER_MAX, &keys), "its key file");
-                *ret = read_keys(url, keys);
-                return *ret != NULL ? NULL : err_static(ERR_NO_MEMORY);
+                TRY_WRAP(json_parse_file(str_of(s->fixed_keys), ANSWER_MAX, ret), "its key file");
+                return NULL;
         }
         if (str_ends(base, STR("/")))
                 base.n--;
@@ -150,15 +150,30 @@ static struct err *fetch(struct issuer *s, const char *url, struct key_set **ret
                 return err_new(ERR_INVALID,
                                "its discovery document names another issuer: \"" STR_FMT "\"",
                                STR_ARG(json_str(json_object_get(about, "issuer"))));
-        TRY_WRAP(get_json(s, json_str(json_object_get(about, "jwks_uri")), &keys), "its keys");
-        *ret = read_keys(url, keys);
-        return *ret != NULL ? NULL : err_static(ERR_NO_MEMORY);
+        TRY_WRAP(get_json(s, json_str(json_object_get(about, "jwks_uri")), ret), "its keys");
+        return NULL;
+}
+
+/* Ends a fetch. Without a document, the old keys stay. */
+static void publish(struct issuer *i, const json_t *doc)
+{
+        struct key_set *keys = doc != NULL ? read_keys(i->url, doc) : NULL;
+        LOCK_SCOPE(&i->lock);
+        i->busy = false;
+        i->tried_ns = clock_mono_ns();
+        if (keys != NULL) {
+                unref(i->keys);
+                i->keys = keys;
+        }
+        cond_broadcast(&i->changed);
 }
 
 /* Fetches, unless that was tried less than `age` ago. While another one does, its keys are waited for, but where the old ones will do. */
-static void refresh(struct issuer *i, int64_t age, bool old_will_do)
+static void refresh(struct issuer *i, struct cluster *c, const json_t *about, int64_t age,
+                    bool old_will_do)
 {
-        struct key_set *keys = NULL;
+        AUTO_JSON json_t *fetched = NULL, *stored = NULL;
+        bool discovers = i->fixed_keys[0] == '\0', has_keys;
         {
                 LOCK_SCOPE(&i->lock);
                 bool waited = i->busy;
@@ -169,16 +184,16 @@ static void refresh(struct issuer *i, int64_t age, bool old_will_do)
                 if (waited || (i->tried_ns != 0 && clock_mono_ns() - i->tried_ns < age))
                         return;
                 i->busy = true;
+                has_keys = i->keys != NULL;
         }
-        log_err(LOG_WARN, LOG_FOLDER, fetch(i, i->url, &keys), "keys of issuer %s", i->url);
-        LOCK_SCOPE(&i->lock);
-        i->busy = false;
-        i->tried_ns = clock_mono_ns();
-        if (keys != NULL) {
-                unref(i->keys);
-                i->keys = keys;
-        }
-        cond_broadcast(&i->changed);
+        log_err(LOG_WARN, LOG_FOLDER, fetch(i, i->url, &fetched), "keys of issuer %s", i->url);
+        if (discovers && fetched == NULL && !has_keys)
+                log_err(LOG_WARN, LOG_FOLDER, issuer_keys_load(c, about, &stored),
+                        "stored keys of issuer %s", i->url);
+        publish(i, fetched != NULL ? fetched : stored);
+        if (discovers && fetched != NULL)
+                log_err(LOG_WARN, LOG_FOLDER, issuer_keys_save(c, about, fetched),
+                        "cannot store the keys of issuer %s", i->url);
 }
 
 /* ---- one issuer ---- */
@@ -265,10 +280,12 @@ static struct issuer *find(struct issuers *s, const json_t *about)
 
 struct err *api__issuers_probe(struct issuers *s, const json_t *issuer)
 {
+        AUTO_JSON json_t *keys = NULL;
         struct issuer *i = NULL;
         TRY(issuer_new(s, issuer, &i));
-        struct err *e = fetch(i, i->url, &i->keys);
-        if (e == NULL && i->keys->n == 0)
+        struct err *e = fetch(i, i->url, &keys);
+        publish(i, keys);
+        if (e == NULL && (i->keys == NULL || i->keys->n == 0))
                 e = err_new(ERR_INVALID,
                             "it publishes no key that Orlop can use; the node's log says why");
         issuer_free(i);
@@ -308,8 +325,8 @@ static enum auth_fault check(struct issuer *i, struct str kid, const struct auth
 }
 
 /* Verifies the signature, the times and the audience. The other claims may mean anything to the issuer. */
-static enum auth_fault verify(struct issuers *s, const json_t *issuer, struct auth_parts p,
-                              int64_t now_s, int64_t *ret_expires_s)
+static enum auth_fault verify(struct issuers *s, struct cluster *c, const json_t *issuer,
+                              struct auth_parts p, int64_t now_s, int64_t *ret_expires_s)
 {
         static const char *const checked[] = { "exp", "nbf", "iat", "aud" };
         AUTO_JSON json_t *claims = json_pack("{s:s}", "sub", "-");
@@ -322,15 +339,20 @@ static enum auth_fault verify(struct issuers *s, const json_t *issuer, struct au
         for (size_t k = 0; k < ARRAY_LEN(checked); k++)
                 json_object_set(claims, checked[k], json_object_get(p.claims, checked[k]));
         p.claims = claims;
-        refresh(i, s->old_ns, true);
+        refresh(i, c, issuer, s->old_ns, true);
         enum auth_fault f = check(i, kid, &p, audience, now_s, &g);
         if (f == AUTH_KID) {
-                refresh(i, s->again_ns, false); /* it may have a new key */
+                refresh(i, c, issuer, s->again_ns, false); /* it may have a new key */
                 f = check(i, kid, &p, audience, now_s, &g);
         }
         *ret_expires_s = g != NULL ? g->expires_s : 0;
         auth_grant_unref(g);
         return f;
+}
+
+static bool is_not_signer(enum auth_fault f)
+{
+        return f == AUTH_KID || f == AUTH_METHOD || f == AUTH_SIGNATURE;
 }
 
 static enum auth_fault check_parts(struct issuers *s, const struct api *api,
@@ -347,11 +369,16 @@ static enum auth_fault check_parts(struct issuers *s, const struct api *api,
                 return json_array_size(issuers) > 0 && json_object_get(p->claims, "iss") != NULL
                                ? AUTH_ISSUER
                                : AUTH_METHOD;
-        enum auth_fault f = verify(s, issuer, *p, now_s, &expires_s);
+        enum auth_fault f = AUTH_KID;
+        for (size_t k = 0; k < json_array_size(issuers) && is_not_signer(f); k++) {
+                issuer = json_array_get(issuers, k); /* several can have the same URL */
+                if (json_equal(json_object_get(issuer, "url"), json_object_get(p->claims, "iss")))
+                        f = verify(s, c, issuer, *p, now_s, &expires_s);
+        }
         if (f != AUTH_OK)
                 return f;
         const struct external_node node = { api->own_keys, api->ui_client };
-        AUTO_ERR struct err *e = external_describe(c, &node, issuers, p->claims, &description);
+        AUTO_ERR struct err *e = external_describe(c, &node, issuers, issuer, p->claims, &description);
         if (e != NULL)
                 return AUTH_CLAIMS;
         if ((e = credentials_check_enabled(c, json_str(json_object_get(description, "sub")))) !=

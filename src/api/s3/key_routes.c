@@ -257,12 +257,10 @@ static struct err *put_user(struct api_req *r, struct str user, struct str displ
 static struct err *bind_to_issuer(struct api_req *r, struct wanted *w)
 {
         AUTO_JSON json_t *issuers = NULL;
-        const json_t *claims = json_object_get(w->external, AUTH_CLAIM_JWT);
         char text[32];
         TRY(policies_need_level_7(r, "access keys for users of an issuer"));
         TRY(external_issuers(r->node->cluster, &issuers));
-        const json_t *set = json_object_get(
-                external_issuer(issuers, json_str(json_object_get(claims, "iss"))), "key_lifetime");
+        const json_t *set = json_object_get(external_issuer_of(issuers, w->external), "key_lifetime");
         int64_t most_ns = set != NULL ? json_integer_value(set) : EXTERNAL_LIFE_NS;
         if (most_ns == 0 || r->grant->by_key)
                 return err_new(ERR_FORBIDDEN, "%s",

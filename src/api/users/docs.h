@@ -20,6 +20,7 @@ enum users_kind {
         USERS_ISSUER,   /* external.h */
         USERS_DISABLED, /* {}: the user of this name, of the cluster or of an issuer, is disabled */
         USERS_GROUPS,   /* people.h */
+        USERS_ISSUER_KEYS, /* issuer_keys.h */
         USERS_KINDS,
 };
 

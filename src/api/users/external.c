@@ -76,6 +76,18 @@ const json_t *external_issuer(const json_t *issuers, struct str url)
         return NULL;
 }
 
+const json_t *external_issuer_of(const json_t *issuers, const json_t *description)
+{
+        struct str url = text(json_object_get(description, AUTH_CLAIM_JWT), "iss");
+        for (size_t i = 0; i < json_array_size(issuers); i++) {
+                const json_t *one = json_array_get(issuers, i);
+                if (str_eq(text(one, "url"), url) &&
+                    str_starts(text(description, "sub"), text(one, "prefix")))
+                        return one;
+        }
+        return external_issuer(issuers, url);
+}
+
 bool external_is_qualified(const json_t *issuers, struct str name)
 {
         for (size_t i = 0; i < json_array_size(issuers); i++)
@@ -134,11 +146,11 @@ static bool is_for_this_cluster(struct cluster *c, struct str client, const json
 }
 
 struct err *external_describe(struct cluster *c, const struct external_node *node,
-                              const json_t *issuers, const json_t *claims, json_t **ret)
+                              const json_t *issuers, const json_t *issuer, const json_t *claims,
+                              json_t **ret)
 {
         static const char *const rights[] = { "admin", "clusters", "buckets", AUTH_CLAIM_POLICIES,
                                               AUTH_CLAIM_LIMIT };
-        const json_t *issuer = external_issuer(issuers, text(claims, "iss"));
         struct str name = name_in(issuer, claims);
         bool bare;
         if (name.n == 0)
@@ -270,7 +282,7 @@ struct err *external_add_roles(struct cluster *c, const json_t *description, jso
         AUTO_JSON json_t *issuers = NULL;
         TRY(external_issuers(c, &issuers));
         const json_t *claims = json_object_get(description, AUTH_CLAIM_JWT);
-        const json_t *issuer = external_issuer(issuers, text(claims, "iss"));
+        const json_t *issuer = external_issuer_of(issuers, description);
         json_int_t added = json_integer_value(json_object_get(description, CLAIM_ISSUER));
         if (issuer == NULL || added != json_integer_value(json_object_get(issuer, "created")) ||
             !has_audience(issuer, claims))

@@ -16,8 +16,10 @@
 
 /* The list of all issuers. The caller json_decref()s. */
 MUST_CHECK struct err *external_issuers(struct cluster *c, json_t **ret);
-/* The issuer of that list with this URL, or null. Borrowed. */
+/* The first issuer of that list with this URL, or null. Borrowed. */
 const json_t *external_issuer(const json_t *issuers, struct str url);
+/* The issuer of the user whom external_describe() has described, or null. Borrowed. */
+const json_t *external_issuer_of(const json_t *issuers, const json_t *description);
 /* Whether the name of a user or group starts with an issuer's prefix. */
 bool external_is_qualified(const json_t *issuers, struct str name);
 /* The claim that names an issuer's users. */
@@ -31,7 +33,8 @@ struct external_node {
 /* Describes the bearer of a verified token (credentials.h). The caller json_decref()s, also on
  * error. UNAUTHORIZED: the token has no name. */
 MUST_CHECK struct err *external_describe(struct cluster *c, const struct external_node *node,
-                                         const json_t *issuers, const json_t *claims, json_t **ret);
+                                         const json_t *issuers, const json_t *issuer,
+                                         const json_t *claims, json_t **ret);
 /* Appends the roles that such a description has now. UNAUTHORIZED: the issuer was removed or
  * changed, or the name has become that of a user of the cluster. */
 MUST_CHECK struct err *external_add_roles(struct cluster *c, const json_t *description,

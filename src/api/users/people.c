@@ -85,7 +85,7 @@ static json_t *new_entry(const json_t *issuers, const json_t *description)
 {
         static const char *const naming[] = { "preferred_username", "upn", "email" };
         json_t *claims = json_object_get(description, AUTH_CLAIM_JWT), *value;
-        const json_t *issuer = external_issuer(issuers, text(claims, "iss"));
+        const json_t *issuer = external_issuer_of(issuers, description);
         AUTO_JSON json_t *groups = external_groups(issuer, claims);
         json_t *entry = json_pack("{s:[], s:[]}", NAMES, PERSON_GROUPS);
         json_t *names = json_object_get(entry, NAMES),
@@ -168,7 +168,7 @@ struct err *people_update(struct cluster *c, json_t *description)
         if (issued(known) <= issued(claims))
                 return NULL;
         TRY(external_issuers(c, &issuers));
-        const json_t *issuer = external_issuer(issuers, text(claims, "iss"));
+        const json_t *issuer = external_issuer_of(issuers, description);
         json_object_foreach (claims, name, value) {
                 json_t *now = json_object_get(known, name);
                 if (follows(issuer, known, name) &&
@@ -251,9 +251,9 @@ json_t *people_description(struct cluster *c, struct str id, json_t *record)
         json_t *entry = newest(record);
         err_free(external_issuers(c, &issuers));
         json_t *description =
-                json_pack("{s:s%, s:o, s:O*}", "sub", id.p, id.n, AUTH_CLAIM_JWT, json_copy(entry),
-                          CLAIM_ISSUER,
-                          json_object_get(external_issuer(issuers, text(entry, "iss")), "created"));
+                json_pack("{s:s%, s:o}", "sub", id.p, id.n, AUTH_CLAIM_JWT, json_copy(entry));
+        json_object_set(description, CLAIM_ISSUER,
+                        json_object_get(external_issuer_of(issuers, description), "created"));
         /* It stands for the person's next sign-in, which an earlier removal does not affect. */
         json_object_set_new(json_object_get(description, AUTH_CLAIM_JWT), "iat",
                             json_integer(INT64_MAX));
