@@ -175,7 +175,7 @@ static struct err *begin(struct s3_req *q, struct flow_object *old, struct appen
         s3_cksum_init(&a->cksum, kind);
         (void)flow_etag(&old->meta, a->old_etag);
         struct flow_put_options o = { .size = (int64_t)q->t.write_offset + q->body.rules.length, .custom_replace = true,
-                                      .cond = flow_unchanged(r->bucket, &old->meta), .key = &a->in.key };
+                                      .cond = flow_unchanged(r->bucket, &old->meta), .key = &a->in.key, .streams = true };
         o.cond.cksum = str_arena(r->arena, o.cond.cksum); /* the old object is closed before the commit */
         TRY(s3_seal_continued(q, old->meta.custom, &old_key, &a->in.key));
         TRY(flow_object_decrypt_with(old, &old_key));

@@ -160,7 +160,8 @@ static struct err *pass_piece(void *arg, const void *p, size_t n)
         struct passing *a = arg;
         struct err *e = http_client_push(a->call, p, n);
         if (e != NULL)
-                return err_recode(e, ERR_UNAVAILABLE, "%s has disconnected", a->peer.id);
+                return err_recode(e, ERR_UNAVAILABLE, "%s has disconnected, and nothing was stored; repeat the request",
+                                  a->peer.id);
         /* the rest is of no use: passed() takes the answer */
         return http_reply_is_here(a->call) ? err_static(ERR_UNAVAILABLE) : NULL;
 }
@@ -213,6 +214,13 @@ static struct err *pass_content(struct s3_req *q, struct rpc_client *c, const st
 static bool is_to_come(const struct s3_req *q)
 {
         return s3_is_upload(q) && q->r->rq->body_length != 0 && q->r->rq->body_mem.p == NULL;
+}
+
+/* An owner cannot hand a write to a cloud bucket to its successor, so it too receives a short body first. */
+static bool owner_gathers(const struct s3_req *q)
+{
+        return is_to_come(q) && q->body.rules.length <= SHORT && bck_is_remote(&q->r->bck) &&
+               q->r->snap->member_count > 1;
 }
 
 /* Slow clients could hold all connections that the other nodes take from nodes. Beyond their share
@@ -359,7 +367,7 @@ static struct err *attempt(void *arg, bool *ret_again)
         TRY(place(q, &m));
         bool own = m != NULL && strcmp(m->id, q->r->snap->member_id) == 0;
         if (at_leader ? cluster_is_leader(q->r->node->cluster) : own)
-                e = s3_handle(q);
+                e = owner_gathers(q) ? gather_first(q) : s3_handle(q);
         else if (m != NULL && !own) {
                 e = is_to_come(q) ? write_from_here(q) : get_nearby(q);
                 if (err_code(e) == ERR_NOT_OWNER) {

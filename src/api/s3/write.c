@@ -131,7 +131,8 @@ struct err *s3_put_if(struct s3_req *q, const struct obj_cond *cond, s3_committe
         TRY(s3_seal_wanted(q, false, &p->in.key));
         p->pairs = str_arena(q->r->arena, buf_str(&pairs));
         o.key = &p->in.key;
-        o.streams = o.anywhere = s3_is_upload(q) && !q->t.appends;
+        o.streams = s3_is_upload(q);
+        o.anywhere = o.streams && !q->t.appends;
         TRY(flow_put_begin(q->r->node, q->r->bucket, q->r->object, &o, &p->put));
         s3_intake_begin(&p->in, q->r->api, &q->body.rules, flow_put_content(p->put), s3_put_write, p->put);
         return s3_take_body(q, s3_intake_write, put_taken, p);
