@@ -216,11 +216,11 @@ static bool is_to_come(const struct s3_req *q)
         return s3_is_upload(q) && q->r->rq->body_length != 0 && q->r->rq->body_mem.p == NULL;
 }
 
-/* An owner cannot hand a write to a cloud bucket to its successor, so it too receives a short body first. */
+/* An owner that cannot hand a write to its successor, as in a cloud bucket, also receives a short body first. */
 static bool owner_gathers(const struct s3_req *q)
 {
-        return is_to_come(q) && q->body.rules.length <= SHORT && bck_is_remote(&q->r->bck) &&
-               q->r->snap->member_count > 1;
+        return is_to_come(q) && q->body.rules.length <= SHORT && q->r->snap->member_count > 1 &&
+               !flow_can_resend(q->r->node, q->r->bucket, (uint64_t)q->body.rules.length);
 }
 
 /* Slow clients could hold all connections that the other nodes take from nodes. Beyond their share

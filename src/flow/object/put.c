@@ -391,7 +391,7 @@ static struct err *commit_put(struct flow_put *p, struct arena *a, struct obj_me
         if (may_stream(&p->o))
                 p->kept = store_put_hold(p->put);
         struct err *e = commit_at_owner(p, &v, a);
-        if (err_code(e) == ERR_NOT_OWNER && p->kept != NULL && flow__writer_can_resend(p->node, p->bucket, v.data.size)) {
+        if (err_code(e) == ERR_NOT_OWNER && p->kept != NULL && flow_can_resend(p->node, p->bucket, v.data.size)) {
                 err_free(e);
                 return commit_stream(p, hex, a, ret_meta, ret_noop);
         }

@@ -222,7 +222,7 @@ static struct err *resend_part(const struct flow_part *p, const struct flow_sour
         const struct obj_key key = { p->bid, str_of(p->name) };
         const struct write_plan plan = { snapshot_bucket_by_id(s, p->counted.bid), key.name, key, data->size };
         arena_init(&a, 512, 0);
-        if (plan.bucket == NULL || !flow__writer_can_resend(p->node, plan.bucket, data->size))
+        if (plan.bucket == NULL || !flow_can_resend(p->node, plan.bucket, data->size))
                 return err_static(ERR_NOT_OWNER);
         return flow__writer_resend(p->node, &plan, data, r, &a);
 }

@@ -366,7 +366,7 @@ static struct err *send_once(struct flow_stream *x, const struct flow_source *da
         return e != NULL ? e : end_and_commit(x, r, a);
 }
 
-bool flow__writer_can_resend(struct node *n, const struct bucket *b, uint64_t size)
+bool flow_can_resend(struct node *n, const struct bucket *b, uint64_t size)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         return size > 0 && s->feature_level >= FEATURE_LEVEL_8 && flow__commits_in_place(n, b);

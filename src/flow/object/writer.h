@@ -27,7 +27,7 @@ MUST_CHECK struct err *flow__writer_write(void *stream, const void *p, size_t n)
 MUST_CHECK struct err *flow__writer_commit(struct flow_stream *x, struct write_report *r,
                                            struct arena *a);
 /* Whether the next function can take a write that was not streamed. */
-bool flow__writer_can_resend(struct node *n, const struct bucket *b, uint64_t size);
+bool flow_can_resend(struct node *n, const struct bucket *b, uint64_t size);
 /* Streams and commits data that its first owner is known not to have committed. It waits for a failover. */
 MUST_CHECK struct err *flow__writer_resend(struct node *n, const struct write_plan *plan,
                                            const struct flow_source *data, struct write_report *r,
