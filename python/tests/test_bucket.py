@@ -13,6 +13,14 @@ import time
 import pytest
 
 import orlop
+from lib.held_ranges import held_ranges
+
+
+def test_a_large_object_uses_several_connections(node, bucket):
+    bucket.put("large", data := random.Random(1).randbytes((1 << 20) + 1) * 64)
+    with held_ranges(node.host, node.port, 0, 3) as (url, reached):
+        same = orlop.Bucket(bucket.uri, endpoint=url).get("large") == data
+        assert same and reached.is_set()
 
 
 def test_objects(bucket):

@@ -428,6 +428,25 @@ static void test_append(void **state)
         stop(h);
 }
 
+static void test_append_refused(void **state)
+{
+        const struct step begun = { "HTTP/1.1 200 OK\r\nConnection: close\r\nAis-Append-Handle: h\r\nOrlop-Append-Base: 7\r\n\r\n", false };
+        const struct step changed = { "HTTP/1.1 412 X\r\nConnection: close\r\n\r\n", false };
+        const struct step steps[] = { begun, changed, begun, { "HTTP/1.1 503 X\r\nConnection: close\r\n\r\n", false }, changed };
+        struct orlop *h = start(steps, ARRAY_LEN(steps));
+        struct orlop_memory m;
+        struct orlop_error e;
+        struct orlop_source body = text_source(&m, "tail");
+        (void)state;
+        assert_int_equal(orlop_append(h, &bucket, "o", &body, &e), ORLOP_CONFLICT);
+        assert_sent(0, "Orlop-Append-Base: ");
+        assert_sent(1, "Orlop-Append-Base: 7\r\n");
+        body = text_source(&m, "tail");
+        assert_int_equal(orlop_append(h, &bucket, "o", &body, &e), ORLOP_FAILED);
+        assert_non_null(strstr(e.message, "may or may not"));
+        stop(h);
+}
+
 static void test_no_server(void **state)
 {
         const struct orlop_options o = { .endpoint = "http://127.0.0.1:1" };
@@ -464,6 +483,7 @@ int main(void)
                 cmocka_unit_test(test_head_error),    cmocka_unit_test(test_busy),        cmocka_unit_test(test_get),
                 cmocka_unit_test(test_get_damaged),   cmocka_unit_test(test_get_resumes), cmocka_unit_test(test_get_changed),
                 cmocka_unit_test(test_get_range),     cmocka_unit_test(test_list),        cmocka_unit_test(test_append),
+                cmocka_unit_test(test_append_refused),
                 cmocka_unit_test(test_no_server),     cmocka_unit_test(test_header_injection),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);

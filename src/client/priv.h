@@ -54,6 +54,7 @@ struct client_request {
         bool was_spread; /* set by send.c: the last attempt followed the redirect of a hot object */
         bool lost_target; /* the same: its target disconnected, or is dead */
         bool was_refused; /* the same: its target refused the connection, so it had no effect */
+        bool saw_unavailable; /* the same, of any attempt: status 503, after which a write may have taken effect */
         int64_t work_ns; /* how much longer than the timeout the server may be silent */
         /* Null, or where the answers to such requests come from, as "http://host:port": if it is known already, the
          * request goes there; else it is noted when a redirect tells. Unless a token goes along: that is the endpoint's. */

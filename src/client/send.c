@@ -177,6 +177,7 @@ static struct err *send_all(struct orlop *h, struct client_request *rq, struct h
                 TRY(send_once(h, rq, hop, feed, &r));
                 int status = http_reply_status(r);
                 unsigned wait_ms = busy_wait_ms(r, busy);
+                rq->saw_unavailable |= status == 503;
                 if (!http_is_redirect(status) && (!wait_ms || (feed->started && !rq->source->rewind))) {
                         *ret = r;
                         return NULL;

@@ -30,6 +30,7 @@ static void object_request(struct client_request *rq, const char *method, const 
 struct append {
         char handle[2048];
         char base[64]; /* the state of the object that the flush requires; empty if the server names none */
+        bool saw_unavailable; /* in the last step */
 };
 
 static enum orlop_code append_step(struct orlop *h, const struct orlop_bucket *b, const char *object, const char *type, struct append *a,
@@ -44,6 +45,7 @@ static enum orlop_code append_step(struct orlop *h, const struct orlop_bucket *b
         rq.source = body;
         struct http_reply *r;
         enum orlop_code code = client__do(h, &rq, NULL, &r, ret_error);
+        a->saw_unavailable = rq.saw_unavailable;
         if (code)
                 return code;
         client__copy_header(r, "Ais-Append-Handle", a->handle, sizeof(a->handle));
@@ -51,6 +53,24 @@ static enum orlop_code append_step(struct orlop *h, const struct orlop_bucket *b
         client__copy_header(r, "Orlop-Append-Base", a->base, sizeof(a->base));
         http_reply_close(r);
         return ORLOP_OK;
+}
+
+/* A repeated flush is refused if the first one took effect. That must not look like a conflict, which callers retry. */
+static enum orlop_code append_flush(struct orlop *h, const struct orlop_bucket *b, const char *object, struct append *a,
+                                    struct orlop_error *ret_error)
+{
+        struct orlop_error e;
+        enum orlop_code code = append_step(h, b, object, "flush", a, NULL, &e);
+        if (!code)
+                return ORLOP_OK;
+        bool lost = code == ORLOP_CONNECTION || code == ORLOP_TIMEOUT;
+        if (lost || (a->saw_unavailable && code != ORLOP_CANCELLED))
+                return client__error(ret_error, lost ? code : ORLOP_FAILED,
+                                     "the append may or may not have taken effect, so check the object first: %s",
+                                     e.status == 412 ? "it changed while the flush was retried" : e.message);
+        if (ret_error)
+                *ret_error = e;
+        return code;
 }
 
 enum orlop_code orlop_append(struct orlop *h, const struct orlop_bucket *b, const char *object, const struct orlop_source *body,
@@ -62,7 +82,7 @@ enum orlop_code orlop_append(struct orlop *h, const struct orlop_bucket *b, cons
                 return code;
         if (!a.handle[0])
                 return client__error(ret_error, ORLOP_FAILED, "the server gave no handle to append to");
-        return append_step(h, b, object, "flush", &a, NULL, ret_error);
+        return append_flush(h, b, object, &a, ret_error);
 }
 
 /* ---- edits ---- */

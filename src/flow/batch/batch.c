@@ -13,6 +13,7 @@
 #define ROOM_LEFT ((size_t)16 * 1024) /* parts are full with less */
 #define READ_AT_ONCE ((uint64_t)4 << 20)
 #define ROUND_NS (50 * NS_PER_MS) /* before a target that did not answer is asked again */
+#define CORRUPT_ROUNDS 3u /* more than one, because a file that was just replaced also counts as corrupt */
 
 static bool any_is(const struct flow_batch *b, unsigned from, enum batch_state state)
 {
@@ -31,7 +32,7 @@ static bool owns_all(const struct snapshot *s)
 static struct err *find(struct flow_batch *b, unsigned from)
 {
         int64_t begun = clock_mono_ns(), deadline = begun + b->o.wait_ns;
-        for (;;) {
+        for (unsigned corruptions = 0;;) {
                 AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(b->node->cluster);
                 AUTO_ERR struct err *failed = NULL;
                 if (!b->o.here && !owns_all(s)) {
@@ -44,9 +45,14 @@ static struct err *find(struct flow_batch *b, unsigned from)
                 if (!unknown && !any_is(b, from, BATCH_UNSETTLED))
                         return NULL;
                 begun = clock_mono_ns();
-                if (begun >= deadline) {
+                /* A target that is down may return with an intact copy. */
+                bool corrupt = err_code(failed) == ERR_CORRUPT && !snapshot_misses_target(s);
+                corruptions += corrupt;
+                if (corruptions == CORRUPT_ROUNDS || begun >= deadline) {
                         struct err *e = failed;
                         failed = NULL;
+                        if (corrupt)
+                                return e;
                         return e ? err_recode(e, ERR_UNAVAILABLE, "some objects of the batch are unavailable at the moment") :
                                    err_new(ERR_UNAVAILABLE, "the cluster's targets are changing");
                 }

@@ -47,6 +47,13 @@ struct err *flow_fetch(struct node *n, const struct bucket *b, struct str name, 
         return flow__object_err(flow__arrival_wait(n, b, name, o), b, name);
 }
 
+struct err *flow_fetch_for_change(struct node *n, const struct bucket *b, struct str name)
+{
+        if (!bck_is_hub(&b->bck) && !bucket_validates_reads(&b->props))
+                TRY(flow_refresh(n, b, name));
+        return flow_fetch(n, b, name, NULL);
+}
+
 struct err *flow_head_present(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct obj_meta *ret)
 {
         if (hub_is_alias(&b->bck, name))

@@ -191,7 +191,7 @@ static struct err *begin_new(struct node *n, const struct bucket *b, const struc
         struct encryption by = flow_bucket_encryption(n, b);
         struct flow_object old = { .content = NULL };
         arena_init(&a, 1024, 0);
-        struct err *e = flow_fetch(n, b, key->name, NULL);
+        struct err *e = flow_fetch_for_change(n, b, key->name);
         if (e == NULL)
                 e = flow_open(n, b, key->name, NULL, &a, &old);
         if (err_code(e) != ERR_NOT_FOUND)
@@ -272,7 +272,7 @@ void flow_append_abort(struct flow_append *a)
 
 /* ---- the flush ---- */
 
-/* The condition that the object stays as it is now, and its text. */
+/* The condition that the object stays as it is now, and a text that changes only with its data. */
 static struct err *read_base(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct obj_cond *ret,
                              char ret_text[static FLOW_APPEND_BASE_MAX])
 {
@@ -281,8 +281,8 @@ static struct err *read_base(struct node *n, const struct bucket *b, struct str 
         if (err_code(e) != ERR_NOT_FOUND)
                 TRY(e);
         *ret = e == NULL ? flow_unchanged(b, &now) : (struct obj_cond){ .kind = COND_ABSENT };
-        uint64_t version = ret->cksum.n > 0 ? hash_xxh64(ret->cksum.p, ret->cksum.n, 0) : ret->stamp.hlc;
-        snprintf(ret_text, FLOW_APPEND_BASE_MAX, "%" PRIx64 "-%" PRIx32, version, ret->stamp.node);
+        uint64_t version = ret->cksum.n > 0 ? hash_xxh64(ret->cksum.p, ret->cksum.n, 0) : e == NULL ? now.born : 0;
+        snprintf(ret_text, FLOW_APPEND_BASE_MAX, "%" PRIx64, version);
         err_free(e);
         return NULL;
 }

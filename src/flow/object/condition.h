@@ -6,6 +6,8 @@
 
 /* As flow_head_anywhere(). In a cloud bucket it describes the cloud's object, because a cached copy may be stale. */
 MUST_CHECK struct err *flow_head_for_change(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct obj_meta *ret);
+/* As flow_fetch(), for a write that builds on the object's data: a stale cached copy is replaced. */
+MUST_CHECK struct err *flow_fetch_for_change(struct node *n, const struct bucket *b, struct str name);
 /* Whether the cluster's records are the bucket's objects, and not a cache of them. Only then do their stamps order its writes. */
 bool flow_is_authoritative(const struct bucket *b);
 /* The condition that the object is still m, whose texts it borrows. In a cloud bucket, COND_CKSUM carries the cloud's ETag. */

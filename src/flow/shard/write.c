@@ -3,6 +3,7 @@
  * Contents are never changed in place: an append writes a new one that begins with what is kept of the old (all members of a TAR or ZIP, as they are; a packed TAR is packed
  * again), and it counts only if the object still is the old one. Two appends at a time would so undo each other's work again and again: they take turns. */
 #include "flow/crypt/data_key.h"
+#include "flow/object/condition.h"
 #include "flow/object/write.h"
 #include "flow/shard/cache.h"
 #include "flow/work.h"
@@ -130,7 +131,7 @@ static struct err *begin(struct node *n, const struct bucket *b, struct str name
                 return create(n, b, name, f, false, w);
         arena_init(&a, 1024, 0);
         TRY(take_turn(w));
-        struct err *e = flow_fetch(n, b, name, NULL); /* the write's condition refers to the cached copy */
+        struct err *e = flow_fetch_for_change(n, b, name); /* the write's condition refers to the cached copy */
         if (e == NULL)
                 e = flow_shard_open_plain(n, b, name, str_of(archive_format_ext(f)), &a, &old);
         if (e == NULL)
