@@ -302,7 +302,9 @@ def lock_effect(b: Bucket, **changes: object) -> Effect:
 
 
 def retention(b: Bucket, key: Key, api: str) -> None:
-    year = str(2100 + len(key.log))  # retention can only be extended
+    # Retention can only be extended, and a copy or rename brings that of its source.
+    years = [int(v.retention) for h in key.possible for v in h if v.retention and v.retention.isdigit()]
+    year = str(max(years, default=2100) + 1)
     body = (f"<Retention><Mode>COMPLIANCE</Mode><RetainUntilDate>{year}-01-01T00:00:00Z"
             "</RetainUntilDate></Retention>")
     setting(b, key, "retention", api, "retention", body, {"Mode": "COMPLIANCE", "RetainUntilDate": f"{year}-01-01"},
