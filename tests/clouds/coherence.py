@@ -8,6 +8,7 @@ import re
 import shutil
 import subprocess
 import time
+from urllib.parse import quote
 
 from double import Blob, Refused
 from lib.orlop import BINARY, scratch, until
@@ -181,6 +182,28 @@ def orlop(s: Place, *words: str, code: int = 0) -> str:
     return done.stdout if code == 0 else done.stderr
 
 
+def appends_keep_new_tags(s: Place, there: dict[str, Blob]) -> None:
+    """The tags are set in the cloud, so the cached copy knows of none."""
+    def put(name: str, query: str, body: bytes = b"") -> str:
+        return s.wire.expect(s.wire.request("PUT", s.at("tags", name, query), body, {"Ais-Pine": "2"}))[1]["Ais-Append-Handle"]
+
+    names = {"s3": "", "native": "", "edit": "", "shard.tar": "&archpath=a"}
+    for name, query in names.items():
+        put(name, query, b"1")
+        there[name].tags = {"set": "there"}
+    s.wire.expect(s.wire.request("PUT", "/s3/tags/s3", b"2", {"x-amz-write-offset-bytes": "1"}))
+    put("native", "&append_type=flush&append_handle=" + quote(put("native", "&append_type=append", b"2")))
+    etag = s.wire.request("HEAD", s.at("tags", "edit", "&props=etag"))[1]["Etag"]
+    put("edit", f"&append_type=edit&edit-if={quote(etag)}&edit-keep=1&edit-size=2")
+    put("shard.tar", "&archpath=b", b"2")
+    for name in names:
+        assert there[name].tags == {"set": "there"} and len(there[name].data) > 1, name
+        assert s.wire.request("HEAD", f"/s3/tags/{name}")[1]["x-amz-tagging-count"] == "1", name
+    if s.provider == "aws":  # as at a server without tags
+        s.cloud.once.append(("GET .*/s3.*tagging", Refused(501, "NotImplemented")))
+        s.wire.expect(s.wire.request("PUT", "/s3/tags/s3", b"3", {"x-amz-write-offset-bytes": "2"}))
+
+
 def tags(s: Place) -> None:
     """S3 and Azure store an object's tags, and appends, renames and copies keep them. The other clouds have none."""
     there, w, uri = known(s, "tags"), s.wire, f"{s.provider}://tags/"
@@ -197,6 +220,7 @@ def tags(s: Place) -> None:
     assert there["o"].tags == {"e": "f"} and w.request("HEAD", "/s3/tags/o")[1]["x-amz-tagging-count"] == "1"
     w.expect(w.request("PUT", "/s3/tags/o", b"2", {"x-amz-write-offset-bytes": "1"}))
     assert (there["o"].data, there["o"].tags) == (b"12", {"e": "f"})
+    appends_keep_new_tags(s, there)
 
     orlop(s, "tags", "rm", uri + "o")
     assert there["o"].tags == {}

@@ -121,13 +121,13 @@ static struct err *choose_pairs(struct s3_req *q, struct str old, struct str *re
         AUTO_BUF struct buf kept = BUF_INIT, lock = BUF_INIT, all = BUF_INIT;
         struct str rest = old, key, value;
         while (store_custom_next(&rest, &key, &value)) {
-                bool of_data = store_custom_is_content(key) && !str_eq(key, STR(S3_PAIR_TAGS)) && !str_eq(key, STR(S3_PAIR_ACL)) &&
-                               !str_eq(key, STR(BACKEND_PAIR_TAG_COUNT));
+                bool of_data = store_custom_is_content(key) && !str_eq(key, STR(S3_PAIR_TAGS)) && !str_eq(key, STR(S3_PAIR_ACL));
                 if (of_data || edit_key_is_of_data(key) || store_custom_is_origin(old, key))
                         continue;
                 buf_add_lstr(&kept, key);
                 buf_add_lstr(&kept, value);
         }
+        flow_keep_cloud_tags(q->r->bucket, old, &kept);
         TRY(s3_lock_pairs(q, &lock));
         store_custom_merge(buf_str(&kept), buf_str(&lock), &all);
         *ret = str_arena(q->r->arena, buf_str(&all));

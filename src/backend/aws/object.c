@@ -107,9 +107,14 @@ struct err *aws_delete(struct backends *be, const struct bucket *b, struct str n
 
 struct err *aws_get_tags(struct backends *be, const struct bucket *b, struct str name, struct arena *a, struct str *ret)
 {
-        const struct cloud_call c = { .be = be, .bucket = b, .method = "GET", .key = name, .query = STR("tagging=") };
+        int status = 0;
+        const struct cloud_call c = { .be = be, .bucket = b, .method = "GET", .key = name, .query = STR("tagging="), .ret_status = &status };
         const struct xml_node *root;
-        TRY(aws_ask(&c, a, "Tagging", &root, NULL));
+        struct err *e = aws_ask(&c, a, "Tagging", &root, NULL);
+        bool sent_object = status == 200 && (err_code(e) == ERR_MALFORMED || err_code(e) == ERR_TOO_LARGE);
+        if (e != NULL && (sent_object || status == 501 || e->code == ERR_INVALID))
+                return err_recode(e, ERR_NOT_IMPLEMENTED, "this S3 server does not support tags");
+        TRY(e);
         return cloud_tags_read(root, a, ret);
 }
 

@@ -38,6 +38,15 @@ struct err *flow_resolve_tags(struct node *n, const struct bucket *b, struct str
         return NULL;
 }
 
+void flow_keep_cloud_tags(const struct bucket *b, struct str old, struct buf *pairs)
+{
+        if (old.n == 0 || !bck_is_remote(&b->bck) || !backend_has_tags(&b->bck) ||
+            store_custom_get(buf_str(pairs), STR(BACKEND_PAIR_TAG_COUNT)).n > 0)
+                return;
+        buf_add_lstr(pairs, STR(BACKEND_PAIR_TAG_COUNT));
+        buf_add_lstr(pairs, STR("unknown"));
+}
+
 struct err *flow__add_current_tags(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct str *custom)
 {
         bool withheld;

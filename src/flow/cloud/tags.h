@@ -15,7 +15,10 @@ MUST_CHECK struct err *flow_tags_of(struct node *n, const struct bucket *b, stru
  * cloud does not show them to this node. */
 MUST_CHECK struct err *flow_resolve_tags(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct str *custom,
                                          bool *ret_withheld);
-/* The same for an object that is about to be deleted: a cloud is asked even if the cached copy knows of no tags. */
+/* For an append or edit of the object with the pairs `old`: adds the pair that makes a cloud's object keep its tags. They may
+ * have been set after the object was cached. Does nothing in other buckets. */
+void flow_keep_cloud_tags(const struct bucket *b, struct str old, struct buf *pairs);
+/* As flow_resolve_tags(), for an object that is about to be deleted: a cloud is asked even if the cached copy knows of no tags. */
 MUST_CHECK struct err *flow__add_current_tags(struct node *n, const struct bucket *b, struct str name, struct arena *a,
                                               struct str *custom);
 

@@ -15,6 +15,7 @@
 
 #include "base/hash.h"
 #include "base/log.h"
+#include "flow/cloud/tags.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/object/append_crypt.h"
 #include "flow/object/commit.h"
@@ -366,6 +367,7 @@ static struct err *kept_metadata(struct node *n, const struct bucket *b, struct 
         ret->custom_replace = bck_is_remote(&b->bck); /* a cloud merges nothing */
         if (ret->custom_replace) {
                 buf_adds(pairs, old.custom);
+                flow_keep_cloud_tags(b, old.custom, pairs);
         } else {
                 flow__add_tags_and_acl(old.custom, pairs);
                 if (pairs->n > 0)

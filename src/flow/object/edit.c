@@ -1,6 +1,7 @@
 /* flow/object/edit.c: see edit.h. Object data is immutable, so this is a conditional write of the whole object. */
 #include "flow/object/edit.h"
 
+#include "flow/cloud/tags.h"
 #include "flow/crypt/data_key.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/object/condition.h"
@@ -29,6 +30,7 @@ struct err *flow_edit_begin(struct node *n, const struct bucket *b, struct str n
         if (edit->keep > old->size || edit->keep > edit->size)
                 return err_new(ERR_INVALID, "edit: edit-keep exceeds the old or the new size");
         inherit(old->custom, &inherited);
+        flow_keep_cloud_tags(b, old->custom, &inherited);
         store_custom_merge(buf_str(&inherited), custom, &all);
         TRY(err_first(buf_err(&inherited), buf_err(&all)));
         const struct encryption by = flow_object_encryption(old->custom);

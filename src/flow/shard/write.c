@@ -2,6 +2,7 @@
  *
  * Contents are never changed in place: an append writes a new one that begins with what is kept of the old (all members of a TAR or ZIP, as they are; a packed TAR is packed
  * again), and it counts only if the object still is the old one. Two appends at a time would so undo each other's work again and again: they take turns. */
+#include "flow/cloud/tags.h"
 #include "flow/crypt/data_key.h"
 #include "flow/object/condition.h"
 #include "flow/object/write.h"
@@ -98,6 +99,7 @@ static struct err *go_on(struct node *n, const struct bucket *b, struct str name
 {
         AUTO_BUF struct buf kept = BUF_INIT;
         flow__add_tags_and_acl(old->object.meta.custom, &kept);
+        flow_keep_cloud_tags(b, old->object.meta.custom, &kept);
         TRY(add_tokens(w->token, store_custom_get(old->object.meta.custom, STR(TOKENS)), &kept));
         struct flow_put_options o = { .size = -1, .custom = buf_str(&kept), .has_custom = true,
                                       .cond = { .kind = COND_STAMP, .stamp = old->object.meta.stamp } };
