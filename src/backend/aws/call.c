@@ -226,7 +226,7 @@ static struct err *refused(const struct cloud_call *c, int status, const struct 
                 return cloud_refusal(c, ERR_INVALID, "the cloud", status, r->code, STR("set the bucket's region or endpoint"));
         if (status == 404)
                 return err_new(ERR_REMOTE_BUCKET_NOT_FOUND, "remote bucket \"%s\" does not exist", text);
-        return cloud_refusal(c, cloud_code(status), "the cloud", status, r->code, r->message);
+        return cloud_refusal(c, is_passing(r) ? ERR_UNAVAILABLE : cloud_code(status), "the cloud", status, r->code, r->message);
 }
 
 /* True: the refusal could be about the keys, and there are other keys now. The refusal of a HEAD has no code. */
