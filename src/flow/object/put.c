@@ -8,12 +8,12 @@
 #include <stdio.h>
 
 #include "flow/changes/record.h"
+#include "flow/cloud/forward.h"
 #include "flow/crypt/data_key.h"
 #include "flow/crypt/master_keys.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/object/chunks.h"
 #include "flow/object/commit.h"
-#include "flow/object/condition.h"
 #include "flow/object/direct.h"
 #include "flow/object/reuse.h"
 #include "flow/object/writer.h"
@@ -21,7 +21,6 @@
 #include "flow/own/begin.h"
 #include "flow/own/cause.h"
 #include "flow/own/limits.h"
-#include "os/date.h"
 #include "store/put_hold.h"
 
 struct flow_put {
@@ -382,28 +381,6 @@ static struct err *commit_stream(struct flow_put *p, const char *hex, struct are
         return NULL;
 }
 
-/* Gives the new owner a write that has not reached the cloud. The response then has the cloud's ETag, or only the data's
- * checksums if another write has replaced the object already. */
-static struct err *forward_cloud_write(struct flow_put *p, struct flow_version *v, struct arena *a)
-{
-        const struct flow_source data = flow__put_source(p->kept);
-        const struct str name = { p->name, p->name_len };
-        struct flow_put_options o = p->o;
-        struct flow_written done = { .size = 0 };
-        ASSERT(!p->encrypts && p->dated == NULL);
-        o.size = (int64_t)data.size;
-        o.verify = o.streams = false;
-        o.has_custom = true;
-        o.key = NULL;
-        TRY(flow__write_anywhere(p->node, p->bucket, name, &o, &data, &done));
-        AUTO_ERR struct err *unknown = flow_head_anywhere(p->node, p->bucket, name, a, &v->meta);
-        if (unknown != NULL || stamp_cmp(v->meta.stamp, done.stamp) != 0)
-                v->meta = (struct obj_meta){ .stamp = done.stamp, .size = data.size, .mtime_ns = date_now_ns(), .copies = 1,
-                                             .cksum_type = v->cksum_type, .cksum = str_arena(a, str_of(v->cksum)),
-                                             .custom = str_arena(a, o.custom) };
-        return NULL;
-}
-
 static struct err *commit_put(struct flow_put *p, struct arena *a, struct obj_meta *ret_meta, bool *ret_noop)
 {
         char hex[CKSUM_HEX_MAX];
@@ -415,13 +392,13 @@ static struct err *commit_put(struct flow_put *p, struct arena *a, struct obj_me
         if (may_stream(&p->o))
                 p->kept = store_put_hold(p->put);
         struct err *e = commit_at_owner(p, &v, a);
-        if (err_code(e) == ERR_NOT_OWNER && p->kept != NULL && flow_can_resend(p->node, p->bucket, v.data.size)) {
+        if (err_code(e) == ERR_NOT_OWNER && p->kept != NULL) {
                 err_free(e);
-                return commit_stream(p, hex, a, ret_meta, ret_noop);
-        }
-        if (err_code(e) == ERR_NOT_OWNER && p->kept != NULL && !flow_is_authoritative(p->bucket)) {
-                err_free(e);
-                e = forward_cloud_write(p, &v, a);
+                if (flow_can_resend(p->node, p->bucket, v.data.size))
+                        return commit_stream(p, hex, a, ret_meta, ret_noop);
+                v.data = flow__put_source(p->kept);
+                v.options = &p->o;
+                e = flow__cloud_forward(p->node, p->bucket, (struct str){ p->name, p->name_len }, &v, a);
         }
         TRY(e);
         *ret_meta = v.meta;
