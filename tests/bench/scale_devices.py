@@ -59,7 +59,8 @@ class Disks:
     def _add(self, folder: pathlib.Path, stack: contextlib.ExitStack) -> pathlib.Path:
         folder.mkdir(parents=True)
         disk = LoopFs("ext4", folder, 2048)
-        disk.attach(journal_mib=128)  # a full journal would stop all writes to the disk
+        disk.journal_mib = 128  # a full journal would stop all writes to the disk
+        disk.attach()
         stack.callback(disk.detach)
         disk.mount("noinit_itable")
         self.disks.append(disk)

@@ -69,6 +69,8 @@ class HeldElsewhere(Exception):
 
 
 class LoopFs:
+    journal_mib = 4
+
     def __init__(self, fs, base, mib):
         own_mounts()
         self.fs = fs
@@ -78,17 +80,17 @@ class LoopFs:
         self.mib = mib
         self.dev = None
 
-    def attach(self, journal_mib=4):
+    def attach(self):
         with open(self.image, "wb") as f:
             f.truncate(self.mib << 20)
         self.dev = loop_attach(self.image)
-        self.make(journal_mib)
+        self.make()
 
-    def make(self, journal_mib=4):
+    def make(self):
         if self.fs == "xfs":
             run("mkfs.xfs", "-q", "-f", self.dev)
         else:  # a small journal is sooner full, and sooner read after a cut
-            run(f"mkfs.{self.fs}", "-q", "-F", "-J", f"size={journal_mib}", "-E", "lazy_itable_init=1,lazy_journal_init=1", self.dev)
+            run(f"mkfs.{self.fs}", "-q", "-F", "-J", f"size={self.journal_mib}", "-E", "lazy_itable_init=1,lazy_journal_init=1", self.dev)
 
     def mount(self, options=""):
         """A namespace of mounts that somebody made meanwhile may hold the file system that was cut off: then it is that one again, and one waits."""
