@@ -1,30 +1,42 @@
 /* flow/cloud/forward.c: see forward.h. */
 #include "flow/cloud/forward.h"
 
-#include "flow/object/write.h"
+#include "flow/own/begin.h"
 #include "os/date.h"
 
-struct err *flow__cloud_forward(struct node *n, const struct bucket *b, struct str name,
-                                struct flow_version *v, struct arena *a)
+static struct err *send_once(struct node *n, const struct bucket *b, struct str name,
+                             const struct flow_put_options *o, const struct flow_source *data,
+                             struct arena *a, struct obj_meta *meta)
 {
-        if (!bck_is_remote(&b->bck))
-                return err_static(ERR_NOT_OWNER);
-        ASSERT(v->options != NULL && v->dated == NULL);
-        struct flow_put_options o = *v->options;
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        const struct cluster_member *owner;
         struct flow_written done = { .size = 0 };
-        o.size = (int64_t)v->data.size;
-        o.verify = o.streams = false;
+        struct obj_meta stored;
+        TRY(flow__owner_of(s, b, name, &owner));
+        TRY(flow__peer_write(n, owner, b, name, o, data, &done));
+        meta->stamp = done.stamp;
+        meta->mtime_ns = date_now_ns();
+        AUTO_ERR struct err *unknown = flow__peer_stat(n, owner, b, name, a, &stored);
+        if (unknown == NULL && stamp_cmp(stored.stamp, done.stamp) == 0)
+                *meta = stored;
+        return NULL;
+}
+
+struct err *flow__cloud_forward(struct node *n, const struct bucket *b, struct str name,
+                                struct flow_put_options o, const struct flow_source *data,
+                                struct arena *a, struct obj_meta *meta)
+{
+        if (!bck_is_remote(&b->bck) || (o.cond.kind != COND_NONE && o.cond.kind != COND_ABSENT))
+                return err_static(ERR_NOT_OWNER);
+        o.size = (int64_t)data->size;
+        o.verify = false;
         o.has_custom = true;
         o.key = NULL;
-        TRY(flow__write_anywhere(n, b, name, &o, &v->data, &done));
-        AUTO_ERR struct err *unknown = flow_head_anywhere(n, b, name, a, &v->meta);
-        if (unknown != NULL || stamp_cmp(v->meta.stamp, done.stamp) != 0)
-                v->meta = (struct obj_meta){ .stamp = done.stamp,
-                                             .size = v->data.size,
-                                             .mtime_ns = date_now_ns(),
-                                             .copies = 1,
-                                             .cksum_type = v->cksum_type,
-                                             .cksum = str_arena(a, str_of(v->cksum)),
-                                             .custom = str_arena(a, o.custom) };
-        return NULL;
+        meta->size = data->size;
+        meta->custom = str_arena(a, o.custom);
+        for (int64_t deadline = 0;;) {
+                struct err *e = send_once(n, b, name, &o, data, a, meta);
+                if (!flow__ask_again(&deadline, &e))
+                        return e;
+        }
 }

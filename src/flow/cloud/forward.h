@@ -3,11 +3,14 @@
 #ifndef ORLOP_FLOW_CLOUD_FORWARD_H
 #define ORLOP_FLOW_CLOUD_FORWARD_H
 
-#include "flow/object/commit.h"
+#include "flow/own/ask.h"
 
-/* Gives the new owner a verified write that has not reached the cloud. v->meta gets the cloud's
- * ETag, unless another write has replaced the object already. NOT_OWNER in other buckets. */
+/* Gives the new owner a verified write that has not reached the cloud. *meta has the checksum, and
+ * gets the rest. It lacks the cloud's ETag if another write has replaced the object already.
+ * NOT_OWNER: it is no cloud bucket, or the condition cannot be forwarded. */
 MUST_CHECK struct err *flow__cloud_forward(struct node *n, const struct bucket *b, struct str name,
-                                           struct flow_version *v, struct arena *a);
+                                           struct flow_put_options o,
+                                           const struct flow_source *data, struct arena *a,
+                                           struct obj_meta *meta);
 
 #endif

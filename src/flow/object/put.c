@@ -397,8 +397,8 @@ static struct err *commit_put(struct flow_put *p, struct arena *a, struct obj_me
                 if (flow_can_resend(p->node, p->bucket, v.data.size))
                         return commit_stream(p, hex, a, ret_meta, ret_noop);
                 v.data = flow__put_source(p->kept);
-                v.options = &p->o;
-                e = flow__cloud_forward(p->node, p->bucket, (struct str){ p->name, p->name_len }, &v, a);
+                v.meta = (struct obj_meta){ .cksum_type = v.cksum_type, .cksum = str_arena(a, str_of(hex)) };
+                e = flow__cloud_forward(p->node, p->bucket, (struct str){ p->name, p->name_len }, p->o, &v.data, a, &v.meta);
         }
         TRY(e);
         *ret_meta = v.meta;
