@@ -172,8 +172,13 @@ def test_issuers_with_the_same_url(issuer, tmp_path):
         assert not explain(site, bearer("unknown"))["accepted"]
         work = credentials(site, bearer("west"))
         assert work() == {True}
+        site.orlop("backup", "--all", "--secrets", tmp_path / "backup")
         site.orlop("issuer", "rm", "west")
         assert work() == {False} and explain(site, bearer("east"))["accepted"]
+        site.orlop("issuer", "add", "zone", own.url, "--audience", "orlop", *keys("west"))
+        done = site.orlop("restore", tmp_path / "backup", "--state", "--revive", "west", check=False)
+        assert done.returncode != 0 and "tokens of issuer zone" in done.stderr, done.stderr
+        assert explain(site, bearer("west"))["user"] == "zone:pod"
 
 
 def test_restart_while_the_issuer_is_down(issuer, tmp_path):

@@ -4,6 +4,7 @@
 #include "api/request/reply.h"
 #include "api/request/tokens.h"
 #include "api/users/external.h"
+#include "api/users/issuer_keys.h"
 #include "cluster/document.h"
 #include "os/date.h"
 
@@ -70,27 +71,6 @@ static struct err *apply(struct api_req *r, json_t *doc)
                          : err_recode(e, ERR_INVALID, "the primary cannot fetch the issuer's keys");
 }
 
-/* The keys of an issuer's key file, or null. The caller json_decref()s. */
-static json_t *keys_of(const json_t *issuer)
-{
-        AUTO_JSON json_t *file = NULL;
-        err_free(json_parse_file(json_str(json_object_get(issuer, "keys")), SIZE_MAX, &file));
-        return json_incref(json_object_get(file, "keys"));
-}
-
-static bool have_different_keys(const json_t *issuer, const json_t *other)
-{
-        AUTO_JSON json_t *ours = keys_of(issuer), *theirs = keys_of(other);
-        const json_t *a, *b;
-        size_t i, k;
-        json_array_foreach (ours, i, a)
-                json_array_foreach (theirs, k, b)
-                        if (json_equal(json_object_get(a, "n"), json_object_get(b, "n")) ||
-                            json_equal(json_object_get(a, "x"), json_object_get(b, "x")))
-                                return false;
-        return ours != NULL && theirs != NULL;
-}
-
 /* Kubernetes clusters often have the same URL. Only their keys tell their tokens apart. */
 static struct err *check_distinct(struct cluster *c, struct str name, const json_t *doc)
 {
@@ -99,9 +79,7 @@ static struct err *check_distinct(struct cluster *c, struct str name, const json
         json_t *other;
         TRY(users_all(c, USERS_ISSUER, &all));
         json_object_foreach (all, other_name, other)
-                if (!str_eq(name, str_of(other_name)) &&
-                    json_equal(json_object_get(doc, "url"), json_object_get(other, "url")) &&
-                    !have_different_keys(doc, other))
+                if (!str_eq(name, str_of(other_name)) && issuer_keys_collide(doc, other))
                         return err_new(ERR_EXISTS,
                                        "issuer %s already has this URL: both require --keys-file, "
                                        "with different keys",

@@ -5,6 +5,7 @@
 
 #include "api/users/credentials.h"
 #include "api/users/external.h"
+#include "api/users/issuer_keys.h"
 #include "flow/site/accounts.h"
 #include "flow/site/removals.h"
 #include "os/random.h"
@@ -34,7 +35,8 @@ static struct err *find_revived(json_t *saved, const json_t *revive, json_t *key
                                 "--revive " STR_FMT ": %s", STR_ARG(json_str(name)),
                                 found == 0
                                         ? "the backup has no such user, role, issuer or access key"
-                                        : "the name is ambiguous; write it as in \"user NAME\"");
+                                        : "the name is ambiguous; write \"user NAME\", "
+                                          "\"role NAME\" or \"issuer NAME\"");
         }
         return NULL;
 }
@@ -60,6 +62,23 @@ static void rebind(json_t *key, const json_t *saved_issuer, const json_t *own_is
             json_equal(json_object_get(external, CLAIM_ISSUER),
                        json_object_get(saved_issuer, "created")))
                 json_object_set(external, CLAIM_ISSUER, json_object_get(own_issuer, "created"));
+}
+
+/* The users of an existing issuer must not get the names and roles of a restored one. */
+static struct err *check_issuer(struct cluster *c, const char *key, const json_t *doc)
+{
+        AUTO_JSON json_t *all = NULL;
+        const char *name;
+        char text[256];
+        json_t *other;
+        TRY(users_all(c, USERS_ISSUER, &all));
+        json_object_foreach (all, name, other)
+                if (issuer_keys_collide(doc, other))
+                        return err_new(ERR_EXISTS,
+                                       "the backup's %s would accept the tokens of issuer %s: "
+                                       "first run `orlop issuer rm %s`",
+                                       flow_account_text(key, text), name, name);
+        return NULL;
 }
 
 struct err *backup_accounts_choose(struct cluster *c, json_t *saved, const json_t *have,
@@ -95,6 +114,10 @@ struct err *backup_accounts_choose(struct cluster *c, json_t *saved, const json_
         }
         json_object_foreach (withheld, key, doc)
                 json_object_del(saved, key);
+        json_object_foreach (saved, key, doc)
+                if (str_starts(str_of(key), STR("authn/issuer:")) &&
+                    json_object_get(have, key) == NULL)
+                        TRY(check_issuer(c, key, doc));
         return NULL;
 }
 
