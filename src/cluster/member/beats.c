@@ -263,6 +263,8 @@ static enum lease_answer answer(struct many *m, const struct member *self, uint6
         struct leases *l = &m->leases;
         int64_t now = clock_mono_ns();
         fresh = fresh && term == l->marks.term;
+        if (fresh) /* the process is running, even if its duty thread waits for a slow commit */
+                (void)cluster__leases_tick(l, now);
         enum lease_answer a = cluster__leases_beat(l, now, fresh, self->m.id, incarnation, confirmed);
         if (a != LEASE_NOT_LEADER && a != LEASE_OLD_PROCESS) {
                 cluster__marks_voters(&l->marks, voters, n);

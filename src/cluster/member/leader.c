@@ -472,6 +472,9 @@ static bool voters(struct many *m)
                 log_err(LOG_WARN, LOG_FOLDER, cluster__note_alone(m, true), "record that this is the only voter");
         if (atomic_load(&m->log_lost)) /* a new quorum could depend on this vote */
                 return false;
+        /* A leaving primary has marked itself as down. Replacing its vote would block the transfer of its role. */
+        if (atomic_load(&m->leaving) && atomic_load(&m->heir) == 0)
+                return false;
         unsigned n = candidates(m, &list, &addresses), at = 0;
         if (n == 0)
                 return false;

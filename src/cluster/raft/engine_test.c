@@ -397,6 +397,31 @@ static void a_voter_that_caught_up_can_change_the_voters(void **state)
         assert_ok(engine_voter_remove(nodes[late].e, 4, soon(20)));
 }
 
+/* Delivers a granted vote of node 2 to node 1, and returns the term of node 1 afterwards. */
+static uint64_t term_after_vote(uint64_t term, bool pre_vote)
+{
+        enum { VOTE_RESULT = 4 };
+        const uint64_t words[] = { VOTE_RESULT, 3 * sizeof(uint64_t), term, true, pre_vote };
+        struct engine_status st;
+        int fd = -1;
+        char byte;
+        assert_ok(node_dial(&nodes[2], 1, nodes[1].address, &fd));
+        assert_int_equal(write(fd, words, sizeof(words)), sizeof(words));
+        assert_int_equal(shutdown(fd, SHUT_WR), 0);
+        assert_int_equal(read(fd, &byte, 1), 0);
+        close(fd);
+        engine_status(nodes[1].e, &st);
+        return st.role.term;
+}
+
+static void a_late_pre_vote_begins_no_term(void **state)
+{
+        (void)state;
+        grow_to(3);
+        assert_in_range(term_after_vote(1000, true), 1, 999);
+        assert_in_range(term_after_vote(1000, false), 1000, 1999);
+}
+
 #define T(f) cmocka_unit_test_setup_teardown(f, nodes_setup, nodes_teardown)
 
 int main(void)
@@ -411,6 +436,7 @@ int main(void)
                 T(one_that_is_far_behind_gets_a_snapshot),
                 T(a_large_batch_is_not_repeated_with_each_heartbeat),
                 T(a_voter_that_caught_up_can_change_the_voters),
+                T(a_late_pre_vote_begins_no_term),
                 T(closing_ends_what_waits),
                 T(the_lost_quorum_is_recovered_on_purpose),
                 T(it_can_be_looked_at_without_being_changed),

@@ -251,10 +251,20 @@ static void receive_entries(struct raft_core *c, struct raft_io *io, struct raft
         c->recv(io, m);
 }
 
+/* The response to a pre-vote names a term that has not begun. If this voter has heard from the leader again meanwhile,
+ * libraft 0.22.1 would adopt that term, and so depose the leader. */
+static bool is_late_pre_vote(struct raft_core *c, const struct raft_message *m)
+{
+        return m->type == RAFT_REQUEST_VOTE_RESULT && m->request_vote_result.version > 1 &&
+               m->request_vote_result.pre_vote && raft_state(&c->raft) != RAFT_CANDIDATE;
+}
+
 static void receive(struct raft_io *io, struct raft_message *m)
 {
         struct raft_core *c = CONTAINER_OF(io, struct raft_core, io);
 
+        if (is_late_pre_vote(c, m))
+                return;
         if (m->type == RAFT_APPEND_ENTRIES_RESULT && c->led && m->append_entries_result.term == c->led_term)
                 raft_fresh_heard(&c->fresh, m->server_id, clock_mono_ns());
         if (m->type == RAFT_INSTALL_SNAPSHOT && !c->closing)

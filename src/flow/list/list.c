@@ -177,6 +177,15 @@ static struct str up_to_version(struct str key)
         return nul ? (struct str){ key.p, (size_t)(nul - key.p) } : key;
 }
 
+/* A target that is up but silent may only be waiting for the epoch to open, so the survey is worth repeating. */
+static bool all_have_responded(const struct snapshot *s, const struct survey *census)
+{
+        unsigned others = 0;
+        for (const struct cluster_member *m = s->members; m < s->members + s->member_count; m++)
+                others += m->up && m->target[0] != '\0' && strcmp(m->id, s->member_id) != 0;
+        return census->targets == others + 1;
+}
+
 static struct err *check_witnesses(struct node *n, const struct snapshot *s, const struct bucket *b, struct lister *l,
                                    struct parts *p, bool *ret_doubtful)
 {
@@ -186,7 +195,7 @@ static struct err *check_witnesses(struct node *n, const struct snapshot *s, con
         TRY(flow__survey(n, s, b, &STR(""), 1, NULL, false, &a, &census));
         const char *missing = s->placement.n > 0 ? flow__uncovered(s, b, census.reports, census.targets) : "any";
         if (missing) {
-                l->uncovered = true;
+                l->uncovered = all_have_responded(s, &census);
                 return err_new(ERR_UNAVAILABLE, "cannot list: target %s, or one of its disks, is unavailable, "
                                                 "and some objects may have no other copy", missing);
         }

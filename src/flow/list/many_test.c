@@ -19,6 +19,7 @@ static struct {
         unsigned first[TARGETS + 1], names[NAMES]; /* the names of each target, by number */
         _Atomic int64_t now_ns;                    /* 0: the real time */
         atomic_uint calls, surveys;
+        atomic_uint uncovered, reports; /* so many surveys lack a witness; each has so many reports */
         atomic_uint hidden, silent; /* a name that is not stored yet, and a target that does not respond; UINT_MAX: none */
 } w;
 
@@ -98,7 +99,7 @@ struct err *__wrap_flow__survey(struct node *n, const struct snapshot *s, const 
 {
         (void)n, (void)s, (void)b, (void)names, (void)count, (void)also, (void)deep, (void)a;
         w.surveys++;
-        memset(ret, 0, sizeof(*ret));
+        *ret = (struct survey){ .targets = w.surveys <= w.uncovered ? w.reports : 0 };
         return NULL;
 }
 
@@ -106,7 +107,7 @@ __typeof__(flow__uncovered) __wrap_flow__uncovered;
 const char *__wrap_flow__uncovered(const struct snapshot *s, const struct bucket *b, const struct replica_report *reports, unsigned n)
 {
         (void)s, (void)b, (void)reports, (void)n;
-        return NULL;
+        return w.surveys <= w.uncovered ? "target0000" : NULL;
 }
 
 /* ---- the cluster ---- */
@@ -286,6 +287,23 @@ static void test_freshness(void **state)
         assert_in_range(page(&other), 0, 30);
 }
 
+static void test_waits_for_targets_that_are_up(void **state)
+{
+        (void)state;
+        struct client c = { .listing = 1 };
+        w.bucket.props.redundancy = 3;
+        w.now_ns = 0;
+        set_up_targets(false, TARGETS - 1);
+        w.uncovered = 3;
+        w.reports = TARGETS; /* this node, and all others that are up */
+        assert_err(try_page(&c), ERR_UNAVAILABLE);
+        assert_int_equal(w.surveys, 1);
+        w.reports = TARGETS - 2;
+        (void)page(&c);
+        assert_int_equal(w.surveys, 4);
+        w.uncovered = 0;
+}
+
 static void test_never_short(void **state)
 {
         (void)state;
@@ -324,6 +342,7 @@ int main(void)
 {
 #define T(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
         const struct CMUnitTest tests[] = { T(test_calls_per_page), T(test_directories), T(test_while_a_target_is_down),
+                                            T(test_waits_for_targets_that_are_up),
                                             T(test_freshness), T(test_never_short), T(test_memory_is_bounded) };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }
