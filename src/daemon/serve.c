@@ -34,7 +34,6 @@
 #include "daemon/unused_settings.h"
 #include "etl/etl.h"
 #include "flow/crypt/master_keys.h"
-#include "flow/object/writer.h"
 #include "flow/own/owner.h"
 #include "jobs/kinds/kinds.h"
 #include "jobs/kinds/withdraw.h"
@@ -700,7 +699,7 @@ static struct err *start(struct service *v, struct settings *s)
         return http_server_start(v->server);
 }
 
-/* The streams that outlast the clients' connections have bodies that other nodes relay. */
+/* Writes that other nodes have relayed can outlast the clients' connections. */
 static void finish_requests(struct service *v)
 {
         bool handed_over = v->serving && !atomic_load(&v->shut_down) && cluster_hand_over_keys(v->node.cluster);
@@ -708,7 +707,7 @@ static void finish_requests(struct service *v)
                 clock_sleep_ns(REDIRECTS_NS);
         int64_t deadline = clock_mono_ns() + DRAIN_NS;
         http_server_stop(v->server, deadline);
-        while (handed_over && flow_has_streams(&v->node) && clock_mono_ns() < deadline)
+        while (handed_over && api_has_relayed_requests(v->api) && clock_mono_ns() < deadline)
                 clock_sleep_ns(10 * NS_PER_MS);
 }
 

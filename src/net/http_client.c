@@ -488,6 +488,7 @@ struct err *http_client_send(struct http_client *c, const struct http_client_req
 {
         int64_t deadline = deadline_of(c, rq);
         struct client_conn *conn;
+        AUTO_ERR struct err *unanswered = NULL;
         bool again = false;
 
         TRY(check_request(rq));
@@ -501,11 +502,16 @@ struct err *http_client_send(struct http_client *c, const struct http_client_req
 
                 if (!e || !again || !may_repeat(rq))
                         return e;
-                err_free(e);
+                unanswered = e;
                 if (rq->body_read)
                         TRY(rq->body_rewind(rq->body_arg));
         }
-        TRY(connect_fresh(c, rq, deadline, &conn));
+        struct err *e = connect_fresh(c, rq, deadline, &conn);
+
+        /* A refused connection means that nothing was done, but the peer may have died after making the change. */
+        if (e && unanswered && !rq->replay_any && (!strcmp(rq->method, "PUT") || !strcmp(rq->method, "DELETE")))
+                return err_recode(e, ERR_CLOSED, "the connection was closed before the response");
+        TRY(e);
         return attempt(c, rq, NULL, conn, deadline, &again, ret);
 }
 
@@ -591,6 +597,9 @@ struct err *http_client_end(struct http_reply *r)
         if (r->out_ended)
                 return NULL;
         r->out_ended = true;
+        /* A peer that has closed since its "100 Continue" certainly never gets the end, although sending would succeed. */
+        if (r->got_bytes && !r->have_head && client__conn_readable(r->conn))
+                TRY(answered_early(r, &(bool){ false }));
         buf_add(&r->out, "0\r\n\r\n", 5);
         return push_out(r, false);
 }

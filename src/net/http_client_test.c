@@ -518,6 +518,28 @@ static void test_replay(void **state)
         stop();
 }
 
+/* Answers one request, and stops listening when it has the second. */
+static void serve_and_die(int fd, unsigned nth)
+{
+        serve_once(fd, nth);
+        atomic_store(&srv.stop, true);
+        (void)shutdown(srv.listener, SHUT_RDWR);
+}
+
+static void test_unknown_outcome_stays_unknown(void **state)
+{
+        AUTO_BUF struct buf b = BUF_INIT;
+        struct http_reply *r;
+
+        (void)state;
+        start(serve_and_die, NULL);
+        assert_int_equal(get("GET", "/", &b), 200);
+        const struct http_client_request rq = request("DELETE", "/x");
+        assert_err(http_client_send(srv.client, &rq, &r), ERR_CLOSED);
+        assert_err(http_client_send(srv.client, &rq, &r), ERR_IO);
+        stop();
+}
+
 static const char *broken;
 static void serve_broken(int fd, unsigned nth)
 {
@@ -832,7 +854,8 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_asks_unless_the_peer_has_just_responded),
                 cmocka_unit_test(test_kinds),    cmocka_unit_test(test_uploads),   cmocka_unit_test(test_refusals),
-                cmocka_unit_test(test_patience), cmocka_unit_test(test_replay),    cmocka_unit_test(test_broken),
+                cmocka_unit_test(test_patience), cmocka_unit_test(test_replay),
+                cmocka_unit_test(test_unknown_outcome_stays_unknown),    cmocka_unit_test(test_broken),
                 cmocka_unit_test(test_limits),   cmocka_unit_test(test_endpoints), cmocka_unit_test(test_bad_requests),
                 cmocka_unit_test(test_tls),      cmocka_unit_test(test_proxy),
         };

@@ -23,6 +23,7 @@
 #include "store/put_hold.h"
 
 #include "store/space.h"
+#include "store/unstored.h"
 #include "store/upload/upload.h"
 
 /* More is not held for a put, so that a client that announces much and sends little blocks nobody. */
@@ -79,7 +80,7 @@ struct err *store__put_new(struct store *s, enum put_kind kind, const struct obj
                 TRY(store__space_check(s));
         struct err *e = store__writable(mp);
         if (err_code(e) == ERR_IO && store__is_replicated(s, key->bid)) /* the disk is about to be taken out */
-                return err_recode(e, ERR_UNAVAILABLE, "repeat the request");
+                return store_unstored(e);
         TRY(e);
         struct put *p = calloc(1, sizeof *p);
         char *name = str_dup(key->name);
@@ -112,14 +113,6 @@ struct put *store_put_hold(struct put *p)
 {
         atomic_fetch_add(&p->holds, 1);
         return p;
-}
-
-void store_put_scratch(struct put *p)
-{
-        ASSERT(p->size == 0);
-        p->scratch = true;
-        if (p->plan.from > 0 && (uint64_t)p->size_hint <= store__space_room(p->mp) / 4) /* chunks would be synced */
-                p->plan.from = 0;
 }
 
 void store__put_free(struct put *p)
@@ -223,10 +216,7 @@ struct err *store_put_write(struct put *p, const void *data, size_t n)
         if (!p->writer && p->size + n > p->small_max) {
                 int64_t hint = p->size_hint >= 0 ? MAX(p->size_hint, (int64_t)(p->size + n)) : -1;
                 TRY(create_file(p, hint));
-                if (p->scratch)
-                        content_writer_defer_write_back(p->writer);
-                else
-                        TRY(put_copies_new(p, hint, &p->copies));
+                TRY(put_copies_new(p, hint, &p->copies));
                 if (p->small.n)
                         TRY(write_all(p, p->small.p, p->small.n));
                 buf_fini(&p->small);

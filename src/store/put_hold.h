@@ -7,8 +7,6 @@
 /* Returns another reference, which store_put_abort() ends. Its holder can still read the data after the put was
  * aborted, but not after it was committed or staged. */
 struct put *store_put_hold(struct put *p);
-/* Before the first write: the put will only be read and aborted, so it is neither mirrored nor written back early. */
-void store_put_scratch(struct put *p);
 /* Whether the put will need a file on a disk whose directories have vanished. */
 bool store_put_disk_is_gone(const struct put *p);
 

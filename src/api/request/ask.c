@@ -194,11 +194,23 @@ static bool has_new_map(const struct api_req *r)
         return now->smap_version != r->snap->smap_version;
 }
 
+struct err *api__refresh(struct api_req *r)
+{
+        uint64_t bid = r->bucket != NULL ? r->bucket->bid : 0;
+        char text[192];
+        api__repin(r);
+        if (bid == 0)
+                return NULL;
+        TRY(api_find_bucket(r, &r->bck, &r->bucket));
+        if (r->bucket->bid != bid)
+                return err_new(ERR_BUCKET_NOT_FOUND, "bucket \"%s\" was replaced during the request", bck_text(&r->bck, text));
+        return NULL;
+}
+
 struct err *api__do_at(struct api_req *r, api_attempt_fn *attempt, void *arg, const char *nobody)
 {
         int64_t began = clock_mono_ns();
         struct backoff retry = { .first_ns = AGAIN_NS, .deadline_ns = began + ELECTION_NS };
-        bool has_bucket = r->bucket != NULL;
         for (bool extended = false;;) {
                 bool again = false;
                 struct err *e = attempt(arg, &again);
@@ -212,9 +224,7 @@ struct err *api__do_at(struct api_req *r, api_attempt_fn *attempt, void *arg, co
                 if (!backoff_retry(&retry, &e))
                         return err_recode(e, ERR_UNAVAILABLE, "%s", nobody);
                 http_resp_reset(r->rs);
-                api__repin(r);
-                if (has_bucket)
-                        TRY(api_find_bucket(r, &r->bck, &r->bucket));
+                TRY(api__refresh(r));
         }
 }
 

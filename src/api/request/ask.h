@@ -15,6 +15,9 @@
 /* One attempt to have something done by whom the newest state says that it belongs to. *ret_again,
  * false before: it failed, nothing was done, and it may be tried again. */
 typedef struct err *api_attempt_fn(void *arg, bool *ret_again);
+/* Moves the request to the newest cluster metadata. BUCKET_NOT_FOUND also if another bucket has taken the name, because
+ * the request was authorized for the first one. */
+MUST_CHECK struct err *api__refresh(struct api_req *r);
 /* Has something done by a member that may change: tries, each time in a newer state of the cluster,
  * until it works or an election should be over: UNAVAILABLE with the text `nobody`. */
 MUST_CHECK struct err *api__do_at(struct api_req *r, api_attempt_fn *attempt, void *arg,

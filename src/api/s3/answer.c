@@ -2,6 +2,7 @@
  * done and answered here. */
 #include "api/request/loop.h"
 #include "api/request/request.h"
+#include "api/s3/body.h"
 #include "api/s3/cached.h"
 #include "api/s3/find.h"
 #include "api/s3/ops.h"
@@ -10,12 +11,23 @@
 #include "api/s3/signed.h"
 #include "api/state.h"
 #include "net/rpc.h"
+#include "store/unstored.h"
 
 #define SHORT ((uint64_t)32 << 10) /* bytes that a loop encrypts for another node */
 
 static struct err *read_plain(void *rq, void *p, size_t n, size_t *ret_n)
 {
         return http_req_read(rq, p, n, ret_n);
+}
+
+/* The edge has authorized the request for one bucket, and either node may know another by that name. */
+static struct err *find_same_bucket(struct s3_req *q)
+{
+        uint64_t bid;
+        TRY(s3_find_bucket(q));
+        if (q->r->bucket != NULL && str_u64(http_req_header(q->r->rq, STR("Orlop-S3-Bucket-Id")), &bid) && bid != q->r->bucket->bid)
+                return err_new(ERR_NOT_OWNER, "the bucket has been replaced");
+        return NULL;
 }
 
 /* Takes what the edge has judged. */
@@ -40,14 +52,21 @@ static struct err *take_over(struct s3_req *q)
         TRY(s3_judge(q, s3_target_parse(&rules, rq->head, q->r->arena, &q->t, &q->fault)));
         if (api__on_loop() && (!s3_cached_open(q) || q->opened->meta.size > SHORT))
                 return api__needs_worker();
-        return q->for_cloud ? NULL : s3_find_bucket(q);
+        return q->for_cloud ? NULL : find_same_bucket(q);
+}
+
+/* Whether the edge may send the request again. A cloud may have the object although its cache has failed. */
+static bool is_repeatable(const struct s3_req *q, const struct err *e)
+{
+        return q->fault.code == S3_OK &&
+               (err_code(e) == ERR_NOT_OWNER || (s3_is_upload(q) && store_is_unstored(e) && !bck_is_remote(&q->r->bck)));
 }
 
 /* The answer to the edge; takes e. */
 static void answer_edge(struct s3_req *q, struct err *e)
 {
         struct http_resp *rs = q->r->rs;
-        bool not_owner = q->fault.code == S3_OK && err_code(e) == ERR_NOT_OWNER;
+        bool not_owner = is_repeatable(q, e);
         if (e != NULL)
                 s3_reply_err(q, e);
         else if (q->t.op == S3_OP_PUT_OBJECT || q->t.op == S3_OP_UPLOAD_PART)
@@ -58,6 +77,17 @@ static void answer_edge(struct s3_req *q, struct err *e)
         http_resp_headerf(rs, "Orlop-Status", "%d", rs->status);
         http_resp_headerf(rs, "Orlop-Index", "%lu", (unsigned long)after->index);
         http_resp_status(rs, 200);
+}
+
+static void answer_after_body(struct s3_req *q, struct err *e)
+{
+        answer_edge(q, e);
+        atomic_fetch_sub(&q->r->api->relayed_requests, 1);
+}
+
+bool api_has_relayed_requests(struct api *a)
+{
+        return atomic_load(&a->relayed_requests) > 0;
 }
 
 /* Null when out of memory. */
@@ -73,7 +103,7 @@ static struct s3_req *request_new(struct rpc_req *rq)
                 return NULL;
         }
         r->internal = true;
-        q->answer = answer_edge;
+        q->answer = answer_after_body;
         return q;
 }
 
@@ -106,11 +136,13 @@ static struct err *answer(struct rpc_req *rq)
         if (q == NULL)
                 return err_static(ERR_NO_MEMORY);
         struct api_req *r = q->r;
+        atomic_fetch_add(&a->relayed_requests, 1);
         struct err *e = take_over(q);
         if (e == NULL)
                 e = q->for_cloud ? s3_signed_here(q) : s3_handle(q);
         if (e == NULL && r->take != NULL) /* the rest is done when the body is here */
                 return NULL;
+        atomic_fetch_sub(&a->relayed_requests, 1);
         enum err_code code = q->fault.code == S3_OK ? err_code(e) : ERR_NONE;
         if (code == ERR_NOT_OWNER || code == ERR_NOT_PRIMARY) {
                 api__request_end(r);

@@ -149,7 +149,7 @@ struct err *s3_take_body(struct s3_req *q, sink_fn *take, s3_taken_fn *taken, vo
         if (t == NULL)
                 return taken(q, arg, err_static(ERR_NO_MEMORY));
         *t = (struct taking){ .q = q, .take = take, .taken = taken, .arg = arg };
-        if (rq->body_mem.p != NULL || rq->body_length == 0 || q->form != NULL)
+        if (rq->body_mem.p != NULL || rq->body_length == 0 || q->form != NULL || q->held != NULL)
                 return taken(q, arg, hand_over(t));
         q->body.source = read_piece;
         q->body.arg = t;

@@ -25,6 +25,7 @@ struct s3_req {
         struct s3_fault fault; /* of s3_refuse() */
         struct str whole_body; /* what s3_read_all() has read, for a handler that runs again; p null: nothing yet */
         bool read_ahead;       /* whole_body was read before the routing, and is passed on from there */
+        struct s3_forward *held; /* not null: the body is read from this node's copy (forward.h) */
         /* the request's body, as it came; its argument is the server's request */
         source_fn *read;
         struct s3_form *form;   /* of a browser; null: none. Freed by s3_form_end() */

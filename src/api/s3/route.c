@@ -5,7 +5,7 @@
  * checksum of the body is wanted. The answer is 2xx for the transport; its own status is in
  * Orlop-Status. NOT_OWNER, NOT_PRIMARY and STARTING are errors of the call itself: nothing was
  * done, and nothing of the body was taken. If the owner changes while the body arrives, the answer
- * has Orlop-Not-Owner, and a body that is in memory is sent again.
+ * has Orlop-Not-Owner, and the body is sent again (forward.c).
  *
  * A body is passed on as it comes: the other end answers "100 Continue" when it is the owner. The
  * edge gives the last byte only when all was right (s3/body.h), and the other end stores nothing
@@ -18,6 +18,7 @@
 #include "api/request/redirect.h"
 #include "api/s3/ask.h"
 #include "api/s3/body.h"
+#include "api/s3/forward.h"
 #include "api/s3/ops.h"
 #include "api/s3/outside.h"
 #include "api/s3/relay.h"
@@ -61,6 +62,8 @@ static void call_head(struct s3_req *q, struct buf *b)
                 if (goes_along(q, h[i].name))
                         buf_printf(b, STR_FMT ": " STR_FMT "\r\n", STR_ARG(h[i].name), STR_ARG(h[i].value));
         s3_add_asker(q, b);
+        if (q->r->bucket != NULL && s3_ops[q->t.op].where == S3_AT_OWNER)
+                buf_printf(b, "Orlop-S3-Bucket-Id: %lu\r\n", (unsigned long)q->r->bucket->bid);
         if (q->form != NULL)
                 buf_adds(b, STR("Orlop-S3-Form: yes\r\n"));
         if (q->t.op == S3_OP_COMPLETE_UPLOAD)
@@ -106,64 +109,10 @@ static struct err *read_body(void *arg, void *p, size_t n, size_t *ret_n)
         return e;
 }
 
-/* ---- a content that is still to come ---- */
-
-/* A short one is received first: then it is as one that is here already. */
-static struct err *gather(void *arg, const void *p, size_t n)
-{
-        struct buf *content = arg;
-        buf_add(content, p, n);
-        return buf_err(content);
-}
-
-static struct err *gathered(struct s3_req *q, void *arg, struct err *e)
-{
-        AUTO_BUF struct buf content = *(struct buf *)arg;
-        struct http_req *rq = q->r->rq;
-        if (e != NULL)
-                return e;
-        const struct s3_body_rules body = { .payload = S3_PAYLOAD_UNSIGNED, .length = (int64_t)content.n, .cksum = q->body.rules.cksum };
-        rq->body_mem = content.n > 0 ? buf_str(&content) : STR("");
-        s3_body_init(&q->body, &body, q->read, rq);
-        e = s3_do(q);
-        rq->body_mem = STR_NONE;
-        return e;
-}
-
-static struct err *gather_first(struct s3_req *q)
-{
-        struct buf *content = arena_new(q->r->arena, struct buf);
-        return content != NULL ? s3_take_body(q, gather, gathered, content) : err_static(ERR_NO_MEMORY);
-}
-
 /* In a cloud bucket too, NOT_OWNER is returned only before the cloud is changed. */
 static bool can_send_again(const struct s3_req *q)
 {
-        return s3_is_upload(q) && q->r->rq->body_mem.p != NULL;
-}
-
-/* Makes a body that is in memory readable from its start. */
-static void rewind_body(struct s3_req *q)
-{
-        const struct s3_body_rules rules = q->body.rules;
-        http_req_rewind(q->r->rq);
-        s3_body_init(&q->body, &rules, q->body.source, q->r->rq);
-}
-
-struct passing {
-        struct rpc_peer peer;
-        struct http_reply *call;
-};
-
-static struct err *pass_piece(void *arg, const void *p, size_t n)
-{
-        struct passing *a = arg;
-        struct err *e = http_client_push(a->call, p, n);
-        if (e != NULL)
-                return err_recode(e, ERR_UNAVAILABLE, "%s has disconnected, and nothing was stored; repeat the request",
-                                  a->peer.id);
-        /* the rest is of no use: passed() takes the answer */
-        return http_reply_is_here(a->call) ? err_static(ERR_UNAVAILABLE) : NULL;
+        return s3_is_upload(q) && (q->r->rq->body_mem.p != NULL || q->held != NULL);
 }
 
 static bool is_read(const struct s3_req *q)
@@ -171,56 +120,42 @@ static bool is_read(const struct s3_req *q)
         return q->r->rq->method == HTTP_GET || q->r->rq->method == HTTP_HEAD;
 }
 
-/* The call of q failed; takes e. IO: it can be repeated, because it is a read or the peer has none
- * of its body. So can the creation of an upload, whose ID no client has seen. */
+/* The call of q failed; takes e. IO: it can be repeated, because it is a read or the peer lacks the
+ * end of a body that can still be sent. So can the creation of an upload, whose ID no client has seen. */
 static struct err *judge_call(const struct s3_req *q, struct err *e, const struct rpc_peer *peer, uint64_t sent)
 {
         if (err_code(e) != ERR_CLOSED && err_code(e) != ERR_TIMEOUT)
                 return e;
-        if (is_read(q) || q->t.op == S3_OP_CREATE_UPLOAD || (q->body.rules.length != 0 && sent == 0))
+        bool is_cut = can_send_again(q) && sent < (uint64_t)q->body.rules.length;
+        if (is_read(q) || q->t.op == S3_OP_CREATE_UPLOAD || (q->body.rules.length != 0 && sent == 0) || is_cut)
                 return err_recode(e, ERR_IO, "%s does not respond", peer->id);
-        return err_recode(e, ERR_UNAVAILABLE, "%s has disconnected, and the write may or may not take effect", peer->id);
-}
-
-static struct err *passed(struct s3_req *q, void *arg, struct err *e)
-{
-        struct passing *a = arg;
-        struct http_reply *reply;
-        uint64_t index;
-        atomic_fetch_sub_explicit(&q->r->api->s3_passes, 1, memory_order_relaxed);
-        if (e != NULL && (q->fault.code != S3_OK || !http_reply_is_here(a->call))) {
-                http_reply_close(a->call); /* without its end the body is worth nothing there */
-                return e;
-        }
-        err_free(e);
-        TRY(judge_call(q, rpc_answer(&a->peer, a->call, &reply), &a->peer, q->body.got));
-        return api__take_answer(q->r, reply, &index);
+        return s3_unknown_outcome(e, peer);
 }
 
 /* The other end agrees first, then it gets the content as it comes. */
 static struct err *pass_content(struct s3_req *q, struct rpc_client *c, const struct rpc_peer *peer, struct rpc_request *rq)
 {
-        struct passing *a = arena_new(q->r->arena, struct passing);
-        if (a == NULL)
-                return err_static(ERR_NO_MEMORY);
-        a->peer = *peer;
+        struct http_reply *call;
         rq->expect_continue = true;
-        TRY(judge_call(q, rpc_begin(c, peer, rq, &a->call), peer, q->body.got));
+        TRY(judge_call(q, rpc_begin(c, peer, rq, &call), peer, q->body.got));
         *rq->ret_answered = true;
-        atomic_fetch_add_explicit(&q->r->api->s3_passes, 1, memory_order_relaxed);
-        return s3_take_body(q, pass_piece, passed, a);
+        return s3_forward_body(q, peer, call);
 }
 
 static bool is_to_come(const struct s3_req *q)
 {
-        return s3_is_upload(q) && q->r->rq->body_length != 0 && q->r->rq->body_mem.p == NULL;
+        return s3_is_upload(q) && q->r->rq->body_length != 0 && !can_send_again(q);
 }
 
-/* An owner that cannot hand a write to its successor, as in a cloud bucket, also receives a short body first. */
-static bool owner_gathers(const struct s3_req *q)
+/* An owner that could not hand the write to its successor, as in a cloud bucket, receives the body first. */
+static struct err *handle_here(struct s3_req *q)
 {
-        return is_to_come(q) && q->body.rules.length <= SHORT && q->r->snap->member_count > 1 &&
-               !flow_can_resend(q->r->node, q->r->bucket, (uint64_t)q->body.rules.length);
+        if (!is_to_come(q) || q->r->snap->member_count < 2 || flow_can_resend(q->r->node, q->r->bucket, (uint64_t)q->body.rules.length))
+                return s3_handle(q);
+        if (q->body.rules.length <= SHORT)
+                return s3_gather_body(q);
+        bool has_base = q->t.appends || s3_header(q, "if-match").n > 0;
+        return has_base && bck_is_remote(&q->r->bck) ? s3_hold_body(q) : s3_handle(q);
 }
 
 /* Slow clients could hold all connections that the other nodes take from nodes. Beyond their share
@@ -254,7 +189,9 @@ static struct err *call(struct s3_req *q, const struct cluster_member *m, bool *
         struct http_reply *reply;
         *ret_answered = false;
         if (is_to_come(q) && q->body.rules.length <= SHORT)
-                return gather_first(q);
+                return s3_gather_body(q);
+        if (s3_is_upload(q) && q->body.rules.length == 0) /* only reading it verifies its checksums */
+                TRY(s3_read(q, &(char){ 0 }, 1, &(size_t){ 0 }));
         TRY(s3_find_peer(q, m, &c, &peer));
         call_head(q, &head);
         call_target(q, &target);
@@ -360,6 +297,7 @@ static struct err *write_from_here(struct s3_req *q)
 static struct err *attempt(void *arg, bool *ret_again)
 {
         struct s3_req *q = arg;
+        const struct s3_body_rules rules = q->body.rules; /* reading advances their chain of signatures */
         const struct cluster_member *m = NULL;
         bool at_leader = s3_ops[q->t.op].where == S3_AT_LEADER, answered = true;
         uint64_t index = 0;
@@ -367,7 +305,7 @@ static struct err *attempt(void *arg, bool *ret_again)
         TRY(place(q, &m));
         bool own = m != NULL && strcmp(m->id, q->r->snap->member_id) == 0;
         if (at_leader ? cluster_is_leader(q->r->node->cluster) : own)
-                e = owner_gathers(q) ? gather_first(q) : s3_handle(q);
+                e = handle_here(q);
         else if (m != NULL && !own) {
                 e = is_to_come(q) ? write_from_here(q) : get_nearby(q);
                 if (err_code(e) == ERR_NOT_OWNER) {
@@ -380,11 +318,9 @@ static struct err *attempt(void *arg, bool *ret_again)
         if (e == NULL || q->fault.code != S3_OK)
                 return e;
         /* the body must still be whole */
-        *ret_again = q->body.got == 0 || q->read_ahead
-                             ? api__did_nothing(e->code, answered)
-                             : e->code == ERR_NOT_OWNER && can_send_again(q);
-        if (*ret_again && q->body.got > 0 && !q->read_ahead)
-                rewind_body(q);
+        *ret_again = (q->body.got == 0 || q->read_ahead || can_send_again(q)) && api__did_nothing(e->code, answered);
+        if (*ret_again && can_send_again(q))
+                s3_rewind_body(q, &rules);
         return e;
 }
 

@@ -1,6 +1,21 @@
 /* flow/object/held_body.c: see held_body.h. */
 #include "flow/object/held_body.h"
 
+#include <fcntl.h>
+#include <sys/statvfs.h>
+
+#include "os/file.h"
+#include "os/random.h"
+#include "store/space.h"
+
+#define SPACE_SHARE 4u /* a file takes at most a quarter of the free space */
+#define SPACE_CHECK_STEP (UINT64_C(8) << 20)
+#define RAFT_RESERVE                                                                               \
+        (UINT64_C(512) << 20) /* stays free in the directory of a node without a store */
+#define FILE_STEP ((size_t)256 << 10)
+
+/* ---- memory ---- */
+
 /* The body's bytes from this offset to the end of its window. */
 static size_t rest_of_window(const struct held_body *h, uint64_t offset)
 {
@@ -13,30 +28,38 @@ static char *address_of(const struct held_body *h, uint64_t offset)
         return h->windows[offset / STORE_WINDOW_MAX] + offset % STORE_WINDOW_MAX;
 }
 
-bool flow__held_body_init(struct held_body *h, struct store *store, uint64_t size)
+static void give_windows(struct held_body *h)
 {
-        if (size > HELD_BODY_WINDOWS * STORE_WINDOW_MAX)
+        for (size_t i = 0; i < HELD_BODY_WINDOWS && h->windows[i] != NULL; i++) {
+                store_window_give(h->store, h->windows[i], rest_of_window(h, i * STORE_WINDOW_MAX));
+                h->windows[i] = NULL;
+        }
+}
+
+static bool take_windows(struct held_body *h)
+{
+        if (h->store == NULL || h->size > HELD_BODY_WINDOWS * STORE_WINDOW_MAX)
                 return false;
-        *h = (struct held_body){ .store = store, .size = size };
-        for (size_t i = 0; i * STORE_WINDOW_MAX < size; i++) {
-                h->windows[i] = store_window_take(store, rest_of_window(h, i * STORE_WINDOW_MAX));
+        for (size_t i = 0; i * STORE_WINDOW_MAX < h->size; i++) {
+                h->windows[i] =
+                        store_window_take(h->store, rest_of_window(h, i * STORE_WINDOW_MAX));
                 if (h->windows[i] == NULL) {
-                        flow__held_body_fini(h);
+                        give_windows(h);
                         return false;
                 }
         }
         return true;
 }
 
-void flow__held_body_write(struct held_body *h, uint64_t offset, const void *p, size_t n)
+static void write_memory(struct held_body *h, const char *p, size_t n)
 {
         for (size_t done = 0, step; done < n; done += step) {
-                step = MIN(n - done, rest_of_window(h, offset + done));
-                memcpy(address_of(h, offset + done), (const char *)p + done, step);
+                step = MIN(n - done, rest_of_window(h, h->written + done));
+                memcpy(address_of(h, h->written + done), p + done, step);
         }
 }
 
-static struct err *read_body(void *h, uint64_t offset, void *p, size_t n)
+static struct err *read_memory(void *h, uint64_t offset, void *p, size_t n)
 {
         for (size_t done = 0, step; done < n; done += step) {
                 step = MIN(n - done, rest_of_window(h, offset + done));
@@ -45,15 +68,102 @@ static struct err *read_body(void *h, uint64_t offset, void *p, size_t n)
         return NULL;
 }
 
-struct flow_source flow__held_body_source(struct held_body *h)
+/* ---- a file ---- */
+
+/* It is repeated while the file grows, because other writes use the same space. */
+static struct err *check_space(const struct held_body *h)
 {
-        static const struct flow_reader_ops ops = { .read = read_body };
-        return (struct flow_source){ .size = h->size, .reader = { &ops, h } };
+        struct statvfs fs;
+        uint64_t space = fstatvfs(h->fd, &fs) == 0 ? (uint64_t)fs.f_bavail * fs.f_frsize : 0;
+        space = h->store != NULL ? MIN(space, store_room(h->store))
+                                 : space - MIN(space, RAFT_RESERVE);
+        return h->size - h->written <= space / SPACE_SHARE ? NULL : err_static(ERR_NO_SPACE);
 }
 
-void flow__held_body_fini(struct held_body *h)
+static struct err *open_file(struct held_body *h, const char *dir)
 {
-        for (size_t i = 0; i < HELD_BODY_WINDOWS && h->windows[i] != NULL; i++)
-                store_window_give(h->store, h->windows[i], rest_of_window(h, i * STORE_WINDOW_MAX));
+        if (h->store == NULL && dir == NULL)
+                return err_static(ERR_NO_SPACE);
+        TRY(h->store != NULL ? store_scratch(h->store, &h->fd)
+                             : file_open(AT_FDCWD, dir, O_TMPFILE | O_RDWR, 0600, &h->fd));
+        random_bytes(h->key, sizeof(h->key));
+        return check_space(h);
+}
+
+static struct err *write_file(struct held_body *h, const char *p, size_t n)
+{
+        AUTO_FREE char *piece = malloc(MIN(n, FILE_STEP));
+        if (piece == NULL)
+                return err_static(ERR_NO_MEMORY);
+        if (h->written / SPACE_CHECK_STEP != (h->written + n) / SPACE_CHECK_STEP)
+                TRY(check_space(h));
+        for (size_t done = 0, step; done < n; done += step) {
+                step = MIN(n - done, FILE_STEP);
+                TRY(aes_ctr(h->key, h->written + done, memcpy(piece, p + done, step), step));
+                TRY(file_pwrite_full(h->fd, piece, step, (int64_t)(h->written + done)));
+        }
+        return NULL;
+}
+
+static struct err *read_file(void *arg, uint64_t offset, void *p, size_t n)
+{
+        const struct held_body *h = arg;
+        TRY(file_pread_full(h->fd, p, n, (int64_t)offset));
+        return aes_ctr(h->key, offset, p, n);
+}
+
+/* ---- either ---- */
+
+/* Takes e. */
+static void drop_if(struct held_body *h, struct err *e)
+{
+        if (e != NULL)
+                flow_held_body_fini(h);
+        err_free(e);
+}
+
+void flow_held_body_init(struct held_body *h, struct store *store, const char *dir, uint64_t size,
+                         unsigned others)
+{
+        ASSERT(size > 0);
+        *h = (struct held_body){ .store = store, .size = size, .fd = -1 };
+        if (others >= HELD_IN_MEMORY_MAX || !take_windows(h))
+                drop_if(h, open_file(h, dir));
+}
+
+void flow_held_body_add(struct held_body *h, const void *p, size_t n)
+{
+        struct err *e = NULL;
+        if (!flow_held_body_exists(h) || n == 0)
+                return;
+        if (n > h->size - h->written)
+                e = err_static(ERR_TOO_LARGE);
+        else if (h->windows[0] != NULL)
+                write_memory(h, p, n);
+        else
+                e = write_file(h, p, n);
+        h->written += n;
+        drop_if(h, e);
+}
+
+bool flow_held_body_exists(const struct held_body *h)
+{
+        return h->size > 0;
+}
+
+struct flow_source flow_held_body_source(struct held_body *h)
+{
+        static const struct flow_reader_ops memory = { .read = read_memory },
+                                            file = { .read = read_file };
+        ASSERT(flow_held_body_exists(h) && h->written == h->size);
+        return (struct flow_source){ .size = h->size,
+                                     .reader = { h->windows[0] != NULL ? &memory : &file, h } };
+}
+
+void flow_held_body_fini(struct held_body *h)
+{
+        if (flow_held_body_exists(h))
+                cleanup_fd(&h->fd);
+        give_windows(h);
         *h = (struct held_body){ .size = 0 };
 }

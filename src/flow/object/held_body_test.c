@@ -1,29 +1,45 @@
-/* A held body returns its bytes across the borders of windows, and gives all memory back. */
+/* A held body returns its bytes from memory or from an encrypted file, and gives all memory back. */
 #include "flow/object/held_body.h"
 
 #include "store/test_store.h"
 
+static char data[STORE_WINDOW_MAX + 70001], copy[sizeof(data)];
+
+static void round_trip(struct held_body *h, bool in_memory)
+{
+        assert_int_equal(h->windows[0] != NULL, in_memory);
+        for (size_t at = 0, step = 300007; at < sizeof(data); at += step)
+                flow_held_body_add(h, data + at, MIN(step, sizeof(data) - at));
+        const struct flow_source source = flow_held_body_source(h);
+        assert_ok(flow__source_read(&source, 1, copy, sizeof(data) - 1));
+        assert_int_equal(memcmp(copy, data + 1, sizeof(data) - 1), 0);
+        if (!in_memory) {
+                assert_ok(file_pread_full(h->fd, copy, 64, 0));
+                assert_int_not_equal(memcmp(copy, data, 64), 0);
+        }
+        flow_held_body_fini(h);
+}
+
 static void test_round_trip(void **state)
 {
-        static char data[STORE_WINDOW_MAX + 70001], copy[sizeof(data)];
-        struct held_body first = { .size = 0 }, second = { .size = 0 };
+        struct held_body first, second;
         struct test_store t;
         (void)state;
         for (size_t i = 0; i < sizeof(data); i += 97)
                 data[i] = (char)(i % 251);
         test_store_begin(&t, 1);
-        t.s->o.page_cache = STORE_WINDOW_MAX * 3 * 16; /* for three windows */
-        assert_false(flow__held_body_init(&first, t.s, HELD_BODY_WINDOWS * STORE_WINDOW_MAX + 1));
-        assert_true(flow__held_body_init(&first, t.s, sizeof(data)));
-        assert_false(flow__held_body_init(&second, t.s, 3 * STORE_WINDOW_MAX));
-        for (size_t at = 0, step = 100003; at < sizeof(data); at += step)
-                flow__held_body_write(&first, at, data + at, MIN(step, sizeof(data) - at));
-        const struct flow_source source = flow__held_body_source(&first);
-        assert_ok(flow__source_read(&source, 1, copy, sizeof(data) - 1));
-        assert_int_equal(memcmp(copy, data + 1, sizeof(data) - 1), 0);
-        flow__held_body_fini(&first);
-        assert_true(flow__held_body_init(&second, t.s, 2 * STORE_WINDOW_MAX));
-        flow__held_body_fini(&second);
+        t.s->o.page_cache = STORE_WINDOW_MAX * 2 * 16; /* for two windows */
+        flow_held_body_init(&first, t.s, NULL, sizeof(data), 0);
+        flow_held_body_init(&second, t.s, NULL, sizeof(data), 1);
+        round_trip(&first, true);
+        round_trip(&second, false);
+        flow_held_body_init(&first, t.s, NULL, sizeof(data), HELD_IN_MEMORY_MAX);
+        round_trip(&first, false);
+        flow_held_body_init(&first, t.s, NULL, 2 * STORE_WINDOW_MAX, 0);
+        assert_non_null(first.windows[1]);
+        flow_held_body_fini(&first);
+        flow_held_body_init(&first, t.s, NULL, UINT64_C(1) << 60, 0);
+        assert_false(flow_held_body_exists(&first));
         test_store_end(&t);
 }
 

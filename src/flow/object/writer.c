@@ -17,14 +17,12 @@
 #include "os/backoff.h"
 #include "os/clock.h"
 #include "store/put_hold.h"
-#include "store/space.h"
+#include "store/unstored.h"
 
 /* A commit is silent while it waits for a failover, and then stores the data again. */
 #define COMMIT_WAIT_S 60
 #define COMMIT_BYTES_PER_S (UINT64_C(2) << 20)
 #define RESEND_AGAIN_NS (20 * NS_PER_MS)
-#define SCRATCH_ROOM_SHARE 4u /* a scratch copy takes at most a quarter of the room */
-#define HELD_STREAMS_MAX 8    /* further streams keep their data in scratch files */
 
 struct flow_stream {
         struct node *node;
@@ -37,9 +35,8 @@ struct flow_stream {
         struct slice_stream *slices; /* null: the data is stored as copies */
         struct chain chain;
         struct buf holders;    /* the chain's targets */
-        struct put *kept;      /* for a new owner: the chain's put, a scratch copy, or null */
-        struct held_body held; /* instead of a scratch copy */
-        bool scratch;
+        struct put *kept;      /* for a new owner: the chain's put, or null */
+        struct held_body held; /* instead, if this node is not a holder */
         bool has_slot;
         bool resent;    /* the caller has the data, and can send it once more */
         bool abandoned; /* the data has ended, and its commit will never be requested */
@@ -56,11 +53,6 @@ bool flow_can_stream(struct node *n, const struct bucket *b, int64_t size)
                flow__commits_in_place(n, b);
 }
 
-bool flow_has_streams(struct node *n)
-{
-        return n->work != NULL && atomic_load(&n->work->streams) > 0;
-}
-
 static bool is_owner(const struct flow_stream *x)
 {
         return flow__is_self(x->snap, x->owner->target);
@@ -68,7 +60,7 @@ static bool is_owner(const struct flow_stream *x)
 
 static bool keeps_data(const struct flow_stream *x)
 {
-        return x->kept != NULL || x->held.size > 0;
+        return x->kept != NULL || flow_held_body_exists(&x->held);
 }
 
 static struct err *call_owner(const struct flow_stream *x, struct buf *target,
@@ -171,22 +163,13 @@ static struct flow_stream *stream_new(struct node *n, const struct write_plan *p
         return x;
 }
 
-/* The write does not depend on a scratch copy, so a node without room does without. */
 static void keep_copy(struct flow_stream *x)
 {
-        struct store *store = x->node->store;
-        if (x->chain.put != NULL) {
+        if (x->chain.put != NULL)
                 x->kept = store_put_hold(x->chain.put);
-                return;
-        }
-        bool held = atomic_load(&x->node->work->streams) <= HELD_STREAMS_MAX &&
-                    flow__held_body_init(&x->held, store, x->size);
-        if (!held && x->size <= store_room(store) / SCRATCH_ROOM_SHARE) {
-                err_free(store_put_begin(store, &x->plan.key, (int64_t)x->size, &x->kept));
-                x->scratch = x->kept != NULL;
-                if (x->scratch)
-                        store_put_scratch(x->kept);
-        }
+        else
+                flow_held_body_init(&x->held, x->node->store, NULL, x->size,
+                                    (unsigned)atomic_load(&x->node->work->streams) - 1);
 }
 
 static enum flow_stat counter_of_begin(enum err_code code)
@@ -232,30 +215,17 @@ struct put *flow__writer_copy(const struct flow_stream *x)
         return x->chain.put;
 }
 
-static void write_scratch(struct flow_stream *x, const void *p, size_t n)
-{
-        AUTO_ERR struct err *e = store_put_write(x->kept, p, n);
-        if (e == NULL)
-                return;
-        store_put_abort(x->kept);
-        x->kept = NULL;
-        x->scratch = false;
-}
-
 struct err *flow__writer_write(void *stream, const void *p, size_t n)
 {
         struct flow_stream *x = stream;
         if (n > x->size - x->written)
                 return err_new(ERR_INVALID, "the data is longer than announced");
-        if (x->held.size > 0)
-                flow__held_body_write(&x->held, x->written, p, n);
+        flow_held_body_add(&x->held, p, n);
         x->written += n;
-        if (x->scratch)
-                write_scratch(x, p, n);
         struct err *e = x->slices != NULL ? flow__slice_stream_write(x->slices, p, n)
                                           : flow__chain_write(&x->chain, p, n);
         if (flow__is_damage(e))
-                return err_recode(e, ERR_UNAVAILABLE, "a disk is failing; repeat the request");
+                return store_unstored(e);
         return e != NULL ? e : check_owner_has_copy(x);
 }
 
@@ -408,14 +378,14 @@ struct err *flow__writer_commit(struct flow_stream *x, struct write_report *r, s
                 return err_new(ERR_INVALID, "the data is shorter than announced");
         struct err *e = end_and_commit(x, r, a);
         if (err_code(e) == ERR_IO)
-                return err_recode(e, ERR_UNAVAILABLE, "a disk is failing; repeat the request");
+                return store_unstored(e);
         if (err_code(e) != ERR_NOT_OWNER || (x->slices == NULL && !keeps_data(x)))
                 return e;
         err_free(e);
         if (x->slices != NULL)
                 return resend_slices(x, r, a);
         const struct flow_source data =
-                x->kept != NULL ? flow__put_source(x->kept) : flow__held_body_source(&x->held);
+                x->kept != NULL ? flow__put_source(x->kept) : flow_held_body_source(&x->held);
         return flow__writer_resend(x->node, &x->plan, &data, r, a);
 }
 
@@ -427,7 +397,7 @@ void flow__writer_free(struct flow_stream *x)
                 flow__release_later(x->node, x->plan.key.bid, &x->ref);
         flow__slice_stream_free(x->slices);
         store_put_abort(x->kept);
-        flow__held_body_fini(&x->held);
+        flow_held_body_fini(&x->held);
         flow__chain_fini(&x->chain);
         flow__unpin(x->node, &x->pin);
         if (x->has_slot)

@@ -9,8 +9,6 @@
 
 /* Whether this node would try to stream a body of this size, which is -1 if it is unknown. */
 bool flow_can_stream(struct node *n, const struct bucket *b, int64_t size);
-/* Whether this node is the writer of any stream. */
-bool flow_has_streams(struct node *n);
 
 /* ---- inside flow ---- */
 

@@ -13,6 +13,7 @@
 #include "flow/replica/name_limit.h"
 #include "flow/replica/sync.h"
 #include "store/faults.h"
+#include "store/unstored.h"
 
 #define RETRY_NS (20 * NS_PER_MS)
 
@@ -253,7 +254,7 @@ static struct err *confirm(struct flow_txn *t, bool *locked)
 static struct err *disk_error(const struct flow_txn *t, struct err *e)
 {
         if (t->adds_data && !t->change.revised)
-                return err_recode(e, ERR_UNAVAILABLE, "a disk is failing; repeat the request");
+                return store_unstored(e);
         return err_recode(e, ERR_UNAVAILABLE,
                           "a disk is failing, and the write may or may not take effect");
 }

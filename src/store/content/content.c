@@ -156,11 +156,6 @@ void content_writer_write_back(struct content_writer *w)
         w->hinted = MAX(w->hinted, w->written);
 }
 
-void content_writer_defer_write_back(struct content_writer *w)
-{
-        w->hinted = CONTENT_SIZE_MAX;
-}
-
 static struct err *put_out(struct content_writer *w, const char *p, size_t n)
 {
         struct err *e = file_pwrite_full(w->fd, p, n, (int64_t)w->written);

@@ -49,8 +49,6 @@ MUST_CHECK struct err *content_writer_resume(struct content_dir *d, struct conte
 MUST_CHECK struct err *content_writer_write(struct content_writer *w, const void *p, size_t n);
 /* Hints that the disk should take what the file has. */
 void content_writer_write_back(struct content_writer *w);
-/* Leaves the write-back to the kernel, for a file that will soon be dropped. */
-void content_writer_defer_write_back(struct content_writer *w);
 /* Bytes so far, and the id that the file will have. */
 uint64_t content_writer_size(const struct content_writer *w);
 /* See content_writer_size. */
