@@ -430,7 +430,7 @@ static void test_append(void **state)
 
 static void test_append_refused(void **state)
 {
-        const struct step begun = { "HTTP/1.1 200 OK\r\nConnection: close\r\nAis-Append-Handle: h\r\nOrlop-Append-Base: 7\r\n\r\n", false };
+        const struct step begun = { "HTTP/1.1 200 OK\r\nConnection: close\r\nAis-Append-Handle: h\r\n\r\n", false };
         const struct step changed = { "HTTP/1.1 412 X\r\nConnection: close\r\n\r\n", false };
         const struct step steps[] = { begun, changed, begun, { "HTTP/1.1 503 X\r\nConnection: close\r\n\r\n", false }, changed };
         struct orlop *h = start(steps, ARRAY_LEN(steps));
@@ -439,8 +439,7 @@ static void test_append_refused(void **state)
         struct orlop_source body = text_source(&m, "tail");
         (void)state;
         assert_int_equal(orlop_append(h, &bucket, "o", &body, &e), ORLOP_CONFLICT);
-        assert_sent(0, "Orlop-Append-Base: ");
-        assert_sent(1, "Orlop-Append-Base: 7\r\n");
+        assert_sent(1, "append_handle=h");
         body = text_source(&m, "tail");
         assert_int_equal(orlop_append(h, &bucket, "o", &body, &e), ORLOP_FAILED);
         assert_non_null(strstr(e.message, "may or may not"));

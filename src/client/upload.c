@@ -29,7 +29,6 @@ static void object_request(struct client_request *rq, const char *method, const 
 
 struct append {
         char handle[2048];
-        char base[64]; /* the state of the object that the flush requires; empty if the server names none */
         bool saw_unavailable; /* in the last step */
 };
 
@@ -40,8 +39,6 @@ static enum orlop_code append_step(struct orlop *h, const struct orlop_bucket *b
         object_request(&rq, "PUT", b, object);
         client__query_add(&rq, "append_type", type);
         client__query_add(&rq, "append_handle", a->handle);
-        if (a->base[0])
-                client__header_add(&rq, "Orlop-Append-Base", a->base);
         rq.source = body;
         struct http_reply *r;
         enum orlop_code code = client__do(h, &rq, NULL, &r, ret_error);
@@ -49,8 +46,6 @@ static enum orlop_code append_step(struct orlop *h, const struct orlop_bucket *b
         if (code)
                 return code;
         client__copy_header(r, "Ais-Append-Handle", a->handle, sizeof(a->handle));
-        a->base[0] = '\0';
-        client__copy_header(r, "Orlop-Append-Base", a->base, sizeof(a->base));
         http_reply_close(r);
         return ORLOP_OK;
 }
@@ -76,7 +71,7 @@ static enum orlop_code append_flush(struct orlop *h, const struct orlop_bucket *
 enum orlop_code orlop_append(struct orlop *h, const struct orlop_bucket *b, const char *object, const struct orlop_source *body,
                              struct orlop_error *ret_error)
 {
-        struct append a = { .base = "wanted" };
+        struct append a = { .handle = "" };
         enum orlop_code code = append_step(h, b, object, "append", &a, body, ret_error);
         if (code)
                 return code;

@@ -148,7 +148,7 @@ struct flow_part {
         char name[112];
 };
 
-#define FLOW_HANDLE_MAX 64
+#define FLOW_HANDLE_MAX 80
 struct flow_append {
         struct flow_part piece;       /* inside */
         uint64_t size;                /* inside */
@@ -166,7 +166,8 @@ MUST_CHECK struct err *flow_append_write(struct flow_append *a, const void *data
 MUST_CHECK struct err *flow_append_end(struct flow_append *a);
 /* Drops the piece. */
 void flow_append_abort(struct flow_append *a);
-/* Makes what was appended the object, here or at its owner. expect: hex, empty for none; BAD_CHECKSUM. */
+/* Makes what was appended the object, here or at its owner. expect: hex, empty for none; BAD_CHECKSUM.
+ * PRECONDITION: the object's data has changed since the append began, and the append is discarded. */
 MUST_CHECK struct err *flow_append_flush(struct node *n, const struct bucket *b, struct str name, struct str handle, enum cksum_type expect_type,
                                          struct str expect);
 

@@ -188,6 +188,8 @@ def finisher(b: Bucket, key: Key, name: str, api: str, send: Send, versions: set
                 yield OK, b.rules.write(h, version)
                 if attempts > 1 and current(h) and current(h).data == version.data:
                     yield from ((OK, h), (404, h))  # an earlier attempt has completed it
+                    if name == "append":
+                        yield 412, h
             if lost:
                 yield 404, h
         required = not (one_copy and b.stage.missing)

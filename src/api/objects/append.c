@@ -8,46 +8,32 @@
 #include "api/request/count.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
-#include "flow/object/append.h"
 
-#define BASE_HEADER "Orlop-Append-Base"
-
-struct piece {
-        struct flow_append append;
-        char base[FLOW_APPEND_BASE_MAX]; /* empty unless the client has asked for it */
-};
-
-static struct err *take(void *arg, const void *p, size_t n)
+static struct err *take(void *piece, const void *p, size_t n)
 {
-        struct piece *piece = arg;
-        return flow_append_write(&piece->append, p, n);
+        return flow_append_write(piece, p, n);
 }
 
 static struct err *append_end(struct api_req *r, void *arg, struct err *e)
 {
-        struct piece *piece = arg;
+        struct flow_append *piece = arg;
         if (e != NULL) {
-                flow_append_abort(&piece->append);
+                flow_append_abort(piece);
                 return e;
         }
-        TRY(flow_append_end(&piece->append));
+        TRY(flow_append_end(piece));
         api_reply_empty(r, 200);
-        http_resp_header(r->rs, "Ais-Append-Handle", str_of(piece->append.handle));
-        if (piece->base[0] != '\0')
-                http_resp_header(r->rs, BASE_HEADER, str_of(piece->base));
+        http_resp_header(r->rs, "Ais-Append-Handle", str_of(piece->handle));
         api__count_done(r, API_OP_APPEND, 0);
         return NULL;
 }
 
 static struct err *append(struct api_req *r, struct str handle)
 {
-        struct piece *piece = arena_new(r->arena, struct piece);
+        struct flow_append *piece = arena_new(r->arena, struct flow_append);
         if (piece == NULL)
                 return err_static(ERR_NO_MEMORY);
-        piece->base[0] = '\0';
-        if (handle.n == 0 && http_req_header(r->rq, STR(BASE_HEADER)).p != NULL)
-                TRY(flow_append_base(r->node, r->bucket, r->object, piece->base));
-        TRY(flow_append_begin(r->node, r->bucket, r->object, handle, &piece->append));
+        TRY(flow_append_begin(r->node, r->bucket, r->object, handle, piece));
         return api__body_take(r, take, append_end, piece);
 }
 
@@ -59,8 +45,7 @@ static struct err *flush(struct api_req *r, struct str handle)
         enum cksum_type type = CKSUM_NONE;
         struct str value = STR_NONE;
         TRY(api__checksum_headers(r, &has, &type, &value));
-        TRY(flow_append_flush_onto(r->node, r->bucket, r->object, handle, http_req_header(r->rq, STR(BASE_HEADER)),
-                                   has ? type : CKSUM_NONE, has ? value : STR_NONE));
+        TRY(flow_append_flush(r->node, r->bucket, r->object, handle, has ? type : CKSUM_NONE, has ? value : STR_NONE));
         api_reply_empty(r, 200);
         return NULL;
 }

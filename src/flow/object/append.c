@@ -5,11 +5,11 @@
  * names, "<target>|<id of the store>||". If the object is another target's by the flush, the file is sent there as an
  * ordinary write.
  *
+ * Both handles end with the base, which names the data that the append began with. The flush requires that data.
+ *
  * An append to a large object is always such an upload. Its first piece links the files of the object, and the flush links
  * those of all pieces. */
 #define LOG_FOLDER "flow"
-#include "flow/object/append.h"
-
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -27,6 +27,7 @@
 #include "flow/object/upload_quota.h"
 #include "flow/object/write.h"
 
+#define BASE_MAX 17
 #define FLUSH_TRIES 8u
 #define MEAN_FILE_MIN ((uint64_t)128 << 10) /* data in smaller files is copied, which merges them */
 
@@ -43,6 +44,28 @@ static struct err *parse_handle(struct str handle, struct str *ret_target, struc
                 return err_new(ERR_INVALID, "invalid APPEND handle \"" STR_FMT "\"", STR_ARG(handle));
         *ret_target = target;
         *ret_id = id;
+        return NULL;
+}
+
+static struct str base_of(struct str handle)
+{
+        for (unsigned i = 0; i < 3; i++)
+                (void)str_cut(&handle, '|');
+        return handle;
+}
+
+/* The condition that the object stays as it is now, and a text that changes only with its data. */
+static struct err *read_base(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct obj_cond *ret,
+                             char ret_text[static BASE_MAX])
+{
+        struct obj_meta now;
+        struct err *e = flow_head_for_change(n, b, name, a, &now);
+        if (err_code(e) != ERR_NOT_FOUND)
+                TRY(e);
+        *ret = e == NULL ? flow_unchanged(b, &now) : (struct obj_cond){ .kind = COND_ABSENT };
+        uint64_t version = ret->cksum.n > 0 ? hash_xxh64(ret->cksum.p, ret->cksum.n, 0) : e == NULL ? now.born : 0;
+        snprintf(ret_text, BASE_MAX, "%" PRIx64, version);
+        err_free(e);
         return NULL;
 }
 
@@ -229,11 +252,27 @@ static struct err *begin(struct node *n, const struct bucket *b, struct str name
         return id.n == 0 ? begin_new(n, b, &key, ret) : begin_local(n, &key, id, encrypted, NULL, ret);
 }
 
+/* A new append reads its base before the data, so a write in between makes the flush fail. */
+static struct err *choose_base(struct node *n, const struct bucket *b, struct str name, struct str handle, char ret[static BASE_MAX])
+{
+        AUTO_ARENA struct arena a;
+        struct obj_cond unchanged;
+        arena_init(&a, 1024, 0);
+        if (handle.n == 0)
+                return read_base(n, b, name, &a, &unchanged, ret);
+        return str_copy(ret, BASE_MAX, base_of(handle)) ? NULL : err_new(ERR_INVALID, "the APPEND handle is too long");
+}
+
 struct err *flow_append_begin(struct node *n, const struct bucket *b, struct str name, struct str handle,
                               struct flow_append *ret)
 {
         struct flow_append a = { .fast = b->props.fast };
+        char base[BASE_MAX];
+        TRY(choose_base(n, b, name, handle, base));
         struct err *e = begin(n, b, name, handle, &a);
+        size_t used = strlen(a.handle);
+        if (e == NULL && !str_copy(a.handle + used, sizeof(a.handle) - used, str_of(base)))
+                e = err_new(ERR_INVALID, "the APPEND handle is too long");
         a.piece.counted.node = n;
         a.piece.counted.bid = b->bid;
         if (e != NULL)
@@ -273,34 +312,11 @@ void flow_append_abort(struct flow_append *a)
 
 /* ---- the flush ---- */
 
-/* The condition that the object stays as it is now, and a text that changes only with its data. */
-static struct err *read_base(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct obj_cond *ret,
-                             char ret_text[static FLOW_APPEND_BASE_MAX])
-{
-        struct obj_meta now;
-        struct err *e = flow_head_for_change(n, b, name, a, &now);
-        if (err_code(e) != ERR_NOT_FOUND)
-                TRY(e);
-        *ret = e == NULL ? flow_unchanged(b, &now) : (struct obj_cond){ .kind = COND_ABSENT };
-        uint64_t version = ret->cksum.n > 0 ? hash_xxh64(ret->cksum.p, ret->cksum.n, 0) : e == NULL ? now.born : 0;
-        snprintf(ret_text, FLOW_APPEND_BASE_MAX, "%" PRIx64, version);
-        err_free(e);
-        return NULL;
-}
-
-struct err *flow_append_base(struct node *n, const struct bucket *b, struct str name, char ret[static FLOW_APPEND_BASE_MAX])
-{
-        AUTO_ARENA struct arena a;
-        struct obj_cond unchanged;
-        arena_init(&a, 1024, 0);
-        return read_base(n, b, name, &a, &unchanged, ret);
-}
-
 struct flush {
         struct node *node;
         const struct bucket *bucket;
         struct str name;
-        struct str base;           /* from flow_append_base(), or empty */
+        struct str base;           /* empty in the handle of an earlier release */
         struct obj_cond unchanged; /* if there is a base */
         bool outdated;             /* the object differs from the base */
         struct arena arena;
@@ -416,7 +432,7 @@ static struct err *write_object(struct flush *f)
 
 static struct err *check_base(struct flush *f)
 {
-        char now[FLOW_APPEND_BASE_MAX];
+        char now[BASE_MAX];
         if (f->base.n == 0)
                 return NULL;
         TRY(read_base(f->node, f->bucket, f->name, &f->arena, &f->unchanged, now));
@@ -449,13 +465,7 @@ static struct err *flush(struct flush *f, struct str handle, enum cksum_type exp
 struct err *flow_append_flush(struct node *n, const struct bucket *b, struct str name, struct str handle,
                               enum cksum_type expect_type, struct str expect)
 {
-        return flow_append_flush_onto(n, b, name, handle, STR_NONE, expect_type, expect);
-}
-
-struct err *flow_append_flush_onto(struct node *n, const struct bucket *b, struct str name, struct str handle, struct str base,
-                                   enum cksum_type expect_type, struct str expect)
-{
-        struct flush f = { .node = n, .bucket = b, .name = name, .base = base };
+        struct flush f = { .node = n, .bucket = b, .name = name, .base = base_of(handle) };
         arena_init(&f.arena, 4096, 0);
         struct err *e = flush(&f, handle, expect_type, expect);
         flow__parts_plaintext_close(&f.plaintext);
