@@ -4,8 +4,8 @@
 #include "api/request/reply.h"
 #include "api/request/tokens.h"
 #include "api/users/external.h"
-#include "api/users/issuer_keys.h"
 #include "cluster/document.h"
+#include "flow/site/issuers.h"
 #include "os/date.h"
 
 #define ISSUERS_MAX 64u
@@ -71,7 +71,6 @@ static struct err *apply(struct api_req *r, json_t *doc)
                          : err_recode(e, ERR_INVALID, "the primary cannot fetch the issuer's keys");
 }
 
-/* Kubernetes clusters often have the same URL. Only their keys tell their tokens apart. */
 static struct err *check_distinct(struct cluster *c, struct str name, const json_t *doc)
 {
         AUTO_JSON json_t *all = NULL;
@@ -79,7 +78,7 @@ static struct err *check_distinct(struct cluster *c, struct str name, const json
         json_t *other;
         TRY(users_all(c, USERS_ISSUER, &all));
         json_object_foreach (all, other_name, other)
-                if (!str_eq(name, str_of(other_name)) && issuer_keys_collide(doc, other))
+                if (!str_eq(name, str_of(other_name)) && flow_issuers_collide(doc, other))
                         return err_new(ERR_EXISTS,
                                        "issuer %s already has this URL: both require --keys-file, "
                                        "with different keys",

@@ -15,6 +15,7 @@
 #include "os/clock.h"
 #include "os/date.h"
 #include "os/password.h"
+#include "os/random.h"
 
 #define AT_ONCE 2u
 #define WAITING 16u
@@ -136,6 +137,9 @@ struct err *authn_make_token(struct api_req *r, struct str name, const json_t *u
         else
                 json_object_update_new(claims, json_pack("{s:b, s:n}", "admin", 1, "clusters"));
         TRY(credentials_add_rights(r->node->cluster, claims, TOKEN_RIGHTS_MAX));
+        char id[13]; /* so that a logout ends only one of two logins in the same second */
+        random_id(id, sizeof(id) - 1);
+        json_object_set_new(claims, "jti", json_string(id));
         json_object_set_new(claims, "iat", json_integer(now_s));
         json_object_set_new(claims, "exp", json_integer(now_s + life_ns / NS_PER_SEC));
         return token_keys_sign(r->api->token_keys, r->node->cluster, claims, ret);

@@ -5,8 +5,8 @@
 
 #include "api/users/credentials.h"
 #include "api/users/external.h"
-#include "api/users/issuer_keys.h"
 #include "flow/site/accounts.h"
+#include "flow/site/issuers.h"
 #include "flow/site/removals.h"
 #include "os/random.h"
 
@@ -64,24 +64,21 @@ static void rebind(json_t *key, const json_t *saved_issuer, const json_t *own_is
                 json_object_set(external, CLAIM_ISSUER, json_object_get(own_issuer, "created"));
 }
 
-/* The users of an existing issuer must not get the names and roles of a restored one. */
-static struct err *check_issuer(struct cluster *c, const char *key, const json_t *doc)
+static struct err *check_issuers(json_t *saved, json_t *have)
 {
-        AUTO_JSON json_t *all = NULL;
-        const char *name;
+        AUTO_JSON json_t *own = NULL;
+        const char *key;
         char text[256];
-        json_t *other;
-        TRY(users_all(c, USERS_ISSUER, &all));
-        json_object_foreach (all, name, other)
-                if (issuer_keys_collide(doc, other))
-                        return err_new(ERR_EXISTS,
-                                       "the backup's %s would accept the tokens of issuer %s: "
-                                       "first run `orlop issuer rm %s`",
-                                       flow_account_text(key, text), name, name);
+        json_t *doc;
+        TRY(flow_issuers_of(have, &own));
+        json_object_foreach (saved, key, doc)
+                if (json_object_get(have, key) == NULL || flow_account_is_person(key))
+                        TRY_WRAP(flow_issuers_check(own, saved, key), "the backup's %s",
+                                 flow_account_text(key, text));
         return NULL;
 }
 
-struct err *backup_accounts_choose(struct cluster *c, json_t *saved, const json_t *have,
+struct err *backup_accounts_choose(struct cluster *c, json_t *saved, json_t *have,
                                    const json_t *revive, json_t *report)
 {
         AUTO_JSON json_t *removals = NULL, *revived = json_object(), *withheld = json_object();
@@ -114,11 +111,7 @@ struct err *backup_accounts_choose(struct cluster *c, json_t *saved, const json_
         }
         json_object_foreach (withheld, key, doc)
                 json_object_del(saved, key);
-        json_object_foreach (saved, key, doc)
-                if (str_starts(str_of(key), STR("authn/issuer:")) &&
-                    json_object_get(have, key) == NULL)
-                        TRY(check_issuer(c, key, doc));
-        return NULL;
+        return check_issuers(saved, have);
 }
 
 struct err *backup_accounts_test(struct cluster *c, json_t *saved, json_t *broken)

@@ -47,29 +47,3 @@ struct err *issuer_keys_save(struct cluster *c, const json_t *issuer, json_t *ke
                 json_object_get(issuer, "ca"), "fetched", (json_int_t)date_now_ns(), "keys", keys);
         return doc != NULL ? users_put(c, USERS_ISSUER_KEYS, name, doc) : err_static(ERR_NO_MEMORY);
 }
-
-/* The keys of an issuer's key file, or null. The caller json_decref()s. */
-static json_t *keys_of(const json_t *issuer)
-{
-        AUTO_JSON json_t *file = NULL;
-        err_free(json_parse_file(json_str(json_object_get(issuer, "keys")), SIZE_MAX, &file));
-        return json_incref(json_object_get(file, "keys"));
-}
-
-static bool have_different_keys(const json_t *issuer, const json_t *other)
-{
-        AUTO_JSON json_t *ours = keys_of(issuer), *theirs = keys_of(other);
-        const json_t *a, *b;
-        size_t i, k;
-        json_array_foreach (ours, i, a)
-                json_array_foreach (theirs, k, b)
-                        if (json_equal(json_object_get(a, "n"), json_object_get(b, "n")) ||
-                            json_equal(json_object_get(a, "x"), json_object_get(b, "x")))
-                                return false;
-        return ours != NULL && theirs != NULL;
-}
-
-bool issuer_keys_collide(const json_t *issuer, const json_t *other)
-{
-        return has_same(issuer, other, "url") && !have_different_keys(issuer, other);
-}

@@ -9,7 +9,5 @@
 MUST_CHECK struct err *issuer_keys_save(struct cluster *c, const json_t *issuer, json_t *keys);
 /* *ret is null if no recent key set is stored. The caller json_decref()s. */
 MUST_CHECK struct err *issuer_keys_load(struct cluster *c, const json_t *issuer, json_t **ret);
-/* Whether both issuers could accept the same token. */
-bool issuer_keys_collide(const json_t *issuer, const json_t *other);
 
 #endif

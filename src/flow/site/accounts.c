@@ -7,9 +7,9 @@
 #include "flow/crypt/data_key.h"
 #include "flow/crypt/master_keys.h"
 #include "flow/own/limits.h"
+#include "flow/site/issuers.h"
 
 #define HERE "this cluster" /* replaces the UUID in a role */
-#define ISSUER_DOC "authn/issuer:"
 
 /* A document comes after those that it depends on. */
 static const struct kind {

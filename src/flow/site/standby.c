@@ -6,6 +6,7 @@
 #include "flow/site/accounts.h"
 #include "flow/site/config.h"
 #include "flow/site/followed.h"
+#include "flow/site/issuers.h"
 #include "flow/site/removals.h"
 #include "flow/site/settings.h"
 #include "os/clock.h"
@@ -283,6 +284,11 @@ struct err *flow__standby_follow(struct node *n, const struct bucket *b,
         const struct following f = { have, removals, json_object_get(ledger, "received"), refused };
         json_int_t before = digest(f.received);
         TRY(hand_over(n, b, message, &f));
+        AUTO_JSON json_t *own_issuers = NULL;
+        TRY(flow_issuers_of(have, &own_issuers));
+        json_object_foreach (f.received, key, value)
+                if (json_integer_value(value) != ABSENT)
+                        json_object_del(own_issuers, key);
         json_object_foreach (f.received, key, value)
                 if (json_integer_value(value) != ABSENT && json_object_get(want, key) == NULL &&
                     (site_flag(message, "users") || !needs_users(key)))
@@ -292,7 +298,8 @@ struct err *flow__standby_follow(struct node *n, const struct bucket *b,
                 bool same = digest(now) == digest(value);
                 AUTO_ERR struct err *e = same ? NULL : check_not_own(&f, key, value);
                 if (!same && e == NULL)
-                        e = check_item(n, by, key, value, now);
+                        e = err_first(check_item(n, by, key, value, now),
+                                      flow_issuers_check(own_issuers, want, key));
                 if (e != NULL) {
                         json_object_set(refused, key, json_true());
                         report(differences, "setting", key, err_text(e, text, sizeof(text)));
@@ -401,6 +408,13 @@ struct err *flow__standby_merge(struct node *n, const struct bucket *b,
                 if (str_starts(str_of(key), STR(USER_DOC)) && json_object_get(have, key) == NULL &&
                     json_object_get(want, key) == NULL)
                         json_object_set(removed_users, key, value);
+        AUTO_JSON json_t *own_issuers = NULL;
+        TRY(flow_issuers_of(have, &own_issuers));
+        json_object_foreach (want, key,
+                             value) /* these are removed, or replaced without a conflict */
+                if (json_is_null(value) ||
+                    (base != NULL && digest(json_object_get(have, key)) == site_number(base, key)))
+                        json_object_del(own_issuers, key);
         json_object_foreach (want, key, value) {
                 const json_t *now = json_object_get(have, key);
                 if (digest(now) == digest(value))
@@ -415,6 +429,9 @@ struct err *flow__standby_merge(struct node *n, const struct bucket *b,
                                "the former source has removed it or its user, so it stays removed");
                         continue;
                 }
+                e = flow_issuers_check(own_issuers, want, key);
+                if (e != NULL)
+                        return err_recode(e, ERR_ACCESS, "%s", flow_account_text(key, name));
                 if (base != NULL && digest(now) != site_number(base, key) &&
                     !flow_account_is_person(key))
                         report(differences, "conflict", key,
