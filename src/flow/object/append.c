@@ -54,19 +54,15 @@ static struct str base_of(struct str handle)
         return handle;
 }
 
-/* The condition that the object stays as it is now, and a text that changes only with its data. */
-static struct err *read_base(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct obj_cond *ret,
-                             char ret_text[static BASE_MAX])
+/* A text that changes only with the object's data. Null: there is no object. */
+static void name_base(const struct bucket *b, const struct obj_meta *m, char ret[static BASE_MAX])
 {
-        struct obj_meta now;
-        struct err *e = flow_head_for_change(n, b, name, a, &now);
-        if (err_code(e) != ERR_NOT_FOUND)
-                TRY(e);
-        *ret = e == NULL ? flow_unchanged(b, &now) : (struct obj_cond){ .kind = COND_ABSENT };
-        uint64_t version = ret->cksum.n > 0 ? hash_xxh64(ret->cksum.p, ret->cksum.n, 0) : e == NULL ? now.born : 0;
-        snprintf(ret_text, BASE_MAX, "%" PRIx64, version);
-        err_free(e);
-        return NULL;
+        uint64_t version = m != NULL ? m->born : 0;
+        if (m != NULL && bck_is_remote(&b->bck)) {
+                struct str etag = flow_unchanged(b, m).cksum;
+                version = etag.n > 0 ? hash_xxh64(etag.p, etag.n, 0) : 1;
+        }
+        snprintf(ret, BASE_MAX, "%" PRIx64, version);
 }
 
 /* Splits the id in the handle of a replicated append. False: the append is not replicated. */
@@ -208,7 +204,8 @@ static struct err *begin_local(struct node *n, const struct obj_key *key, struct
 }
 
 /* A new append starts with the object's data. It is encrypted if the bucket or the object is. */
-static struct err *begin_new(struct node *n, const struct bucket *b, const struct obj_key *key, struct flow_append *ret)
+static struct err *begin_new(struct node *n, const struct bucket *b, const struct obj_key *key, struct flow_append *ret,
+                             char ret_base[static BASE_MAX])
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         AUTO_ARENA struct arena a;
@@ -220,6 +217,7 @@ static struct err *begin_new(struct node *n, const struct bucket *b, const struc
                 e = flow_open(n, b, key->name, NULL, &a, &old);
         if (err_code(e) != ERR_NOT_FOUND)
                 TRY(e);
+        name_base(b, e == NULL ? &old.meta : NULL, ret_base);
         err_free(e);
         if (by.kind == ENCRYPTION_NONE)
                 by = flow_object_encryption(old.meta.custom);
@@ -239,28 +237,20 @@ static struct err *begin_new(struct node *n, const struct bucket *b, const struc
         return e;
 }
 
-static struct err *begin(struct node *n, const struct bucket *b, struct str name, struct str handle, struct flow_append *ret)
+static struct err *begin(struct node *n, const struct bucket *b, struct str name, struct str handle, struct flow_append *ret,
+                         char ret_base[static BASE_MAX])
 {
         struct obj_key key = { b->bid, name };
         struct str target, id;
         unsigned pieces;
         bool encrypted;
         TRY(parse_handle(handle, &target, &id));
+        if (!str_copy(ret_base, BASE_MAX, base_of(handle)))
+                return err_new(ERR_INVALID, "the APPEND handle is too long");
         if (parse_replicated(id, &id, &pieces))
                 return begin_piece(n, b, name, id, pieces, ret);
         TRY(own_append(n, handle, &id, &encrypted));
-        return id.n == 0 ? begin_new(n, b, &key, ret) : begin_local(n, &key, id, encrypted, NULL, ret);
-}
-
-/* A new append reads its base before the data, so a write in between makes the flush fail. */
-static struct err *choose_base(struct node *n, const struct bucket *b, struct str name, struct str handle, char ret[static BASE_MAX])
-{
-        AUTO_ARENA struct arena a;
-        struct obj_cond unchanged;
-        arena_init(&a, 1024, 0);
-        if (handle.n == 0)
-                return read_base(n, b, name, &a, &unchanged, ret);
-        return str_copy(ret, BASE_MAX, base_of(handle)) ? NULL : err_new(ERR_INVALID, "the APPEND handle is too long");
+        return id.n == 0 ? begin_new(n, b, &key, ret, ret_base) : begin_local(n, &key, id, encrypted, NULL, ret);
 }
 
 struct err *flow_append_begin(struct node *n, const struct bucket *b, struct str name, struct str handle,
@@ -268,8 +258,7 @@ struct err *flow_append_begin(struct node *n, const struct bucket *b, struct str
 {
         struct flow_append a = { .fast = b->props.fast };
         char base[BASE_MAX];
-        TRY(choose_base(n, b, name, handle, base));
-        struct err *e = begin(n, b, name, handle, &a);
+        struct err *e = begin(n, b, name, handle, &a, base);
         size_t used = strlen(a.handle);
         if (e == NULL && !str_copy(a.handle + used, sizeof(a.handle) - used, str_of(base)))
                 e = err_new(ERR_INVALID, "the APPEND handle is too long");
@@ -433,9 +422,15 @@ static struct err *write_object(struct flush *f)
 static struct err *check_base(struct flush *f)
 {
         char now[BASE_MAX];
+        struct obj_meta m;
         if (f->base.n == 0)
                 return NULL;
-        TRY(read_base(f->node, f->bucket, f->name, &f->arena, &f->unchanged, now));
+        struct err *e = flow_head_for_change(f->node, f->bucket, f->name, &f->arena, &m);
+        if (err_code(e) != ERR_NOT_FOUND)
+                TRY(e);
+        f->unchanged = e == NULL ? flow_unchanged(f->bucket, &m) : (struct obj_cond){ .kind = COND_ABSENT };
+        name_base(f->bucket, e == NULL ? &m : NULL, now);
+        err_free(e);
         f->outdated = !str_eq(f->base, str_of(now));
         if (f->outdated)
                 return err_new(ERR_PRECONDITION, "the object has changed since this append began: check the object and repeat the append");

@@ -54,6 +54,7 @@ struct pending {
         char id[FLOW_HANDLE_MAX], data[OBJECT_MAX];
         unsigned parts;
         size_t size;
+        struct state base; /* whose data an append began with */
 };
 static struct history {
         struct str name;
@@ -79,7 +80,7 @@ static struct {
         unsigned calm_pct; /* of failures are recoveries instead */
         struct history *subject; /* of the innermost request */
         int copied;              /* the state that it made of another name, or 0 */
-        unsigned uploads, appends, renames, scans, streams;
+        unsigned uploads, appends, outdated, renames, scans, streams;
         int committed; /* the state that the innermost request made, or 0 */
         unsigned acknowledged, refused, reads, lists, losses, purges, conversions, swept, drains, restored, large, returns;
         bool faults; /* of storage, in this seed */
@@ -132,6 +133,18 @@ static int state_like(const struct history *h, int from, uint64_t rows)
                 if (h->states[i].rows == rows && descends(h, i, from))
                         return i;
         return NO_PARENT;
+}
+
+static bool same_data(const struct state *a, const struct state *b)
+{
+        return a->object == b->object && (!a->object || (a->born == b->born && strcmp(a->cksum, b->cksum) == 0));
+}
+
+/* Appends rely on this: only a write or a delete changes the birth of the current version. */
+static void require_same_data(const struct history *h, int state, const char *what)
+{
+        int parent = h->states[state].parent;
+        require(parent == NO_PARENT || same_data(&h->states[state], &h->states[parent]), what);
 }
 
 static void tell(struct history *h, int state, int told_before)
@@ -286,7 +299,7 @@ WRAPPED(struct err *, store_name_replace, (struct store *s, uint64_t bid, struct
                         return NULL;
         for (struct cluster *c = w.t; c < w.t + TARGETS; c++)
                 if (c->node.store == s)
-                        (void)add_state(c, h, expect);
+                        require_same_data(h, add_state(c, h, expect), "a conversion looks like a write");
         sim.conversions++;
         return NULL;
 }
@@ -390,7 +403,10 @@ static struct err *change_version(struct node *n, const struct bucket *b, struct
         const struct parcel *row = &rows.rows[rnd((unsigned)rows.n)];
         if (drop)
                 return flow_drop_version(n, b, name, obj_version_id(&row->meta), NULL);
-        return flow_set_custom(n, b, row->name, STR("\003tag\001x"), false);
+        struct err *e = flow_set_custom(n, b, row->name, STR("\003tag\001x"), false);
+        if (sim.committed != 0)
+                require_same_data(history_of(name), sim.committed, "a change of tags looks like a write");
+        return e;
 }
 
 #include "flow/sim/test_compound.h"
@@ -823,7 +839,7 @@ static void test_schedules(void **state)
         (void)state;
         sim.acknowledged = sim.refused = sim.reads = sim.lists = sim.losses = sim.purges = 0;
         sim.conversions = sim.swept = sim.drains = sim.restored = sim.large = sim.returns = 0;
-        sim.uploads = sim.appends = sim.renames = sim.streams = 0;
+        sim.uploads = sim.appends = sim.outdated = sim.renames = sim.streams = 0;
         sim.weights = env_or("ORLOP_TEST_WEIGHTS", 0) != 0;
         for (sim.seed = first; sim.seed < first + seeds; sim.seed++) {
                 w.random = hash_mix(sim.seed);
@@ -832,9 +848,9 @@ static void test_schedules(void **state)
                         step();
                 finish();
         }
-        printf("%llu seeds: %u writes, %u streamed, %u uploads, %u appends, %u renames, %u reads, %u lists, %u unavailable, %u losses, %u purges, %u conversions, %u slices swept, "
+        printf("%llu seeds: %u writes, %u streamed, %u uploads, %u appends, %u outdated appends, %u renames, %u reads, %u lists, %u unavailable, %u losses, %u purges, %u conversions, %u slices swept, "
                "%u drains, %u rebuilt from old slices, %u large names, %u disks returned, %u storage faults, %u checks of progress\n",
-               (unsigned long long)seeds, sim.acknowledged, sim.streams, sim.uploads, sim.appends, sim.renames, sim.reads, sim.lists, sim.refused, sim.losses, sim.purges,
+               (unsigned long long)seeds, sim.acknowledged, sim.streams, sim.uploads, sim.appends, sim.outdated, sim.renames, sim.reads, sim.lists, sim.refused, sim.losses, sim.purges,
                sim.conversions, sim.swept, sim.drains, sim.restored, sim.large, sim.returns, sim.storage_faults, sim.progress);
         assert_true(seeds < 20 || (sim.acknowledged > seeds && sim.reads > seeds && sim.losses > 0 && sim.conversions > 0));
 }
@@ -898,6 +914,7 @@ int main(void)
                 cmocka_unit_test(test_unfinished_write_and_a_full_holder),
                 cmocka_unit_test(test_owner_has_a_damaged_file),
                 cmocka_unit_test(test_upload_outlives_its_owner),
+                cmocka_unit_test(test_object_changes_during_an_append),
                 cmocka_unit_test(test_versioning_begins_during_a_completion),
                 cmocka_unit_test(test_conversion_during_a_rename),
                 cmocka_unit_test(test_old_owner_is_lost_during_the_takeover),

@@ -1,7 +1,8 @@
 /* flow/sim/test_compound.h: multipart uploads, appends and renames for replica_test.c, which includes this among its requests.
  *
  * Each request of an upload or append is a step of its own, so failures and rebalances happen between them. An upload
- * whose requests were all acknowledged must still exist, and must become an object with exactly its data. */
+ * whose requests were all acknowledged must still exist, and must become an object with exactly its data.
+ * An append must be refused if the data that it began with is no longer current, and only then. */
 #ifndef ORLOP_FLOW_SIM_TEST_COMPOUND_H
 #define ORLOP_FLOW_SIM_TEST_COMPOUND_H
 
@@ -20,22 +21,51 @@ static struct err *upload_part(struct node *n, const struct bucket *b, struct st
         return flow_part_commit(&part, CKSUM_NONE, STR_NONE);
 }
 
+/* The state that the handle of a new append names. It must have been current, with the data that the append has read. */
+static struct state base_state(const struct history *h, int told_before, const char *handle, struct str data)
+{
+        struct state base = { .object = false };
+        char sum[CKSUM_HEX_MAX];
+        base.born = strtoull(strrchr(handle, '|') + 1, NULL, 16);
+        base.object = base.born != 0;
+        cksum_of(CKSUM_XXHASH2, data.p, data.n, sum);
+        str_copy(base.cksum, sizeof(base.cksum), str_of(sum));
+        bool found = false;
+        for (int i = told_before; i < h->n; i++)
+                found |= descends(h, i, told_before) && same_data(&h->states[i], &base);
+        require(found && (base.object || data.n == 0), "an append has begun with other data than its base");
+        return base;
+}
+
 static struct err *append_piece(struct node *n, const struct bucket *b, struct str name,
                                 struct pending *u)
 {
         struct flow_append piece;
         char data[SLICED_SIZE];
+        int told_before = history_of(name)->told;
         TRY(flow_append_begin(n, b, name, str_of(u->id), &piece));
+        size_t old_size = (size_t)piece.size;
         size_t size = fill(data, ANY_WRITE);
         size = MIN(size, sizeof(u->data) - u->size - (size_t)piece.size);
         require(flow_append_write(&piece, data, size) == NULL, "a piece cannot be written");
         /* The first piece begins with the object's data. */
         require(store_put_read(piece.piece.put, 0, u->data + u->size, (size_t)piece.size) == NULL,
                 "a piece cannot be read");
+        if (u->parts == 0)
+                u->base = base_state(history_of(name), told_before, piece.handle, (struct str){ u->data, old_size });
         u->size += (size_t)piece.size;
         u->parts++;
         memcpy(u->id, piece.handle, sizeof(u->id));
         return flow_append_end(&piece);
+}
+
+/* Whether the object can have had other data than `base` since that state was acknowledged. */
+static bool may_differ(const struct history *h, int told_before, const struct state *base)
+{
+        for (int i = told_before; i < h->n; i++)
+                if (descends(h, i, told_before) && !same_data(&h->states[i], base))
+                        return true;
+        return false;
 }
 
 static struct err *finish_upload(struct node *n, const struct bucket *b, struct history *h,
@@ -52,6 +82,17 @@ static struct err *finish_upload(struct node *n, const struct bucket *b, struct 
                 "an upload has become the wrong object");
         require(sim.committed == 0 || e == NULL || e->code == ERR_UNAVAILABLE,
                 "a refused upload was committed");
+        if (u->append && sim.committed != 0) {
+                int parent = h->states[sim.committed].parent;
+                require(parent == NO_PARENT ? !u->base.object : same_data(&h->states[parent], &u->base),
+                        "an append has replaced other data than it began with");
+        }
+        if (u->append && err_code(e) == ERR_PRECONDITION) {
+                require(may_differ(h, told_before, &u->base), "an append was refused although its base is current");
+                err_free(e);
+                sim.outdated++;
+                return NULL;
+        }
         TRY(e);
         tell(h, sim.committed, told_before);
         ++*(u->append ? &sim.appends : &sim.uploads);

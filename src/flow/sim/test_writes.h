@@ -19,6 +19,37 @@ static void test_upload_outlives_its_owner(void **state)
         }
 }
 
+/* Only a write or a delete makes the flush fail. */
+static void test_object_changes_during_an_append(void **state)
+{
+        enum { WRITTEN, DELETED, TAGGED, CONVERTED, REPAIRED, CHANGES };
+        (void)state;
+        for (unsigned change = 0; change < CHANGES; change++) {
+                unsigned outdated = sim.outdated;
+                start(4, 2, 0, false);
+                world_add_uploads();
+                must_write(PUT_SLICED);
+                histories->pending.append = true;
+                must_write(UPLOAD);
+                if (change == TAGGED) {
+                        assert_ok(flow_set_custom(&A->node, &w.bucket, histories->name, STR("\003tag\001x"), false));
+                } else if (change == CONVERTED) {
+                        w.bucket.props.data_slices = 2;
+                        world_inform_all();
+                        assert_ok(flow__layout_convert(&A->node, &A->view->pub, &w.bucket, histories->name));
+                } else if (change == REPAIRED) {
+                        lose_disk(A);
+                        require(rebalance_all(), "the repair does not end");
+                } else {
+                        must_write(change == WRITTEN ? PUT_FILE : DELETE);
+                }
+                while (histories->pending.parts > 0)
+                        must_write(UPLOAD);
+                require(sim.outdated - outdated == (change <= DELETED), "a flush has the wrong result");
+                end();
+        }
+}
+
 /* The holders are joining the parts. */
 static bool enable_versioning(const struct transit *t)
 {
