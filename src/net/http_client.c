@@ -474,7 +474,7 @@ static bool may_repeat(const struct http_client_request *rq)
 
         for (unsigned i = 0; i < ARRAY_LEN(idempotent) && !ok; i++)
                 ok = !strcmp(rq->method, idempotent[i]);
-        return ok && (!rq->body_read || rq->body_rewind);
+        return ok && !rq->at_most_once && (!rq->body_read || rq->body_rewind);
 }
 
 static int64_t deadline_of(const struct http_client *c, const struct http_client_request *rq)

@@ -11,7 +11,8 @@
  * of 4xx or 5xx is not an error here.
  *
  * A request on a kept-alive connection that turns out closed before the first byte of an answer is sent once more on
- * a fresh one, if its body can be sent again and its method is idempotent (RFC 9110 §9.2.2) or `replay_any` is set. */
+ * a fresh one, if its body can be sent again and its method is idempotent (RFC 9110 §9.2.2) or `replay_any` is set.
+ * `at_most_once` forbids that. */
 #ifndef ORLOP_NET_HTTP_CLIENT_H
 #define ORLOP_NET_HTTP_CLIENT_H
 
@@ -89,6 +90,7 @@ struct http_client_request {
         bool needs_continue;            /* then: waits as for a response, so a silent peer gets none of the body */
         int64_t ask_after_idle_ns;      /* then: http_client_send() does not ask if its connection was idle for less time */
         bool replay_any;                /* see above */
+        bool at_most_once;              /* see above */
         bool own_agent;                 /* `head` says who asks */
         bool clear;                     /* between nodes: the answer's body may come in clear (tls_take_clear()) */
         int64_t total_timeout_ns;       /* 0: the client's */

@@ -515,6 +515,10 @@ static void test_replay(void **state)
         assert_int_equal(get("GET", "/", &b), 200);
         rq.replay_any = true;
         assert_int_equal(put(&rq), 201);
+        assert_int_equal(get("GET", "/", &b), 200);
+        rq = request("DELETE", "/x");
+        rq.at_most_once = true;
+        assert_err(http_client_send(srv.client, &rq, &r), ERR_CLOSED);
         stop();
 }
 

@@ -136,6 +136,7 @@ struct rpc_request {
         bool contents;                  /* the answer is contents of objects: in clear, where both nodes trust the network */
         bool replay_any;                /* may be sent twice: GET, HEAD, PUT and DELETE always may, on a kept connection
                                            that was closed */
+        bool at_most_once;              /* never sent twice, because the peer could make the change twice */
         int64_t deadline_ns;            /* clock_mono, until the reply is read; 0: none, only silence ends it */
         int64_t idle_timeout_ns;        /* 0: the client's */
         size_t max;                     /* of the answer's body, for rpc_call_*; 0: RPC_JSON_MAX */

@@ -129,6 +129,7 @@ static struct err *http_request(const struct rpc_client *c, const struct rpc_pee
                 .needs_continue = rq->needs_continue,
                 .ask_after_idle_ns = rq->ask_after_idle_ns,
                 .replay_any = rq->replay_any,
+                .at_most_once = rq->at_most_once,
                 .clear = rq->contents && tls_network_trusted(),
                 .total_timeout_ns = left,
                 .idle_timeout_ns = rq->idle_timeout_ns,

@@ -159,6 +159,7 @@ static struct err *pass_on(struct api_req *r, const struct cluster_member *m, st
         int64_t patience_ns = r->nitems > 0 && str_eq(r->items[0], STR("etl")) ? 30 * API_CALL_NS : API_CALL_NS;
         struct rpc_request rq = { .method = http_method_name(r->rq->method),
                                   .target = path,
+                                  .at_most_once = r->rq->method != HTTP_GET && r->rq->method != HTTP_HEAD,
                                   .deadline_ns = clock_mono_ns() + patience_ns,
                                   .idle_timeout_ns = patience_ns,
                                   .ret_answered = ret_answered };

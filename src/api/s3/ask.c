@@ -87,6 +87,7 @@ struct err *s3_ask_delete(struct s3_req *q, const struct cluster_member *m, stru
         TRY(buf_err(&target));
         TRY(buf_err(&head));
         struct rpc_request rq = { .method = "DELETE",
+                                  .at_most_once = true,
                                   .target = buf_str(&target),
                                   .head = buf_str(&head),
                                   .deadline_ns = clock_mono_ns() + API_CALL_NS };

@@ -265,6 +265,7 @@ static struct err *commit_remotely(struct flow_stream *x, struct write_report *r
 {
         AUTO_BUF struct buf target = BUF_INIT, response = BUF_INIT;
         struct rpc_request rq = { .body = r->options.custom.n > 0 ? r->options.custom : STR(""),
+                                  .at_most_once = true,
                                   .idle_timeout_ns = (COMMIT_WAIT_S +
                                                       (int64_t)(x->size / COMMIT_BYTES_PER_S)) *
                                                      NS_PER_SEC };
