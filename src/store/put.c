@@ -69,6 +69,14 @@ struct err *store_admit(struct store *s, const struct obj_key *key, uint64_t siz
         return e;
 }
 
+/* Takes e. The failing disk of a replicated bucket is about to be taken out, and the write can then be repeated.
+ * A disk that hangs stays for too long to wait for that. */
+static struct err *before_commit(const struct mountpath *mp, const struct obj_key *key, struct err *e)
+{
+        bool disk_fails = err_code(e) == ERR_IO || (err_code(e) == ERR_UNAVAILABLE && !atomic_load(&mp->hangs_ns));
+        return disk_fails && store__is_replicated(mp->store, key->bid) ? store_unstored(e) : e;
+}
+
 struct err *store__put_new(struct store *s, enum put_kind kind, const struct obj_key *key, struct mountpath *mp,
                            int64_t size_hint, size_t small_max, struct put **ret)
 {
@@ -78,10 +86,7 @@ struct err *store__put_new(struct store *s, enum put_kind kind, const struct obj
         TRY(record_key(key, kb, &k)); /* the name's length */
         if (kind != PUT_REPLACEMENT && kind != PUT_ADOPTION)
                 TRY(store__space_check(s));
-        struct err *e = store__writable(mp);
-        if (err_code(e) == ERR_IO && store__is_replicated(s, key->bid)) /* the disk is about to be taken out */
-                return store_unstored(e);
-        TRY(e);
+        TRY(before_commit(mp, key, store__writable(mp)));
         struct put *p = calloc(1, sizeof *p);
         char *name = str_dup(key->name);
         if (!p || !name || !mountpath_enter(mp)) {
@@ -98,7 +103,7 @@ struct err *store__put_new(struct store *s, enum put_kind kind, const struct obj
                            .small_max = small_max };
         if (size_hint != 0 && (kind == PUT_OBJECT || kind == PUT_REPLACEMENT))
                 p->plan = chunk_plan_of(mp, chunk_policy_of(s, key, size_hint), size_hint);
-        e = size_hint > 0 ? admit(p, (uint64_t)size_hint) : NULL;
+        struct err *e = size_hint > 0 ? admit(p, (uint64_t)size_hint) : NULL;
         if (e) {
                 store__put_free(p);
                 return e;
@@ -205,7 +210,7 @@ static struct err *write_chunks(struct put *p, const void *data, size_t n)
         return NULL;
 }
 
-struct err *store_put_write(struct put *p, const void *data, size_t n)
+static struct err *write_data(struct put *p, const void *data, size_t n)
 {
         if (!p->chunks)
                 chunk_plan_grow(&p->plan, p->mp, p->size, n);
@@ -229,6 +234,11 @@ struct err *store_put_write(struct put *p, const void *data, size_t n)
         }
         p->size += n;
         return NULL;
+}
+
+struct err *store_put_write(struct put *p, const void *data, size_t n)
+{
+        return before_commit(p->mp, &p->key, write_data(p, data, n));
 }
 
 static struct err *read_content(void *content, uint64_t offset, void *p, size_t n)

@@ -16,6 +16,14 @@ static inline MUST_CHECK struct err *store_unstored(struct err *e)
         return e;
 }
 
+/* Removes the mark from the error of a later step, after an earlier step has stored the data. */
+static inline MUST_CHECK struct err *store_partly_stored(struct err *e)
+{
+        if (e != NULL && e->sys == ERESTART)
+                e->sys = 0;
+        return e;
+}
+
 /* `e` may be null. */
 static inline bool store_is_unstored(const struct err *e)
 {

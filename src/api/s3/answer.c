@@ -55,11 +55,10 @@ static struct err *take_over(struct s3_req *q)
         return q->for_cloud ? NULL : find_same_bucket(q);
 }
 
-/* Whether the edge may send the request again. A cloud may have the object although its cache has failed. */
+/* Whether the edge may send the request again. */
 static bool is_repeatable(const struct s3_req *q, const struct err *e)
 {
-        return q->fault.code == S3_OK &&
-               (err_code(e) == ERR_NOT_OWNER || (s3_is_upload(q) && store_is_unstored(e) && !bck_is_remote(&q->r->bck)));
+        return q->fault.code == S3_OK && (err_code(e) == ERR_NOT_OWNER || (s3_is_upload(q) && store_is_unstored(e)));
 }
 
 /* The answer to the edge; takes e. */

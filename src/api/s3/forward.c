@@ -7,11 +7,11 @@
 #include "api/request/ask.h"
 #include "api/s3/body.h"
 #include "api/s3/ops.h"
-#include "api/s3/route.h"
 #include "api/state.h"
 #include "flow/object/held_body.h"
 
 struct s3_forward {
+        s3_route_fn *route;
         struct rpc_peer peer;
         struct http_reply *call;  /* null once it has ended */
         struct http_reply *reply; /* the response for the client */
@@ -45,38 +45,48 @@ void s3_rewind_body(struct s3_req *q, const struct s3_body_rules *rules)
 }
 
 /* The body has been decoded and verified. */
-static struct err *route_again(struct s3_req *q)
+static struct err *route_again(struct s3_req *q, s3_route_fn *route)
 {
         const struct s3_body_rules plain = { .payload = S3_PAYLOAD_UNSIGNED,
                                              .length = (int64_t)q->body.got,
                                              .cksum = q->body.rules.cksum };
         s3_rewind_body(q, &plain);
         TRY(api__refresh(q->r));
-        return s3_do(q);
+        return route(q);
 }
 
 /* ---- a short body ---- */
 
+struct gathering {
+        struct buf data;
+        s3_route_fn *route;
+};
+
 static struct err *gather(void *arg, const void *p, size_t n)
 {
-        buf_add(arg, p, n);
-        return buf_err(arg);
+        struct gathering *g = arg;
+        buf_add(&g->data, p, n);
+        return buf_err(&g->data);
 }
 
 static struct err *gathered(struct s3_req *q, void *arg, struct err *e)
 {
-        AUTO_BUF struct buf data = *(struct buf *)arg;
+        const struct gathering *g = arg;
+        AUTO_BUF struct buf data = g->data;
         TRY(e);
         q->r->rq->body_mem = data.n > 0 ? buf_str(&data) : STR("");
-        e = route_again(q);
+        e = route_again(q, g->route);
         q->r->rq->body_mem = STR_NONE;
         return e;
 }
 
-struct err *s3_gather_body(struct s3_req *q)
+struct err *s3_gather_body(struct s3_req *q, s3_route_fn *route)
 {
-        struct buf *data = arena_new(q->r->arena, struct buf);
-        return data != NULL ? s3_take_body(q, gather, gathered, data) : err_static(ERR_NO_MEMORY);
+        struct gathering *g = arena_new(q->r->arena, struct gathering);
+        if (g == NULL)
+                return err_static(ERR_NO_MEMORY);
+        g->route = route;
+        return s3_take_body(q, gather, gathered, g);
 }
 
 /* ---- a long body ---- */
@@ -148,7 +158,7 @@ static struct err *finish(struct s3_req *q, struct s3_forward *f)
         TRY(check_copy(f));
         ASSERT(q->held == NULL && f->copy.size == q->body.got);
         q->held = f;
-        return route_again(q);
+        return route_again(q, f->route);
 }
 
 static struct err *forwarded(struct s3_req *q, void *arg, struct err *e)
@@ -178,19 +188,21 @@ static struct s3_forward *forward_new(struct s3_req *q)
         return f;
 }
 
-static struct err *take_body(struct s3_req *q, struct s3_forward *f)
+static struct err *take_body(struct s3_req *q, struct s3_forward *f, s3_route_fn *route)
 {
+        f->route = route;
         atomic_fetch_add_explicit(&q->r->api->s3_passes, 1, memory_order_relaxed);
         return s3_take_body(q, forward_piece, forwarded, f);
 }
 
-struct err *s3_hold_body(struct s3_req *q)
+struct err *s3_hold_body(struct s3_req *q, s3_route_fn *route)
 {
         struct s3_forward *f = forward_new(q);
-        return f != NULL && flow_held_body_exists(&f->copy) ? take_body(q, f) : s3_handle(q);
+        return f != NULL && flow_held_body_exists(&f->copy) ? take_body(q, f, route) : s3_handle(q);
 }
 
-struct err *s3_forward_body(struct s3_req *q, const struct rpc_peer *peer, struct http_reply *call)
+struct err *s3_forward_body(struct s3_req *q, const struct rpc_peer *peer, struct http_reply *call,
+                            s3_route_fn *route)
 {
         struct s3_forward *f = forward_new(q);
         if (f == NULL) {
@@ -199,5 +211,5 @@ struct err *s3_forward_body(struct s3_req *q, const struct rpc_peer *peer, struc
         }
         f->peer = *peer;
         f->call = call;
-        return take_body(q, f);
+        return take_body(q, f, route);
 }

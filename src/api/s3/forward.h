@@ -6,14 +6,17 @@
 #include "api/s3/request.h"
 #include "net/rpc.h"
 
+/* Routes a request whose body has arrived. */
+typedef struct err *s3_route_fn(struct s3_req *q);
+
 /* Receives a short body into memory, and then routes the request again. */
-MUST_CHECK struct err *s3_gather_body(struct s3_req *q);
+MUST_CHECK struct err *s3_gather_body(struct s3_req *q, s3_route_fn *route);
 /* The same for a body of any size, at its owner. Without space for a copy, the handler takes the body directly. */
-MUST_CHECK struct err *s3_hold_body(struct s3_req *q);
+MUST_CHECK struct err *s3_hold_body(struct s3_req *q, s3_route_fn *route);
 /* Sends the body to a call that rpc_begin() has begun, as it arrives. If the peer is known not to have stored it, the
  * request is routed again with a copy of the body. Takes the call. */
 MUST_CHECK struct err *s3_forward_body(struct s3_req *q, const struct rpc_peer *peer,
-                                       struct http_reply *call);
+                                       struct http_reply *call, s3_route_fn *route);
 /* Makes a body that this node has received readable from its start, under these rules. */
 void s3_rewind_body(struct s3_req *q, const struct s3_body_rules *rules);
 /* Takes e, the error of a write whose peer may have received all of it. */

@@ -139,7 +139,7 @@ static struct err *pass_content(struct s3_req *q, struct rpc_client *c, const st
         rq->expect_continue = true;
         TRY(judge_call(q, rpc_begin(c, peer, rq, &call), peer, q->body.got));
         *rq->ret_answered = true;
-        return s3_forward_body(q, peer, call);
+        return s3_forward_body(q, peer, call, s3_do);
 }
 
 static bool is_to_come(const struct s3_req *q)
@@ -153,9 +153,9 @@ static struct err *handle_here(struct s3_req *q)
         if (!is_to_come(q) || q->r->snap->member_count < 2 || flow_can_resend(q->r->node, q->r->bucket, (uint64_t)q->body.rules.length))
                 return s3_handle(q);
         if (q->body.rules.length <= SHORT)
-                return s3_gather_body(q);
+                return s3_gather_body(q, s3_do);
         bool has_base = q->t.appends || s3_header(q, "if-match").n > 0;
-        return has_base && bck_is_remote(&q->r->bck) ? s3_hold_body(q) : s3_handle(q);
+        return has_base ? s3_hold_body(q, s3_do) : s3_handle(q);
 }
 
 /* Slow clients could hold all connections that the other nodes take from nodes. Beyond their share
@@ -189,7 +189,7 @@ static struct err *call(struct s3_req *q, const struct cluster_member *m, bool *
         struct http_reply *reply;
         *ret_answered = false;
         if (is_to_come(q) && q->body.rules.length <= SHORT)
-                return s3_gather_body(q);
+                return s3_gather_body(q, s3_do);
         if (s3_is_upload(q) && q->body.rules.length == 0) /* only reading it verifies its checksums */
                 TRY(s3_read(q, &(char){ 0 }, 1, &(size_t){ 0 }));
         TRY(s3_find_peer(q, m, &c, &peer));
@@ -199,7 +199,7 @@ static struct err *call(struct s3_req *q, const struct cluster_member *m, bool *
         TRY(buf_err(&target));
         struct rpc_request rq = { .method = q->form != NULL ? "PUT" : http_method_name(q->r->rq->method), .target = buf_str(&target), .head = buf_str(&head),
                                   .contents = q->r->rq->method == HTTP_GET && q->t.key.n > 0, .ret_answered = ret_answered,
-                                  .needs_continue = true };
+                                  .needs_continue = true, .at_most_once = !is_read(q) };
         if (takes_long(q))
                 rq.idle_timeout_ns = LONG_CALL_NS;
         if (is_to_come(q) && may_hold_connection(q->r->api))
