@@ -84,8 +84,6 @@ bool api_s3_has_keys(struct api *a);
 void api_always_ask(struct api *a, bool native, bool s3);
 /* Whether the native port serves the web console. After the cluster was opened. */
 bool api_serves_console(struct api *a);
-/* Whether it still works on S3 requests that other nodes have relayed. */
-bool api_has_relayed_requests(struct api *a);
 /* Ends what it does by itself, before the cluster closes. */
 void api_stop(struct api *a);
 /* Where S3 has a port of its own ("http://127.0.0.1:9000"), before api_ready; else it is told at /s3

@@ -69,7 +69,6 @@ struct api {
         atomic_uint s3_forms; /* of browsers, each of which has a worker */
         /* contents on their way to other nodes, each of which has a connection (s3/route.c) */
         atomic_uint s3_passes;
-        atomic_uint relayed_requests; /* S3 requests of other nodes that have no response yet */
         atomic_bool ready; /* api_ready has been called: calls of other nodes are answered */
         struct mutex lock;
         struct cond changed;     /* index has grown */

@@ -699,7 +699,7 @@ static struct err *start(struct service *v, struct settings *s)
         return http_server_start(v->server);
 }
 
-/* Writes that other nodes have relayed can outlast the clients' connections. */
+/* Other nodes cut their connections once this node has left, so their writes must end before that. */
 static void finish_requests(struct service *v)
 {
         bool handed_over = v->serving && !atomic_load(&v->shut_down) && cluster_hand_over_keys(v->node.cluster);
@@ -707,7 +707,7 @@ static void finish_requests(struct service *v)
                 clock_sleep_ns(REDIRECTS_NS);
         int64_t deadline = clock_mono_ns() + DRAIN_NS;
         http_server_stop(v->server, deadline);
-        while (handed_over && api_has_relayed_requests(v->api) && clock_mono_ns() < deadline)
+        while (handed_over && rpc_server_owes_outcomes(cluster_port_rpc(v->port)) && clock_mono_ns() < deadline)
                 clock_sleep_ns(10 * NS_PER_MS);
 }
 

@@ -279,6 +279,8 @@ static void build_head(const struct http_reply *r, const struct http_client_requ
                            rq->body_read ? (unsigned long long)rq->body_length : (unsigned long long)rq->body.n);
         if (rq->clear)
                 buf_adds(b, STR("Orlop-Clear: yes\r\n"));
+        if (rq->at_most_once)
+                buf_adds(b, STR("Orlop-Once: yes\r\n"));
         if (upgrade)
                 buf_printf(b, "Connection: Upgrade\r\nUpgrade: %s\r\n", upgrade);
         if (asks_first(rq))

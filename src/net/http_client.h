@@ -90,7 +90,7 @@ struct http_client_request {
         bool needs_continue;            /* then: waits as for a response, so a silent peer gets none of the body */
         int64_t ask_after_idle_ns;      /* then: http_client_send() does not ask if its connection was idle for less time */
         bool replay_any;                /* see above */
-        bool at_most_once;              /* see above */
+        bool at_most_once;              /* between nodes: see above; the header Orlop-Once tells the peer */
         bool own_agent;                 /* `head` says who asks */
         bool clear;                     /* between nodes: the answer's body may come in clear (tls_take_clear()) */
         int64_t total_timeout_ns;       /* 0: the client's */

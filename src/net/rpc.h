@@ -14,6 +14,8 @@
 #ifndef ORLOP_NET_RPC_H
 #define ORLOP_NET_RPC_H
 
+#include <stdatomic.h>
+
 #include "base/json.h"
 #include "base/stream.h"
 #include "net/http.h"
@@ -37,6 +39,7 @@ struct rpc_req {
         void *ctx;                     /* as given to rpc_server_add() */
         void *user;                    /* the handler's, from on_loop to on_wake and handle */
         json_t *extra;                 /* see rpc_error_extra() */
+        atomic_uint *owed;             /* the server's: counts this call, if it is sent at most once */
 };
 /* Answers a call: fills rq->resp, or returns an error. What it put into resp before an error is dropped. */
 typedef struct err *rpc_handler_fn(struct rpc_req *rq);
@@ -68,6 +71,8 @@ void rpc_server_set_uuid(struct rpc_server *s, const char *uuid);
 /* Whether a node may (still) call: false refuses it, FORBIDDEN. Runs on loops, for each request, must not block. Null
  * fn: all may. Any thread. */
 void rpc_server_set_peer_allowed(struct rpc_server *s, bool (*fn)(void *ctx, const char *id), void *ctx);
+/* Whether a call with `at_most_once` has no response yet. Its caller could not learn the outcome if this node left now. */
+bool rpc_server_owes_outcomes(struct rpc_server *s);
 /* For http_listener.app (or http_server_options.app). Lives with s. */
 const struct http_app *rpc_server_app(struct rpc_server *s);
 

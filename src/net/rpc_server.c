@@ -34,6 +34,7 @@ struct callers {
         char uuid[64];
         bool (*allowed)(void *ctx, const char *id);
         void *allowed_ctx;
+        atomic_uint owed; /* not guarded: see rpc_server_owes_outcomes() */
 };
 
 struct rpc_server {
@@ -164,6 +165,16 @@ static void receive_whole(struct rpc_server *s, struct rpc_req *call)
                 atomic_fetch_sub(&s->held, n);
 }
 
+/* on_sent() ends the count. */
+static void count_if_once(struct rpc_server *s, struct rpc_req *call)
+{
+        ASSERT(call->owed == NULL);
+        if (!call->peer_id[0] || http_req_header(call->http, STR("Orlop-Once")).n == 0)
+                return;
+        call->owed = &s->callers[lane_self()].owed;
+        atomic_fetch_add(call->owed, 1);
+}
+
 static enum http_next on_loop(void *ctx, struct http_req *rq, struct http_resp *rs, enum pool_class *ret_class)
 {
         struct rpc_req *call;
@@ -173,6 +184,7 @@ static enum http_next on_loop(void *ctx, struct http_req *rq, struct http_resp *
                 return HTTP_ANSWERED;
         }
         *ret_class = call->route->cls;
+        count_if_once(ctx, call);
         enum http_next next = call->route->on_loop ? call->route->on_loop(call, &e) : HTTP_WORKER;
         if (next == HTTP_ANSWERED)
                 finish(call, e);
@@ -184,11 +196,13 @@ static enum http_next on_loop(void *ctx, struct http_req *rq, struct http_resp *
 static void on_sent(void *ctx, struct http_req *rq, struct http_resp *rs, uint64_t body_bytes_sent, bool complete)
 {
         struct rpc_server *s = ctx;
-        (void)rs;
+        const struct rpc_req *call = rs->user;
         (void)body_bytes_sent;
         (void)complete;
         if (rq->collect)
                 atomic_fetch_sub(&s->held, rq->collect);
+        if (call && call->owed)
+                atomic_fetch_sub(call->owed, 1);
 }
 
 static void handle(void *ctx, struct http_req *rq, struct http_resp *rs)
@@ -296,6 +310,14 @@ void rpc_server_set_peer_allowed(struct rpc_server *s, bool (*fn)(void *ctx, con
                 c->allowed = fn;
                 c->allowed_ctx = ctx;
         }
+}
+
+bool rpc_server_owes_outcomes(struct rpc_server *s)
+{
+        for (const struct callers *c = s->callers; c < s->callers + LANES; c++)
+                if (atomic_load(&c->owed) > 0)
+                        return true;
+        return false;
 }
 
 const struct http_app *rpc_server_app(struct rpc_server *s)

@@ -627,6 +627,34 @@ static void complete_parked(void *arg)
         rpc_complete(rq, rpc_reply_json(rq, json_pack("{s:s}", "changed", rq->peer_id)));
 }
 
+static void complete_if_owed(void *ret_owed)
+{
+        while (!atomic_load(&f.parked))
+                clock_sleep_ns(NS_PER_MS);
+        *(bool *)ret_owed = rpc_server_owes_outcomes(f.rpc);
+        complete_parked(NULL);
+}
+
+static void test_owed_outcomes(void **state)
+{
+        struct caller k;
+        (void)state;
+        caller_init(&k, &node_b);
+        for (unsigned once = 0; once < 2; once++) {
+                const struct rpc_request rq = { .method = "GET", .target = STR("/v1/watch"), .at_most_once = once };
+                struct thread *t;
+                bool owed = !once;
+                assert_ok(thread_start(&t, "completer", THREAD_OTHER, complete_if_owed, &owed));
+                assert_ok(rpc_call_with(k.c, &k.peer, &rq, NULL));
+                thread_join(t);
+                assert_int_equal(owed, once);
+                for (unsigned i = 0; i < 2000 && rpc_server_owes_outcomes(f.rpc); i++)
+                        clock_sleep_ns(10 * NS_PER_MS);
+                assert_false(rpc_server_owes_outcomes(f.rpc));
+        }
+        caller_fini(&k);
+}
+
 static void test_completed_elsewhere(void **state)
 {
         struct caller k;
@@ -870,6 +898,7 @@ int main(void)
                 cmocka_unit_test(test_json),           cmocka_unit_test(test_errors),
                 cmocka_unit_test(test_who_may_call),   cmocka_unit_test(test_refused_upload),
                 cmocka_unit_test(test_streams),        cmocka_unit_test(test_pending),
+                cmocka_unit_test(test_owed_outcomes),
                 cmocka_unit_test(test_cut), cmocka_unit_test(test_idle_connections_follow_the_cluster),
                 cmocka_unit_test(test_pushed), cmocka_unit_test(test_parts),
                 cmocka_unit_test(test_completed_elsewhere), cmocka_unit_test(test_fanout),

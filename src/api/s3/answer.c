@@ -78,17 +78,6 @@ static void answer_edge(struct s3_req *q, struct err *e)
         http_resp_status(rs, 200);
 }
 
-static void answer_after_body(struct s3_req *q, struct err *e)
-{
-        answer_edge(q, e);
-        atomic_fetch_sub(&q->r->api->relayed_requests, 1);
-}
-
-bool api_has_relayed_requests(struct api *a)
-{
-        return atomic_load(&a->relayed_requests) > 0;
-}
-
 /* Null when out of memory. */
 static struct s3_req *request_new(struct rpc_req *rq)
 {
@@ -102,7 +91,7 @@ static struct s3_req *request_new(struct rpc_req *rq)
                 return NULL;
         }
         r->internal = true;
-        q->answer = answer_after_body;
+        q->answer = answer_edge;
         return q;
 }
 
@@ -135,13 +124,11 @@ static struct err *answer(struct rpc_req *rq)
         if (q == NULL)
                 return err_static(ERR_NO_MEMORY);
         struct api_req *r = q->r;
-        atomic_fetch_add(&a->relayed_requests, 1);
         struct err *e = take_over(q);
         if (e == NULL)
                 e = q->for_cloud ? s3_signed_here(q) : s3_handle(q);
         if (e == NULL && r->take != NULL) /* the rest is done when the body is here */
                 return NULL;
-        atomic_fetch_sub(&a->relayed_requests, 1);
         enum err_code code = q->fault.code == S3_OK ? err_code(e) : ERR_NONE;
         if (code == ERR_NOT_OWNER || code == ERR_NOT_PRIMARY) {
                 api__request_end(r);

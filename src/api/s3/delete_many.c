@@ -173,6 +173,7 @@ static struct err *prepare_call(struct s3_req *q, struct share *s, struct rpc_fa
                                         .target = target,
                                         .head = buf_str(&s->head),
                                         .body = buf_str(&s->body),
+                                        .at_most_once = true,
                                         .idle_timeout_ns = API_CALL_NS + s->count * PER_KEY_NS,
                                         .ret_answered = &s->answered };
         return target.p == NULL || s->head.bad || s->body.bad ? err_static(ERR_NO_MEMORY) : NULL;

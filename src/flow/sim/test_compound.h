@@ -22,7 +22,8 @@ static struct err *upload_part(struct node *n, const struct bucket *b, struct st
 }
 
 /* The state that the handle of a new append names. It must have been current, with the data that the append has read. */
-static struct state base_state(const struct history *h, int told_before, const char *handle, struct str data)
+static struct state base_state(const struct history *h, int told_before, const char *handle,
+                               struct str data)
 {
         struct state base = { .object = false };
         char sum[CKSUM_HEX_MAX];
@@ -33,7 +34,8 @@ static struct state base_state(const struct history *h, int told_before, const c
         bool found = false;
         for (int i = told_before; i < h->n; i++)
                 found |= descends(h, i, told_before) && same_data(&h->states[i], &base);
-        require(found && (base.object || data.n == 0), "an append has begun with other data than its base");
+        require(found && (base.object || data.n == 0),
+                "an append has begun with other data than its base");
         return base;
 }
 
@@ -52,7 +54,8 @@ static struct err *append_piece(struct node *n, const struct bucket *b, struct s
         require(store_put_read(piece.piece.put, 0, u->data + u->size, (size_t)piece.size) == NULL,
                 "a piece cannot be read");
         if (u->parts == 0)
-                u->base = base_state(history_of(name), told_before, piece.handle, (struct str){ u->data, old_size });
+                u->base = base_state(history_of(name), told_before, piece.handle,
+                                     (struct str){ u->data, old_size });
         u->size += (size_t)piece.size;
         u->parts++;
         memcpy(u->id, piece.handle, sizeof(u->id));
@@ -84,11 +87,13 @@ static struct err *finish_upload(struct node *n, const struct bucket *b, struct 
                 "a refused upload was committed");
         if (u->append && sim.committed != 0) {
                 int parent = h->states[sim.committed].parent;
-                require(parent == NO_PARENT ? !u->base.object : same_data(&h->states[parent], &u->base),
+                require(parent == NO_PARENT ? !u->base.object
+                                            : same_data(&h->states[parent], &u->base),
                         "an append has replaced other data than it began with");
         }
         if (u->append && err_code(e) == ERR_PRECONDITION) {
-                require(may_differ(h, told_before, &u->base), "an append was refused although its base is current");
+                require(may_differ(h, told_before, &u->base),
+                        "an append was refused although its base is current");
                 err_free(e);
                 sim.outdated++;
                 return NULL;

@@ -32,11 +32,13 @@ static void test_object_changes_during_an_append(void **state)
                 histories->pending.append = true;
                 must_write(UPLOAD);
                 if (change == TAGGED) {
-                        assert_ok(flow_set_custom(&A->node, &w.bucket, histories->name, STR("\003tag\001x"), false));
+                        assert_ok(flow_set_custom(&A->node, &w.bucket, histories->name,
+                                                  STR("\003tag\001x"), false));
                 } else if (change == CONVERTED) {
                         w.bucket.props.data_slices = 2;
                         world_inform_all();
-                        assert_ok(flow__layout_convert(&A->node, &A->view->pub, &w.bucket, histories->name));
+                        assert_ok(flow__layout_convert(&A->node, &A->view->pub, &w.bucket,
+                                                       histories->name));
                 } else if (change == REPAIRED) {
                         lose_disk(A);
                         require(rebalance_all(), "the repair does not end");
@@ -45,7 +47,8 @@ static void test_object_changes_during_an_append(void **state)
                 }
                 while (histories->pending.parts > 0)
                         must_write(UPLOAD);
-                require(sim.outdated - outdated == (change <= DELETED), "a flush has the wrong result");
+                require(sim.outdated - outdated == (change <= DELETED),
+                        "a flush has the wrong result");
                 end();
         }
 }
