@@ -51,6 +51,12 @@ static struct err *upload(struct backend_put *p)
 struct err *backend_put_begin(struct backends *be, const struct bucket *b, struct str name, const struct backend_source *source, const struct backend_about *about,
                               struct backend_put **ret)
 {
+        return backend_put_begin_if(be, b, name, source, about, &(struct backend_condition){ .kind = BACKEND_IF_ANY }, ret);
+}
+
+struct err *backend_put_begin_if(struct backends *be, const struct bucket *b, struct str name, const struct backend_source *source,
+                                 const struct backend_about *about, const struct backend_condition *condition, struct backend_put **ret)
+{
         TRY(backend_check_writable(&b->bck));
         struct backend_put *p = calloc(1, sizeof(*p));
         if (p == NULL)
@@ -61,10 +67,13 @@ struct err *backend_put_begin(struct backends *be, const struct bucket *b, struc
         p->name = name;
         p->source = source;
         p->about = about;
+        p->condition.wanted = *condition;
         arena_init(&p->arena, 4096, 0);
         struct err *e = p->ops->describe(p);
         if (e == NULL && source->size > ONE_REQUEST)
                 e = upload(p);
+        if (e == NULL && source->size > ONE_REQUEST) /* that took long, and some stores ignore the commit's condition */
+                e = backend__check_condition(be, b, name, &p->condition);
         if (e != NULL) {
                 backend_put_end(p);
                 return e;
@@ -73,10 +82,34 @@ struct err *backend_put_begin(struct backends *be, const struct bucket *b, struc
         return NULL;
 }
 
+/* The condition has failed after an attempt without a response, which may itself have changed the object.
+ * PRECONDITION would make the caller repeat an append that is stored. */
+static struct err *find_outcome(struct backend_put *p, struct arena *a, struct backend_object *ret)
+{
+        char hex[CKSUM_HEX_MAX];
+        AUTO_ERR struct err *e = backend_head(p->be, p->bucket, p->name, a, ret);
+        if (e == NULL && ret->size == p->source->size && ret->cksum.n > 0) {
+                TRY(cloud_digest(&(struct cloud_call){ .source = p->source, .length = p->source->size }, ret->cksum_type, hex));
+                if (str_eq_nocase(str_of(hex), ret->cksum))
+                        return NULL;
+        }
+        return err_new(ERR_UNAVAILABLE, "the cloud's response to a conditional write was lost: read the object to see whether it was written");
+}
+
 struct err *backend_put_commit(struct backend_put *p, struct arena *a, struct backend_object *ret)
 {
         struct backend_object o = { .size = p->source->size };
-        TRY((p->upload.p != NULL ? p->ops->complete : p->ops->whole)(p, a, &o));
+        struct err *e;
+        do
+                e = (p->upload.p != NULL ? p->ops->complete : p->ops->whole)(p, a, &o);
+        while (backend__adapt_condition(p->be, p->bucket, p->name, &p->condition, &e));
+        if (err_code(e) == ERR_NOT_FOUND && p->condition.wanted.kind != BACKEND_IF_ANY)
+                e = err_recode(e, ERR_PRECONDITION, "the object was deleted in the cloud");
+        if (err_code(e) == ERR_PRECONDITION && p->condition.unanswered) {
+                err_free(e);
+                e = find_outcome(p, a, &o);
+        }
+        TRY(e);
         p->upload = STR_NONE;
         *ret = o;
         return NULL;

@@ -3,7 +3,7 @@ those keys alone. Signatures are checked against tests/lib/signer.py.
 
 Modes: "region", that of all buckets; "empty", so many empty pages before each page of a listing, as after many delete markers;
 "order" of listings; "transcode", as R2 and Google do with gzip; "requester pays"; "throttle", a function that says whether
-a GET is refused with SlowDown."""
+a GET is refused with SlowDown; "conditions" of changes: "unquoted" as in Ceph, "refused" or "ignored"."""
 
 import gzip
 import hashlib
@@ -100,8 +100,14 @@ class Aws(Request):
         if self.command == "GET" and "throttle" in modes and modes["throttle"]():
             raise Refused(503, "SlowDown")
         blobs = self.bucket(self.path_parts[0], "NoSuchBucket")
+        if self.command in ("PUT", "POST", "DELETE") and ("If-Match" in self.headers or "If-None-Match" in self.headers):
+            self.conditional(blobs.get(self.path_parts[1]))
         if "uploads" in self.query or "uploadId" in self.query:
             self.upload(self.query.get("uploadId", ""))
+        elif "x-amz-copy-source" in self.headers:  # onto itself, for new metadata, which is not kept here
+            old = blobs[self.path_parts[1]]
+            self.cloud.put(self.path_parts[0], self.path_parts[1], Blob(old.data, tags=old.tags))
+            self.answer(200, b"<CopyObjectResult/>")
         elif self.command == "PUT" and "tagging" not in self.query:
             blob = self.cloud.put(self.path_parts[0], self.path_parts[1], Blob(self.body, tags=self.sent_tags("x-amz-tagging")))
             self.answer(200, b"", {"ETag": f'"{blob.etag}"'})
@@ -116,6 +122,15 @@ class Aws(Request):
             self.read(blobs[self.path_parts[1]])
         else:
             self.answer(200, self.listed(blobs).encode() if "list-type" in self.query else b"")
+
+    def conditional(self, old: Blob | None) -> None:
+        mode = self.cloud.modes.get("conditions")
+        if mode == "refused":
+            raise Refused(501, "NotImplemented")
+        if mode != "ignored":
+            if old is None and "If-Match" in self.headers:
+                raise Refused(404, "NoSuchKey")
+            self.check_condition(old, "" if mode == "unquoted" else '"', "PreconditionFailed")
 
     def read(self, b: Blob) -> None:
         if self.headers.get("If-Match", f'"{b.etag}"') != f'"{b.etag}"':
@@ -148,6 +163,9 @@ class Aws(Request):
         if self.command == "PUT":
             parts[self.query["partNumber"]] = self.body
             self.answer(200, b"", {"ETag": f'"{hashlib.md5(self.body).hexdigest()}"'})
+        elif self.command == "DELETE":
+            del self.cloud.uploads[upload]
+            self.answer(204)
         elif not upload:
             self.answer(200, b"<InitiateMultipartUpload><UploadId>1</UploadId></InitiateMultipartUpload>")
         else:

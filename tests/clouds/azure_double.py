@@ -113,8 +113,9 @@ class Azure(Request):
         old = blobs.get(name)
         if (self.command != "PUT" or comp in ("metadata", "properties", "tags")) and old is None:
             raise Refused(404, "BlobNotFound")
-        if (match := self.headers.get("If-Match")) and (old is None or match != f'"{old.etag}"'):
-            raise Refused(412, "ConditionNotMet")
+        if self.headers.get("If-None-Match") == "*" and old:
+            raise Refused(409, "BlobAlreadyExists")
+        self.check_condition(old, '"', "ConditionNotMet")
         if comp == "tags":
             assert old is not None
             self.tagging(old, "Tags")

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import io
 import json
 import pathlib
 import re
 import shutil
 import subprocess
+import tarfile
 import time
 from urllib.parse import quote
 
@@ -111,6 +113,77 @@ def conditions(s: Place) -> None:
         s.cloud.put("cond", "o", Blob(b"theirs"))
         assert change(stale) == 412 and there["o"].data == b"theirs"
         assert change(replace(b"new", cached=False)) in (200, 204) and (there["o"].data if "o" in there else None) == result
+
+
+# The request that makes a write visible: of a small object, and of a large one.
+COMMITS = {"aws": ("PUT /race/", "POST .*uploadId"), "azure": ("PUT .*/race/", "PUT .*blocklist"),
+           "gcp": ("POST /upload/", "PUT .*upload_id"), "oci": ("PUT .*/race/o/", "POST .*uploadId")}
+LARGE = (16 << 20) + 1
+
+
+def overtake(s: Place, request: str) -> None:
+    s.cloud.meanwhile.append((request, lambda: s.cloud.put("race", "o", Blob(b"theirs"))))
+
+
+def current(s: Place) -> dict[str, str]:
+    return {"If-Match": s.wire.expect(s.wire.request("PUT", "/s3/race/o", b"old"))[1]["ETag"]}
+
+
+def direct_writes(s: Place) -> None:
+    """Another program writes to the cloud after the node has checked a condition."""
+    there = known(s, "race")
+    small, large = COMMITS[s.provider]
+    for request, size in (small, 4), (large, LARGE):
+        for creates in False, True:
+            for overtaken in True, False:
+                condition = {"If-None-Match": "*"} if creates else current(s)
+                if creates:
+                    s.wire.expect(s.wire.request("DELETE", s.at("race", "o")))
+                if overtaken:
+                    overtake(s, request)
+                status = s.wire.request("PUT", "/s3/race/o", bytes(size), condition)[0]
+                assert (status, len(there["o"].data)) == ((412, 6) if overtaken else (200, size)), (request, creates, status)
+
+    condition = current(s)
+    s.cloud.meanwhile.append((small, lambda: there.pop("o")))
+    assert s.wire.request("PUT", "/s3/race/o", b"mine", condition)[0] == 412 and "o" not in there
+    condition = current(s)
+    overtake(s, "DELETE ")
+    assert s.wire.request("DELETE", "/s3/race/o", None, condition)[0] == 412 and there["o"].data == b"theirs"
+
+    current(s)
+    overtake(s, "DELETE ")
+    s.wire.expect(s.wire.request("POST", s.at("race", "o"), b'{"action": "rename-obj", "name": "moved"}', JSON))
+    assert (there["o"].data, there["moved"].data) == (b"theirs", b"old")
+
+    for shard, member in ("s.tar", "old"), ("other.tar", "theirs"):
+        s.wire.expect(s.wire.request("PUT", s.at("race", shard, f"&archpath={member}"), b"1"))
+    s.cloud.meanwhile.append((small, lambda: s.cloud.put("race", "s.tar", Blob(there["other.tar"].data))))
+    s.wire.expect(s.wire.request("PUT", s.at("race", "s.tar", "&archpath=mine"), b"2", {"Ais-Pine": "1"}))
+    with tarfile.open(fileobj=io.BytesIO(there["s.tar"].data)) as archive:
+        assert archive.getnames() == ["theirs", "mine"]
+
+    # The repeated request fails on its own result. 412 would say that nothing was written.
+    condition = current(s)
+    s.cloud.lose.append(small)
+    status = s.wire.request("PUT", "/s3/race/o", b"mine", condition)[0]
+    assert (status, there["o"].data) == (503 if s.provider == "aws" else 200, b"mine"), status  # that double has no checksums
+
+
+def odd_conditions(s: Place) -> None:
+    """Conditional changes work on S3-compatible stores that want other conditions, or have none."""
+    there = known(s, "race")
+    for mode, request, size in (("unquoted", "PUT /race/", 4), ("refused", "PUT /race/", 4), ("ignored", "PUT .*partNumber", LARGE)):
+        s.cloud.modes["conditions"] = mode
+        assert s.wire.request("PUT", "/s3/race/o", b"mine", current(s))[0] == 200 and there["o"].data == b"mine", mode
+        assert s.wire.request("DELETE", "/s3/race/o", None, current(s))[0] == 204 and "o" not in there, mode
+        condition = current(s)
+        overtake(s, request)
+        assert s.wire.request("PUT", "/s3/race/o", bytes(size), condition)[0] == 412 and there["o"].data == b"theirs", mode
+    s.cloud.modes.clear()
+    condition = current(s)
+    s.cloud.once.append(("PUT /race/", Refused(409, "ConditionalRequestConflict")))
+    assert s.wire.request("PUT", "/s3/race/o", b"mine", condition)[0] == 200
 
 
 def validated(s: Place) -> None:
@@ -262,4 +335,4 @@ def synced(s: Place) -> None:
     shutil.rmtree(folder)
 
 
-ALL = (etags, modified, conditions, validated, validation_allowed, synchronized, refusals, tags, synced)
+ALL = (etags, modified, conditions, direct_writes, validated, validation_allowed, synchronized, refusals, tags, synced)

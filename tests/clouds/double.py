@@ -62,7 +62,8 @@ class Double:
     """One cloud. `faults`: share of requests that are refused for a moment. Contents of objects are recorded in `given`,
     stop after `pause` bytes until `go_on` is set, and break off after `cut` bytes. `foreign`: something else answers, as a
     proxy that wants to be spoken to first. `once`: refusals for the next request whose method and path match a pattern;
-    `lose`: patterns of requests that are carried out, but whose response is lost. `modes`: behaviours of the real service
+    `lose`: patterns of requests that are carried out, but whose response is lost; `meanwhile`: what other programs do
+    just before such a request. `modes`: behaviours of the real service
     that a test has switched on, which each double describes."""
 
     def __init__(self, port: int, handler: type["Request"], seed: int, host: str = "127.0.0.1", context: ssl.SSLContext | None = None) -> None:
@@ -79,6 +80,7 @@ class Double:
         self.go_on, self.foreign = threading.Event(), False
         self.once: list[tuple[str, Refused]] = []
         self.lose: list[str] = []
+        self.meanwhile: list[tuple[str, Callable[[], object]]] = []
         self.modes: dict[str, Any] = {}
         self.sent = 0  # bytes of object data
         self.lock = threading.RLock()
@@ -188,6 +190,9 @@ class Request(BaseHTTPRequestHandler):
                 if fault := next((f for f in c.once if re.search(f[0], f"{self.command} {self.path}")), None):
                     c.once.remove(fault)
                     raise fault[1]
+                if event := next((m for m in c.meanwhile if re.search(m[0], f"{self.command} {self.path}")), None):
+                    c.meanwhile.remove(event)
+                    event[1]()
                 self.serve()
             if self.later is not None:
                 self.send(*self.later)
@@ -220,6 +225,11 @@ class Request(BaseHTTPRequestHandler):
         if name not in self.cloud.buckets:
             raise Refused(404, code)
         return self.cloud.buckets[name]
+
+    def check_condition(self, old: Blob | None, quote: str, code: str) -> None:
+        match = self.headers.get("If-Match")
+        if (self.headers.get("If-None-Match") == "*" and old) or (match and (not old or match != quote + old.etag + quote)):
+            raise Refused(412, code)
 
     def tagging(self, blob: Blob, root: str) -> None:
         """Reads or replaces the tags, for which S3 and Azure have the same document."""

@@ -165,6 +165,9 @@ class Gcs(Request):
         self.store(bucket, told, data)
 
     def store(self, bucket: str, told: dict[str, Any], data: bytes) -> None:
+        old = self.cloud.buckets[bucket].get(told["name"])
+        if self.query.get("ifGenerationMatch") not in (None, str(old.version if old else 0)):  # a session's URL repeats it
+            raise Refused(412, "conditionNotMet")
         if len(data) < 400_000 and told["crc32c"] != b64(crc32c(data).to_bytes(4, "big")):  # this one is slow
             raise Refused(400, "Provided CRC32C does not match")
         headers = {k: told[m] for k, m in CONTENT.items() if m in told}
@@ -192,9 +195,10 @@ class Gcs(Request):
             if len(have) < size:
                 self.answer(308, b"", {"Range": f"bytes=0-{len(have) - 1}"} if have else {})
                 return
-            told = json.loads(c.uploads.pop(upload)["resource"])
-            c.marks[upload] = told["name"]
+            told = json.loads(c.uploads[upload]["resource"])
             self.store(bucket, told, have)
+            del c.uploads[upload]
+            c.marks[upload] = told["name"]
 
     def of_xml(self, blobs: dict[str, Blob], name: str) -> None:
         if name not in blobs:

@@ -98,6 +98,8 @@ class Oci(Request):
         return ({k[9:]: v for k, v in lower.items() if k.startswith("opc-meta-")}, {k: lower[k] for k in CONTENT if k in lower})
 
     def of_object(self, bucket: str, blobs: dict[str, Blob], name: str) -> None:
+        if self.command == "PUT" or name in blobs:
+            self.check_condition(blobs.get(name), "", "IfMatchFailed")
         if self.command == "PUT":
             meta, headers = self.sent(dict(self.headers.items()))
             blob = self.cloud.put(bucket, name, Blob(self.body, meta, headers, self.check_md5("UnmatchedContentMD5")))
@@ -111,8 +113,6 @@ class Oci(Request):
             return
         b = blobs[name]
         md5 = {"content-md5": b64(b.md5)} if b.md5 else {"opc-multipart-md5": "x-2"}
-        if self.headers.get("If-Match", b.etag) != b.etag:
-            raise Refused(412, "IfMatchFailed")
         self.give(b.data, {"etag": b.etag, "storage-tier": "InfrequentAccess", "last-modified": b.date, **md5, **b.headers, **{f"opc-meta-{k}": v for k, v in b.meta.items()}})
 
     def of_upload(self, bucket: str, name: list[str]) -> None:
@@ -132,6 +132,7 @@ class Oci(Request):
             del c.uploads[upload]
             self.answer(204)
         else:
+            self.check_condition(c.buckets[bucket].get(name[0]), "", "IfMatchFailed")
             wanted = json.loads(self.body)["partsToCommit"]
             parts, (meta, headers) = c.uploads.pop(upload), c.pending.pop(upload)
             assert all(hashlib.md5(parts[str(p["partNum"])], usedforsecurity=False).hexdigest() == p["etag"] for p in wanted)

@@ -402,7 +402,7 @@ def command_line(s: Place) -> None:
     assert "no usable credentials for azure" in orlop("ls", "az://line", code=3)
 
 
-TESTS = {"aws": (*coherence.ALL, adapts, disabled, counted, idle_copy, downloads, options, blob_by_get, requester_pays, empty_pages, unordered, odd_names, error_in_200, other_region, transcoded),
+TESTS = {"aws": (*coherence.ALL, coherence.odd_conditions, adapts, disabled, counted, idle_copy, downloads, options, blob_by_get, requester_pays, empty_pages, unordered, odd_names, error_in_200, other_region, transcoded),
          "azure": (*coherence.ALL, coherence.versions, evicted_checksum, foreign_blocks, skipping, lake, container_sas),
          "gcp": (*coherence.ALL, coherence.versions, busy_token_service, resumed, reasons, object_roles, requester_pays, command_line),
          "oci": coherence.ALL}
@@ -418,6 +418,7 @@ def run(provider: str, seed: int, only: list[str] | None = None) -> None:
             s.cloud.calm()
             test(s)
             assert not s.cloud.once and not s.cloud.lose and not s.cloud.problems, (s.cloud.once, s.cloud.lose, s.cloud.problems[:5])
+            assert not s.cloud.meanwhile, s.cloud.meanwhile
             print(f"{provider}: {test.__name__}", flush=True)
     finally:
         s.close()

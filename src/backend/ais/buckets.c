@@ -158,10 +158,11 @@ static struct err *get(struct backends *be, const struct bucket *b, struct str n
         return range == NULL || c.head.p != NULL ? open_object(&c, a, ret, ret_body) : err_static(ERR_NO_MEMORY);
 }
 
-static struct err *remove_object(struct backends *be, const struct bucket *b, struct str name)
+static struct err *remove_object(struct backends *be, const struct bucket *b, struct str name, struct cloud_condition *condition)
 {
         AUTO_REPLY struct http_reply *r = NULL;
         AUTO_ARENA struct arena a;
+        (void)condition; /* the AIStore API has none */
         arena_init(&a, 1024, 0);
         return ais_send(&(struct ais_call){ .be = be, .bucket = b, .method = "DELETE", .key = name }, &a, &r);
 }

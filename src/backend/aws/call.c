@@ -210,10 +210,11 @@ static void read_refusal(struct http_reply *r, struct arena *a, struct refusal *
         err_free(e); /* a HEAD has no document, and others may say it otherwise */
 }
 
-/* Refusals of status 400 that botocore tries again, too. */
+/* Refusals of status 400 and 409 that ask for another attempt. */
 static bool is_passing(const struct refusal *r)
 {
-        return str_eq(r->code, STR("RequestTimeout")) || str_eq(r->code, STR("SlowDown"));
+        return str_eq(r->code, STR("RequestTimeout")) || str_eq(r->code, STR("SlowDown")) ||
+               str_eq(r->code, STR("ConditionalRequestConflict"));
 }
 
 static struct err *refused(const struct cloud_call *c, int status, const struct refusal *r)
@@ -261,6 +262,8 @@ static struct err *send_to(const struct cloud_call *c, struct place *p, struct a
         if (http_is_redirect(status))
                 *ret_next = str_arena(a, http_reply_header(*ret, STR("Location")));
         read_refusal(*ret, a, &why);
+        if (c->condition != NULL)
+                c->condition->unsupported = status == 501 || str_eq(why.code, STR("NotImplemented"));
         *ret_again = cloud_patience(*ret);
         http_reply_close(*ret);
         ret_again->again |= is_passing(&why) || renewed(c, p, status, &why) ||

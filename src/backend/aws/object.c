@@ -95,12 +95,14 @@ struct err *aws_get(struct backends *be, const struct bucket *b, struct str name
         return open_object(&c, a, ret, ret_body);
 }
 
-struct err *aws_delete(struct backends *be, const struct bucket *b, struct str name)
+struct err *aws_delete(struct backends *be, const struct bucket *b, struct str name, struct cloud_condition *condition)
 {
         AUTO_ARENA struct arena a;
         AUTO_REPLY struct http_reply *r = NULL;
         arena_init(&a, 4096, 0);
-        return aws_send(&(struct cloud_call){ .be = be, .bucket = b, .method = "DELETE", .key = name }, &a, &r);
+        struct cloud_call c = { .be = be, .bucket = b, .method = "DELETE", .key = name };
+        TRY(cloud_add_condition(&c, condition, "\"", &a));
+        return aws_send(&c, &a, &r);
 }
 
 /* ---- tags ---- */

@@ -127,6 +127,7 @@ struct err *aws_complete(struct backend_put *p, struct arena *a, struct backend_
         TRY(buf_err(&body));
         c.query = str_printf(&p->arena, "uploadId=" STR_FMT, STR_ARG(p->upload));
         c.body = buf_str(&body);
+        TRY(cloud_add_condition(&c, &p->condition, "\"", &p->arena));
         struct err *e = aws_ask(&c, &p->arena, "CompleteMultipartUploadResult", &root, &r);
         if (err_code(e) == ERR_NOT_FOUND)
                 return is_complete(p, a, ret, e);
@@ -155,6 +156,7 @@ struct err *aws_whole(struct backend_put *p, struct arena *a, struct backend_obj
         memcpy(h + 1, p->headers, p->nheaders * sizeof(h[0]));
         c.headers = h;
         c.nheaders = p->nheaders + 1;
+        TRY(cloud_add_condition(&c, &p->condition, "\"", &p->arena));
         TRY(aws_send(&c, &p->arena, &r));
         return aws_written(r, http_reply_header(r, STR("ETag")), p->headers, p->nheaders, a, ret);
 }

@@ -39,6 +39,7 @@ struct err *azure_whole(struct backend_put *p, struct arena *a, struct backend_o
         memcpy(h + 2, p->headers, p->nheaders * sizeof(h[0]));
         c.headers = h;
         c.nheaders = p->nheaders + 2;
+        TRY(cloud_add_condition(&c, &p->condition, "\"", &p->arena));
         TRY(azure_send(&c, &p->arena, &r));
         return written(p, r, md5, a, ret);
 }
@@ -101,6 +102,7 @@ struct err *azure_complete(struct backend_put *p, struct arena *a, struct backen
                 h[c.nheaders++] = (struct http_header){ STR("x-ms-blob-content-md5"),
                                                         str_base64(&p->arena, md5, sizeof(md5)) };
         }
+        TRY(cloud_add_condition(&c, &p->condition, "\"", &p->arena));
         TRY(azure_send(&c, &p->arena, &r));
         return written(p, r, hex, a, ret);
 }

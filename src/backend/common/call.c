@@ -52,6 +52,8 @@ struct err *cloud_exchange(const struct cloud_call *c, const struct cloud_try *t
         ret_again->silent = code == ERR_TIMEOUT;
         if (c->ret_unanswered != NULL && (e != NULL ? !body.failed : is_gateway_error(*ret)))
                 *c->ret_unanswered = true;
+        if (c->condition != NULL && e == NULL && http_reply_status(*ret) == 500) /* it can follow the change */
+                c->condition->unanswered = true;
         return ret_again->again ? err_recode(e, ERR_UNAVAILABLE, "the cloud at " STR_FMT " does not respond",
                                              STR_ARG(t->at.host)) : e;
 }

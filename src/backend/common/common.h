@@ -7,6 +7,7 @@
 #define LOG_FOLDER "backend"
 #include "backend/backend.h"
 #include "backend/common/outage.h"
+#include "backend/condition.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "base/xml.h"
@@ -58,6 +59,14 @@ struct backends {
 
 /* ---- what each kind of place is asked for ---- */
 
+/* The condition of a change, and what its attempts have shown. */
+struct cloud_condition {
+        struct backend_condition wanted;
+        bool unanswered;  /* an attempt may have taken effect */
+        bool unsupported; /* the store says so */
+        bool unquoted;    /* the ETag is sent without quotes */
+};
+
 /* A write under way. */
 struct backend_put {
         struct backends *be;
@@ -66,6 +75,7 @@ struct backend_put {
         struct str name;
         const struct backend_source *source;
         const struct backend_about *about;
+        struct cloud_condition condition;
         struct arena arena;
         struct http_header *headers; /* the object's */
         unsigned nheaders;
@@ -100,7 +110,8 @@ typedef struct err *backend_get_fn(struct backends *be, const struct bucket *b, 
                                    const struct backend_range *range, struct arena *a, struct backend_object *ret,
                                    struct http_reply **ret_body);
 /* NOT_FOUND: absent already. */
-typedef struct err *backend_delete_fn(struct backends *be, const struct bucket *b, struct str name);
+typedef struct err *backend_delete_fn(struct backends *be, const struct bucket *b, struct str name,
+                                      struct cloud_condition *condition);
 /* now: what the object is. */
 typedef struct err *backend_set_custom_fn(struct backends *be, const struct bucket *b,
                                           struct str name, const struct backend_object *now,
@@ -141,6 +152,10 @@ struct backend_ops {
 };
 /* Those of where a bucket lives. */
 const struct backend_ops *backend__ops_of(const struct bck *b);
+/* Compares the condition with the object as it is now. PRECONDITION. */
+MUST_CHECK struct err *backend__check_condition(struct backends *be, const struct bucket *b, struct str name, const struct cloud_condition *x);
+/* Whether to repeat a change, because the store has refused only the form of its condition. It can replace *e. True at most twice. */
+bool backend__adapt_condition(struct backends *be, const struct bucket *b, struct str name, struct cloud_condition *x, struct err **e);
 
 /* ---- call.c: requests ---- */
 
@@ -168,6 +183,7 @@ struct cloud_call {
         json_t **ret_json; /* json_decref() it */
         int *ret_status;   /* S3: of the last response; may be null */
         bool *ret_unanswered; /* as in struct backend_s3_call */
+        struct cloud_condition *condition; /* set by cloud_add_condition() */
 };
 /* How one try of it goes out. */
 struct cloud_try {
@@ -216,6 +232,11 @@ MUST_CHECK struct err *cloud_absent(const struct cloud_call *c, backend_bucket_h
 MUST_CHECK struct err *cloud_refusal(const struct cloud_call *c, enum err_code why, const char *who, int status, struct str code, struct str message);
 /* The code of an error for a status that no cloud means otherwise; NOT_FOUND for 404. */
 enum err_code cloud_code(int status);
+
+/* ---- condition.c ---- */
+
+/* Adds the condition to the request that makes a change visible. quote: as for cloud_range(). */
+MUST_CHECK struct err *cloud_add_condition(struct cloud_call *c, struct cloud_condition *x, const char *quote, struct arena *a);
 
 /* ---- list.c ---- */
 

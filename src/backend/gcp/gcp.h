@@ -84,6 +84,8 @@ backend_list_fn gcp_list;
 backend_head_fn gcp_head;
 backend_get_fn gcp_get;
 backend_delete_fn gcp_delete;
+/* The query of a change, followed by its condition. A resumable upload is checked again when it completes. */
+MUST_CHECK struct err *gcp_conditional_query(const char *query, const struct cloud_condition *x, struct arena *a, struct str *ret);
 backend_set_custom_fn gcp_set_custom;
 backend_step_fn gcp_put_describe, gcp_start, gcp_abort;
 backend_end_fn gcp_complete, gcp_whole;

@@ -127,13 +127,22 @@ struct err *gcp_get(struct backends *be, const struct bucket *b, struct str name
         return backend__opened(r, e, ret, ret_body);
 }
 
-struct err *gcp_delete(struct backends *be, const struct bucket *b, struct str name)
+struct err *gcp_conditional_query(const char *query, const struct cloud_condition *x, struct arena *a, struct str *ret)
+{
+        struct str generation = x->wanted.kind == BACKEND_IF_SAME ? pairs_get(x->wanted.object.custom, STR("version")) : STR("0");
+        *ret = x->wanted.kind == BACKEND_IF_ANY ? str_of(query)
+                                                : str_printf(a, "%s%sifGenerationMatch=" STR_FMT, query, query[0] ? "&" : "", STR_ARG(generation));
+        return ret->p != NULL ? NULL : err_static(ERR_NO_MEMORY);
+}
+
+struct err *gcp_delete(struct backends *be, const struct bucket *b, struct str name, struct cloud_condition *condition)
 {
         AUTO_ARENA struct arena a;
         AUTO_REPLY struct http_reply *r = NULL;
         arena_init(&a, 4096, 0);
         struct cloud_call c = { .be = be, .bucket = b, .method = "DELETE", .key = name,
                                 .path = gcp_json_path(b, name, &a) };
+        TRY(gcp_conditional_query("", condition, &a, &c.query));
         return gcp_send(&c, &a, &r);
 }
 

@@ -110,13 +110,14 @@ struct err *gcp_whole(struct backend_put *p, struct arena *a, struct backend_obj
         struct framed f = { p->source, buf_str(&before), str_printf(&p->arena, "\r\n--" STR_FMT "--\r\n", STR_ARG(boundary)) };
         struct backend_source body = { f.before.n + p->source->size + f.behind.n, read_framed, &f };
         c.path = upload_path(p, &p->arena);
-        c.query = STR("uploadType=multipart");
+        TRY(gcp_conditional_query("uploadType=multipart", &p->condition, &p->arena, &c.query));
         c.headers = &type;
         c.nheaders = 1;
         c.source = &body;
         c.length = body.size;
         if (f.behind.p == NULL || type.value.p == NULL)
                 return err_static(ERR_NO_MEMORY);
+        TRY(cloud_add_condition(&c, &p->condition, NULL, &p->arena));
         TRY(gcp_ask(&c, &p->arena, &o));
         return gcp_describe(o, a, ret);
 }
@@ -139,7 +140,7 @@ static struct err *open_session(struct backend_put *p)
                 return err_static(ERR_NO_MEMORY);
         TRY(write_resource(p, &body));
         c.path = upload_path(p, &p->arena);
-        c.query = STR("uploadType=resumable");
+        TRY(gcp_conditional_query("uploadType=resumable", &p->condition, &p->arena, &c.query));
         c.headers = h;
         c.nheaders = ARRAY_LEN(h);
         c.body = buf_str(&body);

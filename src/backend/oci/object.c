@@ -57,11 +57,12 @@ struct err *oci_get(struct backends *be, const struct bucket *b, struct str name
         return open_object(&c, a, ret, ret_body);
 }
 
-struct err *oci_delete(struct backends *be, const struct bucket *b, struct str name)
+struct err *oci_delete(struct backends *be, const struct bucket *b, struct str name, struct cloud_condition *condition)
 {
         AUTO_ARENA struct arena a;
         AUTO_REPLY struct http_reply *r = NULL;
         arena_init(&a, 4096, 0);
         struct cloud_call c = { .be = be, .bucket = b, .method = "DELETE", .key = name, .path = oci_path(b, "/o", name, &a) };
+        TRY(cloud_add_condition(&c, condition, "", &a));
         return oci_send(&c, &a, &r);
 }

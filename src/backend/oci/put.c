@@ -45,6 +45,7 @@ struct err *oci_whole(struct backend_put *p, struct arena *a, struct backend_obj
         memcpy(h + 1, p->headers, p->nheaders * sizeof(h[0]));
         c.headers = h;
         c.nheaders = p->nheaders + 1;
+        TRY(cloud_add_condition(&c, &p->condition, "", &p->arena));
         TRY(oci_send(&c, &p->arena, &r));
         return written(p, r, a, ret);
 }
@@ -137,6 +138,7 @@ struct err *oci_complete(struct backend_put *p, struct arena *a, struct backend_
         TRY(buf_err(&body));
         c.query = str_printf(&p->arena, "uploadId=" STR_FMT, STR_ARG(p->upload));
         c.body = buf_str(&body);
+        TRY(cloud_add_condition(&c, &p->condition, "", &p->arena));
         TRY(oci_send(&c, &p->arena, &r));
         return written(p, r, a, ret);
 }

@@ -7,6 +7,7 @@
  * old is left to be served, and the next reader asks the cloud. The step is made inside the gate of the epoch, so that the next owner does not ask too early. */
 #include "flow/cloud/object.h"
 
+#include "backend/condition.h"
 #include "base/log.h"
 #include "flow/cloud/arrival.h"
 #include "flow/cloud/cache.h"
@@ -137,13 +138,15 @@ static struct err *enter_uncached(struct node *n, const struct bucket *b, struct
         }
 }
 
-/* Whether the condition of a write holds, while nobody else writes. */
-static struct err *judge(struct node *n, const struct bucket *b, struct str name, const struct obj_cond *cond, struct arena *a)
+/* Checks the condition of a change under the key's claim. *ret is the same for the cloud, which other programs write to. */
+static struct err *judge(struct node *n, const struct bucket *b, struct str name, const struct obj_cond *cond, struct arena *a,
+                         struct backend_condition *ret)
 {
-        struct backend_object there;
+        struct backend_object there = { .size = 0 };
         struct obj_meta here;
         struct err *e = NULL;
         bool holds = true;
+        *ret = (struct backend_condition){ .kind = BACKEND_IF_ANY };
         switch (cond->kind) {
         case COND_NONE:
                 return NULL;
@@ -154,7 +157,9 @@ static struct err *judge(struct node *n, const struct bucket *b, struct str name
                 break;
         case COND_STAMP:
                 e = flow__cache_head(n, b, name, a, &here);
-                holds = e == NULL && stamp_cmp(here.stamp, cond->stamp) == 0;
+                if (e == NULL)
+                        e = backend_head(n->backends, b, name, a, &there);
+                holds = e == NULL && stamp_cmp(here.stamp, cond->stamp) == 0 && flow__is_copy_of(&here, &there);
                 break;
         case COND_CKSUM:
                 e = backend_head(n->backends, b, name, a, &there);
@@ -167,6 +172,8 @@ static struct err *judge(struct node *n, const struct bucket *b, struct str name
         }
         if (e != NULL && e->code != ERR_NOT_FOUND)
                 return e;
+        if (cond->kind != COND_PRESENT)
+                *ret = (struct backend_condition){ e == NULL ? BACKEND_IF_SAME : BACKEND_IF_ABSENT, there };
         err_free(e);
         return holds ? NULL : err_static(ERR_PRECONDITION);
 }
@@ -207,6 +214,7 @@ struct err *flow__cloud_commit(struct node *n, const struct bucket *b, struct st
         struct backend_source source = { store_put_size(put), read_put, put };
         struct backend_about about = { attrs->custom, attrs->cksum_type, attrs->cksum };
         struct backend_put *there = NULL;
+        struct backend_condition condition;
         int64_t begun = clock_mono_ns();
         struct flow_claim claim;
         struct err *e = flow__claim(n, b->bid | BID_CLOUD, name, clock_mono_ns() + CLAIM_WAIT_NS, &claim);
@@ -214,7 +222,7 @@ struct err *flow__cloud_commit(struct node *n, const struct bucket *b, struct st
                 store_put_abort(put);
                 return e;
         }
-        e = judge(n, b, name, &attrs->cond, a);
+        e = judge(n, b, name, &attrs->cond, a, &condition);
         if (e == NULL)
                 e = flow_resolve_tags(n, b, name, a, &about.custom, NULL);
         if (e == NULL)
@@ -222,7 +230,7 @@ struct err *flow__cloud_commit(struct node *n, const struct bucket *b, struct st
         if (e == NULL)
                 e = flow__check_cloud_since(n, b, name, &attrs->cond, &w->data, a);
         if (e == NULL)
-                e = backend_put_begin(n->backends, b, name, &source, &about, &there);
+                e = backend_put_begin_if(n->backends, b, name, &source, &about, &condition, &there);
         if (e == NULL)
                 e = commit_both(n, b, name, there, w, a);
         else
@@ -240,17 +248,18 @@ struct flow_cloud_change {
         struct node *node;
         struct flow_claim claim;
         struct gate_pass pass;
+        struct arena arena;
+        struct backend_condition condition;
 };
 
 static struct err *open_gate(struct flow_cloud_change *c, const struct bucket *b, const struct obj_cond *cond)
 {
-        AUTO_ARENA struct arena a;
         struct node *n = c->node;
         struct str name = c->claim.name;
-        arena_init(&a, 4096, 0);
+        arena_init(&c->arena, 4096, 0);
         if (cond != NULL) {
-                TRY(judge(n, b, name, cond, &a));
-                TRY(flow__check_cloud_since(n, b, name, cond, NULL, &a));
+                TRY(judge(n, b, name, cond, &c->arena, &c->condition));
+                TRY(flow__check_cloud_since(n, b, name, cond, NULL, &c->arena));
         }
         return enter_uncached(n, b, name, &c->pass, NULL);
 }
@@ -259,6 +268,7 @@ static struct err *open_gate(struct flow_cloud_change *c, const struct bucket *b
 static struct err *end_change(struct flow_cloud_change *c, struct err *e)
 {
         flow__unclaim(c->node, &c->claim);
+        arena_fini(&c->arena);
         free(c);
         return e;
 }
@@ -299,7 +309,7 @@ struct err *flow__cloud_delete(struct node *n, const struct bucket *b, struct st
         struct flow_cloud_change *c;
         TRY(flow_note_cloud_delete(n, b));
         TRY(begin_change(n, b, name, cond, &c));
-        return flow_cloud_change_end(c, backend_delete(n->backends, b, name));
+        return flow_cloud_change_end(c, backend_delete_if(n->backends, b, name, &c->condition));
 }
 
 /* ---- metadata alone ---- */
