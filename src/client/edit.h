@@ -19,6 +19,11 @@ enum orlop_code client_edit_probe(struct orlop *h, const struct orlop_bucket *b)
 enum orlop_code client_edit(struct orlop *h, const struct orlop_bucket *b, const char *object,
                             const struct client_edit *edit, const struct orlop_source *body,
                             struct orlop_info *ret_info, struct orlop_error *ret_error);
+/* As orlop_rename(). A condition is an ETag from orlop_head(), or null; `to_is` can also be EDIT_ABSENT.
+ * With `from_is`, ret_info gets the ETag that the rename gave the object. */
+enum orlop_code client_rename(struct orlop *h, const struct orlop_bucket *b, const char *from,
+                              const char *from_is, const char *to, const char *to_is,
+                              struct orlop_info *ret_info, struct orlop_error *ret_error);
 /* As orlop_upload_part(). The server verifies `cksum`, unless it is null. */
 enum orlop_code client_upload_part(struct orlop_upload *u, unsigned number,
                                    const struct orlop_source *body, const char *cksum,

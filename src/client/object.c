@@ -1,6 +1,7 @@
 /* client/object.c: whole objects except reading them (get.c) and writing them in pieces (upload.c). */
 #include <string.h>
 
+#include "client/edit.h"
 #include "client/priv.h"
 
 static void object_request(struct client_request *rq, const char *method, const struct orlop_bucket *b, const char *object)
@@ -91,14 +92,28 @@ enum orlop_code orlop_remove(struct orlop *h, const struct orlop_bucket *b, cons
         return client__do(h, &rq, NULL, NULL, ret_error);
 }
 
-enum orlop_code orlop_rename(struct orlop *h, const struct orlop_bucket *b, const char *from, const char *to, struct orlop_error *ret_error)
+enum orlop_code client_rename(struct orlop *h, const struct orlop_bucket *b, const char *from, const char *from_is, const char *to,
+                              const char *to_is, struct orlop_info *ret_info, struct orlop_error *ret_error)
 {
         AUTO_REQUEST struct client_request rq;
+        AUTO_REPLY struct http_reply *r = NULL;
         AUTO_BUF struct buf body = BUF_INIT;
         object_request(&rq, "POST", b, from);
+        if (from_is)
+                client__query_add(&rq, "from-if", from_is);
+        if (to_is)
+                client__query_add(&rq, "to-if", to_is);
         client__envelope(&body, "rename-obj", to, NULL);
         rq.body = buf_str(&body);
-        return client__do(h, &rq, NULL, NULL, ret_error);
+        enum orlop_code code = client__do(h, &rq, NULL, &r, ret_error);
+        if (!code && from_is)
+                client__info(r, ret_info);
+        return code;
+}
+
+enum orlop_code orlop_rename(struct orlop *h, const struct orlop_bucket *b, const char *from, const char *to, struct orlop_error *ret_error)
+{
+        return client_rename(h, b, from, NULL, to, NULL, NULL, ret_error);
 }
 
 /* `ret` null: the server is not asked to leave anything out. */

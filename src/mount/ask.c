@@ -179,20 +179,26 @@ bool mount__same(const struct facts *a, const struct facts *b)
         return a->version == b->version || !a->version || !b->version;
 }
 
+bool mount__is_cloud(const struct mount *m)
+{
+        return strcmp(m->o.bucket.provider, "ais") != 0;
+}
+
 bool mount__is_ambiguous(const struct mount *m, const struct facts *facts)
 {
-        return !facts->cksum && facts->size > 0 && strcmp(m->o.bucket.provider, "ais") == 0;
+        return !facts->cksum && facts->size > 0 && !mount__is_cloud(m);
 }
 
 bool mount__unchanged(const struct mount *m, const struct facts *old, const struct facts *now)
 {
         if (!mount__same(old, now))
                 return false;
-        if (!mount__is_ambiguous(m, old) && !mount__is_ambiguous(m, now))
+        if (old->size == 0 || (old->cksum && now->cksum))
                 return true;
         if (old->etag && now->etag && old->path == now->path)
                 return old->etag == now->etag;
-        return now->exact_time || !old->exact_time; /* a write drops the stored time */
+        /* A write drops the stored time. A cloud's listings lack it. */
+        return now->exact_time || !old->exact_time || mount__is_cloud(m);
 }
 
 bool mount__is_result(const struct facts *object, const struct facts *sent)

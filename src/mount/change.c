@@ -1,10 +1,7 @@
-/* mount/change.c: creating folders, setting times, removing and renaming. */
+/* mount/change.c: creating folders, setting times and removing. */
 #include <string.h>
 
 #include "mount/priv.h"
-#include "os/crew.h"
-
-#define AT_ONCE 16u
 
 static int remove_object(struct mount *m, const char *path)
 {
@@ -14,23 +11,6 @@ static int remove_object(struct mount *m, const char *path)
                 error = mount__errno(orlop_remove(m->h, &m->o.bucket, path, NULL));
         while (mount__again(m, &p, &error));
         return error == ENOENT && p.failures > 0 ? 0 : error;
-}
-
-static int rename_object(struct mount *m, const char *from, const char *to,
-                         const struct facts *facts)
-{
-        struct backoff p = { .failures = 0 };
-        struct facts now;
-        int error;
-        do
-                error = mount__errno(orlop_rename(m->h, &m->o.bucket, from, to, NULL));
-        while (mount__again(m, &p, &error));
-        if (error == ENOENT && p.failures > 0 && mount__head(m, to, &now, NULL) == 0 &&
-            mount__same(&now, facts))
-                error = 0; /* only the response was lost */
-        if (!error && !facts->exact_time && mount__store_time(m, to, facts->mtime_ns) != 0)
-                mount__say(m, "%s was renamed, but its modification time could not be kept", to);
-        return error == ENOTSUP ? EXDEV : error; /* then mv copies */
 }
 
 /* ---- folders ---- */
@@ -80,8 +60,7 @@ int mount_mkdir(struct mount *m, struct mount_inode *folder, const char *leaf,
         return *ret ? 0 : ENOMEM;
 }
 
-/* Gives a folder a marker before it loses its last objects. The caller has claimed a name in it. */
-static void preserve(struct mount *m, struct mount_inode *folder, unsigned leaving)
+void mount__preserve(struct mount *m, struct mount_inode *folder, unsigned leaving)
 {
         struct path path;
         unsigned objects;
@@ -100,7 +79,7 @@ static void preserve(struct mount *m, struct mount_inode *folder, unsigned leavi
                 mount__note(m, folder->name, NOTE_LOCAL_FOLDER);
 }
 
-static int remove_empty_folder(const struct claim *c)
+int mount__remove_empty_folder(const struct claim *c)
 {
         struct path marker;
         unsigned objects;
@@ -121,8 +100,8 @@ int mount_rmdir(struct mount *m, struct mount_inode *folder, const char *leaf)
         int error = mount__claim_in(m, folder, leaf, CLAIM_EXCLUSIVE, &c);
         if (error)
                 return error;
-        preserve(m, folder, 1);
-        error = remove_empty_folder(&c);
+        mount__preserve(m, folder, 1);
+        error = mount__remove_empty_folder(&c);
         LOCK_SCOPE(&m->lock);
         if (!error)
                 mount__name_remove(m, c.name);
@@ -164,6 +143,8 @@ int mount_set_time(struct mount *m, struct mount_inode *inode, int64_t mtime_ns)
         if (!local) {
                 inode->stored.mtime_ns = mtime_ns;
                 inode->stored.exact_time = true;
+                if (mount__is_cloud(m)) /* new metadata can change the ETag there */
+                        inode->stored.etag = 0;
         }
         return 0;
 }
@@ -184,7 +165,7 @@ int mount_unlink(struct mount *m, struct mount_inode *folder, const char *leaf)
                           c.name->note == NOTE_NONE;
         mutex_unlock(&m->lock);
         if (!never_sent) {
-                preserve(m, folder, 1);
+                mount__preserve(m, folder, 1);
                 error = remove_object(m, c.path.text);
         }
         if (error && !(error == ENOENT && known))
@@ -192,188 +173,4 @@ int mount_unlink(struct mount *m, struct mount_inode *folder, const char *leaf)
         LOCK_SCOPE(&m->lock);
         mount__name_remove(m, c.name);
         return 0;
-}
-
-/* ---- renaming ---- */
-
-struct moving {
-        struct mount *m;
-        const char *from, *to;
-        struct moved {
-                char *suffix; /* begins with a slash */
-                struct facts facts;
-        } * v;
-        size_t n, cap;
-        atomic_size_t next;
-        atomic_int error;
-};
-
-static bool add(void *arg, const struct orlop_entry *e)
-{
-        struct moving *x = arg;
-        const char *suffix = e->name + strlen(x->from);
-        if (x->n == x->cap) {
-                struct moved *v = realloc(x->v, (2 * x->cap + 64) * sizeof(*v));
-                if (!v)
-                        return false;
-                x->v = v;
-                x->cap = 2 * x->cap + 64;
-        }
-        if (strlen(x->to) + strlen(suffix) > ORLOP_OBJECT_MAX)
-                x->error = ENAMETOOLONG;
-        x->v[x->n] = (struct moved){ strdup(suffix), mount__facts_listed(e) };
-        return x->v[x->n++].suffix != NULL;
-}
-
-static void clear(struct moving *x)
-{
-        while (x->n > 0)
-                free(x->v[--x->n].suffix);
-}
-
-static void move_some(void *arg)
-{
-        struct moving *x = arg;
-        for (size_t i; !x->error && (i = x->next++) < x->n;) {
-                struct path from, to;
-                bool fits = mount__join(&from, x->from, x->v[i].suffix) &&
-                            mount__join(&to, x->to, x->v[i].suffix);
-                int error = fits ? rename_object(x->m, from.text, to.text, &x->v[i].facts)
-                                 : ENAMETOOLONG;
-                if (error)
-                        x->error = error;
-        }
-}
-
-static int rename_folder(const struct claim *from, const struct claim *to)
-{
-        struct mount *m = from->m;
-        struct moving x = { .m = m, .from = from->path.text, .to = to->path.text };
-        struct backoff p = { .failures = 0 };
-        struct path prefix;
-        int error = mount__join(&prefix, x.from, "/") ? remove_empty_folder(to) : ENAMETOOLONG;
-        if (error)
-                return error;
-        do {
-                clear(&x);
-                error = mount__errno(orlop_list(m->h, &m->o.bucket, prefix.text, NULL,
-                                                ORLOP_LIST_RECURSIVE | ORLOP_LIST_CONTENT, add, &x,
-                                                NULL));
-        } while (mount__again(m, &p, &error));
-        if (!error)
-                crew_run("rename", (unsigned)MIN(x.n + 1, AT_ONCE), move_some, &x);
-        clear(&x);
-        free(x.v);
-        return error ? error : x.error;
-}
-
-static int store_if_dirty(struct file *f, const char *path)
-{
-        return f->state == FILE_DIRTY ? mount__store(f, path) : 0;
-}
-
-/* A rename usually publishes a finished file or folder. After a failed save it would publish old or missing data. */
-static int check_saved(const struct claim *c)
-{
-        struct path path;
-        LOCK_SCOPE(&c->m->lock);
-        LIST_FOREACH (l, &c->m->notes) {
-                const struct name *name = LIST_ENTRY(l, struct name, in_notes);
-                if (name->note == NOTE_FAILED_SAVE && mount__is_within(name, c->name) &&
-                    mount__path(c->m, name, &path) == 0) {
-                        mount__say(c->m,
-                                   "%s was not renamed, because the last save of %s failed: write "
-                                   "that file again, or touch and delete it",
-                                   c->path.text, path.text);
-                        return EIO;
-                }
-        }
-        return 0;
-}
-
-/* After the rename, nothing would show that another client had replaced the object. */
-static int check_before_rename(struct file *f, const char *path)
-{
-        struct facts *stored = &f->inode->stored;
-        if (stored->cksum || stored->size == 0 || !path[0])
-                return 0;
-        int error = mount__identify(f->m, path, stored);
-        if (error != ESTALE)
-                return error;
-        LOCK_SCOPE(&f->m->lock);
-        stored->unmatched = true;
-        mount__outdate(f->inode);
-        return 0;
-}
-
-static int follow_rename(struct file *f, const char *path)
-{
-        struct facts *stored = &f->inode->stored, now;
-        if (f->draft.upload) { /* it was refused, and would complete under the old name */
-                LOCK_SCOPE(&f->m->lock);
-                f->error = EIO;
-                mount__step_locked(f, EVENT_WRITE_FAILED);
-        }
-        /* Without a checksum, a rename changes what identifies the data. */
-        if (stored->cksum || stored->unmatched || mount__head(f->m, path, &now, NULL) != 0)
-                return 0;
-        LOCK_SCOPE(&f->m->lock);
-        if (f->inode->name->inode == f->inode && now.kind == stored->kind &&
-            now.size == stored->size) {
-                *stored = now;
-                mount__content_drop_locked(f);
-        }
-        return 0;
-}
-
-static int describe(const struct claim *c, struct facts *ret)
-{
-        struct mount_inode *inode;
-        int error = mount__resolve(c, &inode);
-        if (error)
-                return error;
-        LOCK_SCOPE(&c->m->lock);
-        *ret = inode->stored;
-        mount__unref(c->m, inode, 1);
-        return 0;
-}
-
-static int prepare_rename(const struct claim *from, const struct claim *to, bool keep,
-                          struct facts *ret)
-{
-        int error = keep ? describe(to, ret) : ENOENT;
-        if (error != ENOENT)
-                return error ? error : EEXIST;
-        error = mount__check_new(to);
-        if (!error)
-                error = mount__each_file(from, store_if_dirty);
-        if (!error)
-                error = mount__each_file(from, check_before_rename);
-        if (!error)
-                error = describe(from, ret);
-        if (!error)
-                error = check_saved(from);
-        return error || ret->kind == KIND_FOLDER ? error : mount__each_file(to, mount__retain);
-}
-
-int mount_rename(struct mount *m, struct mount_inode *from, const char *leaf,
-                 struct mount_inode *to, const char *new_leaf, bool keep)
-{
-        struct facts facts = { .size = 0 };
-        AUTO_CLAIM struct claim old, new;
-        int error = mount__claim_pair(m, from, leaf, to, new_leaf, &old, &new);
-        if (!error)
-                error = prepare_rename(&old, &new, keep, &facts);
-        if (error)
-                return error;
-        if (from != to)
-                preserve(m, from, facts.kind == KIND_FOLDER ? ORLOP_FEW : 1);
-        error = facts.kind == KIND_FOLDER ? rename_folder(&old, &new)
-                                          : rename_object(m, old.path.text, new.path.text, &facts);
-        if (error)
-                return error;
-        mutex_lock(&m->lock);
-        mount__name_move(m, old.name, new.name);
-        mutex_unlock(&m->lock);
-        return mount__each_file(&old, follow_rename);
 }

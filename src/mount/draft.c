@@ -22,22 +22,27 @@ int mount__draft_recall(struct file *f, const char *path, uint64_t start, uint64
         return path[0] ? mount__store(f, path) : EIO;
 }
 
-static void empty(struct file *f)
+/* A program that rewrites a file under a lock expects that nobody else has written it, so that save is conditional. */
+int mount__draft_empty(struct file *f, bool lockable)
 {
         bool creates = f->draft.intent == DRAFT_CREATES;
+        enum locks locks =
+                mount__locks(f->m, f->inode->name, lockable ? NULL : f, &f->inode->stored);
+        if (locks == LOCKS_STALE)
+                return ESTALE;
         mount__draft_reset(f);
+        f->was_locked = locks == LOCKS_HELD;
         f->draft.keep = 0;
-        f->draft.intent = creates ? DRAFT_CREATES : DRAFT_REPLACES;
+        f->draft.intent = creates ? DRAFT_CREATES : f->was_locked ? DRAFT_EDITS : DRAFT_REPLACES;
         changed(f, 0, EVENT_EMPTIED);
+        return 0;
 }
 
 int mount__draft_resize(struct file *f, const char *path, uint64_t size)
 {
         struct draft *d = &f->draft;
-        if (size == 0) {
-                empty(f);
-                return 0;
-        }
+        if (size == 0)
+                return mount__draft_empty(f, true);
         if (size > FILE_MAX)
                 return EFBIG;
         if (f->state == FILE_BROKEN)
@@ -76,8 +81,9 @@ static int write_once(const struct mount_handle *h, const char *p, size_t n, uin
                 return ENOMEM;
         /* For "> file", a shell closes a duplicate of the descriptor first, which stores the empty file. */
         if (d->intent == DRAFT_APPENDS && !(h->flags & O_APPEND && at == f->inode->size))
-                d->intent =
-                        h->flags & O_TRUNC && f->inode->size == 0 ? DRAFT_REPLACES : DRAFT_EDITS;
+                d->intent = h->flags & O_TRUNC && f->inode->size == 0 && !f->was_locked
+                                    ? DRAFT_REPLACES
+                                    : DRAFT_EDITS;
         changed(f, MAX(f->inode->size, at + n), EVENT_WRITTEN);
         return 0;
 }

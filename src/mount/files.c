@@ -138,14 +138,15 @@ static int open_emptied(const struct mount_handle *h, const char *path)
         bool only_read =
                 f->readers > reads(h->flags) && f->state == FILE_CLEAN && f->inode->size > 0;
         mutex_lock(&f->m->lock);
+        bool lockable = f->refs > 1;
         LIST_FOREACH (l, &f->handles) {
                 const struct mount_handle *other = LIST_ENTRY(l, struct mount_handle, link);
                 if (other != h && writes(other->flags) && (!other->flushed || reads(other->flags)))
                         only_read = false;
         }
         mutex_unlock(&f->m->lock);
-        if (!only_read || !path[0] || (o->is_locked && o->is_locked(f->inode->number)))
-                return mount__draft_resize(f, path, 0);
+        if (!only_read || !path[0] || (o->is_locked && o->is_locked(f->inode->number, false)))
+                return mount__draft_empty(f, lockable);
         int error = mount__retain(f, path);
         return error ? error : ESTALE;
 }
@@ -388,7 +389,7 @@ void mount_close(struct mount_handle *h)
 int mount_symlink(struct mount *m, struct mount_inode *folder, const char *leaf, const char *target,
                   struct mount_inode **ret)
 {
-        if (strcmp(m->o.bucket.provider, "ais") != 0) /* a cloud's listings lack the metadata */
+        if (mount__is_cloud(m)) /* a cloud's listings lack the metadata */
                 return EPERM;
         struct mount_inode *inode = NULL;
         struct mount_handle *h = NULL;

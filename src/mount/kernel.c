@@ -71,16 +71,19 @@ bool kernel_interrupted(void *arg)
 }
 
 /* The list can skip an entry if other locks are released while it is read, so it is read several times. */
-bool kernel_is_locked(uint64_t number)
+bool kernel_is_locked(uint64_t number, bool exclusive)
 {
         char field[32];
         snprintf(field, sizeof(field), ":%llu ", (unsigned long long)number);
         for (unsigned i = 0; i < 3; i++) {
                 AUTO_BUF struct buf locks = BUF_INIT;
                 err_free(file_read_all(AT_FDCWD, "/proc/locks", 16 << 20, &locks));
-                const char *text = buf_cstr(&locks);
-                if (text && strstr(text, field))
-                        return true;
+                for (struct str rest = buf_str(&locks); rest.n > 0;) {
+                        struct str line = str_cut(&rest, '\n');
+                        if (memmem(line.p, line.n, field, strlen(field)) &&
+                            (!exclusive || memmem(line.p, line.n, " WRITE ", 7)))
+                                return true;
+                }
         }
         return false;
 }

@@ -32,8 +32,8 @@ struct mount_options {
         mode_t file_mode, folder_mode;
         /* Logs a message. Any thread. */
         void (*say)(const char *text);
-        /* Whether a program has locked the file with this inode number. May be null. */
-        bool (*is_locked)(uint64_t number);
+        /* Whether a program has locked the file with this inode number, or locked it exclusively. May be null. */
+        bool (*is_locked)(uint64_t number, bool exclusive);
 };
 /* Creates the file system, and checks that the bucket exists. */
 enum orlop_code mount_new(const struct mount_options *o, struct mount **ret,
@@ -68,8 +68,9 @@ int mount_readlink(struct mount *m, struct mount_inode *inode, char ret[static M
 int mount_rmdir(struct mount *m, struct mount_inode *folder, const char *leaf);
 /* Removes a file or a link. */
 int mount_unlink(struct mount *m, struct mount_inode *folder, const char *leaf);
-/* Renames a file, or a folder object by object. keep: EEXIST rather than replace.
- * EIO: the last save of the file, or of a file in the folder, failed. */
+/* Renames a file, or a folder object by object. keep: EEXIST rather than replace; EINVAL if the cluster is too old.
+ * EIO: the last save of the file, or of a file in the folder, failed; or only a part of the folder has moved.
+ * ESTALE: the file to replace is locked, and another client has written it. */
 int mount_rename(struct mount *m, struct mount_inode *from, const char *leaf,
                  struct mount_inode *to, const char *new_leaf, bool keep);
 
@@ -87,7 +88,7 @@ int mount_open_name(struct mount *m, struct mount_inode *folder, const char *lea
 int mount_read(struct mount_handle *h, void *p, size_t n, uint64_t offset, size_t *ret_n);
 /* Writes all n bytes. After a failure, the file is not stored unless it is emptied first. */
 int mount_write(struct mount_handle *h, const void *p, size_t n, uint64_t offset);
-/* Sets the size. */
+/* Sets the size. ESTALE, for 0: an older version is locked, and another client has written the file. */
 int mount_resize(struct mount_handle *h, uint64_t size);
 /* Stores the file's changes, for fsync(). ESTALE: they would erase another client's write. */
 int mount_sync(struct mount_handle *h);

@@ -497,6 +497,7 @@ static void test_change(void **state)
         from = at("c");
         file = at("c/deep/x");
         assert_int_equal(mount_rename(f.m, from, "a", from, "b", true), EEXIST);
+        assert_int_equal(mount_rename(f.m, from, "a", from, "free", true), EINVAL); /* the double has no conditions */
         assert_int_equal(mount_rename(f.m, from, "a", from, "b", false), 0);
         assert_stored("c/b", "1");
         assert_string_equal(names_in("c", text), "b deep/ ");

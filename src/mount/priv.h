@@ -103,7 +103,9 @@ struct file {
         enum file_state state;
         int error; /* of FILE_BROKEN */
         struct draft draft;
-        int retained_fd; /* a copy of the object, or -1 */
+        bool was_locked;      /* when it was last emptied, so it must not replace just any version */
+        struct facts renamed; /* rename.c: the object under its new name, if that is known */
+        int retained_fd;      /* a copy of the object, or -1 */
         /* content.c */
         struct list pieces;
         struct ranges delivered;
@@ -165,6 +167,8 @@ void mount__time_text(int64_t mtime_ns, char ret[static TIME_TEXT]);
 struct facts mount__facts_at(const struct orlop_info *info, const char *path);
 /* Whether both have the same data, as far as that can be known. */
 bool mount__same(const struct facts *a, const struct facts *b);
+/* Whether the bucket's objects are stored in a cloud. */
+bool mount__is_cloud(const struct mount *m);
 /* Whether a deleted and recreated object could have these facts too, except for its ETag and time. */
 bool mount__is_ambiguous(const struct mount *m, const struct facts *facts);
 /* As mount__same(), and the object was not recreated between `old` and `now`. */
@@ -248,6 +252,13 @@ int mount__resolve(const struct claim *c, struct mount_inode **ret);
 /* EINVAL: no object can have this name. */
 int mount__check_new(const struct claim *c);
 
+/* ---- change.c ---- */
+
+/* Gives a folder a marker before it loses its last objects. The caller has claimed a name in it. */
+void mount__preserve(struct mount *m, struct mount_inode *folder, unsigned leaving);
+/* Removes the marker of a claimed folder. ENOTEMPTY. */
+int mount__remove_empty_folder(const struct claim *c);
+
 /* ---- content.c: reading objects. Here and below, `path` is that of the caller's claim ---- */
 
 /* Checks that the server still has this version, and records its ETag there. ESTALE. */
@@ -270,6 +281,14 @@ int mount__each_file(const struct claim *c, int (*fn)(struct file *f, const char
 int mount__retain(struct file *f, const char *path);
 /* Frees a file that is still open when the mount ends. */
 void mount__file_abort(struct file *f);
+
+/* ---- locks.c ---- */
+
+enum locks { LOCKS_NONE, LOCKS_HELD, LOCKS_STALE };
+/* Whether programs have exclusive locks on the open files of an exclusively claimed name, except on `skipped`.
+ * LOCKS_STALE: the object, which is `now`, has data that such a program has not seen. Both may be null. */
+enum locks mount__locks(struct mount *m, const struct name *name, const struct file *skipped,
+                        const struct facts *now);
 
 /* ---- scratch.c ---- */
 
@@ -296,6 +315,8 @@ int mount__body_prepare(struct body *b);
 
 /* ---- draft.c ---- */
 
+/* Sets the size to 0. `lockable`: a program has had this inode open. ESTALE: see mount__locks(). */
+int mount__draft_empty(struct file *f, bool lockable);
 /* See mount_resize(). */
 int mount__draft_resize(struct file *f, const char *path, uint64_t size);
 /* See mount_write(). */

@@ -84,7 +84,7 @@ static int send_edit(struct storing *s, const struct facts *old, const struct cl
         if (!error)
                 error = mount__errno(client_edit(m->h, &m->o.bucket, s->path, edit,
                                                  &changes->source, &info, &s->why));
-        if (error == ENOTSUP)
+        if (error == ENOTSUP && !m->can_edit)
                 return rewrite(s, old, edit, changes);
         if (!error)
                 s->result = mount__facts_at(&info, s->path);
@@ -131,8 +131,9 @@ static int edit_once(struct storing *s)
         struct client_edit edit = { exists ? info.etag : EDIT_ABSENT, d->keep, f->inode->size,
                                     changes.cksum, s->custom };
         if (d->intent != DRAFT_APPENDS || now.kind == KIND_LINK) {
-                /* An edit can be repeated on its own result. */
-                if (same || mount__is_result(&now, &d->sent))
+                /* An edit can be repeated on its own result. An empty lock file may have been deleted. */
+                if (same || mount__is_result(&now, &d->sent) ||
+                    (d->intent == DRAFT_EDITS && f->inode->size == 0 && !exists))
                         return send_edit(s, &now, &edit, &changes);
                 str_copy(s->why.message, sizeof(s->why.message),
                          STR("another client has written or deleted it since it was opened"));

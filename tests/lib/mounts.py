@@ -29,7 +29,7 @@ def require_fuse():
 def mounted(url, bucket, *options):
     at = scratch("orlop-mount-")
     program = pathlib.Path(BINARY).with_name("orlop-mount")
-    command = [program, f"ais://{bucket}", at, f"--endpoint={url}", "--foreground", *options]
+    command = [program, bucket if "://" in bucket else f"ais://{bucket}", at, f"--endpoint={url}", "--foreground", *options]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=ENV) as p:
         try:
             assert "mounted" in p.stdout.readline()

@@ -1,6 +1,7 @@
 /* api/objects/change.c: what changes an object without writing content: delete, evict, rename,
  * custom metadata, lock queries. */
 #include "api/buckets/jobs.h"
+#include "api/objects/edit.h"
 #include "api/objects/objects.h"
 #include "api/request/access.h"
 #include "api/request/count.h"
@@ -52,7 +53,7 @@ struct err *api__object_rename(struct api_req *r)
         if (str_eq(r->env.name, r->object))
                 return err_new(ERR_INVALID, "cannot rename %s/" STR_FMT " onto itself", bck_text(&r->bucket->bck, text),
                                STR_ARG(r->object));
-        TRY(flow_rename(r->node, r->bucket, r->object, r->env.name));
+        TRY(api__rename_if(r, r->env.name));
         api__count_done(r, API_OP_RENAME, 0);
         api_reply_empty(r, 200);
         return NULL;

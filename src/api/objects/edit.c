@@ -5,6 +5,8 @@
 #include "api/request/body.h"
 #include "api/request/count.h"
 #include "api/request/reply.h"
+#include "flow/crypt/plaintext.h"
+#include "flow/object/condition.h"
 #include "flow/object/edit.h"
 #include "meta/edit.h"
 
@@ -61,7 +63,8 @@ static struct err *check_level(const struct api_req *r)
 {
         if (r->snap->feature_level < FEATURE_LEVEL_8)
                 return err_new(ERR_NOT_IMPLEMENTED,
-                               "edits require feature level 8: finish the upgrade of the cluster");
+                               "edits and conditional renames require feature level 8: "
+                               "finish the upgrade of the cluster");
         return NULL;
 }
 
@@ -159,4 +162,51 @@ struct err *api__edit_completion(struct api_req *r, struct flow_put_options *ret
                 return err_new(ERR_INVALID,
                                "edit-if of a completion must be \"absent\" or \"any\"");
         return api__custom_headers(r, &ret->has_custom, &ret->custom);
+}
+
+/* ---- renames ---- */
+
+static struct err *rename_condition(struct api_req *r, const char *param, struct str name,
+                                    struct obj_cond *ret)
+{
+        struct obj_meta m;
+        *ret = (struct obj_cond){ .kind = COND_NONE };
+        if (api_param(r, param).p == NULL)
+                return NULL;
+        TRY(check_level(r));
+        bool source = str_eq(name, r->object);
+        if (!source && str_eq(api_param(r, param), STR(EDIT_ABSENT))) {
+                ret->kind = COND_ABSENT;
+                return NULL;
+        }
+        if (source) /* or a HEAD would keep giving the ETag of a stale cached copy */
+                TRY(flow_refresh(r->node, r->bucket, name));
+        struct err *e = flow_head_for_change(r->node, r->bucket, name, r->arena, &m);
+        if (!source && err_code(e) == ERR_NOT_FOUND)
+                return err_recode(e, ERR_PRECONDITION, "rename: the object to replace was deleted");
+        TRY(e);
+        *ret = flow_unchanged(r->bucket, &m);
+        m = flow_plain_meta(&m);
+        if (!str_eq(api__object_etag(r, &m), api_param(r, param)))
+                return err_new(ERR_PRECONDITION, "rename: the object's ETag differs from %s",
+                               param);
+        return NULL;
+}
+
+struct err *api__rename_if(struct api_req *r, struct str to)
+{
+        struct obj_cond from_is, to_is;
+        struct stamp stamp = { .hlc = 0 };
+        struct obj_meta m;
+        TRY(rename_condition(r, "from-if", r->object, &from_is));
+        TRY(rename_condition(r, "to-if", to, &to_is));
+        TRY(flow_rename_if(r->node, r->bucket, r->object, &from_is, to, &to_is, &stamp));
+        if (from_is.kind == COND_NONE)
+                return NULL;
+        AUTO_ERR struct err *e = flow_head_anywhere(r->node, r->bucket, to, r->arena, &m);
+        bool ours = e == NULL && (stamp_cmp(m.stamp, stamp) == 0 || m.born == stamp.hlc);
+        if (ours)
+                m = flow_plain_meta(&m);
+        http_resp_header(r->rs, "Etag", ours ? api__object_etag(r, &m) : STR("\"unknown\""));
+        return NULL;
 }

@@ -16,5 +16,7 @@ uint32_t api__edit_access(const struct api_req *r);
 MUST_CHECK struct err *api__object_edit(struct api_req *r);
 /* The condition and metadata of a completion that has the parameter edit-if. */
 MUST_CHECK struct err *api__edit_completion(struct api_req *r, struct flow_put_options *ret);
+/* Renames the request's object, on the conditions from-if and to-if. With from-if, the response has the new ETag. */
+MUST_CHECK struct err *api__rename_if(struct api_req *r, struct str to);
 
 #endif

@@ -130,7 +130,7 @@ static struct err *rename_object(struct s3_req *q)
         TRY(destination_condition(q, &to));
         if (str_eq(q->t.rename_source, r->object))
                 return flow_head_for_change(r->node, r->bucket, r->object, r->arena, &m);
-        return flow_rename_if(r->node, r->bucket, q->t.rename_source, &from, r->object, &to);
+        return flow_rename_if(r->node, r->bucket, q->t.rename_source, &from, r->object, &to, NULL);
 }
 
 struct err *s3__rename_object(struct s3_req *q)

@@ -160,7 +160,7 @@ static struct err *rename_here(struct node *n, const struct bucket *b, struct st
 
 /* Writes the open object under its new name. */
 static struct err *write_renamed(struct node *n, const struct bucket *b, struct str from, struct flow_object *old, struct str to,
-                                 const struct obj_cond *to_is, struct arena *a)
+                                 const struct obj_cond *to_is, struct arena *a, struct flow_written *ret)
 {
         struct flow_source source = flow__source_of(old);
         struct flow_origin origin;
@@ -170,7 +170,7 @@ static struct err *write_renamed(struct node *n, const struct bucket *b, struct 
         if (to_is->kind == COND_CKSUM) /* no other target could check it */
                 return err_new(ERR_NOT_IMPLEMENTED, "a rename in a cloud bucket cannot depend on the object that it replaces");
         TRY(flow__add_current_tags(n, b, from, a, &o.custom));
-        return flow__write_anywhere(n, b, to, &o, &source, NULL);
+        return flow__write_anywhere(n, b, to, &o, &source, ret);
 }
 
 /* Deletes the old name, unless a client has replaced or deleted it since the copy. A conversion between copies and
@@ -197,24 +197,27 @@ static struct err *delete_renamed(struct node *n, const struct bucket *b, struct
 }
 
 static struct err *rename_away(struct node *n, const struct bucket *b, struct str from, const struct obj_cond *from_is, struct str to,
-                               const struct obj_cond *to_is)
+                               const struct obj_cond *to_is, struct stamp *ret_stamp)
 {
         AUTO_ARENA struct arena a;
+        struct flow_written written = { .size = 0 };
         arena_init(&a, 512, 0);
         struct flow_object old;
         TRY(flow_open(n, b, from, FLOW_OPEN(.stored = true, .latest = true), &a, &old));
         const struct obj_cond same = flow_unchanged(b, &old.meta);
         bool meant = from_is->kind == COND_NONE || (stamp_cmp(from_is->stamp, same.stamp) == 0 && str_eq(from_is->cksum, same.cksum));
         CAUSE_SCOPE(flow_cause_via(VIA_COPY));
-        struct err *e = meant ? write_renamed(n, b, from, &old, to, to_is, &a) : err_static(ERR_PRECONDITION);
+        struct err *e = meant ? write_renamed(n, b, from, &old, to, to_is, &a, &written) : err_static(ERR_PRECONDITION);
         if (e == NULL)
                 e = delete_renamed(n, b, from, &old.meta, &a);
+        if (e == NULL && ret_stamp != NULL)
+                *ret_stamp = written.stamp;
         flow_object_close(&old);
         return e;
 }
 
 struct err *flow_rename_if(struct node *n, const struct bucket *b, struct str from, const struct obj_cond *from_is, struct str to,
-                           const struct obj_cond *to_is)
+                           const struct obj_cond *to_is, struct stamp *ret_stamp)
 {
         TRY(flow__check_owner(n, b, from));
         /* Else a new version there and a delete marker here, or slices of the new name, as by
@@ -226,7 +229,7 @@ struct err *flow_rename_if(struct node *n, const struct bucket *b, struct str fr
         struct err *e = plain && !conditional ? rename_here(n, b, from, to) : err_static(ERR_NOT_OWNER);
         if (err_code(e) == ERR_NOT_OWNER) {
                 err_free(e);
-                e = rename_away(n, b, from, from_is, to, to_is);
+                e = rename_away(n, b, from, from_is, to, to_is, ret_stamp);
         }
         return err_code(e) == ERR_NOT_FOUND ? flow__object_err(e, b, from) : e;
 }
@@ -234,7 +237,7 @@ struct err *flow_rename_if(struct node *n, const struct bucket *b, struct str fr
 struct err *flow_rename(struct node *n, const struct bucket *b, struct str from, struct str to)
 {
         const struct obj_cond none = { .kind = COND_NONE };
-        return flow_rename_if(n, b, from, &none, to, &none);
+        return flow_rename_if(n, b, from, &none, to, &none, NULL);
 }
 
 /* ---- changes that no client sees ---- */
