@@ -18,7 +18,7 @@
 /* The arguments of a handle, with a bucket's address before them or not. */
 struct address {
         struct orlop_options o;
-        const char *uri;
+        const char *uri, *login;
         double timeout;
         PyObject *patience; /* seconds; null or None: the default */
         int insecure;
@@ -43,7 +43,7 @@ static enum orlop_code open_handle(struct address *a, struct orlop **ret)
         a->o.interrupted = core__interrupted;
         a->o.insecure = a->insecure;
         a->o.timeout_ms = (unsigned)(a->timeout * 1000) + 1;
-        enum orlop_code code = orlop_open(&a->o, ret, &e);
+        enum orlop_code code = orlop_open_saved(&a->o, a->login, ret, &e);
         if (code)
                 core__raise(&e);
         else if (given)
@@ -56,14 +56,14 @@ static enum orlop_code open_handle(struct address *a, struct orlop **ret)
 
 static PyObject *bucket_new(PyTypeObject *type, PyObject *args, PyObject *keywords)
 {
-        static char *words[] = { "uri",     "endpoint", "token",   "token_file",
-                                 "ca_file", "insecure", "timeout", "patience", NULL };
+        static char *words[] = { "uri",      "endpoint", "token",    "token_file", "ca_file",
+                                 "insecure", "timeout",  "patience", "_login",     NULL };
         struct address a = { .timeout = 60 };
         char rest[ORLOP_OBJECT_MAX + 1];
         struct orlop_error e;
-        if (!PyArg_ParseTupleAndKeywords(args, keywords, "s|zzzzpdO:Bucket", words, &a.uri,
+        if (!PyArg_ParseTupleAndKeywords(args, keywords, "s|zzzzpdOz:Bucket", words, &a.uri,
                                          &a.o.endpoint, &a.o.token, &a.o.token_file, &a.o.ca_file,
-                                         &a.insecure, &a.timeout, &a.patience))
+                                         &a.insecure, &a.timeout, &a.patience, &a.login))
                 return NULL;
         struct core_bucket *b =
                 (struct core_bucket *)((allocfunc)PyType_GetSlot(type, Py_tp_alloc))(type, 0);
@@ -613,7 +613,14 @@ static PyObject *bucket_patience(PyObject *self, void *unused)
         return PyFloat_FromDouble(orlop_patience_ms(((struct core_bucket *)self)->h) / 1000.0);
 }
 
+static PyObject *bucket_login(PyObject *self, void *unused)
+{
+        (void)unused;
+        return Py_BuildValue("z", orlop_login(((struct core_bucket *)self)->h));
+}
+
 static PyGetSetDef members[] = {
+        { "login", bucket_login, NULL, NULL, NULL },
         { "patience", bucket_patience, NULL, NULL, NULL },
         { "endpoints", bucket_endpoints, NULL, NULL, NULL },
         { "uri", bucket_uri, NULL, NULL, NULL },

@@ -49,7 +49,10 @@ class Bucket:
         insecure: bool = ...,
         timeout: float = ...,
         patience: float | None = ...,
+        _login: str | None = ...,
     ) -> None: ...
+    @property
+    def login(self) -> str | None: ...
     @property
     def endpoints(self) -> str: ...
     @property

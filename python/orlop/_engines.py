@@ -104,7 +104,7 @@ def _pickled(function: Function, cloudpickle: Any) -> bytes:
     class Pickler(cloudpickle.CloudPickler):
         def reducer_override(self, value: Any) -> Any:
             if isinstance(value, Bucket):
-                return _open, (value.uri, {**value._options, "endpoint": value._core.endpoints})
+                return _open, (value.uri, value._options_elsewhere())
             return super().reducer_override(value)
 
     Pickler(file := io.BytesIO()).dump(function)

@@ -74,6 +74,9 @@ class Bucket:
     ORLOP_TOKEN, AIS_AUTHN_TOKEN or AIS_AUTHN_TOKEN_FILE. Any number of threads may share one Bucket. It may be
     used before and after a fork, and pickled for a spawned process.
 
+    Without a token or a client certificate, it uses the login that `orlop login` has saved for its endpoint;
+    `token=""` prevents that. If no endpoint is named either, ORLOP_PROFILE selects one.
+
     `endpoint` may be several nodes, as a list or with commas between them; the others are learned from the cluster map. While the
     cluster is unreachable or busy, calls are repeated for `patience` seconds. The default is ORLOP_RETRY, else 120 seconds
     once this process has reached the cluster, so that a wrong address fails at once.
@@ -90,6 +93,7 @@ class Bucket:
         insecure: bool = False,
         timeout: float = 60,
         patience: float | None = None,
+        _login: str | None = None,
     ) -> None:
         self._options: dict[str, Any] = {
             "endpoint": join_endpoints(endpoint),
@@ -100,6 +104,8 @@ class Bucket:
             "timeout": timeout,
             "patience": patience,
         }
+        if _login:
+            self._options["_login"] = _login
         self._core = _core.Bucket(uri, **self._options)
         self.uri = self._core.uri
 
@@ -109,8 +115,15 @@ class Bucket:
     def __reduce__(self) -> tuple[Any, ...]:
         options = self._options
         if get_spawning_popen() is not None:  # the child cannot ask a node that has died meanwhile
-            options = {**options, "endpoint": self._core.endpoints, "patience": self._core.patience}
+            options = {**self._options_elsewhere(), "patience": self._core.patience}
         return _open, (self.uri, options)
+
+    def _options_elsewhere(self) -> dict[str, Any]:
+        """For another process: all known nodes, and the endpoint under which it finds the saved login."""
+        options = {**self._options, "endpoint": self._core.endpoints}
+        if self._core.login and self._core.login != options["endpoint"]:
+            options["_login"] = self._core.login
+        return options
 
     # ---- the bucket itself ----
 
@@ -287,7 +300,7 @@ class Bucket:
 
 def locate(where: str | Bucket, options: Mapping[str, Any]) -> tuple[Bucket, str]:
     """The bucket and the rest of "ais://bucket/rest" or "ais://@cluster/bucket/rest"."""
-    if unknown := sorted(options.keys() - _OPTIONS):
+    if unknown := sorted(options.keys() - {*_OPTIONS, "_login"}):
         raise TypeError(
             f"unknown argument {', '.join(unknown)}; the connection options are {', '.join(_OPTIONS)}"
         )

@@ -41,6 +41,20 @@ def test_a_token_file_is_read_again(node, tmp_path):
     assert bucket.get("a") == b"1"
 
 
+def test_fsspec_and_loaders_use_the_saved_login(node, tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+    saved = tmp_path / "orlop/profiles.json"
+    saved.parent.mkdir()
+    saved.touch(0o600)
+    saved.write_text(json.dumps({"endpoints": {node.url: {"token": token(SECRET, admin=True)}}}))
+    fs = OrlopFileSystem(endpoint=node.url, skip_instance_cache=True)
+    fs.pipe_file("runs/saved/a", b"1")
+    assert fs.ls("", detail=False) == ["runs"]
+    samples = ot.Samples("ais://runs/saved/", endpoint=node.url)
+    loader = torch.utils.data.DataLoader(samples, batch_size=None, num_workers=1, multiprocessing_context="spawn")
+    assert list(loader) == [b"1"]
+
+
 def test_distributed_checkpoint_without_the_right_to_create_buckets(node):
     options = {"endpoint": node.url, "token": token(SECRET, cluster=RW)}
     dcp.save({"w": torch.ones(9)}, storage_writer=ot.storage_writer("ais://runs/1", **options))

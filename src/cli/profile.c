@@ -2,17 +2,12 @@
 #include "cli/profile.h"
 
 #include <errno.h>
-#include <limits.h>
 #include <string.h>
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "client/profiles.h"
 #include "os/file.h"
-
-#define FILE_MAX ((size_t)4 << 20)
-
-static const char *const token_variables[] = { "ORLOP_TOKEN", "AIS_AUTHN_TOKEN",
-                                               "AIS_AUTHN_TOKEN_FILE" };
 
 /* Where this run's login is stored: under the name of its profile, or else under its endpoint. */
 static struct {
@@ -20,16 +15,10 @@ static struct {
         char *key;
 } selected;
 
-static const char *variable(const char *name)
-{
-        const char *value = getenv(name);
-        return value && value[0] ? value : NULL;
-}
-
 /* ---- the file ---- */
 
 struct config {
-        char dir[PATH_MAX], path[PATH_MAX + 16];
+        struct profiles_place at;
         int lock;
         json_t *doc;
 };
@@ -42,48 +31,25 @@ static void config_fini(struct config *f)
 }
 #define AUTO_CONFIG __attribute__((cleanup(config_fini)))
 
-static bool config_locate(struct config *f)
-{
-        const char *xdg = variable("XDG_CONFIG_HOME"), *base = xdg ? xdg : variable("HOME");
-        if (!base)
-                return false;
-        snprintf(f->dir, sizeof(f->dir), "%s%s/orlop", base, xdg ? "" : "/.config");
-        snprintf(f->path, sizeof(f->path), "%s/profiles.json", f->dir);
-        return true;
-}
-
-/* A service account may have no home, or another user's. It has no profiles then. */
-static struct err *config_read(struct config *f)
-{
-        AUTO_BUF struct buf text = BUF_INIT;
-        if (config_locate(f) && access(f->path, F_OK) == 0)
-                TRY_WRAP(file_read_secret(f->path, FILE_MAX, &text), "%s", f->path);
-        TRY_WRAP(json_parse_file(text.n > 0 ? buf_str(&text) : STR("{}"), FILE_MAX, &f->doc), "%s",
-                 f->path);
-        return json_is_object(f->doc)
-                       ? NULL
-                       : err_new(ERR_MALFORMED, "%s: expected a JSON object", f->path);
-}
-
 /* Reads the file for a change. Other commands that change it wait until config_fini(). */
 static struct err *config_edit(struct config *f)
 {
-        if (!config_locate(f))
+        if (!profiles_locate(&f->at))
                 return err_new(ERR_NOT_FOUND,
                                "profiles and logins require HOME or XDG_CONFIG_HOME");
-        TRY(file_mkdir_all(f->dir, 0700));
-        f->lock = open(f->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        TRY(file_mkdir_all(f->at.dir, 0700));
+        f->lock = open(f->at.dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         if (f->lock < 0)
-                return err_sys(errno, "%s", f->dir);
+                return err_sys(errno, "%s", f->at.dir);
         (void)flock(f->lock, LOCK_EX); /* NFS may refuse; the file is still replaced atomically */
-        return config_read(f);
+        return profiles_load(&f->doc);
 }
 
 static struct err *config_write(const struct config *f)
 {
         AUTO_FREE char *text = json_dumps(f->doc, JSON_INDENT(2) | JSON_SORT_KEYS);
         return text ? err_wrap(file_replace(f->lock, "profiles.json", str_of(text), 0600), "%s",
-                               f->path)
+                               f->at.path)
                     : err_static(ERR_NO_MEMORY);
 }
 
@@ -105,12 +71,8 @@ static struct err *set_text(json_t *object, const char *key, const char *value)
 
 static struct err *check_known(const struct config *f, const char *name)
 {
-        if (cli__field(json_object_get(member(f->doc, "profiles"), name), "endpoint")[0])
-                return NULL;
-        return err_new(ERR_INVALID,
-                       "there is no profile \"%s\": \"orlop profile ls\" lists them, and \"orlop "
-                       "profile set\" creates one",
-                       name);
+        json_t *unused;
+        return profiles_named(f->doc, name, &unused);
 }
 
 /* ---- selection ---- */
@@ -118,22 +80,14 @@ static struct err *check_known(const struct config *f, const char *name)
 bool cli_profile_exists(struct str name)
 {
         AUTO_CONFIG struct config f = { .lock = -1 };
-        AUTO_ERR struct err *e = config_read(&f);
+        AUTO_ERR struct err *e = profiles_load(&f.doc);
         return !e && json_object_getn(json_object_get(f.doc, "profiles"), name.p, name.n);
 }
 
 void cli_profile_unset_token(void)
 {
-        for (size_t i = 0; i < ARRAY_LEN(token_variables); i++)
-                unsetenv(token_variables[i]);
-}
-
-static const char *token_variable(void)
-{
-        for (size_t i = 0; i < ARRAY_LEN(token_variables); i++)
-                if (variable(token_variables[i]))
-                        return token_variables[i];
-        return NULL;
+        for (const char *name; (name = profiles_token_variable()) != NULL;)
+                unsetenv(name);
 }
 
 static struct err *export(const json_t *entry, const char *key, const char *name)
@@ -158,14 +112,15 @@ struct err *cli_profile_apply(const struct cli_args *a)
                 return err_new(ERR_INVALID,
                                "--profile is given twice, but a command uses one cluster; \"orlop "
                                "cp --help\" shows how to copy between two");
-        TRY(config_read(&f));
+        TRY(profiles_load(&f.doc));
         if (!name && !endpoint)
-                name = variable("ORLOP_PROFILE");
-        bool overrides_certificate = !name && (variable("ORLOP_CERT") || variable("AIS_CRT"));
+                name = profiles_variable("ORLOP_PROFILE");
+        bool overrides_certificate =
+                !name && (profiles_variable("ORLOP_CERT") || profiles_variable("AIS_CRT"));
         if (name) /* a token in the environment may be another cluster's */
                 cli_profile_unset_token();
         if (!endpoint || !endpoint[0])
-                endpoint = variable(variable("ORLOP_ENDPOINT") ? "ORLOP_ENDPOINT" : "AIS_ENDPOINT");
+                endpoint = profiles_endpoint_variable();
         if (!name && !endpoint)
                 name = json_string_value(json_object_get(f.doc, "default"));
         if (name && cli_has(a, "endpoint"))
@@ -175,7 +130,7 @@ struct err *cli_profile_apply(const struct cli_args *a)
                 TRY(check_known(&f, name));
         cli__hint_for_profile(name != NULL);
         selected.section = name ? "profiles" : "endpoints";
-        selected.key = strdup(name ? name : endpoint ? endpoint : "http://127.0.0.1:8080");
+        selected.key = strdup(name ? name : endpoint ? endpoint : DEFAULT_ENDPOINT);
         if (!selected.key)
                 return err_static(ERR_NO_MEMORY);
         const json_t *entry = json_object_get(member(f.doc, selected.section), selected.key);
@@ -187,7 +142,7 @@ struct err *cli_profile_apply(const struct cli_args *a)
         if (token_file &&
             !token_file[0]) /* a script's unset variable must not select the saved login */
                 return NULL;
-        if (token_variable() || (a->command && strcmp(a->command->name, "login") == 0))
+        if (profiles_token_variable() || (a->command && strcmp(a->command->name, "login") == 0))
                 return NULL;
         TRY(export(entry, "token_file", "AIS_AUTHN_TOKEN_FILE"));
         return export(entry, "token", "ORLOP_TOKEN");
@@ -203,10 +158,10 @@ static struct err *remember(const struct cli *c, const char *token)
         TRY(config_write(&f));
         if (!c->quiet)
                 cli__error("note: the login for %s is saved in %s until \"orlop logout\"",
-                           selected.key, f.path);
-        if (token_variable())
+                           selected.key, f.at.path);
+        if (profiles_token_variable())
                 cli__error("warning: %s is set, and takes precedence over the saved login",
-                           token_variable());
+                           profiles_token_variable());
         return NULL;
 }
 
@@ -302,7 +257,7 @@ static struct err *set(struct config *f, const struct cli_args *a)
 static struct err *use(struct config *f, const struct cli_args *a)
 {
         TRY(check_known(f, a->pos[0]));
-        if (variable("ORLOP_PROFILE") || variable("ORLOP_ENDPOINT") || variable("AIS_ENDPOINT"))
+        if (profiles_variable("ORLOP_PROFILE") || profiles_endpoint_variable())
                 cli__error("warning: ORLOP_PROFILE, ORLOP_ENDPOINT or AIS_ENDPOINT is set, and "
                            "takes precedence over the default profile");
         return set_text(f->doc, "default", a->pos[0]);
@@ -347,7 +302,7 @@ int cli__run_profile_rm(struct cli *c, const struct cli_args *a)
         if (!c->dry)
                 return change(c, a, drop, "removed");
         AUTO_CONFIG struct config f = { .lock = -1 };
-        struct err *e = config_read(&f);
+        struct err *e = profiles_load(&f.doc);
         if (!e)
                 e = check_known(&f, a->pos[0]);
         if (e)
@@ -360,7 +315,7 @@ int cli__run_profile_ls(struct cli *c, const struct cli_args *a)
 {
         AUTO_CONFIG struct config f = { .lock = -1 };
         (void)a;
-        struct err *e = config_read(&f);
+        struct err *e = profiles_load(&f.doc);
         if (e)
                 return cli__fail_err(e);
         json_t *all = member(f.doc, "profiles"), *p;

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "client/priv.h"
+#include "client/profiles.h"
 #include "client/ranges.h"
 #include "client/watch.h"
 #include "os/clock.h"
@@ -10,8 +11,6 @@
 #include "orlop_version.h"
 
 #define PIECE ((size_t)256 << 10) /* of an answer that is handed on */
-
-#define DEFAULT_ENDPOINT "http://127.0.0.1:8080"
 
 /* The option, else the first environment variable that is set and not empty, else the default. */
 static const char *pick(const char *option, const char *env1, const char *env2, const char *otherwise)
@@ -23,6 +22,11 @@ static const char *pick(const char *option, const char *env1, const char *env2, 
                 return v;
         v = env2 ? getenv(env2) : NULL;
         return v && v[0] ? v : otherwise;
+}
+
+static const char *text_of(const json_t *saved, const char *member)
+{
+        return json_string_value(json_object_get(saved, member));
 }
 
 static struct err *find_token(struct orlop *h, const struct orlop_options *o)
@@ -65,23 +69,24 @@ static struct err *streams_from_environment(struct orlop *h)
 }
 
 /* Of the user, for servers that ask for one. */
-static struct err *show_certificate(struct orlop *h)
+static struct err *show_certificate(struct orlop *h, const json_t *saved)
 {
-        const char *cert = pick(NULL, "ORLOP_CERT", "AIS_CRT", NULL), *key = pick(NULL, "ORLOP_CERT_KEY", "AIS_CRT_KEY", NULL);
+        const char *cert = pick(text_of(saved, "cert_file"), "ORLOP_CERT", "AIS_CRT", NULL),
+                   *key = pick(text_of(saved, "key_file"), "ORLOP_CERT_KEY", "AIS_CRT_KEY", NULL);
         if (h->tls == NULL || (cert == NULL && key == NULL))
                 return NULL;
         return cert != NULL && key != NULL ? tls_client_show(h->tls, cert, key) :
                                              err_new(ERR_INVALID, "ORLOP_CERT and ORLOP_CERT_KEY must be set together");
 }
 
-static struct err *open_http(struct orlop *h, const struct orlop_options *o)
+static struct err *open_http(struct orlop *h, const struct orlop_options *o, const json_t *saved)
 {
-        const char *ca = pick(o->ca_file, "ORLOP_CA_FILE", NULL, NULL);
+        const char *ca = pick(o->ca_file, "ORLOP_CA_FILE", NULL, text_of(saved, "ca_file"));
         const char *endpoints = pick(o->endpoint, "ORLOP_ENDPOINT", "AIS_ENDPOINT", DEFAULT_ENDPOINT);
         TRY(client__endpoints_open(endpoints, o->insecure ? "(insecure)" : ca ? ca : "", &h->endpoints));
         if (client__endpoints_tls(h->endpoints) || ca || o->insecure)
                 TRY(tls_client_new(ca, o->insecure, &h->tls));
-        TRY(show_certificate(h));
+        TRY(show_certificate(h, saved));
         int64_t timeout = (int64_t)(o->timeout_ms ? o->timeout_ms : 60000) * NS_PER_MS;
         h->timeout_ns = timeout;
         const struct http_client_options ho = {
@@ -96,11 +101,11 @@ static struct err *open_http(struct orlop *h, const struct orlop_options *o)
         return http_client_new(&ho, &h->http);
 }
 
-enum orlop_code orlop_open(const struct orlop_options *o, struct orlop **ret, struct orlop_error *ret_error)
+/* login: the endpoint whose saved login is used, or null. saved: its entry in profiles.json, or null. */
+static enum orlop_code open_handle(const struct orlop_options *o, const char *login,
+                                   const json_t *saved, struct orlop **ret,
+                                   struct orlop_error *ret_error)
 {
-        static const struct orlop_options none;
-        if (!o)
-                o = &none;
         struct orlop *h = calloc(1, sizeof(*h));
         if (!h)
                 return client__error(ret_error, ORLOP_NO_MEMORY, "out of memory");
@@ -109,9 +114,9 @@ enum orlop_code orlop_open(const struct orlop_options *o, struct orlop **ret, st
         h->interrupted = o->interrupted;
         h->interrupted_arg = o->interrupted_arg;
         h->user_agent = str_dup(str_of(o->user_agent ? o->user_agent : "orlop/" ORLOP_VERSION));
-        struct err *e = h->user_agent ? open_http(h, o) : err_static(ERR_NO_MEMORY);
+        struct err *e = h->user_agent ? open_http(h, o, saved) : err_static(ERR_NO_MEMORY);
         if (!e)
-                e = find_token(h, o);
+                e = login ? client__login_use(h, login, saved) : find_token(h, o);
         if (!e)
                 e = retry_from_environment(h);
         if (!e)
@@ -126,6 +131,50 @@ enum orlop_code orlop_open(const struct orlop_options *o, struct orlop **ret, st
         return ORLOP_OK;
 }
 
+static const struct orlop_options no_options;
+
+enum orlop_code orlop_open(const struct orlop_options *o, struct orlop **ret,
+                           struct orlop_error *ret_error)
+{
+        return open_handle(o ? o : &no_options, NULL, NULL, ret, ret_error);
+}
+
+/* An empty token counts too: a program's unset variable must not select the saved login. */
+static bool has_credentials(const struct orlop_options *o)
+{
+        return o->token || o->token_file || profiles_token_variable() ||
+               pick(NULL, "ORLOP_CERT", "AIS_CRT", NULL) ||
+               pick(NULL, "ORLOP_CERT_KEY", "AIS_CRT_KEY", NULL);
+}
+
+enum orlop_code orlop_open_saved(const struct orlop_options *o, const char *login,
+                                 struct orlop **ret, struct orlop_error *ret_error)
+{
+        AUTO_JSON json_t *doc = NULL;
+        struct orlop_options own = o ? *o : no_options;
+        if (has_credentials(&own))
+                return orlop_open(&own, ret, ret_error);
+        own.endpoint = pick(own.endpoint, "ORLOP_ENDPOINT", "AIS_ENDPOINT", NULL);
+        const char *name = own.endpoint ? NULL : profiles_variable("ORLOP_PROFILE");
+        json_t *named = NULL;
+        struct err *e = profiles_load(&doc);
+        if (name && !e)
+                e = profiles_named(doc, name, &named);
+        if (name && e)
+                return client__error_of(ret_error, e);
+        err_free(e); /* the cluster may need no login */
+        if (!own.endpoint)
+                own.endpoint = name ? text_of(named, "endpoint") : DEFAULT_ENDPOINT;
+        if (!login)
+                login = own.endpoint;
+        return open_handle(&own, login, profiles_for_endpoint(doc, login), ret, ret_error);
+}
+
+const char *orlop_login(const struct orlop *h)
+{
+        return h->login;
+}
+
 void orlop_close(struct orlop *h)
 {
         if (!h)
@@ -137,6 +186,7 @@ void orlop_close(struct orlop *h)
         tls_ctx_free(h->tls);
         client__endpoints_close(h->endpoints);
         free(h->token_file);
+        free(h->login);
         free(h->token);
         free(h->user_agent);
         client__owners_unref(h->owners);

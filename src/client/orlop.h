@@ -93,6 +93,13 @@ struct orlop;
 
 /* Creates a handle. It opens no connection yet. */
 enum orlop_code orlop_open(const struct orlop_options *o, struct orlop **ret, struct orlop_error *ret_error);
+/* As orlop_open(). But unless the options or the environment have a token or a client certificate, the handle uses what
+ * `orlop login` and `orlop profile set` have saved for its endpoint, and reads the login again after a 401. If no endpoint is
+ * named either, ORLOP_PROFILE selects one. login: null, or orlop_login() of a handle whose orlop_endpoints() are the endpoint. */
+enum orlop_code orlop_open_saved(const struct orlop_options *o, const char *login,
+                                 struct orlop **ret, struct orlop_error *ret_error);
+/* The endpoint whose saved login the handle uses if there is one. Null: it does not use saved logins. */
+const char *orlop_login(const struct orlop *h);
 /* Frees the handle. No call may be in progress. Null is allowed. */
 void orlop_close(struct orlop *h);
 /* The base URL in use. */

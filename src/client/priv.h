@@ -17,7 +17,8 @@ struct orlop {
         struct endpoints *endpoints;
         struct http_client *http;
         struct tls_ctx *tls;
-        bool has_token;
+        atomic_bool has_token;      /* once true, it stays true */
+        char *login;                /* the endpoint whose saved login is used, or null */
         char *token_file;           /* null: the token did not come from a file */
         atomic_uint patience_ms;    /* these four: orlop_set_retry() */
         atomic_bool wait_for_first;
@@ -65,8 +66,10 @@ struct client_request {
 
 /* Reads a token file. The caller frees *ret. */
 MUST_CHECK struct err *client__token_read(const char *path, char **ret);
-/* Reads the token file again, if there is one. */
-void client__token_reload(struct orlop *h);
+/* Makes a new handle use the saved login of this endpoint. saved: its entry in profiles.json, or null. */
+MUST_CHECK struct err *client__login_use(struct orlop *h, const char *login, const json_t *saved);
+/* Reads the token file or the saved login again. False: that gave no token. */
+bool client__token_reload(struct orlop *h);
 
 /* ---- endpoints.c ---- */
 

@@ -322,9 +322,8 @@ static enum orlop_code send_with_retries(struct orlop *h, struct client_request 
                         client__failover_done(h);
                 if (!code || (code == ORLOP_NOT_FOUND && rq->deletes && unknown))
                         return ORLOP_OK;
-                if (error->status == 401 && can_resend && !reloaded && h->token_file) {
+                if (error->status == 401 && can_resend && !reloaded && client__token_reload(h)) {
                         reloaded = true;
-                        client__token_reload(h);
                         continue;
                 }
                 if ((lost || error->status == 503) && rq->was_spread && !at_owner) {

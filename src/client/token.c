@@ -1,6 +1,7 @@
-/* client/token.c: reads a handle's token file. */
+/* client/token.c: reads a handle's token file or saved login. */
 #include "base/text.h"
 #include "client/priv.h"
+#include "client/profiles.h"
 #include "os/file.h"
 #include "os/secret.h"
 
@@ -21,16 +22,45 @@ struct err *client__token_read(const char *path, char **ret)
         return text.n == 0 ? err_new(ERR_INVALID, "token file %s: it has no token", path) : *ret != NULL ? NULL : err_static(ERR_NO_MEMORY);
 }
 
-void client__token_reload(struct orlop *h)
+/* *ret stays null if the entry has no token. */
+static struct err *saved_token(const json_t *saved, char **ret)
+{
+        struct str token = json_str(json_object_get(saved, "token")),
+                   file = json_str(json_object_get(saved, "token_file"));
+        if (token.n == 0)
+                return file.n > 0 ? client__token_read(file.p, ret) : NULL;
+        *ret = str_dup(token);
+        return *ret ? NULL : err_static(ERR_NO_MEMORY);
+}
+
+struct err *client__login_use(struct orlop *h, const char *login, const json_t *saved)
+{
+        h->login = str_dup(str_of(login));
+        TRY(h->login ? saved_token(saved, &h->token) : err_static(ERR_NO_MEMORY));
+        h->has_token = h->token != NULL;
+        return NULL;
+}
+
+static struct err *read_again(const struct orlop *h, char **ret)
+{
+        AUTO_JSON json_t *doc = NULL;
+        if (!h->login)
+                return h->token_file ? client__token_read(h->token_file, ret) : NULL;
+        TRY(profiles_load(&doc));
+        return saved_token(profiles_for_endpoint(doc, h->login), ret);
+}
+
+bool client__token_reload(struct orlop *h)
 {
         char *token = NULL;
-        if (h->token_file)
-                err_free(client__token_read(h->token_file, &token)); /* the server's refusal is the error to report */
+        err_free(read_again(h, &token)); /* the server's refusal is the error to report */
         if (!token)
-                return;
+                return false;
         LOCK_SCOPE(&h->lock);
         free(h->token);
         h->token = token;
+        h->has_token = true;
+        return true;
 }
 
 char *orlop_token(struct orlop *h)

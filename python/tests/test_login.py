@@ -1,0 +1,115 @@
+"""The login that `orlop login` has saved."""
+
+from __future__ import annotations
+
+import json
+import multiprocessing
+import os
+import pathlib
+import pickle
+import subprocess
+from collections.abc import Iterator
+
+import pytest
+
+import orlop
+import orlop.local
+from lib.orlop import BINARY
+
+
+def command(*words: str, **variables: str) -> str:
+    done = subprocess.run(["orlop", *words], input="a password", env={**os.environ, **variables}, capture_output=True, text=True)
+    assert done.returncode == 0, (words, done.stderr)
+    return done.stdout.strip()
+
+
+def login(*where: str) -> None:
+    command(*where, "login", "ann", "--password-file", "-", "--save")
+
+
+def read(bucket: orlop.Bucket) -> bytes:
+    return bytes(orlop.Bucket(bucket.uri, **bucket._options).get("o"))
+
+
+def token_of(**options: str) -> str:
+    return orlop.Bucket("ais://data", **options)._core.token()
+
+
+@pytest.fixture(autouse=True)
+def saved(monkeypatch: pytest.MonkeyPatch, tmp_path: pathlib.Path) -> pathlib.Path:
+    for name in [name for name in os.environ if name.startswith(("ORLOP_", "AIS_"))]:
+        monkeypatch.delenv(name)
+    monkeypatch.setenv("PATH", str(pathlib.Path(BINARY).parent), prepend=os.pathsep)
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+    return tmp_path / "orlop/profiles.json"
+
+
+@pytest.fixture
+def url(saved: pathlib.Path) -> Iterator[str]:
+    with orlop.local.Node() as node:
+        node.bucket("ais://data").create().put("o", b"private")
+        command("--endpoint", node.endpoint, "user", "add", "ann", "--admin", "--password-file", "-", ORLOP_TOKEN=node.token)
+        yield node.endpoint
+
+
+def test_a_bucket_follows_the_logins(url: str) -> None:
+    bucket = orlop.Bucket("ais://data", endpoint=url)
+    for _ in range(2):
+        with pytest.raises(orlop.Denied):
+            bucket.get("o")
+        login("--endpoint", url)
+        assert bucket.get("o") == read(bucket) == b"private"
+        assert [bytes(sample) for sample in bucket.epoch(["o"])] == [b"private"]
+        assert bucket._core.token().encode() not in pickle.dumps(bucket)
+        command("--endpoint", url, "logout")
+
+
+def test_a_login_stays_with_its_cluster(url: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    other = "http://127.0.0.1:9"  # never contacted
+    command("profile", "set", "lab", f"{url},{other}")
+    login("--profile", "lab")
+    assert token_of(endpoint=url) == ""  # the profile is not selected
+    command("profile", "use", "lab")
+    assert token_of(endpoint=url) == token_of(endpoint=f"{other},{url}/") != ""
+    for endpoint in f"{url},http://127.0.0.1:7", url[:-1], url.replace("http:", "https:"):
+        assert token_of(endpoint=endpoint) == "", endpoint
+    unchanged = orlop.Bucket("ais://data")._core
+    assert (unchanged.endpoint, unchanged.token()) == ("http://127.0.0.1:8080", "")
+    monkeypatch.setenv("ORLOP_PROFILE", "lab")
+    assert orlop.Bucket("ais://data").get("o") == b"private"
+    monkeypatch.setenv("ORLOP_ENDPOINT", "http://127.0.0.1:7")
+    assert token_of() == ""
+    monkeypatch.delenv("ORLOP_ENDPOINT")
+    monkeypatch.setenv("ORLOP_PROFILE", "typo")
+    with pytest.raises(orlop.Invalid, match="no profile"):
+        token_of()
+
+
+def test_explicit_credentials_win(url: str, monkeypatch: pytest.MonkeyPatch, tmp_path: pathlib.Path) -> None:
+    login("--endpoint", url)
+    file = tmp_path / "token"
+    file.touch(0o600)
+    file.write_text("wrong")
+    for options in {"token": "wrong"}, {"token": ""}, {"token_file": str(file)}:
+        with pytest.raises(orlop.Denied):
+            orlop.Bucket("ais://data", endpoint=url, **options).get("o")
+    for name in "ORLOP_TOKEN", "AIS_AUTHN_TOKEN", "AIS_AUTHN_TOKEN_FILE", "ORLOP_CERT":
+        with monkeypatch.context() as patch, pytest.raises(orlop.Denied):
+            patch.setenv(name, str(file))
+            orlop.Bucket("ais://data", endpoint=url).get("o")
+
+
+def test_a_worker_that_knows_more_nodes(url: str) -> None:
+    login("--endpoint", url)
+    bucket = orlop.Bucket("ais://data", endpoint=f"{url},http://127.0.0.1:9", _login=url)
+    with multiprocessing.get_context("spawn").Pool(1) as pool:
+        assert pool.map(read, [bucket, orlop.Bucket("ais://data", endpoint=url)]) == [b"private"] * 2
+
+
+def test_a_cluster_without_users_ignores_the_file(bucket: orlop.Bucket, saved: pathlib.Path) -> None:
+    bucket.put("o", b"public")
+    saved.parent.mkdir()
+    saved.touch(0o600)
+    for text in json.dumps({"endpoints": {bucket._core.endpoint: {"token": "outdated"}}}), "damaged":
+        saved.write_text(text)
+        assert read(bucket) == b"public"
