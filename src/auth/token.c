@@ -16,6 +16,8 @@ static const char *const texts[] = {
         [AUTH_CLAIMS] = "the token's claims are incomplete or malformed",
         [AUTH_ENDED] = "the token's user was removed or has a new password: log in again",
         [AUTH_DISABLED] = "the token's user is disabled",
+        [AUTH_AMBIGUOUS] = ("the token fits two issuers, which have the same URL and key: remove "
+                            "one, or replace its keys (see `orlop issuer ls`)"),
 };
 
 const char *auth_fault_text(enum auth_fault f)

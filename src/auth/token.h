@@ -24,6 +24,7 @@ enum auth_fault {
         AUTH_CLAIMS, /* sub or exp is missing, or a claim is not what it must be */
         AUTH_ENDED,  /* its user was removed, or has another password */
         AUTH_DISABLED,
+        AUTH_AMBIGUOUS, /* signed with a key of two issuers */
 };
 /* "the token has expired" */
 const char *auth_fault_text(enum auth_fault f);

@@ -355,6 +355,29 @@ static bool is_not_signer(enum auth_fault f)
         return f == AUTH_KID || f == AUTH_METHOD || f == AUTH_SIGNATURE;
 }
 
+/* Several issuers can have the token's URL. Exactly one of them must have its key. */
+static enum auth_fault find_signer(struct issuers *s, struct cluster *c, const json_t *issuers,
+                                   const struct auth_parts *p, int64_t now_s,
+                                   const json_t **ret_issuer, int64_t *ret_expires_s)
+{
+        enum auth_fault f = AUTH_KID;
+        for (size_t k = 0; k < json_array_size(issuers); k++) {
+                const json_t *one = json_array_get(issuers, k);
+                int64_t expires_s = 0;
+                if (!json_equal(json_object_get(one, "url"), json_object_get(p->claims, "iss")))
+                        continue;
+                enum auth_fault by_one = verify(s, c, one, *p, now_s, &expires_s);
+                if (is_not_signer(f)) {
+                        f = by_one;
+                        *ret_issuer = one;
+                        *ret_expires_s = expires_s;
+                } else if (!is_not_signer(by_one)) {
+                        return AUTH_AMBIGUOUS;
+                }
+        }
+        return f;
+}
+
 static enum auth_fault check_parts(struct issuers *s, const struct api *api,
                                    const struct auth_parts *p, int64_t now_s,
                                    struct auth_grant **ret)
@@ -369,12 +392,7 @@ static enum auth_fault check_parts(struct issuers *s, const struct api *api,
                 return json_array_size(issuers) > 0 && json_object_get(p->claims, "iss") != NULL
                                ? AUTH_ISSUER
                                : AUTH_METHOD;
-        enum auth_fault f = AUTH_KID;
-        for (size_t k = 0; k < json_array_size(issuers) && is_not_signer(f); k++) {
-                issuer = json_array_get(issuers, k); /* several can have the same URL */
-                if (json_equal(json_object_get(issuer, "url"), json_object_get(p->claims, "iss")))
-                        f = verify(s, c, issuer, *p, now_s, &expires_s);
-        }
+        enum auth_fault f = find_signer(s, c, issuers, p, now_s, &issuer, &expires_s);
         if (f != AUTH_OK)
                 return f;
         const struct external_node node = { api->own_keys, api->ui_client };

@@ -764,6 +764,8 @@ static struct err *revoke(struct api_req *r, const struct rules *rules, struct s
         if (*ret_fault == AUTH_DISABLED)
                 return err_new(ERR_CONFLICT, "the token's user is disabled: revoke the token when "
                                              "you enable the user, or set a new password");
+        if (*ret_fault == AUTH_AMBIGUOUS) /* it becomes valid when that is corrected */
+                return err_new(ERR_CONFLICT, "%s; then revoke it", auth_fault_text(*ret_fault));
         if (*ret_fault != AUTH_OK)
                 return NULL;
         int64_t expires_s = g->expires_s;
