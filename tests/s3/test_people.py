@@ -181,6 +181,70 @@ def test_issuers_with_the_same_url(issuer, tmp_path):
         assert explain(site, bearer("west"))["user"] == "zone:pod"
 
 
+def test_a_token_that_fits_two_issuers(issuer, tmp_path):
+    def keys(*jwks):
+        return ["--keys-file", site.file({"keys": jwks})]
+
+    with contextlib.closing(Issuer(tmp_path, *issuer.pair)) as own, Node() as node:
+        site = Site(node.port, folder=tmp_path).close()
+        for name in "east", "west":
+            own.add_key(name)
+            site.orlop("issuer", "add", name, own.url, "--audience", "orlop", *keys(own.keys[name]["jwk"]))
+        east, west = (own.token(name, aud="orlop", sub="pod") for name in ("east", "west"))
+        site.orlop("whoami", token=east)
+        # Some libraries write the modulus with a leading zero, so the two key files look different.
+        jwk = own.keys["east"]["jwk"]
+        padded = {**jwk, "n": base64.urlsafe_b64encode(b"\0" + base64.urlsafe_b64decode(jwk["n"] + "==")).decode().rstrip("=")}
+        site.orlop("issuer", "set", "west", *keys(own.keys["west"]["jwk"], padded))
+        assert "fits two issuers" in explain(site, east)["reason"]
+        (tmp_path / "token").touch(0o600)
+        (tmp_path / "token").write_text(east)
+        for done in site.orlop("whoami", token=east, check=False), site.orlop("logout", tmp_path / "token", check=False):
+            assert done.returncode != 0 and "fits two issuers" in done.stderr, done.stderr
+        assert explain(site, west)["user"] == "west:pod"
+        site.orlop("issuer", "rm", "west")
+        assert explain(site, east)["user"] == "east:pod"
+
+
+def test_a_logout_ends_one_login(site, tmp_path):
+    tokens = [site.user("twice"), site.orlop("login", "twice", "--password-file", "-").stdout.strip()]
+    assert len({json.loads(base64.urlsafe_b64decode(t.split(".")[1] + "=="))["jti"] for t in tokens}) == 2
+    (tmp_path / "token").touch(0o600)
+    (tmp_path / "token").write_text(tokens[0])
+    site.orlop("logout", tmp_path / "token")
+    assert [explain(site, t)["accepted"] for t in tokens] == [False, True]
+
+
+def test_a_restore_gives_no_group_to_another_provider(issuer, tmp_path):
+    def restore():
+        return site.orlop("restore", tmp_path / "backup", "--state", check=False)
+
+    def roles(*groups):
+        return explain(site, other.token("k", aud="orlop", sub="eve", groups=groups))["roles"]
+
+    (tmp_path / "other").mkdir()
+    with contextlib.closing(Issuer(tmp_path / "other", *issuer.pair)) as other:
+        other.add_key("k")
+        other.cert = issuer.cert
+        with Node() as node:
+            site = prepare(Site(node.port, folder=tmp_path), issuer)
+            site.orlop("backup", "--all", "--secrets", tmp_path / "backup")
+        with Node() as node:
+            site = Site(node.port, folder=tmp_path).close()
+            site.orlop("config", "set", f"auth.oidc.allowed_iss={json.dumps([other.url])}", f"auth.oidc.issuer_ca_bundle={other.cert}")
+            site.orlop("role", "add", "bare", "--bucket", "data=rw", "--group", "ml")
+            done = restore()
+            assert done.returncode != 0 and "group ml of another provider" in done.stderr, done.stderr
+            site.orlop("role", "rm", "bare")
+            add(site, "own", other)
+            restore()  # both issuers were the first of their clusters
+            assert "several issuers" in site.orlop("role", "add", "either", "--bucket", "data=rw", "--group", "ml", check=False).stderr
+            site.orlop("issuer", "rm", "corp")
+            site.orlop("role", "rm", "readers")
+            site.orlop("restore", tmp_path / "backup", "--state", "--revive", "readers", check=False)
+            assert "readers" in site.orlop("role", "ls").stdout and roles("corp:ml") == []
+
+
 def test_restart_while_the_issuer_is_down(issuer, tmp_path):
     def accepted_after_restart():
         assert node.stop() == 0

@@ -3,6 +3,7 @@
 #include "api/request/policies.h"
 #include "api/request/reply.h"
 #include "api/request/tokens.h"
+#include "api/users/external.h"
 #include "auth/role.h"
 #include "flow/own/limits.h"
 #include "flow/own/teams.h"
@@ -48,6 +49,25 @@ static struct err *check_builtin(struct api_req *r, struct str name)
                err_new(ERR_FORBIDDEN, "role \"" USERS_ADMIN_ROLE "\" is built-in, and the only one that permits everything");
 }
 
+/* A restore or replication can bring a second default issuer. */
+static struct err *check_groups(struct api_req *r, const json_t *groups)
+{
+        AUTO_JSON json_t *issuers = NULL;
+        const json_t *one;
+        unsigned defaults = 0;
+        size_t i;
+        TRY(external_issuers(r->node->cluster, &issuers));
+        json_array_foreach (issuers, i, one)
+                defaults += json_is_true(json_object_get(one, "default"));
+        json_array_foreach (groups, i, one)
+                if (defaults > 1 && !external_is_qualified(issuers, json_str(one)))
+                        return err_new(ERR_INVALID,
+                                       "group " STR_FMT " could belong to several issuers: "
+                                       "write ISSUER:" STR_FMT,
+                                       STR_ARG(json_str(one)), STR_ARG(json_str(one)));
+        return NULL;
+}
+
 /* The document of the message: rules, description, and, which are Orlop's, a policy and groups of other issuers. */
 static struct err *read_role(struct api_req *r, json_t **ret)
 {
@@ -56,6 +76,7 @@ static struct err *read_role(struct api_req *r, json_t **ret)
         json_array_foreach(groups, i, group)
                 if (json_string_length(group) == 0)
                         return err_new(ERR_MALFORMED, "\"groups\": expecting a list of names");
+        TRY(check_groups(r, groups));
         json_t *policy = json_get_nocase(r->env.doc, "policy");
         if (policy != NULL)
                 TRY(policies_check_identity(r, policy));

@@ -64,13 +64,13 @@ static void rebind(json_t *key, const json_t *saved_issuer, const json_t *own_is
                 json_object_set(external, CLAIM_ISSUER, json_object_get(own_issuer, "created"));
 }
 
-static struct err *check_issuers(json_t *saved, json_t *have)
+static struct err *check_issuers(struct cluster *c, json_t *saved, json_t *have)
 {
         AUTO_JSON json_t *own = NULL;
         const char *key;
         char text[256];
         json_t *doc;
-        TRY(flow_issuers_of(have, &own));
+        TRY(flow_issuers_of(c, have, &own));
         json_object_foreach (saved, key, doc)
                 if (json_object_get(have, key) == NULL || flow_account_is_person(key))
                         TRY_WRAP(flow_issuers_check(own, saved, key), "the backup's %s",
@@ -111,7 +111,9 @@ struct err *backup_accounts_choose(struct cluster *c, json_t *saved, json_t *hav
         }
         json_object_foreach (withheld, key, doc)
                 json_object_del(saved, key);
-        return check_issuers(saved, have);
+        json_object_foreach (saved, key, doc) /* as the removal of their issuer has done */
+                (void)flow_issuers_remove_groups(withheld, doc);
+        return check_issuers(c, saved, have);
 }
 
 struct err *backup_accounts_test(struct cluster *c, json_t *saved, json_t *broken)

@@ -3,6 +3,8 @@
 
 #include "flow/own/teams.h"
 
+#define CONFIGURED "allowed_iss" /* among the own issuers: the default one of the configuration */
+
 /* The keys of an issuer's key file, or null. The caller json_decref()s. */
 static json_t *keys_of(const json_t *issuer)
 {
@@ -41,7 +43,7 @@ static bool is_same_provider(const json_t *issuer, const json_t *other)
         return has_same(issuer, other, "created") || flow_issuers_collide(issuer, other);
 }
 
-static bool is_issuer(const char *key)
+bool flow_is_issuer(const char *key)
 {
         return str_starts(str_of(key), STR(ISSUER_DOC));
 }
@@ -51,30 +53,102 @@ static const char *name_of(const char *key)
         return key + strlen(ISSUER_DOC);
 }
 
-struct err *flow_issuers_of(json_t *accounts, json_t **ret)
+/* name.p null: whether it is a default issuer. */
+static bool is_named(const char *key, const json_t *doc, struct str name)
 {
+        return flow_is_issuer(key) &&
+               (name.p != NULL ? str_eq(name, str_of(name_of(key)))
+                               : json_is_true(json_object_get(doc, "default")));
+}
+
+/* The first such issuer, or null. */
+static const json_t *find(json_t *accounts, struct str name)
+{
+        const char *key;
+        json_t *doc;
+        json_object_foreach (accounts, key, doc)
+                if (is_named(key, doc, name))
+                        return doc;
+        return NULL;
+}
+
+struct err *flow_issuers_of(struct cluster *c, json_t *accounts, json_t **ret)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
+        AUTO_JSON json_t *urls = NULL;
+        struct str configured = str_of(config_str_at(s->config, CONFIG_O_AUTH_OIDC_ALLOWED_ISS));
         const char *key;
         json_t *doc;
         *ret = json_object();
         json_object_foreach (accounts, key, doc)
-                if ((is_issuer(key) || json_object_get(doc, "groups") != NULL) &&
+                if ((flow_is_issuer(key) || json_object_get(doc, "groups") != NULL) &&
                     json_object_set(*ret, key, doc) != 0)
                         return err_static(ERR_NO_MEMORY);
+        if (configured.n > 0 && find(accounts, STR_NONE) == NULL)
+                TRY(json_parse(configured, SIZE_MAX, &urls));
+        if (json_array_size(urls) > 0 &&
+            json_object_set(*ret, CONFIGURED, json_array_get(urls, 0)) != 0)
+                return err_static(ERR_NO_MEMORY);
         return NULL;
 }
 
-/* The key of the issuer with this name, or of the default issuer if name.p is null; otherwise null. */
-static const char *find(json_t *accounts, struct str name)
+json_t *flow_issuers_outline(json_t *accounts)
 {
+        static const char *const members[] = { "url", "keys", "created", "default" };
+        json_t *all = json_object(), *doc;
         const char *key;
-        json_t *doc;
-        json_object_foreach (accounts, key, doc)
-                if (is_issuer(key) &&
-                    (name.p != NULL ? str_eq(name, str_of(name_of(key)))
-                                    : json_is_true(json_object_get(doc, "default"))))
-                        return key;
+        json_object_foreach (accounts, key, doc) {
+                if (!flow_is_issuer(key))
+                        continue;
+                json_t *one = json_object();
+                for (size_t i = 0; i < ARRAY_LEN(members); i++)
+                        json_object_set(one, members[i], json_object_get(doc, members[i]));
+                json_object_set_new(all, key, one);
+        }
+        return all;
+}
+
+bool flow_issuer_ends(const json_t *before, const json_t *after)
+{
+        return before != NULL && !(json_is_object(after) && is_same_provider(before, after));
+}
+
+/* ---- the groups of an issuer that is absent ---- */
+
+/* The name of the issuer among `issuers` whose prefix the group has; otherwise STR_NONE. */
+static struct str issuer_among(json_t *issuers, struct str group)
+{
+        struct str name = str_find(group, ':') >= 0 ? str_cut(&group, ':') : STR_NONE;
+        return name.p != NULL && find(issuers, name) != NULL ? name : STR_NONE;
+}
+
+struct err *flow_issuers_check_missing(json_t *missing, const json_t *role)
+{
+        const json_t *group;
+        size_t i;
+        json_array_foreach (json_object_get(role, "groups"), i, group) {
+                struct str name = issuer_among(missing, json_str(group));
+                if (name.p != NULL)
+                        return err_new(ERR_EXISTS,
+                                       "the receiving cluster lacks issuer " STR_FMT
+                                       ", so rights would pass to the wrong people: "
+                                       "remove its groups from the role",
+                                       STR_ARG(name));
+        }
         return NULL;
 }
+
+bool flow_issuers_remove_groups(json_t *missing, json_t *role)
+{
+        json_t *groups = json_object_get(role, "groups");
+        size_t before = json_array_size(groups);
+        for (size_t i = before; i-- > 0;)
+                if (issuer_among(missing, json_str(json_array_get(groups, i))).p != NULL)
+                        json_array_remove(groups, i);
+        return json_array_size(groups) < before;
+}
+
+/* ---- names that mean another provider ---- */
 
 static struct err *check_provider(const char *own_key, const json_t *own, const json_t *other)
 {
@@ -93,10 +167,12 @@ static struct err *check_name(json_t *own, json_t *incoming, struct str name)
         struct str issuer = str_find(name, ':') >= 0 ? str_cut(&name, ':') : STR_NONE;
         if (find(own, issuer) == NULL && find(incoming, issuer) == NULL)
                 issuer = STR_NONE;
-        const char *ours = find(own, issuer);
-        return ours == NULL ? NULL
-                            : check_provider(ours, json_object_get(own, ours),
-                                             json_object_get(incoming, find(incoming, issuer)));
+        const char *key;
+        json_t *doc;
+        json_object_foreach (own, key, doc)
+                if (is_named(key, doc, issuer))
+                        TRY(check_provider(key, doc, find(incoming, issuer)));
+        return NULL;
 }
 
 static struct err *check_groups(json_t *own, json_t *incoming, const json_t *role)
@@ -108,6 +184,27 @@ static struct err *check_groups(json_t *own, json_t *incoming, const json_t *rol
         return NULL;
 }
 
+/* A default issuer takes the groups without a prefix from the first of auth.oidc.allowed_iss. */
+static struct err *check_configured(json_t *own, const char *role, json_t *alone)
+{
+        const json_t *url = json_object_get(own, CONFIGURED), *incoming = find(alone, STR_NONE),
+                     *group;
+        size_t i;
+        if (url == NULL || incoming == NULL || json_equal(url, json_object_get(incoming, "url")))
+                return NULL;
+        json_array_foreach (json_object_get(json_object_get(own, role), "groups"), i, group) {
+                struct str name = json_str(group);
+                if (issuer_among(own, name).p == NULL && issuer_among(alone, name).p == NULL &&
+                    !str_starts(name, STR("https://")))
+                        return err_new(ERR_EXISTS,
+                                       "its people would get the rights of group " STR_FMT
+                                       " of another provider: write that group as \"" STR_FMT
+                                       "#" STR_FMT "\" in the roles of the receiving cluster",
+                                       STR_ARG(name), STR_ARG(json_str(url)), STR_ARG(name));
+        }
+        return NULL;
+}
+
 static struct err *check_issuer(json_t *own, const char *key, json_t *doc)
 {
         AUTO_JSON json_t *alone = json_pack("{s:O}", key, doc);
@@ -116,8 +213,9 @@ static struct err *check_issuer(json_t *own, const char *key, json_t *doc)
         if (alone == NULL)
                 return err_static(ERR_NO_MEMORY);
         json_object_foreach (own, own_key, other) {
-                if (!is_issuer(own_key))
-                        TRY(check_groups(own, alone, other));
+                if (!flow_is_issuer(own_key))
+                        TRY(err_first(check_groups(own, alone, other),
+                                      check_configured(own, own_key, alone)));
                 else if (strcmp(own_key, key) == 0)
                         TRY(check_provider(own_key, other, doc));
                 else if (flow_issuers_collide(doc, other))
@@ -135,7 +233,7 @@ struct err *flow_issuers_check(json_t *own, json_t *incoming, const char *key)
         json_t *doc = json_object_get(incoming, key);
         if (!json_is_object(doc))
                 return NULL;
-        if (is_issuer(key))
+        if (flow_is_issuer(key))
                 return check_issuer(own, key, doc);
         if (str_starts(str_of(key), STR(PERSON_DOC)))
                 return check_name(own, incoming, str_of(key + strlen(PERSON_DOC)));

@@ -3,6 +3,7 @@
 
 #include "base/digest.h"
 #include "flow/changes/gap.h"
+#include "flow/own/teams.h"
 #include "flow/site/accounts.h"
 #include "flow/site/config.h"
 #include "flow/site/followed.h"
@@ -164,6 +165,27 @@ static struct err *apply(struct node *n, const struct bucket *b, json_t *changes
         return flow_settings_change(n, b, settings);
 }
 
+/* As `orlop issuer rm` does, takes the groups of the issuers that `changes` ends from the roles. Exempt are the roles that
+ * the other site has too: in `want`, or with their digest in `base`. */
+static struct err *release_groups(struct node *n, json_t *have, const json_t *want,
+                                  const json_t *base, json_t *changes)
+{
+        AUTO_JSON json_t *ended = json_object();
+        const char *key;
+        json_t *value;
+        json_object_foreach (changes, key, value)
+                if (flow_is_issuer(key) && flow_issuer_ends(json_object_get(have, key), value) &&
+                    json_object_set(ended, key, json_object_get(have, key)) != 0)
+                        return err_static(ERR_NO_MEMORY);
+        json_object_foreach (json_object_size(ended) > 0 ? have : NULL, key, value)
+                if (str_starts(str_of(key), STR(ROLE_DOC)) &&
+                    !json_equal(value, json_object_get(want, key)) &&
+                    digest(value) != site_number(base, key) &&
+                    flow_issuers_remove_groups(ended, value))
+                        TRY(flow_account_put(n, key, value));
+        return NULL;
+}
+
 /* The items of a message with this bucket's name in them, and this site's items. */
 static struct err *read_both(struct node *n, const struct bucket *b, const struct site_sender *by,
                              const json_t *message, json_t **ret_want, json_t **ret_have)
@@ -268,6 +290,37 @@ static bool is_overtaken(const json_t *ledger, const json_t *message)
                site_number(message, "index") <= site_number(ledger, "index");
 }
 
+/* The issuers and roles of a replica that its source has not sent, and the source's issuers that it will not have. */
+struct providers {
+        json_t *own, *missing;
+};
+
+static struct err *check_change(struct node *n, const struct site_sender *by,
+                                const struct following *f, const struct providers *p, json_t *want,
+                                const char *key)
+{
+        const json_t *value = json_object_get(want, key);
+        TRY(check_not_own(f, key, value));
+        TRY(check_item(n, by, key, value, json_object_get(f->have, key)));
+        TRY(flow_issuers_check(p->own, want, key));
+        return flow_issuers_check_missing(p->missing, value);
+}
+
+static struct err *find_missing(struct node *n, const struct site_sender *by,
+                                const struct following *f, const struct providers *p, json_t *want)
+{
+        const char *key;
+        json_t *value;
+        json_object_foreach (want, key, value) {
+                if (!flow_is_issuer(key) || json_object_get(f->have, key) != NULL)
+                        continue;
+                AUTO_ERR struct err *e = check_change(n, by, f, p, want, key);
+                if (e != NULL && json_object_set(p->missing, key, value) != 0)
+                        return err_static(ERR_NO_MEMORY);
+        }
+        return NULL;
+}
+
 struct err *flow__standby_follow(struct node *n, const struct bucket *b,
                                  const struct site_sender *by, const json_t *message,
                                  json_t *differences)
@@ -284,11 +337,13 @@ struct err *flow__standby_follow(struct node *n, const struct bucket *b,
         const struct following f = { have, removals, json_object_get(ledger, "received"), refused };
         json_int_t before = digest(f.received);
         TRY(hand_over(n, b, message, &f));
-        AUTO_JSON json_t *own_issuers = NULL;
-        TRY(flow_issuers_of(have, &own_issuers));
+        AUTO_JSON json_t *own_issuers = NULL, *missing = json_object();
+        TRY(flow_issuers_of(n->cluster, have, &own_issuers));
         json_object_foreach (f.received, key, value)
                 if (json_integer_value(value) != ABSENT)
                         json_object_del(own_issuers, key);
+        const struct providers providers = { own_issuers, missing };
+        TRY(find_missing(n, by, &f, &providers, want));
         json_object_foreach (f.received, key, value)
                 if (json_integer_value(value) != ABSENT && json_object_get(want, key) == NULL &&
                     (site_flag(message, "users") || !needs_users(key)))
@@ -296,10 +351,8 @@ struct err *flow__standby_follow(struct node *n, const struct bucket *b,
         json_object_foreach (want, key, value) {
                 const json_t *now = json_object_get(have, key);
                 bool same = digest(now) == digest(value);
-                AUTO_ERR struct err *e = same ? NULL : check_not_own(&f, key, value);
-                if (!same && e == NULL)
-                        e = err_first(check_item(n, by, key, value, now),
-                                      flow_issuers_check(own_issuers, want, key));
+                AUTO_ERR struct err *e =
+                        same ? NULL : check_change(n, by, &f, &providers, want, key);
                 if (e != NULL) {
                         json_object_set(refused, key, json_true());
                         report(differences, "setting", key, err_text(e, text, sizeof(text)));
@@ -319,6 +372,7 @@ struct err *flow__standby_follow(struct node *n, const struct bucket *b,
                         report(differences, "note", key, "only the destination has this setting");
         if (dry || is_overtaken(ledger, message))
                 return NULL;
+        TRY(release_groups(n, have, want, NULL, changes));
         TRY(apply(n, b, changes));
         json_object_foreach (want, key, value)
                 if (json_object_get(refused, key) == NULL)
@@ -375,6 +429,8 @@ struct err *flow__standby_changes(struct node *n, const struct bucket *b, bool r
         if (users)
                 TRY(flow_removals_get(n->cluster, &removals));
         json_object_set_new(message, "removals", removals);
+        if (users && json_object_set_new(message, "issuers", flow_issuers_outline(have)) != 0)
+                return err_static(ERR_NO_MEMORY);
         if (!rebuilt)
                 json_object_set(message, "base", base);
         return json_object_set(message, "items", items) == 0 ? NULL : err_static(ERR_NO_MEMORY);
@@ -408,10 +464,20 @@ struct err *flow__standby_merge(struct node *n, const struct bucket *b,
                 if (str_starts(str_of(key), STR(USER_DOC)) && json_object_get(have, key) == NULL &&
                     json_object_get(want, key) == NULL)
                         json_object_set(removed_users, key, value);
-        AUTO_JSON json_t *own_issuers = NULL;
-        TRY(flow_issuers_of(have, &own_issuers));
-        json_object_foreach (want, key,
-                             value) /* these are removed, or replaced without a conflict */
+        /* A changed role can name an issuer that has not changed. */
+        AUTO_JSON json_t *own_issuers = NULL, *missing = json_object(),
+                         *incoming = flow_issuers_outline(json_object_get(message, "issuers"));
+        if (json_object_update(incoming, want) != 0)
+                return err_static(ERR_NO_MEMORY);
+        json_object_foreach (incoming, key, value)
+                if (flow_is_issuer(key) && json_is_object(value) &&
+                    json_object_get(have, key) == NULL &&
+                    (json_object_get(want, key) == NULL ||
+                     stays_removed(removals, base, removed_users, key, value, NULL)))
+                        json_object_set(missing, key, value);
+        TRY(flow_issuers_of(n->cluster, have, &own_issuers));
+        /* These are removed, or replaced without a conflict. */
+        json_object_foreach (want, key, value)
                 if (json_is_null(value) ||
                     (base != NULL && digest(json_object_get(have, key)) == site_number(base, key)))
                         json_object_del(own_issuers, key);
@@ -429,7 +495,8 @@ struct err *flow__standby_merge(struct node *n, const struct bucket *b,
                                "the former source has removed it or its user, so it stays removed");
                         continue;
                 }
-                e = flow_issuers_check(own_issuers, want, key);
+                e = err_first(flow_issuers_check(own_issuers, incoming, key),
+                              flow_issuers_check_missing(missing, value));
                 if (e != NULL)
                         return err_recode(e, ERR_ACCESS, "%s", flow_account_text(key, name));
                 if (base != NULL && digest(now) != site_number(base, key) &&
@@ -441,7 +508,10 @@ struct err *flow__standby_merge(struct node *n, const struct bucket *b,
                                json_is_null(value) ? "removed" : "copied");
                 json_object_set(changes, key, value);
         }
-        return site_flag(message, "dry") ? NULL : apply(n, b, changes);
+        if (site_flag(message, "dry"))
+                return NULL;
+        TRY(release_groups(n, have, want, base, changes));
+        return apply(n, b, changes);
 }
 
 struct err *flow__standby_returned(struct node *n, const struct bucket *b, const json_t *message)
