@@ -923,6 +923,7 @@ static const struct cli_command commands[] = {
                       "  orlop replication show ais://data",
           .min_args = 0, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_replication_show },
         { .name = "replication wait", .synopsis = "BUCKET", .summary = "wait until all changes have reached the destination",
+          .details = "Exit code 4: the objects have arrived, but the destination has refused the listed settings or accounts.",
           .examples = "  orlop replication wait ais://data --max-wait 10m",
           .options = replication_wait_options, .min_args = 1, .max_args = 1, .complete = CLI_BUCKET, .run = cli__run_replication_wait },
         { .name = "replication verify", .synopsis = "BUCKET", .summary = "compare a bucket with its destination, and list the differences",

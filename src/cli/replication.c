@@ -325,7 +325,21 @@ int cli__run_replication_resync(struct cli *c, const struct cli_args *a)
 
 static int promote_one(struct cli *c, const struct cli_args *a)
 {
-        return change(c, a, "POST", "promote", NULL, "promoted", "promoted: clients can write to it, and its former source cannot");
+        AUTO_JSON json_t *rows = NULL;
+        const json_t *d;
+        size_t i;
+        int code = change(c, a, "POST", "promote", NULL, "promoted",
+                          "promoted: clients can write to it, and its former source cannot");
+        if (code)
+                return code;
+        if (act(c, a, "GET", NULL, NULL, &rows) != CLI_OK)
+                cli__error("warning: check with orlop replication show whether %s has refused "
+                           "settings or accounts",
+                           a->pos[0]);
+        json_array_foreach (json_object_get(json_array_get(rows, 0), "refused_here"), i, d)
+                cli__error("warning: %s: this site has refused its source's %s: %s", a->pos[0],
+                           cli__field(d, "name"), cli__field(d, "error"));
+        return CLI_OK;
 }
 
 int cli__run_replication_demote(struct cli *c, const struct cli_args *a)
@@ -400,6 +414,21 @@ static void print_details(const json_t *row)
                 printf("compared:  %s names so far\n", cli__count(cli__number(row, "compared"), text));
 }
 
+static void print_refusals(const struct cli *c, const json_t *row)
+{
+        const json_t *there = json_object_get(row, "refused_there"), *d;
+        const char *bucket = cli__field(row, "bucket"), *warning = cli__field(row, "warning");
+        size_t i;
+        json_array_foreach (there, i, d)
+                cli__say(c, "refused:   %s: %s is not replicated: %s\n", bucket,
+                         cli__field(d, "name"), cli__field(d, "error"));
+        json_array_foreach (json_object_get(row, "refused_here"), i, d)
+                cli__say(c, "refused:   %s: the source's %s: %s\n", bucket, cli__field(d, "name"),
+                         cli__field(d, "error"));
+        if (warning[0] != '\0' && there == NULL) /* otherwise it repeats the first refusal */
+                cli__say(c, "warning:   %s: %s\n", bucket, warning);
+}
+
 int cli__run_replication_show(struct cli *c, const struct cli_args *a)
 {
         AUTO_JSON json_t *rows = NULL;
@@ -417,9 +446,7 @@ int cli__run_replication_show(struct cli *c, const struct cli_args *a)
                         cli__json_line(row);
                 else if (text && a->npos > 0)
                         print_details(row);
-                if (cli__field(row, "warning")[0] != '\0')
-                        cli__say(c, "warning:   %s: %s\n", cli__field(row, "bucket"),
-                                 cli__field(row, "warning"));
+                print_refusals(c, row);
                 if (cli__field(row, "error")[0] == '\0')
                         continue;
                 cli__say(c, "error:     %s: %s\n", cli__field(row, "bucket"), cli__field(row, "error"));
@@ -438,8 +465,9 @@ static void print_waiting(const char *prefix, const json_t *row)
         fprintf(stderr, "%s%s\n", why[0] != '\0' ? "; " : "", why);
 }
 
-/* Has the settings sent now. If the destination does not respond, the row gets the state "failing". */
-static int confirm(struct cli *c, const struct cli_args *a, json_t *row)
+/* Has the settings sent now. If the destination does not respond, the row gets the state "failing".
+ * *ret_refused: how many settings and accounts it has refused. */
+static int confirm(struct cli *c, const struct cli_args *a, json_t *row, size_t *ret_refused)
 {
         AUTO_JSON json_t *response = NULL;
         bool upgraded;
@@ -448,9 +476,11 @@ static int confirm(struct cli *c, const struct cli_args *a, json_t *row)
         int code = is_upgraded(c, &upgraded);
         if (!code && upgraded)
                 code = act(c, a, "POST", "confirm", NULL, &response);
-        json_array_foreach (json_object_get(response, "differences"), i, d)
+        json_array_foreach (json_object_get(response, "differences"), i, d) {
                 cli__error("%s is not replicated: %s", cli__field(d, "name"),
                            cli__field(d, "error"));
+                *ret_refused += strcmp(cli__field(d, "kind"), "note") != 0;
+        }
         if (json_object_set(row, "error", json_object_get(response, "error")) == 0)
                 json_object_set_new(row, "state", json_string("failing"));
         return code;
@@ -466,12 +496,19 @@ int cli__run_replication_wait(struct cli *c, const struct cli_args *a)
                 AUTO_JSON json_t *rows = NULL;
                 int code = act(c, a, "GET", NULL, NULL, &rows);
                 json_t *row = json_array_get(rows, 0);
+                size_t refused = 0;
                 if (!code && strcmp(cli__field(row, "state"), "current") == 0)
-                        code = confirm(c, a, row);
+                        code = confirm(c, a, row, &refused);
                 if (code)
                         return code;
                 if (!is_source(row))
                         return cli__fail_err(err_new(ERR_INVALID, "%s is not replicated: run this at the source of a replication", a->pos[0]));
+                if (strcmp(cli__field(row, "state"), "current") == 0 && refused > 0) {
+                        cli__error("%s: all objects have been replicated, but the destination has "
+                                   "refused %zu of the settings and accounts",
+                                   a->pos[0], refused);
+                        return CLI_PARTIAL;
+                }
                 if (strcmp(cli__field(row, "state"), "current") == 0) {
                         cli__done_as(c, a->pos[0], "current", "all changes have been replicated");
                         return CLI_OK;

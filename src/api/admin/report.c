@@ -390,7 +390,19 @@ static void add_buckets(struct report *r)
                 say(r->notes, "%llu objects were not checked; a longer --scan-time checks more", (unsigned long long)r->totals[CENSUS_UNCHECKED]);
 }
 
-static struct err *add_replication(struct report *r, json_t **ret)
+static void add_refusals(const json_t *row, json_t *warnings)
+{
+        const json_t *d;
+        size_t i;
+        json_array_foreach (json_object_get(row, "refused_there"), i, d)
+                say(warnings, "%s: the destination has refused %s: %s", text(row, "bucket"),
+                    text(d, "name"), text(d, "error"));
+        json_array_foreach (json_object_get(row, "refused_here"), i, d)
+                say(warnings, "%s: this site has refused its source's %s: %s", text(row, "bucket"),
+                    text(d, "name"), text(d, "error"));
+}
+
+static struct err *add_replication(struct report *r, json_t *warnings, json_t **ret)
 {
         TRY(flow_sites_report(r->api->node, false, ret));
         for (size_t i = 0; i < json_array_size(*ret); i++) {
@@ -399,6 +411,7 @@ static struct err *add_replication(struct report *r, json_t **ret)
                 if (text(row, "error")[0] != '\0')
                         say(lasting ? r->problems : r->notes, "the replication of %s to %s is failing: %s", text(row, "bucket"),
                             text(row, "destination"), text(row, "error"));
+                add_refusals(row, warnings);
         }
         return NULL;
 }
@@ -442,7 +455,7 @@ struct err *report_build(struct api *a, const struct snapshot *s, const struct r
         AUTO_JSON json_t *replication = NULL;
         if (o->scan_ns > 0) {
                 add_buckets(&r);
-                TRY(add_replication(&r, &replication));
+                TRY(add_replication(&r, warnings, &replication));
                 TRY(capacity_warn(s, shares, notes));
         }
         for (unsigned k = 0; k < CENSUS_CLASSES && o->scan_ns > 0; k++)

@@ -173,7 +173,7 @@ struct err *flow__site_config_store(struct node *n, uint64_t bid, const struct s
         jw_object_end(&w);
         TRY(buf_err(&b));
         TRY(flow_change_log_create(n));
-        TRY(flow__site_remember(n, bid, json_pack("{s:n, s:n}", "sent", "confirmed")));
+        TRY(flow__site_remember(n, bid, json_pack("{s:n, s:n, s:n}", "sent", "confirmed", "refused_there")));
         TRY(flow__gap_mark(n, bid, SETTLE_NS, 0)); /* in case this node fails before the second mark */
         TRY(put_everywhere(n, REPLICATION_DOC, bid, buf_str(&b)));
         TRY(await_change_log(n));
@@ -270,9 +270,9 @@ static struct err *note_claim(struct node *n, const struct bucket *b, struct str
                 TRY(flow__standby_note_policy(n, b));
         json_int_t now = inherited ? cluster_time_ns(n->cluster) : 0;
         return flow__site_remember(n, b->bid,
-                                   json_pack("{s:I, s:n, s:n, s:n, s:n, s:n, s:n}", "claimed", now,
-                                             "received", "config", "returning", "successor",
-                                             "checkpoint", "own_lifecycle"));
+                                   json_pack("{s:I, s:n, s:n, s:n, s:n, s:n, s:n, s:n}", "claimed",
+                                             now, "received", "config", "returning", "successor",
+                                             "checkpoint", "own_lifecycle", "refused_here"));
 }
 
 /* An interrupted failback needs the history until the bucket is a replica again. */

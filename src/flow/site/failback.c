@@ -162,6 +162,20 @@ static struct err *check_clocks(const struct failback *f)
                 (long)(f->skew_ns / NS_PER_SEC), (long)(SITE_SKEW_MAX_NS / NS_PER_SEC));
 }
 
+/* This site cannot bring back what it never took from its source. */
+static void report_refusals(const struct failback *f)
+{
+        const json_t *d;
+        char why[640];
+        size_t i;
+        json_array_foreach (json_object_get(f->history, "refused_here"), i, d) {
+                snprintf(why, sizeof(why), "this site did not take it from its source: " STR_FMT,
+                         STR_ARG(site_text(d, "error")));
+                flow__site_report(json_object_get(f->state, "differences"), "refused",
+                                  site_text(d, "name"), why);
+        }
+}
+
 static struct err *check(struct failback *f)
 {
         AUTO_JSON json_t *message = NULL;
@@ -181,6 +195,7 @@ static struct err *check(struct failback *f)
                 TRY(flow__link_create(&f->link));
         if (!f->link.absent || !dry)
                 TRY(send_items(f, true, &message));
+        report_refusals(f);
         return go_to(f, !f->sends ? "plan" : dry ? "done" : "begin");
 }
 

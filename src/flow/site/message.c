@@ -16,6 +16,35 @@
 #define FOLLOW_MAX_NS (25 * (3600 * NS_PER_SEC)) /* covers a wrong time zone or day */
 #define TURN_NS (30 * NS_PER_SEC)
 #define RECORD_EVERY_NS (60 * NS_PER_SEC) /* each record is a change of the cluster metadata */
+#define REFUSALS_MAX 20u                  /* that the cluster metadata names */
+
+/* Stores the refusals among a heartbeat's differences as this member of the bucket's history. */
+static struct err *record_refusals(struct node *n, uint64_t bid, const char *member,
+                                   const json_t *differences)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        AUTO_JSON json_t *history = NULL, *refusals = json_array();
+        size_t count = 0, i;
+        char text[48];
+        json_t *d;
+        if (s->feature_level < FEATURE_LEVEL_8)
+                return NULL;
+        json_array_foreach (differences, i, d)
+                if (str_eq(site_text(d, "kind"), STR("setting")) && ++count <= REFUSALS_MAX &&
+                    json_array_append(refusals, d) != 0)
+                        return err_static(ERR_NO_MEMORY);
+        if (count > REFUSALS_MAX) {
+                snprintf(text, sizeof(text), "a rest of %zu items", count - REFUSALS_MAX);
+                flow__site_report(refusals, "setting", str_of(text),
+                                  "orlop replication verify at the source lists them all");
+        }
+        TRY(flow__site_history(n, bid, &history));
+        const json_t *known = json_object_get(history, member);
+        if (count == 0 ? known == NULL : json_equal(known, refusals))
+                return NULL;
+        return flow__site_remember(n, bid,
+                                   json_pack("{s:O?}", member, count > 0 ? refusals : NULL));
+}
 
 /* ---- sending ---- */
 
@@ -92,7 +121,10 @@ struct err *flow__site_heartbeat(const struct site_link *l, bool fresh, json_t *
         if (json_object_update(message, context) != 0)
                 return err_static(ERR_NO_MEMORY);
         TRY(flow__link_message(l, "heartbeat", message, &response));
-        *ret = json_incref(json_object_get(response, "differences"));
+        json_t *differences = json_object_get(response, "differences");
+        if (!l->dry)
+                TRY(record_refusals(l->node, l->bucket->bid, "refused_there", differences));
+        *ret = json_incref(differences);
         return NULL;
 }
 
@@ -250,6 +282,8 @@ static struct err *on_heartbeat(struct receiving *r)
         if (json_object_get(r->message, "items") != NULL)
                 TRY(follow_in_turn(r));
         TRY(apply_removals(r));
+        if (!site_flag(r->message, "dry"))
+                TRY(record_refusals(r->node, r->bucket->bid, "refused_here", r->differences));
         TRY(report_lifecycle(r, &parsed));
         if (!site_flag(r->message, "dry") && !site_flag(r->history, "own_lifecycle"))
                 TRY(flow__standby_note_lifecycle(r->node, r->bucket));

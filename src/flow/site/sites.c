@@ -430,6 +430,11 @@ static struct err *write_bucket(struct flow_sites *all, const struct snapshot *s
         TRY(flow__site_history(all->node, b->bid, &history));
         if (site_flag(json_object_get(history, "config"), "users"))
                 jw_bool(w, "received_users", true);
+        if (state != NULL && json_object_get(history, "refused_here") != NULL)
+                jw_json(w, "refused_here", json_object_get(history, "refused_here"));
+        if (snapshot_replicated_prefix(s, b->bid) != NULL &&
+            json_object_get(history, "refused_there") != NULL)
+                jw_json(w, "refused_there", json_object_get(history, "refused_there"));
         TRY(write_source(all, b->bid, w));
         jw_object_end(w);
         return NULL;
