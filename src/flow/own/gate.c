@@ -5,6 +5,20 @@
 #include "flow/own/owner.h"
 #include "os/clock.h"
 
+#define LEASE_WAIT_NS (2 * NS_PER_SEC) /* covers an election or a late heartbeat */
+#define LEASE_LOOK_NS (10 * NS_PER_MS)
+
+bool flow__await_lease(struct node *n, int64_t deadline_mono_ns)
+{
+        int64_t now = clock_mono_ns(), end = MIN(deadline_mono_ns, now + LEASE_WAIT_NS);
+        for (; !cluster_has_lease(n->cluster, now); now = clock_mono_ns()) {
+                if (cluster_is_ending(n->cluster) || now >= end)
+                        return false;
+                clock_sleep_ns(LEASE_LOOK_NS);
+        }
+        return true;
+}
+
 struct err *flow__enter_epoch(struct node *n, uint64_t epoch, struct gate_pass *ret)
 {
         if (cluster_gate_enter(n->cluster, epoch, ret))
@@ -50,6 +64,10 @@ struct err *flow_leave(struct node *n, struct gate_pass pass)
 
 struct err *flow__end(struct node *n, struct gate_pass pass, struct err *e)
 {
+        /* A target that was declared down gets no lease while it is inside the gate. So a lease that returns
+         * here proves that no other target has owned the key meanwhile. */
+        if (e == NULL)
+                (void)flow__await_lease(n, INT64_MAX);
         struct err *lost = flow_leave(n, pass);
         if (e == NULL)
                 return lost;

@@ -5,6 +5,8 @@
 
 #include "flow/flow.h"
 
+/* Waits a short time for a missing lease. False if it does not return, or if this node is stopping. */
+bool flow__await_lease(struct node *n, int64_t deadline_mono_ns);
 /* Enters the gate of exactly this epoch; ends with flow__end(). CONFLICT, UNAVAILABLE. */
 MUST_CHECK struct err *flow__enter_epoch(struct node *n, uint64_t epoch, struct gate_pass *ret);
 /* Whether this is still the newest epoch that the node knows of. */
@@ -13,7 +15,8 @@ bool flow__is_newest_epoch(struct node *n, uint64_t epoch);
 MUST_CHECK struct err *flow__check_epoch(struct node *n, uint64_t epoch);
 /* UNAVAILABLE if this thread has a fence (cause.h), and the owners have changed since or may have. */
 MUST_CHECK struct err *flow__check_fence(struct node *n, const struct snapshot *s);
-/* Leaves the gate after a commit that ended with e (taken), and returns the operation's outcome. */
+/* Leaves the gate after a commit that ended with e (taken), and returns the operation's outcome. It may wait for
+ * the lease. */
 MUST_CHECK struct err *flow__end(struct node *n, struct gate_pass pass, struct err *e);
 
 #endif

@@ -9,9 +9,6 @@
 #include "meta/hub.h"
 #include "os/clock.h"
 
-#define LEASE_WAIT_NS (2 * NS_PER_SEC) /* an election, or a beat that was late; who is cut off for longer says so */
-#define LEASE_LOOK_NS (10 * NS_PER_MS)
-
 /* A cluster whose only target is this one, with nothing left elsewhere: every key is its own. */
 static bool alone(const struct snapshot *s)
 {
@@ -49,15 +46,9 @@ static struct err *no_lease(void)
  * was judged before may be old. NOT_OWNER when this node ends: who asked for a client looks for the next owner. */
 static struct err *await_lease(struct node *n, int64_t deadline)
 {
-        int64_t end = MIN(deadline, clock_mono_ns() + LEASE_WAIT_NS);
-        while (!cluster_has_lease(n->cluster, clock_mono_ns())) {
-                if (cluster_is_ending(n->cluster))
-                        return err_static(ERR_NOT_OWNER);
-                if (clock_mono_ns() >= end)
-                        return no_lease();
-                clock_sleep_ns(LEASE_LOOK_NS);
-        }
-        return err_static(ERR_CONFLICT);
+        if (flow__await_lease(n, deadline))
+                return err_static(ERR_CONFLICT);
+        return cluster_is_ending(n->cluster) ? err_static(ERR_NOT_OWNER) : no_lease();
 }
 
 /* CONFLICT: the world has changed meanwhile, look again. */

@@ -830,6 +830,31 @@ static void test_lost_disk(void **state)
         }
 }
 
+static void renew_lease_soon(void *arg)
+{
+        (void)arg;
+        clock_sleep_ns(20 * NS_PER_MS);
+        set_alive(0, true);
+}
+
+/* The lease lapses during a commit, as it can while the primary changes. */
+static void test_commit_waits_for_the_lease(void **state)
+{
+        struct node *n = &w.peer[0].node;
+        struct gate_pass pass;
+        struct thread *t;
+        (void)state;
+        assert_ok(flow__enter_epoch(n, w.peer[0].cluster.gate, &pass));
+        set_alive(0, false);
+        assert_ok(thread_start(&t, "renew", THREAD_OTHER, renew_lease_soon, NULL));
+        assert_ok(flow__end(n, pass, NULL));
+        thread_join(t);
+        assert_ok(flow__enter_epoch(n, w.peer[0].cluster.gate, &pass));
+        set_alive(0, false);
+        assert_err(flow__end(n, pass, NULL), ERR_UNAVAILABLE);
+        set_alive(0, true);
+}
+
 /* An upload, a rename and a copy whose object is another target's when they are finished. */
 static void test_elsewhere(void **state)
 {
@@ -919,6 +944,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup_teardown(test_model, set_up, tear_down),
+                cmocka_unit_test_setup_teardown(test_commit_waits_for_the_lease, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_model, set_up_coded, tear_down),
                 cmocka_unit_test_setup_teardown(test_coming_back, set_up_coded, tear_down),
                 cmocka_unit_test_setup_teardown(test_refused, set_up_coded, tear_down),
