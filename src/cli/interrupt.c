@@ -3,6 +3,7 @@
 #include <stdatomic.h>
 
 #include "cli/priv.h"
+#include "client/quit.h"
 
 static atomic_bool interrupted;
 
@@ -10,6 +11,7 @@ static void on_signal(int sig)
 {
         struct sigaction dfl = { .sa_handler = SIG_DFL };
         atomic_store(&interrupted, true);
+        client_stop_waiting();
         sigaction(sig, &dfl, NULL);
 }
 
@@ -20,6 +22,12 @@ void cli__signals(void)
         sigaction(SIGINT, &sa, NULL);
         sigaction(SIGTERM, &sa, NULL);
         sigaction(SIGPIPE, &ign, NULL);
+}
+
+bool cli__cancels_pause(void *unused)
+{
+        (void)unused;
+        return cli__interrupted();
 }
 
 bool cli__interrupted(void)

@@ -88,6 +88,8 @@ bool cli__confirm(const char *question);
 
 /* First Ctrl-C or SIGTERM sets a flag, the second ends the process; SIGPIPE is ignored. */
 void cli__signals(void);
+/* cli__interrupted() as the `cancelled` of a backoff. */
+bool cli__cancels_pause(void *unused);
 /* Whether the flag is set. Any thread. */
 bool cli__interrupted(void);
 

@@ -217,7 +217,10 @@ enum orlop_code orlop_bucket_summary(struct orlop *h, const struct orlop_bucket 
         if (code)
                 return code;
         str_copy(uuid, sizeof(uuid), str_trim(buf_str(&reply)));
-        for (struct backoff poll = { .first_ns = POLL_FIRST_NS, .max_ns = POLL_MAX_NS }; status == 202 && backoff_wait(&poll);) {
+        for (struct backoff poll = { .first_ns = POLL_FIRST_NS, .max_ns = POLL_MAX_NS, .cancelled = client__wait_is_cancelled, .arg = h };
+             status == 202;) {
+                if (!backoff_wait(&poll))
+                        return client__error(ret_error, ORLOP_CANCELLED, "cancelled");
                 buf_clear(&reply);
                 code = summary_ask(h, b, prefix, uuid, &reply, &status, ret_error);
                 if (code)

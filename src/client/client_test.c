@@ -303,6 +303,20 @@ static void test_busy(void **state)
         stop(h);
 }
 
+static void test_busy_after_a_redirect(void **state)
+{
+        const struct step steps[] = { { "HTTP/1.1 307 X\r\nConnection: close\r\nLocation: /old-owner\r\n\r\n", false },
+                                      { "HTTP/1.1 503 X\r\nConnection: close\r\n\r\n", false },
+                                      { "HTTP/1.1 307 X\r\nConnection: close\r\nLocation: /new-owner\r\n\r\n", false },
+                                      { OK_EMPTY, false } };
+        struct orlop *h = start(steps, ARRAY_LEN(steps));
+        (void)state;
+        assert_int_equal(orlop_remove(h, &bucket, "o", NULL), ORLOP_OK);
+        assert_sent(2, "DELETE /v1/objects/b/o");
+        assert_sent(3, "DELETE /new-owner");
+        stop(h);
+}
+
 #define HELLO "Ais-Checksum-Type: xxhash2\r\nAis-Checksum-Value: 45ab6734b21e6968\r\nAis-Version: 1\r\nAis-Custom-Md: a=1\r\nAis-Custom-Md: b=2\r\n"
 
 static void test_get(void **state)
@@ -479,7 +493,8 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_put),           cmocka_unit_test(test_redirect),    cmocka_unit_test(test_redirect_elsewhere),
                 cmocka_unit_test(test_once),          cmocka_unit_test(test_redirect_loop), cmocka_unit_test(test_errors),
-                cmocka_unit_test(test_head_error),    cmocka_unit_test(test_busy),        cmocka_unit_test(test_get),
+                cmocka_unit_test(test_head_error),    cmocka_unit_test(test_busy),
+                cmocka_unit_test(test_busy_after_a_redirect),        cmocka_unit_test(test_get),
                 cmocka_unit_test(test_get_damaged),   cmocka_unit_test(test_get_resumes), cmocka_unit_test(test_get_changed),
                 cmocka_unit_test(test_get_range),     cmocka_unit_test(test_list),        cmocka_unit_test(test_append),
                 cmocka_unit_test(test_append_refused),

@@ -59,7 +59,8 @@ static bool any_running(const json_t *nodes, struct str *ret_failure)
 enum orlop_code orlop_job_wait(struct orlop *h, const char *id, unsigned timeout_ms, struct orlop_error *ret_error)
 {
         int64_t deadline = timeout_ms ? clock_mono_ns() + (int64_t)timeout_ms * NS_PER_MS : INT64_MAX;
-        for (struct backoff poll = { .first_ns = POLL_FIRST_NS, .max_ns = POLL_MAX_NS, .deadline_ns = deadline };;) {
+        for (struct backoff poll = { .first_ns = POLL_FIRST_NS, .max_ns = POLL_MAX_NS, .deadline_ns = deadline,
+                                     .cancelled = client__wait_is_cancelled, .arg = h };;) {
                 AUTO_JSON json_t *nodes = NULL;
                 struct str failure = STR_NONE;
                 enum orlop_code code = ask(h, id, &nodes, ret_error);
@@ -68,6 +69,6 @@ enum orlop_code orlop_job_wait(struct orlop *h, const char *id, unsigned timeout
                 if (!any_running(nodes, &failure))
                         return failure.n ? client__error(ret_error, ORLOP_FAILED, "job %s: " STR_FMT, id, STR_ARG(failure)) : ORLOP_OK;
                 if (!backoff_wait(&poll))
-                        return client__error(ret_error, ORLOP_TIMEOUT, "job %s is still running", id);
+                        return client__error(ret_error, poll.was_cancelled ? ORLOP_CANCELLED : ORLOP_TIMEOUT, "job %s is still running", id);
         }
 }

@@ -100,6 +100,8 @@ void client__endpoints_learn(struct endpoints *l, struct str cluster_map, bool t
 
 /* ---- retry.c ---- */
 
+/* The `cancelled` of a pause. Its argument is the handle. */
+bool client__wait_is_cancelled(void *h);
 /* Whether the same request may succeed later. */
 bool client__is_transient(enum orlop_code code);
 /* Pauses and returns true if a call that ended with *code is to be repeated. *r starts as zeros. An interruption sets CANCELLED. */

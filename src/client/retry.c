@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "client/priv.h"
+#include "client/quit.h"
 #include "os/clock.h"
 
 #define PAUSE_MIN_NS (50 * NS_PER_MS)
@@ -9,6 +10,18 @@
 #define FAILOVER_NS (10 * NS_PER_SEC)
 #define FAILOVER_PAUSE_NS (250 * NS_PER_MS)
 #define FAILOVERS_APART_NS (60 * NS_PER_SEC)
+
+static atomic_bool quitting;
+
+void client_stop_waiting(void)
+{
+        atomic_store(&quitting, true);
+}
+
+bool client__wait_is_cancelled(void *h)
+{
+        return atomic_load(&quitting) || client__interrupted(h);
+}
 
 void orlop_set_retry(struct orlop *h, unsigned patience_ms, unsigned flags)
 {
@@ -31,7 +44,7 @@ bool client__is_transient(enum orlop_code code)
 /* All calls share one wait, so that a node that stays unreachable does not delay each object of a transfer. */
 bool client__await_failover(struct orlop *h)
 {
-        if (!h->wait_for_failover || client__interrupted(h))
+        if (!h->wait_for_failover || client__wait_is_cancelled(h))
                 return false;
         int64_t began = h->failover_ns, now = clock_mono_ns();
         if (began == 0 || now - began > FAILOVERS_APART_NS)
@@ -58,10 +71,12 @@ static void note_waiting(const struct orlop *h, struct orlop_error *error)
 
 bool client__retry(struct orlop *h, struct backoff *r, enum orlop_code *code, struct orlop_error *ret_error)
 {
+        if (client__is_transient(*code) && atomic_load(&quitting)) /* that may have ended the wait for a failover */
+                *code = client__error(ret_error, ORLOP_CANCELLED, "cancelled");
         if (!client__is_transient(*code) || h->patience_ms == 0 || (!h->wait_for_first && !client__endpoints_reached(h->endpoints)))
                 return false;
         if (r->failures == 0)
-                *r = (struct backoff){ .first_ns = PAUSE_MIN_NS, .max_ns = PAUSE_MAX_NS, .cancelled = client__interrupted, .arg = h,
+                *r = (struct backoff){ .first_ns = PAUSE_MIN_NS, .max_ns = PAUSE_MAX_NS, .cancelled = client__wait_is_cancelled, .arg = h,
                                        .deadline_ns = clock_mono_ns() + (int64_t)h->patience_ms * NS_PER_MS };
         if (backoff_wait(r))
                 return true;

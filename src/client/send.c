@@ -168,9 +168,17 @@ static struct err *rewind_for_retry(const struct client_request *rq, struct feed
         return rq->source ? feed_rewind(feed) : NULL;
 }
 
-/* Until an answer that is neither a redirect nor "busy, come again". */
+static struct err *pause_for(struct orlop *h, unsigned ms)
+{
+        struct backoff pause = { .first_ns = (int64_t)ms * NS_PER_MS, .cancelled = client__wait_is_cancelled, .arg = h };
+        return backoff_wait(&pause) ? NULL : err_static(ERR_CANCELLED);
+}
+
+/* Until an answer that is neither a redirect nor "busy, come again". Each attempt begins at the first address, because the
+ * object may have another owner by then. */
 static struct err *send_all(struct orlop *h, struct client_request *rq, struct hop *hop, struct feed *feed, struct http_reply **ret)
 {
+        const struct hop first = *hop;
         unsigned redirects = 0, busy = 0;
         for (;;) {
                 struct http_reply *r = NULL;
@@ -194,7 +202,10 @@ static struct err *send_all(struct orlop *h, struct client_request *rq, struct h
                         TRY(hop_follow(hop, location));
                 } else {
                         busy++;
-                        clock_sleep_ns((int64_t)wait_ms * NS_PER_MS);
+                        TRY(pause_for(h, wait_ms));
+                        free(hop->location);
+                        *hop = first;
+                        redirects = 0;
                 }
                 TRY(rewind_for_retry(rq, feed));
         }

@@ -123,7 +123,8 @@ static bool may_pass(enum orlop_code code)
 static enum orlop_code send_version(struct sending *s, bool absent, struct err **ret_damaged,
                                     struct orlop_error *error)
 {
-        struct backoff retry = { .first_ns = 300 * NS_PER_MS, .max_ns = 10 * NS_PER_SEC, .attempts = TRIES };
+        struct backoff retry = { .first_ns = 300 * NS_PER_MS, .max_ns = 10 * NS_PER_SEC, .attempts = TRIES,
+                                 .cancelled = cli__cancels_pause };
         for (;;) {
                 enum orlop_code code = send_once(s, absent, error);
                 struct err *e = s->err;

@@ -232,7 +232,8 @@ static int read_entry(struct saving *s, struct packer *p, struct list *l, struct
         enum orlop_code code;
         char uri[ORLOP_OBJECT_MAX + 256];
         int64_t start = clock_mono_ns();
-        struct backoff retry = { .first_ns = 300 * NS_PER_MS, .max_ns = 10 * NS_PER_SEC, .attempts = TRIES };
+        struct backoff retry = { .first_ns = 300 * NS_PER_MS, .max_ns = 10 * NS_PER_SEC, .attempts = TRIES,
+                                 .cancelled = cli__cancels_pause };
         do
                 code = read_once(s, p, l, e, &err, &error);
         while (!err && may_pass(code) && !cli__interrupted() && !atomic_load(&s->fatal) && backoff_wait(&retry));

@@ -56,7 +56,7 @@ static struct err *cursor_load(struct cursor *c)
                 return err_static(ERR_NO_MEMORY);
         json_decref(c->page);
         c->page = NULL;
-        for (struct backoff retry = { .first_ns = NS_PER_SEC, .attempts = LIST_TRIES };;) {
+        for (struct backoff retry = { .first_ns = NS_PER_SEC, .attempts = LIST_TRIES, .cancelled = cli__cancels_pause };;) {
                 struct err *e = import_error(call_bucket(m->cli->h, "GET", &c->bucket->to, "backup-list", c->next, &c->page, &error), &error);
                 if (e == NULL)
                         break;
