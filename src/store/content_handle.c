@@ -22,6 +22,7 @@
 #include "store/read_ahead.h"
 #include "store/readers.h"
 #include "store/upload/upload.h"
+#include "store/vanished.h"
 
 #include <stdio.h>
 
@@ -349,8 +350,11 @@ struct err *content__open_slot(struct content *c, struct content_slot *s, struct
                 return chunk_disk_absent(s->id);
         if (atomic_fetch_add(&st->content_files, 1) >= st->content_files_max)
                 e = err_new(ERR_BUSY, "%u data files are already open", st->content_files_max);
+        const struct mountpath *disk = guest_on ? guest_on : c->mp;
         if (!e)
-                e = content_file_open_as((guest_on ? guest_on : c->mp)->contents, s->id, s->size, how, ret);
+                e = content_file_open_as(disk->contents, s->id, s->size, how, ret);
+        if (err_code(e) == ERR_NOT_FOUND && store__contents_missing(disk))
+                e = store_vanished(err_wrap(e, "the files of mountpath %s have vanished", disk->path));
         if (!e) {
                 s->guard = (struct file_guard){ .fd = content_file_fd(*ret), .size = s->size,
                                                 .is_verified = slot_is_trusted, .read = slot_read };
@@ -374,7 +378,7 @@ static struct err *open_slot_locked(struct content *c, struct content_slot *s, s
                         c->current = NULL;
                 }
                 if (!mountpath_enter(c->mp))
-                        return err_new(ERR_IO, "mountpath %s is not available", c->mp->path);
+                        return store_vanished(err_new(ERR_IO, "mountpath %s has left service", c->mp->path));
                 struct err *e = content__open_slot(c, s, &f);
                 mountpath_leave(c->mp);
                 TRY(e);
@@ -658,8 +662,10 @@ static struct err *fetch(struct content *c, struct err *e, uint64_t offset, char
                 part = (size_t)MIN((uint64_t)(n - done), s->size - inside);
                 AUTO_ERR struct err *local = read_slot(c, s, inside, p + done, part);
                 AUTO_ERR struct err *remote = local ? hooks->fetch(hooks->arg, &c->key, &c->meta, offset + done, p + done, part) : NULL;
-                if (remote)
-                        return read_blocks(c, e, offset + done, p + done, n - done);
+                if (!remote)
+                        continue;
+                e = read_blocks(c, e, offset + done, p + done, n - done);
+                return err_code(e) == ERR_CORRUPT && atomic_load(&c->store->may_return) ? store_vanished(e) : e;
         }
         err_free(e);
         return NULL;
@@ -689,7 +695,7 @@ static struct err *verify_blocks(struct content *c, struct err *e, uint64_t offs
                 size_t n = (size_t)MIN(length - done, step);
                 struct err *e2 = content_read(c, offset + done, block, n);
                 if (e2)
-                        return err_first(e, e2);
+                        return store_is_vanished(e2) ? err_first(e2, e) : err_first(e, e2);
                 done += n;
         }
         err_free(e);

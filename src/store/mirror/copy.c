@@ -12,6 +12,7 @@
 #include "store/cache.h"
 #include "store/disks/background.h"
 #include "store/mirror/move.h"
+#include "store/vanished.h"
 
 #define PIECE CONTENT_BLOCK /* what one copy lacks another may have: block by block */
 
@@ -174,7 +175,7 @@ struct err *mirror__elsewhere(struct content *c, struct err *e, struct err *(*re
 
 bool mirror__is_bad(const struct err *e)
 {
-        return err_code(e) == ERR_CORRUPT || err_code(e) == ERR_IO;
+        return err_code(e) == ERR_CORRUPT || err_code(e) == ERR_IO || store_is_vanished(e);
 }
 
 bool mirror__made_anew(struct store *s, const struct obj_key *key)
@@ -195,8 +196,7 @@ struct err *mirror__open_other(struct mp_set *set, struct mountpath *bad, const 
                                struct content **ret)
 {
         AUTO_BUF struct buf b = BUF_INIT;
-        enum err_code code = err_code(e);
-        if (mirror__number(set, key->bid).most <= 1 || (code != ERR_CORRUPT && code != ERR_IO))
+        if (mirror__number(set, key->bid).most <= 1 || !mirror__is_bad(e))
                 return e;
         for (unsigned i = 0; i < set->nall; i++) {
                 struct record r;

@@ -54,6 +54,21 @@ static struct err *get_row(struct mountpath *mp, struct str key, struct buf *b)
         return buf_err(b);
 }
 
+/* A disk that has left service without being emptied, or null. No repair covers its uploads, so they count as lost only
+ * when an operator has detached it. */
+static const struct mountpath *absent_disk(struct store *s)
+{
+        AUTO_SET struct mp_set *set = store__set_enter(s);
+
+        for (unsigned i = 0; !set->unopened && set->tombstones && i < atomic_load(&s->nmp); i++) {
+                const struct mountpath *mp = s->mp[i];
+
+                if (!atomic_load(&mp->detached) && (!atomic_load(&mp->open) || atomic_load(&mp->closing)))
+                        return mp;
+        }
+        return set->unopened;
+}
+
 struct err *upload_find(struct store *s, const struct obj_key *key, enum upload_row_kind kind, struct str id,
                         struct buf *b, struct str *ret_key, struct str *ret_value, struct mountpath **ret_mp)
 {
@@ -78,9 +93,11 @@ struct err *upload_find(struct store *s, const struct obj_key *key, enum upload_
         for (unsigned i = 0; i < n; i++)
                 if (mp[i] != found)
                         mountpath_leave(mp[i]);
-        if (err_code(e) == ERR_NOT_FOUND && atomic_load(&s->may_return)) {
+        const struct mountpath *absent = err_code(e) == ERR_NOT_FOUND ? absent_disk(s) : NULL;
+        if (absent) {
                 err_free(e);
-                return err_new(ERR_UNAVAILABLE, "\"" STR_FMT "\" may be stored on a mountpath that is unavailable", STR_ARG(id));
+                return err_new(ERR_UNAVAILABLE, "\"" STR_FMT "\" may be stored on mountpath %s, which is unavailable: enable that disk, "
+                               "or detach it and begin again", STR_ARG(id), absent->path);
         }
         TRY(e);
         *ret_key = (struct str){ b->p, row_key.n };
