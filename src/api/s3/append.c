@@ -1,6 +1,6 @@
 /* api/s3/append.c: PutObject with x-amz-write-offset-bytes, at the object's owner.
  *
- * Object data is immutable, so the old data and the body are written as one new object. The commit requires that the old
+ * The old data and the body become one new object (flow/object/extension.h). The commit requires that the old
  * object is still current: of several clients that append at one offset, one succeeds. */
 #include <stdio.h>
 
@@ -14,22 +14,29 @@
 #include "api/s3/write.h"
 #include "flow/object/condition.h"
 #include "flow/object/decrypt.h"
+#include "flow/object/extension.h"
 #include "flow/cloud/tags.h"
 #include "meta/edit.h"
 
 struct appending {
         struct s3_intake in; /* the first: what takes the body knows it alone */
-        struct flow_put *put;
+        struct flow_extension *write;
         struct s3_cksum_ctx cksum; /* of the whole object */
         struct str pairs;
         char old_etag[FLOW_ETAG_MAX];
 };
 
+static struct err *see_old(void *cksum, const void *p, size_t n)
+{
+        s3_cksum_update(cksum, p, n);
+        return NULL;
+}
+
 static struct err *add(void *appending, const void *p, size_t n)
 {
         struct appending *a = appending;
         s3_cksum_update(&a->cksum, p, n);
-        return flow_put_write(a->put, p, n);
+        return flow_extension_write(a->write, p, n);
 }
 
 static void size_header(struct s3_req *q)
@@ -40,25 +47,23 @@ static void size_header(struct s3_req *q)
 /* ---- the end ---- */
 
 /* The ETag is no MD5 of the data, which would tell something about it to a user who may only append. */
-static struct err *describe(struct appending *a, const char *body_md5)
+static struct err *describe(struct appending *a, const char *body_md5, struct buf *pairs)
 {
-        AUTO_BUF struct buf pairs = BUF_INIT;
         unsigned char sum[MAX(DIGEST_MAX, S3_CKSUM_MAX)];
         char text[256], hex[33], encoded[S3_CKSUM_TEXT_MAX];
-        buf_adds(&pairs, a->pairs);
+        buf_adds(pairs, a->pairs);
         snprintf(text, sizeof(text), "%s %s", a->old_etag, body_md5);
         digest_of(DIGEST_MD5, text, strlen(text), sum);
         str_to_hex(sum, digest_size(DIGEST_MD5), hex);
         snprintf(text, sizeof(text), "%s-0", hex);
-        s3_pair_set(&pairs, S3_PAIR_ETAG, str_of(text));
+        s3_pair_set(pairs, S3_PAIR_ETAG, str_of(text));
         if (a->cksum.kind != S3_CKSUM_NONE) {
                 s3_cksum_final(&a->cksum, sum);
                 snprintf(text, sizeof(text), "%s %s %s", s3_cksum_name(a->cksum.kind), s3_cksum_type_name(S3_CKSUM_FULL_OBJECT),
                          s3_cksum_text(a->cksum.kind, sum, encoded));
-                s3_pair_set(&pairs, S3_PAIR_CKSUM, str_of(text));
+                s3_pair_set(pairs, S3_PAIR_CKSUM, str_of(text));
         }
-        TRY(buf_err(&pairs));
-        return flow_put_set_custom(a->put, buf_str(&pairs));
+        return buf_err(pairs);
 }
 
 /* Takes e. If the object has changed while the data was written, the error says what the client must do. */
@@ -81,15 +86,15 @@ static struct err *taken(struct s3_req *q, void *appending, struct err *e)
         enum s3_cksum kind = q->body.rules.cksum;
         struct obj_meta m;
         char md5[33], etag[80], text[S3_CKSUM_TEXT_MAX];
-        bool noop;
+        AUTO_BUF struct buf pairs = BUF_INIT;
         e = s3_intake_end(&a->in, e, md5);
         if (e == NULL)
-                e = describe(a, md5);
+                e = describe(a, md5, &pairs);
         if (e != NULL) {
-                flow_put_abort(a->put);
+                flow_extension_abort(a->write);
                 return e;
         }
-        TRY(explain_race(q, flow_put_commit(a->put, q->r->arena, &m, &noop)));
+        TRY(explain_race(q, flow_extension_commit(a->write, buf_str(&pairs), q->r->arena, &m)));
         api__count_done(q->r, API_OP_APPEND, q->body.got);
         http_resp_header(q->r->rs, "ETag", str_of(s3_etag(&m, etag)));
         if (kind != S3_CKSUM_NONE) /* of the body, which the client can compare */
@@ -134,20 +139,6 @@ static struct err *choose_pairs(struct s3_req *q, struct str old, struct str *re
         return kept.bad || lock.bad || all.bad || ret->n != all.n ? err_static(ERR_NO_MEMORY) : NULL;
 }
 
-static struct err *copy_old(struct flow_object *old, struct appending *a)
-{
-        AUTO_FREE char *step = malloc(S3_STEP);
-        if (step == NULL)
-                return err_static(ERR_NO_MEMORY);
-        for (uint64_t at = 0; at < old->meta.size;) {
-                size_t n = (size_t)MIN((uint64_t)S3_STEP, old->meta.size - at);
-                TRY(flow_object_read(old, at, step, n));
-                TRY(add(a, step, n));
-                at += n;
-        }
-        return NULL;
-}
-
 static struct err *check(struct s3_req *q, const struct obj_meta *m)
 {
         struct str match = s3_header(q, "if-match"), none = s3_header(q, "if-none-match");
@@ -160,7 +151,7 @@ static struct err *check(struct s3_req *q, const struct obj_meta *m)
         return refuse_metadata(q);
 }
 
-/* Leaves a->put with the old data in it. */
+/* Leaves a->write with the old data in it. */
 static struct err *begin(struct s3_req *q, struct flow_object *old, struct appending *a)
 {
         struct api_req *r = q->r;
@@ -179,11 +170,7 @@ static struct err *begin(struct s3_req *q, struct flow_object *old, struct appen
         o.cond.cksum = str_arena(r->arena, o.cond.cksum); /* the old object is closed before the commit */
         TRY(s3_seal_continued(q, old->meta.custom, &old_key, &a->in.key));
         TRY(flow_object_decrypt_with(old, &old_key));
-        TRY(flow_put_begin(r->node, r->bucket, r->object, &o, &a->put));
-        struct err *e = copy_old(old, a);
-        if (e != NULL)
-                flow_put_abort(a->put);
-        return e;
+        return flow_extension_begin(r->node, r->bucket, r->object, &o, old, kind != S3_CKSUM_NONE ? see_old : NULL, &a->cksum, &a->write);
 }
 
 static struct err *created(struct s3_req *q, struct err *e)

@@ -10,6 +10,8 @@
  * An append to a large object is always such an upload. Its first piece links the files of the object, and the flush links
  * those of all pieces. */
 #define LOG_FOLDER "flow"
+#include "flow/object/append.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -155,21 +157,28 @@ static struct err *begin_replicated(struct node *n, const struct bucket *b, stru
         return begin_piece(n, b, name, str_of(id), 0, ret);
 }
 
-/* Makes the object the first piece. *ret_done stays false if this target cannot link its files. */
-static struct err *begin_linked(struct node *n, const struct bucket *b, const struct flow_origin *origin, struct flow_append *ret,
-                                bool *ret_done)
+static bool may_link(struct node *n, const struct bucket *b, struct str name, const struct flow_object *old, struct flow_origin *ret)
+{
+        return flow_bucket_encryption(n, b).kind == ENCRYPTION_NONE && flow_object_encryption(old->meta.custom).kind == ENCRYPTION_NONE &&
+               old->meta.chunks <= MIN(old->meta.size / MEAN_FILE_MIN, (uint64_t)STORE_CHUNKS_MAX / 2) &&
+               flow_origin_of(n, b, name, old, b, ret) != NULL;
+}
+
+/* Makes the object the first piece of a new upload `u`, which the caller closes. *ret_done stays false if this target cannot
+ * link its files. */
+static struct err *begin_linked(struct node *n, const struct bucket *b, const struct flow_origin *origin, struct upload_record *u,
+                                struct flow_append *ret, bool *ret_done)
 {
         AUTO_ARENA struct arena a;
-        AUTO_UPLOAD struct upload_record u = { .node = NULL };
         char id[FLOW_UPLOAD_ID_MAX];
         struct content *old;
-        struct flow_part first = { .node = n, .counted = { .node = n, .bid = b->bid } };
+        struct flow_part first = { .node = n };
         arena_init(&a, 1024, 0);
-        TRY(flow__upload_count(&first, origin->size));
         TRY(flow__upload_new(n, b, origin->key.name, UPLOAD_APPEND, STR_NONE, id));
-        TRY(open_replicated(n, b, origin->key.name, str_of(id), false, &a, &u));
-        first.bid = u.uploads->bid;
-        const struct obj_key key = { first.bid, flow__part_name(str_of(u.parts), 1, first.name) };
+        TRY(open_replicated(n, b, origin->key.name, str_of(id), false, &a, u));
+        u->custom = STR_NONE;
+        first.bid = u->uploads->bid;
+        const struct obj_key key = { first.bid, flow__part_name(str_of(u->parts), 1, first.name) };
         AUTO_ERR struct err *unlinked = flow__origin_link(n, origin, &key, &first.put, &old);
         if (unlinked == NULL) {
                 struct flow_source data = flow__content_source(old);
@@ -182,6 +191,25 @@ static struct err *begin_linked(struct node *n, const struct bucket *b, const st
         }
         *ret_done = unlinked == NULL;
         return begin_piece(n, b, origin->key.name, str_of(id), *ret_done, ret);
+}
+
+struct err *flow__append_link(struct node *n, const struct bucket *b, struct str name, const struct flow_object *old,
+                              struct upload_record *ret_upload, struct flow_append *ret)
+{
+        struct flow_append a = { .fast = b->props.fast };
+        struct flow_origin origin;
+        bool linked = false;
+        if (b->props.data_slices > 0 || !may_link(n, b, name, old, &origin))
+                return err_static(ERR_UNSUPPORTED);
+        struct err *e = begin_linked(n, b, &origin, ret_upload, &a, &linked);
+        a.piece.counted.bid = b->bid; /* without `node`, no quota applies */
+        if (e == NULL && !linked)
+                e = err_static(ERR_UNSUPPORTED);
+        if (e != NULL)
+                flow_append_abort(&a);
+        else
+                *ret = a;
+        return e;
 }
 
 static void set_local_handle(struct node *n, const char *id, struct flow_append *a)
@@ -222,14 +250,17 @@ static struct err *begin_new(struct node *n, const struct bucket *b, const struc
         if (by.kind == ENCRYPTION_NONE)
                 by = flow_object_encryption(old.meta.custom);
         struct flow_origin origin;
+        AUTO_UPLOAD struct upload_record upload = { .node = NULL };
         bool linked = false;
-        if (by.kind == ENCRYPTION_NONE && old.meta.chunks <= MIN(old.meta.size / MEAN_FILE_MIN, (uint64_t)STORE_CHUNKS_MAX / 2) &&
-            flow_origin_of(n, b, key->name, &old, b, &origin) != NULL)
-                e = begin_linked(n, b, &origin, ret, &linked);
-        else if (flow__uploads_have_records(n, s, b))
+        if (by.kind == ENCRYPTION_NONE && may_link(n, b, key->name, &old, &origin)) {
+                e = flow__upload_count(&(struct flow_part){ .counted = { .node = n, .bid = b->bid } }, origin.size);
+                if (e == NULL)
+                        e = begin_linked(n, b, &origin, &upload, ret, &linked);
+        } else if (flow__uploads_have_records(n, s, b)) {
                 e = begin_replicated(n, b, key->name, &by, ret);
-        else
+        } else {
                 e = begin_local(n, key, STR_NONE, by.kind != ENCRYPTION_NONE, &by, ret);
+        }
         struct flow_source source = flow__source_of(&old);
         if (e == NULL && source.size > 0 && !linked)
                 e = flow__source_each(&source, to_append, ret);
@@ -393,6 +424,21 @@ static bool links_pieces(const struct flush *f)
                (f->data.size >= p->chunks.objsize_limit || flow_uploads_are_replicated(f->upload.snap, f->bucket));
 }
 
+static bool commits_files(const struct flush *f)
+{
+        return (f->data.unfinished != NULL || links_pieces(f)) && flow_bucket_encryption(f->node, f->bucket).kind == ENCRYPTION_NONE &&
+               flow__commits_in_place(f->node, f->bucket);
+}
+
+/* Requires compute_checksum() with the bucket's type. */
+static struct err *commit_files(struct flush *f, const struct flow_put_options *o, struct arena *a, struct obj_meta *ret)
+{
+        struct flow_version v = { .data = f->data, .options = o, .cksum_type = f->cksum_type, .cksum = f->cksum };
+        TRY(flow__commit(f->node, f->bucket, f->name, &v, a));
+        *ret = v.meta;
+        return NULL;
+}
+
 /* Plain files become the object where they are. Anything else is written like the body of a PUT.
  * PRECONDITION: the object has changed meanwhile. */
 static struct err *write_object(struct flush *f)
@@ -408,10 +454,10 @@ static struct err *write_object(struct flush *f)
         o.key = &key;
         if (!by_default) /* an encrypted append makes an encrypted object */
                 TRY(flow_key_new(f->node, &f->plaintext.by, NULL, false, &key));
-        if ((f->data.unfinished != NULL || links_pieces(f)) && !by_default && flow__commits_in_place(f->node, f->bucket)) {
+        if (commits_files(f)) {
+                struct obj_meta unused;
                 TRY(compute_checksum(f, f->bucket->props.checksum.type));
-                struct flow_version v = { .data = f->data, .options = &o, .cksum_type = f->cksum_type, .cksum = f->cksum };
-                struct err *e = flow__commit(f->node, f->bucket, f->name, &v, &f->arena);
+                struct err *e = commit_files(f, &o, &f->arena, &unused);
                 if (err_code(e) != ERR_NOT_OWNER || f->local == NULL)
                         return e;
                 err_free(e);
@@ -468,6 +514,33 @@ struct err *flow_append_flush(struct node *n, const struct bucket *b, struct str
         bool over = e == NULL || f.outdated;
         struct err *stays = over && f.local == NULL ? flow__upload_finished(&f.upload) : store_unfinished_close(f.local, over);
         log_err(LOG_WARN, LOG_FOLDER, stays, "a flushed append could not be removed from the list");
+        flow__upload_close(&f.upload);
+        arena_fini(&f.arena);
+        return e;
+}
+
+/* The checksum takes long, so the bucket's settings are read after it. */
+static struct err *prepare_files(struct flush *f, struct str handle)
+{
+        struct str target, id;
+        unsigned pieces = 0;
+        TRY(parse_handle(handle, &target, &id));
+        if (!parse_replicated(id, &id, &pieces))
+                return err_static(ERR_UNSUPPORTED);
+        TRY(open_pieces(f, id, pieces));
+        TRY(compute_checksum(f, f->bucket->props.checksum.type));
+        return commits_files(f) ? NULL : err_static(ERR_UNSUPPORTED);
+}
+
+struct err *flow__append_commit(struct node *n, const struct bucket *b, struct str name, struct str handle,
+                                const struct flow_put_options *o, struct arena *a, struct obj_meta *ret)
+{
+        struct flush f = { .node = n, .bucket = b, .name = name };
+        arena_init(&f.arena, 4096, 0);
+        struct err *e = err_recode(prepare_files(&f, handle), ERR_UNSUPPORTED, "the pieces of the append cannot be linked");
+        if (e == NULL)
+                e = commit_files(&f, o, a, ret);
+        flow__parts_close(&f.pieces);
         flow__upload_close(&f.upload);
         arena_fini(&f.arena);
         return e;

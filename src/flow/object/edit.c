@@ -1,10 +1,13 @@
-/* flow/object/edit.c: see edit.h. Object data is immutable, so this is a conditional write of the whole object. */
+/* flow/object/edit.c: see edit.h. Object data is immutable, so this is a conditional write of the whole object.
+ * An edit that only appends to a large object reuses its files. */
 #include "flow/object/edit.h"
 
 #include "flow/cloud/tags.h"
 #include "flow/crypt/data_key.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/object/condition.h"
+#include "flow/object/extension.h"
+#include "flow/object/reuse.h"
 #include "flow/object/write.h"
 #include "meta/edit.h"
 
@@ -21,35 +24,50 @@ static void inherit(struct str old, struct buf *ret)
         flow__add_tags_and_acl(old, ret);
 }
 
-struct err *flow_edit_begin(struct node *n, const struct bucket *b, struct str name,
-                            struct str custom, struct flow_edit *edit)
+static struct err *begin_write(struct flow_edit *edit, bool appends)
 {
-        AUTO_BUF struct buf inherited = BUF_INIT, all = BUF_INIT;
         AUTO_KEY struct data_key key = { .parts = false };
         const struct obj_meta *old = &edit->old.meta;
-        if (edit->keep > old->size || edit->keep > edit->size)
-                return err_new(ERR_INVALID, "edit: edit-keep exceeds the old or the new size");
-        inherit(old->custom, &inherited);
-        flow_keep_cloud_tags(b, old->custom, &inherited);
-        store_custom_merge(buf_str(&inherited), custom, &all);
-        TRY(err_first(buf_err(&inherited), buf_err(&all)));
         const struct encryption by = flow_object_encryption(old->custom);
-        if (flow_bucket_encryption(n, b).kind == ENCRYPTION_NONE)
-                TRY(flow_key_new(n, &by, NULL, false, &key));
+        if (flow_bucket_encryption(edit->node, edit->bucket).kind == ENCRYPTION_NONE)
+                TRY(flow_key_new(edit->node, &by, NULL, false, &key));
         const struct flow_put_options o = {
                 .size = (int64_t)edit->size,
-                .custom = buf_str(&all),
+                .custom = buf_str(&edit->custom),
                 .has_custom = true,
                 .custom_replace = true,
-                .cond = edit->exists ? flow_unchanged(b, old)
+                .cond = edit->exists ? flow_unchanged(edit->bucket, old)
                                      : (struct obj_cond){ .kind = COND_ABSENT },
                 .key = &key,
         };
-        return flow_put_begin(n, b, name, &o, &edit->put);
+        edit->written = appends ? edit->keep : 0;
+        return flow_extension_begin(edit->node, edit->bucket, edit->name, &o,
+                                    appends ? &edit->old : NULL, NULL, NULL, &edit->write);
+}
+
+struct err *flow_edit_begin(struct node *n, const struct bucket *b, struct str name,
+                            struct str custom, struct flow_edit *edit)
+{
+        AUTO_BUF struct buf inherited = BUF_INIT;
+        const struct obj_meta *old = &edit->old.meta;
+        if (edit->keep > old->size || edit->keep > edit->size)
+                return err_new(ERR_INVALID, "edit: edit-keep exceeds the old or the new size");
+        edit->node = n;
+        edit->bucket = b;
+        edit->name = name;
+        inherit(old->custom, &inherited);
+        flow_keep_cloud_tags(b, old->custom, &inherited);
+        store_custom_merge(buf_str(&inherited), custom, &edit->custom);
+        TRY(err_first(buf_err(&inherited), buf_err(&edit->custom)));
+        bool may_append =
+                edit->keep == old->size && edit->keep >= REUSE_MIN && edit->size > edit->keep;
+        return may_append ? NULL : begin_write(edit, false);
 }
 
 static struct err *write_unchanged(struct flow_edit *edit, uint64_t end)
 {
+        if (edit->write == NULL)
+                TRY(begin_write(edit, end >= edit->keep));
         ASSERT(edit->written <= end && end <= edit->size);
         AUTO_FREE char *p = malloc(MIN(end - edit->written, STEP) + 1);
         if (p == NULL)
@@ -62,7 +80,7 @@ static struct err *write_unchanged(struct flow_edit *edit, uint64_t end)
                 } else {
                         memset(p, 0, n);
                 }
-                TRY(flow_put_write(edit->put, p, n));
+                TRY(flow_extension_write(edit->write, p, n));
                 edit->written += n;
         }
         return NULL;
@@ -73,20 +91,20 @@ struct err *flow_edit_write(void *edit, uint64_t offset, struct str data)
         struct flow_edit *x = edit;
         TRY(write_unchanged(x, offset));
         x->written += data.n;
-        return flow_put_write(x->put, data.p, data.n);
+        return flow_extension_write(x->write, data.p, data.n);
 }
 
 struct err *flow_edit_commit(struct flow_edit *edit, struct arena *a, struct obj_meta *ret)
 {
-        bool same;
         TRY(write_unchanged(edit, edit->size));
-        struct flow_put *put = edit->put;
-        edit->put = NULL;
-        return flow_put_commit(put, a, ret, &same);
+        struct flow_extension *write = edit->write;
+        edit->write = NULL;
+        return flow_extension_commit(write, buf_str(&edit->custom), a, ret);
 }
 
 void flow_edit_fini(struct flow_edit *edit)
 {
-        flow_put_abort(edit->put);
+        flow_extension_abort(edit->write);
+        buf_fini(&edit->custom);
         flow_object_close(&edit->old);
 }

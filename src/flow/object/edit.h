@@ -12,10 +12,14 @@ struct flow_edit {
                 keep; /* unchanged bytes before this offset are the old ones; later ones are zero */
         uint64_t size;
         /* The rest starts as zero. */
-        struct flow_put *put;
+        struct node *node;
+        const struct bucket *bucket;
+        struct str name;
+        struct buf custom;
+        struct flow_extension *write; /* null until the first range shows whether this is an append */
         uint64_t written;
 };
-/* Begins the write. The old metadata, tags, ACL and encryption stay, and `custom` is added. */
+/* Begins the write. The old metadata, tags, ACL and encryption stay, and `custom` is added. The name is borrowed. */
 MUST_CHECK struct err *flow_edit_begin(struct node *n, const struct bucket *b, struct str name,
                                        struct str custom, struct flow_edit *edit);
 /* Adds changed data to a struct flow_edit. The offsets ascend. */
