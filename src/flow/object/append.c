@@ -60,10 +60,9 @@ static struct str base_of(struct str handle)
 static void name_base(const struct bucket *b, const struct obj_meta *m, char ret[static BASE_MAX])
 {
         uint64_t version = m != NULL ? m->born : 0;
-        if (m != NULL && bck_is_remote(&b->bck)) {
-                struct str etag = flow_unchanged(b, m).cksum;
-                version = etag.n > 0 ? hash_xxh64(etag.p, etag.n, 0) : 1;
-        }
+        const struct obj_cond unchanged = m != NULL ? flow_unchanged(b, m) : (struct obj_cond){ .kind = COND_ABSENT };
+        if (unchanged.kind == COND_CKSUM)
+                version = unchanged.cksum.n > 0 ? hash_xxh64(unchanged.cksum.p, unchanged.cksum.n, 0) : 1;
         snprintf(ret, BASE_MAX, "%" PRIx64, version);
 }
 

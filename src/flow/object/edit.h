@@ -16,7 +16,8 @@ struct flow_edit {
         const struct bucket *bucket;
         struct str name;
         struct buf custom;
-        struct flow_extension *write; /* null until the first range shows whether this is an append */
+        struct flow_extension
+                *write; /* null until the first range shows whether this is an append */
         uint64_t written;
 };
 /* Begins the write. The old metadata, tags, ACL and encryption stay, and `custom` is added. The name is borrowed. */

@@ -123,7 +123,9 @@ static struct err *send_both(struct flow_extension *x, const struct flow_object 
         struct flow_source sources[] = { flow__content_source(x->old), flow__source_of(piece) };
         const struct flow_source data = { .size = sources[0].size + sources[1].size,
                                           .reader = { &ops, sources } };
-        const struct write_plan plan = { x->bucket, x->name, { x->bucket->bid, x->name }, data.size };
+        const struct write_plan plan = {
+                x->bucket, x->name, { x->bucket->bid, x->name }, data.size
+        };
         struct write_report r = { .cksum_type = x->bucket->props.checksum.type,
                                   .options = x->options };
         char cksum[CKSUM_HEX_MAX];

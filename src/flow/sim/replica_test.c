@@ -848,9 +848,11 @@ static void test_schedules(void **state)
                         step();
                 finish();
         }
-        printf("%llu seeds: %u writes, %u streamed, %u uploads, %u appends, %u outdated appends, %u renames, %u reads, %u lists, %u unavailable, %u losses, %u purges, %u conversions, %u slices swept, "
+        printf("%llu seeds: %u writes, %u streamed, %u uploads, %u appends, %u outdated appends, %u renames, "
+               "%u reads, %u lists, %u unavailable, %u losses, %u purges, %u conversions, %u slices swept, "
                "%u drains, %u rebuilt from old slices, %u large names, %u disks returned, %u storage faults, %u checks of progress\n",
-               (unsigned long long)seeds, sim.acknowledged, sim.streams, sim.uploads, sim.appends, sim.outdated, sim.renames, sim.reads, sim.lists, sim.refused, sim.losses, sim.purges,
+               (unsigned long long)seeds, sim.acknowledged, sim.streams, sim.uploads, sim.appends, sim.outdated, sim.renames,
+               sim.reads, sim.lists, sim.refused, sim.losses, sim.purges,
                sim.conversions, sim.swept, sim.drains, sim.restored, sim.large, sim.returns, sim.storage_faults, sim.progress);
         assert_true(seeds < 20 || (sim.acknowledged > seeds && sim.reads > seeds && sim.losses > 0 && sim.conversions > 0));
 }
