@@ -473,7 +473,7 @@ static struct err *write_parcel(struct rpc_req *rq, struct parcel_stream *in, co
         AUTO_SNAPSHOT const struct snapshot *s = NULL;
         const struct bucket *b;
         AUTO_KEY struct data_key key = { .parts = false };
-        uint64_t merge, absent, moves, if_hlc, if_node, encrypt;
+        uint64_t merge, absent, moves, if_hlc, if_node, by_cksum, encrypt;
         struct flow_put *put;
         bool noop;
         TRY(rpc_query_u64(rq, "merge", 0, &merge));
@@ -481,6 +481,7 @@ static struct err *write_parcel(struct rpc_req *rq, struct parcel_stream *in, co
         TRY(rpc_query_u64(rq, "moves", 0, &moves));
         TRY(rpc_query_u64(rq, "if_hlc", 0, &if_hlc));
         TRY(rpc_query_u64(rq, "if_node", 0, &if_node));
+        TRY(rpc_query_u64(rq, "by_cksum", 0, &by_cksum));
         TRY(rpc_query_u64(rq, "encrypt", 0, &encrypt));
         TRY(flow__peer_bucket(n, p->bid, &s, &b));
         struct encryption by = encryption_by_name(rpc_query(rq, "key"));
@@ -496,6 +497,8 @@ static struct err *write_parcel(struct rpc_req *rq, struct parcel_stream *in, co
                 o.cond.kind = COND_ABSENT;
         if (if_hlc != 0)
                 o.cond = (struct obj_cond){ .kind = COND_STAMP, .stamp = { if_hlc, (uint32_t)if_node } };
+        if (by_cksum != 0)
+                o.cond = (struct obj_cond){ .kind = COND_CKSUM, .cksum = rpc_query(rq, "if_cksum") };
         struct change_cause cause;
         TRY(flow__peer_read_cause(rq, &cause));
         CAUSE_SCOPE(cause);

@@ -42,6 +42,13 @@ struct err *flow__write_here(struct node *n, const struct bucket *b, struct str 
         return NULL;
 }
 
+/* Older nodes ignore the conditions that they do not know. */
+static bool can_forward(const struct snapshot *s, const struct obj_cond *c)
+{
+        return c->kind == COND_NONE || c->kind == COND_ABSENT || (c->kind == COND_STAMP && s->feature_level >= FEATURE_LEVEL_REDUNDANCY) ||
+               (c->kind == COND_CKSUM && s->feature_level >= FEATURE_LEVEL_8);
+}
+
 /* NOT_OWNER: it is ours by now, or the other does not think that it is his. */
 static struct err *write_away(struct node *n, const struct bucket *b, struct str name,
                               const struct flow_put_options *o, const struct flow_source *s, struct flow_written *ret)
@@ -50,9 +57,9 @@ static struct err *write_away(struct node *n, const struct bucket *b, struct str
         uint64_t digest = snapshot_digest(b, name);
         if (snapshot_owns(snap, digest))
                 return err_static(ERR_NOT_OWNER);
-        bool stamp_checked = o->cond.kind == COND_STAMP && snap->feature_level >= FEATURE_LEVEL_REDUNDANCY; /* older nodes ignore it */
-        if (o->cond.kind != COND_NONE && o->cond.kind != COND_ABSENT && !stamp_checked) /* the call cannot carry other conditions */
-                return err_new(ERR_UNAVAILABLE, "the object now belongs to another target");
+        if (!can_forward(snap, &o->cond))
+                return err_new(ERR_UNAVAILABLE, "the object now belongs to another target, which cannot check this write's condition: "
+                                                "begin again, or finish the upgrade of the cluster");
         const struct cluster_node *owner = snapshot_owner_of(snap, digest);
         const struct cluster_member *m = owner != NULL ? snapshot_member(snap, str_of(owner->member)) : NULL;
         if (m == NULL)

@@ -400,11 +400,15 @@ struct err *flow__peer_write(struct node *n, const struct cluster_member *m, con
         arena_init(&a, 1024, 0);
         one.parcel.meta.size = s->size;
         one.parcel.meta.custom = o->has_custom ? o->custom : STR_NONE;
-        ASSERT(o->cond.kind == COND_NONE || o->cond.kind == COND_ABSENT || o->cond.kind == COND_STAMP);
+        ASSERT(o->cond.kind == COND_NONE || o->cond.kind == COND_ABSENT || o->cond.kind == COND_STAMP || o->cond.kind == COND_CKSUM);
         flow__peer_target(&target, "/data/write", b->bid, name, &a);
         buf_printf(&target, "&merge=%d&absent=%d&moves=%d", !o->custom_replace, o->cond.kind == COND_ABSENT, o->moves);
         if (o->cond.kind == COND_STAMP) /* older nodes ignore it */
                 buf_printf(&target, "&if_hlc=%lu&if_node=%u", (unsigned long)o->cond.stamp.hlc, o->cond.stamp.node);
+        if (o->cond.kind == COND_CKSUM) { /* likewise; the value may be empty */
+                buf_adds(&target, STR("&by_cksum=1&if_cksum="));
+                buf_add_percent(&target, o->cond.cksum, false);
+        }
         flow__peer_add_cause(&target);
         flow__origin_add(&target, s->origin);
         if (flow_key_exists(o->key)) { /* the owner creates a key of the same kind */
