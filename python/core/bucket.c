@@ -520,6 +520,22 @@ static PyObject *bucket_put_from(PyObject *self, PyObject *args)
         return put((struct core_bucket *)self, object, &body, metadata);
 }
 
+/* send(path, query, read, rewind, length): a PUT that is not repeated after it may have taken effect */
+static PyObject *bucket_send(PyObject *self, PyObject *args)
+{
+        struct orlop_call c = { .method = "PUT" };
+        struct orlop_error e;
+        enum orlop_code code;
+        struct body b;
+        long long length;
+        if (!PyArg_ParseTuple(args, "ssOOL:send", &c.path, &c.query, &b.read, &b.rewind, &length))
+                return NULL;
+        const struct orlop_source body = { length, body_read, body_rewind, &b };
+        WAITING(code = orlop_call_stream(((struct core_bucket *)self)->h, &c, &body, NULL, NULL,
+                                         &e));
+        return none_or(code, &e);
+}
+
 /* remove(object) */
 static PyObject *bucket_remove(PyObject *self, PyObject *args)
 {
@@ -648,6 +664,7 @@ static PyMethodDef methods[] = {
         { "put", bucket_put, METH_VARARGS, "put(object, buffer, metadata)" },
         { "put_from", bucket_put_from, METH_VARARGS,
           "put_from(object, read, rewind, length, metadata)" },
+        { "send", bucket_send, METH_VARARGS, "send(path, query, read, rewind, length)" },
         { "remove", bucket_remove, METH_VARARGS, "remove(object)" },
         { "rename", bucket_rename, METH_VARARGS, "rename(object, to)" },
         { "copy", bucket_copy, METH_VARARGS, "copy(object, bucket, to)" },

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import struct
 import time
 from collections import deque
 from collections.abc import Callable, Iterator
@@ -12,7 +13,7 @@ from typing import Any, BinaryIO
 from urllib.parse import quote, urlencode
 
 from .bucket import Bucket, _raw
-from .errors import Busy, Changed, Invalid, NotFound, TimedOut, Unreachable
+from .errors import Busy, Changed, Error, Invalid, NotFound, TimedOut, Unreachable
 
 PART = 16 << 20
 PARALLEL = 4
@@ -43,6 +44,45 @@ def upload(bucket: Bucket, name: str, write: Callable[[Any], object]) -> None:
             file.abort()
         time.sleep(pause)
         pause = min(2 * pause, 2)
+
+
+def _address(bucket: Bucket, name: str, query: dict[str, str]) -> tuple[str, str]:
+    """The path and the query of a native request for an object."""
+    scheme, _, path = bucket.uri.partition("://")
+    namespace, _, bucket_name = path.rpartition("/")
+    provider = {"s3": "aws", "gs": "gcp", "az": "azure", "oc": "oci"}.get(scheme, scheme)
+    query = {"provider": provider, **query, **({"namespace": namespace} if namespace else {})}
+    return f"/v1/objects/{bucket_name}/{quote(_raw(name))}", urlencode(query)
+
+
+def replace_if(bucket: Bucket, name: str, etag: str | None, file: Any) -> bool:
+    """Stores a seekable file if the object still has this ETag, or is absent (None). Otherwise it raises Changed.
+
+    False: nothing was stored, because the cluster is below feature level 8. docs/design/mount.md describes the request."""
+    size = file.seek(0, io.SEEK_END)
+    header = io.BytesIO(struct.pack("<QQ", 0, size) if size else b"")
+
+    def read(view: memoryview) -> int:
+        piece = header.read(len(view)) or file.read(len(view))
+        view[: len(piece)] = piece
+        return len(piece)
+
+    def rewind() -> None:
+        header.seek(0)
+        file.seek(0)
+
+    rewind()
+    condition = "absent" if etag is None else '"' + etag.strip('"') + '"'
+    edit = {"append_type": "edit", "edit-if": condition, "edit-keep": "0", "edit-size": str(size)}
+    try:
+        bucket._core.send(*_address(bucket, name, edit), read, rewind, len(header.getvalue()) + size)
+    except Error as e:
+        if e.status == 412:
+            raise Changed(f"{bucket.uri}/{name} was not stored: another client has written or deleted it") from None
+        if e.status not in (400, 501):
+            raise
+        return False
+    return True
 
 
 class _Parts:
@@ -200,12 +240,8 @@ class Uncached(Version):
     """A cloud's object, whose ranges are read without caching the object. Call _confirm() after the last read."""
 
     def _fill(self, start: int, view: memoryview) -> None:
-        scheme, _, path = self._bucket.uri.partition("://")
-        namespace, _, bucket = path.rpartition("/")
-        provider = {"s3": "aws", "gs": "gcp", "az": "azure", "oc": "oci"}.get(scheme, scheme)
-        query = {"provider": provider, "range-only": "true", **({"namespace": namespace} if namespace else {})}
-        path, header = f"/v1/objects/{bucket}/{quote(_raw(self._name))}", f"Range: bytes={start}-{start + len(view) - 1}"
-        data = self._bucket._core.fetch(path, urlencode(query), header)
+        header = f"Range: bytes={start}-{start + len(view) - 1}"
+        data = self._bucket._core.fetch(*_address(self._bucket, self._name, {"range-only": "true"}), header)
         if len(data) != len(view):
             raise self._changed()
         view[:] = data

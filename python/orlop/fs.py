@@ -14,6 +14,7 @@ import sys
 import warnings
 from collections import deque
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from datetime import datetime, timezone
 from email.utils import parsedate_to_datetime
 from functools import lru_cache
@@ -32,7 +33,7 @@ from fsspec.spec import AbstractBufferedFile, AbstractFileSystem
 from . import _core, _fs_bulk, _presign, _streams
 from ._fs_bulk import AWAY, Plan, chunks, each
 from .bucket import _PAGE, Bucket, Entry, _raw, join_endpoints
-from .errors import Denied, Error, Invalid, NotFound
+from .errors import Changed, Denied, Error, Invalid, NotFound
 
 _ABSENT = (FileNotFoundError, IsADirectoryError)
 _BATCH, _SMALL = 128, 1 << 20  # objects in one get-batch request; the largest that get() puts there
@@ -363,9 +364,11 @@ class OrlopFileSystem(AbstractFileSystem):
     def pipe_file(self, path: str, value: Any, mode: str = "overwrite", **kwargs: Any) -> None:
         _check_options(path, kwargs)
         b, name = self._object(path)
-        if mode == "create" and name in b:
-            raise FileExistsError(path)
-        b.put(name, value)
+        if mode != "create":
+            b.put(name, value)
+            return
+        with self._open(path, "xb") as f:
+            f.write(value)
 
     def _open(
         self,
@@ -388,7 +391,11 @@ class OrlopFileSystem(AbstractFileSystem):
             return _Reader(version, self, path, mode, block_size or 4 << 20, **kwargs)
         if mode == "xb" and name in b:
             raise FileExistsError(path)
-        return _Writer(b, name, b.get(name) if mode == "ab" and name in b else b"", autocommit)
+        etag, begin = None, bytearray()
+        if mode == "ab":
+            with suppress(NotFound):
+                etag, begin = b.info(name).etag, b.get(name)
+        return _Writer(b, name, mode, etag, begin, autocommit)
 
     # ---- changes ----
 
@@ -460,7 +467,7 @@ class OrlopFileSystem(AbstractFileSystem):
     def mv(
         self, path1: Any, path2: Any, recursive: bool = False, maxdepth: int | None = None, **kwargs: Any
     ) -> None:
-        """Copies, and then deletes exactly what was copied."""
+        """Renames files within a bucket. Otherwise it copies, and then deletes exactly what was copied."""
         if self._strip_protocol(path1) == self._strip_protocol(path2):
             return
         plan = Plan(self)
@@ -478,8 +485,28 @@ class OrlopFileSystem(AbstractFileSystem):
             elif to in sources or to in taken:
                 raise Invalid(f"cannot move {source} to {to}: that would overwrite another file of this move")
             taken.add(to)
+        files = {source for source in sources - plan.marked if plan.kind(source) == "file"}
+        renamed = each(lambda pair: pair[0] in files and self._rename(*pair), pairs)
+        pairs = [pair for pair, done in zip(pairs, renamed, strict=True) if not done]
         each(lambda pair: self._copy_planned(plan, *pair), pairs)
         self._remove(plan, [source for source, _ in pairs if source not in taken])
+
+    def _rename(self, source: str, to: str) -> bool:
+        """Unlike a copy and a delete, a rename spares another client's write to the source. False: it cannot be used."""
+        (bucket, name), (other, new) = self._split(source), self._split(to)
+        if bucket != other or not new:
+            return False
+        b = self._bucket(bucket)
+        try:
+            b.rename(name, new)
+        except AWAY:  # the library does not repeat a rename
+            if name in b or new not in b:
+                b.rename(name, new)
+        except Error as e:
+            if e.status not in (400, 403, 501):  # no right to rename, or an older server
+                raise
+            return False
+        return True
 
     def _copy_planned(self, plan: Plan, source: str, to: str, **kwargs: Any) -> None:
         if source not in plan.known or not plan.isdir(source):
@@ -652,9 +679,10 @@ class _Writer(SpooledTemporaryFile):  # type: ignore[type-arg]
 
     _fatal: str | None = None
 
-    def __init__(self, bucket: Bucket, name: str, begin: Any, autocommit: bool) -> None:
+    def __init__(self, bucket: Bucket, name: str, mode: str, etag: str | None, begin: Any, autocommit: bool) -> None:
         super().__init__(max_size=_IN_MEMORY)
         self._bucket, self._name, self._autocommit = bucket, name, autocommit
+        self._opened_as, self._etag = mode, etag  # except for wb, the object must stay as it was then
         self._handling = sys.exc_info()[1]  # a file may be written in order to report this one
         self.write(begin)
 
@@ -702,7 +730,12 @@ class _Writer(SpooledTemporaryFile):  # type: ignore[type-arg]
         if self.closed:
             return
         try:
-            _streams.upload(self._bucket, self._name, self._copy_to)
+            if self._opened_as == "wb" or not _streams.replace_if(self._bucket, self._name, self._etag, self):
+                _streams.upload(self._bucket, self._name, self._copy_to)
+        except Changed:
+            if self._opened_as == "xb":
+                raise FileExistsError(f"{self._bucket.uri}/{self._name}") from None
+            raise
         finally:
             super().close()
 

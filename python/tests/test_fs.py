@@ -305,6 +305,35 @@ def test_a_move_never_deletes_the_only_copy(fs):
     assert fs.find("fs/own") == ["fs/own/sub/a"]
 
 
+@pytest.mark.parametrize("size", [0, 5, 20 << 20])
+def test_another_writer_is_not_erased(fs: OrlopFileSystem, size: int) -> None:
+    for mode, old, error in ("xb", None, FileExistsError), ("ab", None, orlop.Changed), ("ab", b"old", orlop.Changed):
+        path = f"fs/race/{size} {mode} {old is None}"
+        if old:
+            fs.pipe_file(path, old)
+        first, second = fs.open(path, mode), fs.open(path, mode)
+        first.write(b"1" * size + (b"!" if old else b""))
+        second.write(b"2" * size)
+        first.close()
+        with pytest.raises(error):
+            second.close()
+        assert fs.cat_file(path) == (old + b"1" * size + b"!" if old else b"1" * size)
+    fs.rm("fs/race", recursive=True)
+
+
+def test_a_move_spares_a_later_write(fs: OrlopFileSystem, monkeypatch: pytest.MonkeyPatch) -> None:
+    remove = fs._remove
+
+    def write_and_remove(*args: object) -> None:
+        fs.pipe_file("fs/spared/a", b"theirs")
+        remove(*args)
+
+    fs.pipe_file("fs/spared/a", b"mine")
+    monkeypatch.setattr(fs, "_remove", write_and_remove)
+    fs.mv("fs/spared/a", "fs/spared/b")
+    assert fs.cat("fs/spared/*") == {"fs/spared/a": b"theirs", "fs/spared/b": b"mine"}
+
+
 def test_markers_are_folders(node, fs, tmp_path):
     wire = node.wire()
     for name in "m/", "m/empty/", "m/sub/", "m/sub/file":
