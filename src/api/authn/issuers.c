@@ -6,6 +6,7 @@
 #include "api/users/external.h"
 #include "cluster/document.h"
 #include "flow/site/issuers.h"
+#include "flow/site/names.h"
 #include "os/date.h"
 
 #define ISSUERS_MAX 64u
@@ -104,6 +105,7 @@ struct err *authn_issuer_add(struct api_req *r)
         TRY(external_issuers(c, &all));
         const json_t *same = external_issuer(all, json_str(json_object_get(doc, "url")));
         TRY(check_distinct(c, name, doc));
+        TRY(flow_names_check_issuer(r->node, name, doc));
         if (json_array_size(all) >= ISSUERS_MAX)
                 return err_new(ERR_INVALID, "a cluster has at most %u issuers", ISSUERS_MAX);
         bool first = json_array_size(all) == 0 || (json_object_get(same, "name") == NULL &&

@@ -13,6 +13,7 @@
 #include "api/route.h"
 #include "cluster/document.h"
 #include "flow/own/limits.h"
+#include "flow/site/names.h"
 #include "os/clock.h"
 
 #define PAGE 5000u
@@ -113,10 +114,14 @@ static struct err *show(struct api_req *r)
         struct str quota;
         snprintf(quota_key, sizeof(quota_key), LIMITS_DOC "%016lx", (unsigned long)r->bucket->bid);
         TRY(cluster_doc_get(r->node->cluster, str_of(quota_key), r->arena, &quota));
+        AUTO_JSON json_t *names = NULL;
+        TRY(flow_names_of(r->node->cluster, true, &names));
         api__json(r, &w, &b);
         jw_object(&w, NULL);
         jw_int(&w, "now", cluster_time_ns(r->node->cluster));
         bucket_props_json(&w, "props", r->bucket);
+        if (r->snap->feature_level >= FEATURE_LEVEL_8)
+                jw_json(&w, "names", names);
         if (found.p != NULL)
                 jw_raw(&w, "s3", str_trim(rules));
         if (quota.p != NULL)
@@ -127,6 +132,7 @@ static struct err *show(struct api_req *r)
 
 struct bucket_doc {
         json_t *props, *s3, *quota;
+        json_t *names; /* "backup-settings" checks these */
 };
 
 static struct err *create_with_docs(struct api_req *r, const struct bucket_props *props, const struct bucket_doc *doc)
@@ -162,6 +168,7 @@ static struct err *create(struct api_req *r)
                 JSON_FIELD(struct bucket_doc, "props", JSON_F_OBJECT, props),
                 JSON_FIELD(struct bucket_doc, "s3", JSON_F_OBJECT, s3),
                 JSON_FIELD(struct bucket_doc, "quota", JSON_F_OBJECT, quota),
+                JSON_FIELD(struct bucket_doc, "names", JSON_F_OBJECT, names),
         };
         struct bucket_doc doc = { .props = NULL };
         struct bucket b;

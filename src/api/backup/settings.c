@@ -5,6 +5,7 @@
 #include "api/backup/backup.h"
 #include "api/request/reply.h"
 #include "flow/crypt/data_key.h"
+#include "flow/site/names.h"
 
 struct err *api__backup_check_key(struct node *n, struct str custom)
 {
@@ -27,6 +28,7 @@ struct err *api__backup_check_key(struct node *n, struct str custom)
 struct request {
         json_t *about; /* as "backup-show" returned it */
         json_t *keys;  /* wrapped data keys to try */
+        json_t *acls;  /* ACLs of objects to check */
         json_t *apply; /* names of settings */
 };
 
@@ -37,6 +39,16 @@ static struct err *check_keys(struct api_req *r, const json_t *keys)
                 TRY(flow_pair_set(STR_NONE, CUSTOM_SEALED, json_str(json_array_get(keys, i)),
                                   &custom));
                 TRY(api__backup_check_key(r->node, buf_str(&custom)));
+        }
+        return NULL;
+}
+
+static struct err *check_acls(json_t *own, json_t *saved, const json_t *acls)
+{
+        for (size_t i = 0; i < json_array_size(acls); i++) {
+                struct err *e = flow_names_check_acl(own, saved, json_str(json_array_get(acls, i)));
+                if (e != NULL)
+                        return err_recode(e, ERR_INVALID, "the ACL of a saved object");
         }
         return NULL;
 }
@@ -56,13 +68,14 @@ struct err *api__backup_settings(struct api_req *r)
         static const struct json_field fields[] = {
                 JSON_FIELD(struct request, "about", JSON_F_OBJECT, about),
                 JSON_FIELD(struct request, "keys", JSON_F_ARRAY, keys),
+                JSON_FIELD(struct request, "acls", JSON_F_ARRAY, acls),
                 JSON_FIELD(struct request, "apply", JSON_F_ARRAY, apply),
         };
         AUTO_JSON json_t *want = NULL, *have = NULL, *changes = json_object();
         AUTO_JSON json_t *missing = json_array(), *different = json_array();
         AUTO_BUF struct buf out = BUF_INIT;
         const struct bucket *b = snapshot_bucket(r->snap, &r->bck);
-        struct request in = { NULL, NULL, NULL };
+        struct request in = { .about = NULL };
         struct bucket saved;
         struct json_w w;
         const char *name;
@@ -72,6 +85,10 @@ struct err *api__backup_settings(struct api_req *r)
                 return err_new(ERR_INVALID, "backup-settings: props are missing");
         TRY(bucket_from_json(json_object_get(in.about, "props"), &r->bck, &saved));
         TRY(check_keys(r, in.keys));
+        AUTO_JSON json_t *own = NULL;
+        json_t *names = json_object_get(in.about, "names");
+        TRY(flow_names_of(r->node->cluster, false, &own));
+        TRY(check_acls(own, names, in.acls));
         TRY(flow_settings_of(&saved.props, json_object_get(in.about, "s3"),
                              json_object_get(in.about, "quota"), &want));
         if (b != NULL)
@@ -83,6 +100,8 @@ struct err *api__backup_settings(struct api_req *r)
                 if (json_equal(now, value))
                         continue;
                 struct err *e = flow_setting_check(r->node, name, value);
+                if (e == NULL && (b == NULL || is_listed(in.apply, name)))
+                        e = flow_names_withhold(own, names, name, value);
                 if (e != NULL)
                         return err_recode(e, ERR_INVALID, "the saved setting %s", name);
                 if (b != NULL && exact && is_listed(in.apply, name))

@@ -8,6 +8,8 @@
 #include "api/request/ask.h"
 #include "api/request/reply.h"
 #include "flow/site/accounts.h"
+#include "flow/site/issuers.h"
+#include "flow/site/names.h"
 #include "flow/site/removals.h"
 
 struct err *api__backup_state_get(struct api_req *r)
@@ -37,6 +39,9 @@ struct err *api__backup_state_get(struct api_req *r)
         TRY(flow_removals_get(r->node->cluster, &removals));
         if (json_object_size(removals) > 0)
                 jw_json(&w, "removals", removals);
+        AUTO_JSON json_t *names = NULL;
+        TRY(flow_names_of(r->node->cluster, true, &names));
+        jw_json(&w, "names", names);
         jw_object(&w, "documents");
         json_object_foreach (documents, key, one)
                 if (secrets || json_object_get(one, "secret") == NULL)
@@ -106,10 +111,27 @@ static void take_deleted(json_t *have, const json_t *removals, json_t *names)
         }
 }
 
+/* The saved roles can have plain groups of auth.oidc.allowed_iss, which is not restored. */
+static struct err *check_groups(struct cluster *c, json_t *saved, const json_t *have, json_t *names)
+{
+        AUTO_JSON json_t *own = NULL, *issuers = flow_issuers_outline(saved);
+        const char *key;
+        json_t *doc;
+        char text[256];
+        TRY(flow_names_of(c, false, &own));
+        if (json_object_update_missing(json_object_get(own, "issuers"), issuers) != 0)
+                return err_static(ERR_NO_MEMORY);
+        json_object_foreach (saved, key, doc)
+                if (json_object_get(have, key) == NULL)
+                        TRY_WRAP(flow_names_withhold(own, names, key, doc), "the backup's %s",
+                                 flow_account_text(key, text));
+        return NULL;
+}
+
 struct err *api__backup_state_put(struct api_req *r)
 {
         struct wanted {
-                json_t *config, *documents, *removals, *revive;
+                json_t *config, *documents, *removals, *revive, *names;
                 bool dry_run;
         } in = { .dry_run = false };
         static const struct json_field fields[] = {
@@ -118,6 +140,7 @@ struct err *api__backup_state_put(struct api_req *r)
                 JSON_FIELD(struct wanted, "dry_run", JSON_F_BOOL, dry_run),
                 JSON_FIELD(struct wanted, "removals", JSON_F_OBJECT, removals),
                 JSON_FIELD(struct wanted, "revive", JSON_F_ARRAY, revive),
+                JSON_FIELD(struct wanted, "names", JSON_F_OBJECT, names),
         };
         AUTO_BUF struct buf b = BUF_INIT;
         const char *key;
@@ -135,6 +158,7 @@ struct err *api__backup_state_put(struct api_req *r)
         AUTO_JSON json_t *report =
                 json_pack("{s:[], s:[], s:[], s:[]}", "removed", "revived", "deleted", "broken");
         TRY(backup_accounts_choose(r->node->cluster, in.documents, have, in.revive, report));
+        TRY(check_groups(r->node->cluster, in.documents, have, in.names));
         json_object_foreach (in.documents, key, doc)
                 if (json_object_get(have, key) == NULL)
                         TRY(flow_account_check(r->node, ACCOUNTS_STORED, key, doc));

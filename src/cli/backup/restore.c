@@ -255,6 +255,8 @@ static int restore_state(struct restoring *r, const struct manifest *m, bool las
                 "documents", documents, "dry_run", r->dry_run ? json_true() : NULL);
         if (json_object_set(value, "revive", r->revive) == 0)
                 json_object_set(value, "removals", json_object_get(m->state, "removals"));
+        if (r->checks_names)
+                json_object_set(value, "names", json_object_get(m->state, "names"));
         if (call_state(r->cli->h, NULL, value, &answer, &error))
                 return cli__fail(&error, "the configuration, users and keys");
         ret->state_made = (r->dry_run ? 0 : ret->state_made) + cli__number(answer, "made");
@@ -288,6 +290,21 @@ static int restore_state(struct restoring *r, const struct manifest *m, bool las
 
 /* ---- all of it ---- */
 
+/* Earlier releases saved no `names` with a bucket, but their state has the issuers. */
+static void add_issuers(const struct manifest *m)
+{
+        AUTO_JSON json_t *issuers = json_object();
+        const char *key;
+        json_t *doc;
+        json_object_foreach (json_object_get(m->state, "documents"), key, doc)
+                if (str_starts(str_of(key), STR("authn/issuer:")))
+                        json_object_set(issuers, key, doc);
+        for (unsigned i = 0; i < m->n && json_object_size(issuers) > 0; i++)
+                if (json_object_get(m->buckets[i].about, "names") == NULL)
+                        json_object_set_new(m->buckets[i].about, "names",
+                                            json_pack("{s:O}", "issuers", issuers));
+}
+
 static int restore_backup(struct cli *c, struct restoring *r, const struct manifest *m,
                           const struct pair *pairs, const struct restore_wanted *w,
                           struct restore_result *ret)
@@ -295,6 +312,7 @@ static int restore_backup(struct cli *c, struct restoring *r, const struct manif
         AUTO_JSON json_t *status = NULL;
         int code = cli__get_json(c, "/v1/orlop/upgrade", NULL, NULL, NULL, &status);
         r->upgraded = cli__number(status, "feature_level") >= 7;
+        r->checks_names = cli__number(status, "feature_level") >= 8;
         if (!code && cli__number(status, "feature_level") < 8) {
                 if (json_array_size(r->revive) > 0)
                         return cli__fail_err(
@@ -305,6 +323,7 @@ static int restore_backup(struct cli *c, struct restoring *r, const struct manif
                 code = restore_state(r, m, false, ret);
         if (code)
                 return code;
+        add_issuers(m);
         int failed = restore_all(r, m, pairs, w);
         if (failed == CLI_INTERRUPTED || failed == CLI_CONNECTION)
                 return failed;
@@ -345,9 +364,11 @@ int restore_run(struct cli *c, const struct cli_args *a, struct vault *v,
         AUTO_MANIFEST struct manifest m;
         struct pair *pairs = calloc(w->n + 1, sizeof(*pairs));
         int64_t began = clock_mono_ns();
-        int code = pairs ? CLI_OK : cli__fail_err(err_static(ERR_NO_MEMORY));
+        int code = CLI_OK;
         *ret = (struct restore_result){ .buckets = 0 };
         manifest_init(&m);
+        if (!pairs)
+                return cli__fail_err(err_static(ERR_NO_MEMORY));
         for (unsigned i = 0; !code && i < w->n; i++)
                 code = take_apart(w->buckets[i], &pairs[i]);
         AUTO_JSON json_t *revive = r.revive = json_array();

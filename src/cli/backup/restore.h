@@ -17,6 +17,7 @@ struct restoring {
         struct manifest reader;
         bool overwrite, dry_run, settings, state;
         bool upgraded;        /* the cluster has feature level 7 */
+        bool checks_names;    /* it can check what saved names mean */
         uint64_t differences; /* reported by the main thread */
         struct str prefix; /* only names that begin so */
         unsigned threads;

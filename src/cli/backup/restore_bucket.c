@@ -11,27 +11,31 @@ static struct str property(const json_t *about, const char *name)
         return json_str(json_object_get(json_object_get(about, "props"), name));
 }
 
-static int ask_settings(struct restoring *r, const char *name, json_t *keys, json_t *apply,
+static int ask_settings(struct restoring *r, const char *name, json_t *checks, json_t *apply,
                         json_t **ret)
 {
         AUTO_JSON json_t *about = json_deep_copy(r->from->about);
         struct orlop_error error;
         if (r->dry_run && r->state && r->is_new) /* a real run has restored the named key by now */
                 json_object_del(json_object_get(about, "s3"), "kms");
-        AUTO_JSON json_t *value = json_pack("{s:O, s:O*, s:O*}", "about", about, "keys", keys,
-                                            "apply", r->dry_run ? NULL : apply);
+        AUTO_JSON json_t *value =
+                json_pack("{s:O, s:O*}", "about", about, "apply", r->dry_run ? NULL : apply);
+        if (checks != NULL && json_object_update(value, checks) != 0)
+                return cli__fail_err(err_static(ERR_NO_MEMORY));
         return call_bucket(r->cli->h, "POST", &r->to, "backup-settings", value, ret, &error)
                        ? cli__fail(&error, "%s", name)
                        : CLI_OK;
 }
 
-/* Has the cluster try the data key of every encrypted version. */
+/* Has the cluster try the data key of every encrypted version, and check the names in every ACL. */
 static int check_keys(struct restoring *r, const char *name)
 {
         int code = CLI_OK;
         for (size_t i = 0; !code && i < r->from->n; i++) {
                 AUTO_LIST struct list l;
-                AUTO_JSON json_t *keys = json_array();
+                AUTO_JSON json_t *keys = json_array(), *acls = json_array();
+                AUTO_JSON json_t *checks = json_pack("{s:O, s:O*}", "keys", keys, "acls",
+                                                     r->checks_names ? acls : NULL);
                 bool hurt;
                 list_init(&l);
                 if (str_cmp(r->from->lists[i].last, r->prefix) < 0)
@@ -45,10 +49,15 @@ static int check_keys(struct restoring *r, const char *name)
                                 r->dry_run && r->state && str_starts(json_str(key), STR("K:"));
                         if (key != NULL && !comes_with_state && str_starts(l.e[k].name, r->prefix))
                                 json_array_append(keys, key);
+                        json_t *acl =
+                                json_object_get(json_object_get(l.e[k].record, "custom"), "s3:acl");
+                        if (acl != NULL && r->checks_names && str_starts(l.e[k].name, r->prefix))
+                                json_array_append(acls, acl);
                 }
-                code = cli__interrupted()          ? CLI_INTERRUPTED
-                       : json_array_size(keys) > 0 ? ask_settings(r, name, keys, NULL, NULL)
-                                                   : CLI_OK;
+                bool asks = json_array_size(keys) + json_array_size(acls) > 0;
+                code = cli__interrupted() ? CLI_INTERRUPTED
+                       : asks             ? ask_settings(r, name, checks, NULL, NULL)
+                                          : CLI_OK;
                 cli__progress_tick(&r->work.progress);
                 reader_sign(r->vault, &r->reader);
                 if (!str_starts(r->from->lists[i].last, r->prefix))
@@ -65,6 +74,7 @@ static int create(struct restoring *r, const char *name)
         if (!r->exact && r->to_versions) /* undated versions need that */
                 json_object_set_new(json_object_get(about, "props"), "versions",
                                     json_string("enabled"));
+        json_object_del(about, "names"); /* earlier releases refuse the member */
         r->adds_quota = r->exact && json_object_del(about, "quota") == 0;
         if (r->dry_run ||
             !call_bucket(r->cli->h, "POST", &r->to, "backup-create", about, NULL, &error))

@@ -11,6 +11,7 @@
 #include "cluster/replication.h"
 #include "flow/site/checkpoint.h"
 #include "flow/site/message.h"
+#include "flow/site/names.h"
 #include "flow/site/sites.h"
 #include "flow/site/start.h"
 #include "flow/site/sync.h"
@@ -256,13 +257,15 @@ static struct err *plan(struct failback *f)
 
 static struct err *begin(struct failback *f)
 {
-        AUTO_JSON json_t *empty = json_object();
+        AUTO_JSON json_t *names = NULL;
+        TRY(flow_names_of(f->node->cluster, true, &names));
+        AUTO_JSON json_t *message = json_pack("{s:O}", "names", names);
         TRY(check_roles(f));
         TRY(check_clocks(f));
         json_object_set_new(f->state, "was_writable",
                             json_boolean(site_flag(f->replica, "promoted")));
         TRY(flow_replica_demote(f->node, f->bucket));
-        TRY(flow__link_message(&f->link, "begin", empty, NULL));
+        TRY(flow__link_message(&f->link, "begin", message, NULL));
         json_object_set_new(f->state, "frozen", json_integer(cluster_time_ns(f->node->cluster)));
         return go_to(f, f->sends ? "drain" : "merge");
 }

@@ -3,8 +3,6 @@
 
 #include "flow/own/teams.h"
 
-#define CONFIGURED "allowed_iss" /* among the own issuers: the default one of the configuration */
-
 /* The keys of an issuer's key file, or null. The caller json_decref()s. */
 static json_t *keys_of(const json_t *issuer)
 {
@@ -87,7 +85,7 @@ struct err *flow_issuers_of(struct cluster *c, json_t *accounts, json_t **ret)
         if (configured.n > 0 && find(accounts, STR_NONE) == NULL)
                 TRY(json_parse(configured, SIZE_MAX, &urls));
         if (json_array_size(urls) > 0 &&
-            json_object_set(*ret, CONFIGURED, json_array_get(urls, 0)) != 0)
+            json_object_set(*ret, ISSUER_CONFIGURED, json_array_get(urls, 0)) != 0)
                 return err_static(ERR_NO_MEMORY);
         return NULL;
 }
@@ -187,8 +185,8 @@ static struct err *check_groups(json_t *own, json_t *incoming, const json_t *rol
 /* A default issuer takes the groups without a prefix from the first of auth.oidc.allowed_iss. */
 static struct err *check_configured(json_t *own, const char *role, json_t *alone)
 {
-        const json_t *url = json_object_get(own, CONFIGURED), *incoming = find(alone, STR_NONE),
-                     *group;
+        const json_t *url = json_object_get(own, ISSUER_CONFIGURED),
+                     *incoming = find(alone, STR_NONE), *group;
         size_t i;
         if (url == NULL || incoming == NULL || json_equal(url, json_object_get(incoming, "url")))
                 return NULL;

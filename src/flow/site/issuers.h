@@ -7,6 +7,8 @@
 #include "flow/flow.h"
 
 #define ISSUER_DOC "authn/issuer:"
+#define ISSUER_CONFIGURED                                                                          \
+        "allowed_iss" /* in flow_issuers_of(): the configuration's default issuer */
 
 /* Whether this is the key of an issuer's document. */
 bool flow_is_issuer(const char *key);

@@ -7,6 +7,7 @@
 #include "cluster/replication.h"
 #include "flow/changes/gap.h"
 #include "flow/site/checkpoint.h"
+#include "flow/site/names.h"
 #include "flow/site/removals.h"
 #include "flow/site/sites.h"
 #include "flow/site/start.h"
@@ -83,6 +84,23 @@ static json_t *new_position(struct node *n)
                          (json_int_t)date_now_ns());
 }
 
+/* A destination without messages gets no settings, except the two that its objects require. */
+static struct err *report_unsent(const struct site_link *l, json_t *items, json_t **ret)
+{
+        AUTO_JSON json_t *differences = json_array();
+        const char *key;
+        json_t *value;
+        json_object_foreach (items, key, value)
+                if (strcmp(key, "versioning") != 0 && strcmp(key, "object-lock") != 0)
+                        flow__site_report(differences, "setting", str_of(key),
+                                          "the destination has not finished its upgrade: finish "
+                                          "it, or run orlop replication set with --no-settings");
+        if (!l->dry)
+                TRY(record_refusals(l->node, l->bucket->bid, "refused_there", differences));
+        *ret = json_incref(differences);
+        return NULL;
+}
+
 struct err *flow__site_heartbeat(const struct site_link *l, bool fresh, json_t **ret)
 {
         AUTO_JSON json_t *items = NULL, *progress = NULL, *config = NULL, *response = NULL;
@@ -92,19 +110,18 @@ struct err *flow__site_heartbeat(const struct site_link *l, bool fresh, json_t *
         TRY(flow__link_probe(l, c->to_orlop && !fresh && !l->dry, &level));
         if (!c->to_orlop)
                 return NULL;
-        if (level < FEATURE_LEVEL_7) {
-                *ret = json_array();
-                if (c->settings)
-                        flow__site_report(*ret, "note", STR("the bucket configuration"),
-                                          "the destination has not finished its upgrade");
-                return NULL;
-        }
-        AUTO_JSON json_t *context = new_position(l->node);
+        AUTO_JSON json_t *context = new_position(l->node), *names = NULL;
         TRY(add_past(l, context));
         if (c->settings)
-                TRY(flow__standby_items(l->node, l->bucket, c->users, &items));
+                TRY(flow__standby_items(l->node, l->bucket, c->users && level >= FEATURE_LEVEL_7,
+                                        &items));
         if (!replicates_all_deletes(&c->rules))
                 json_object_del(items, "lifecycle");
+        if (level < FEATURE_LEVEL_7)
+                return report_unsent(l, items, ret);
+        TRY(flow_names_of(l->node->cluster, true, &names));
+        if (json_object_set(context, "names", names) != 0)
+                return err_static(ERR_NO_MEMORY);
         TRY(flow__bucket_doc_get(l->node, REPLICATION_DOC, l->bucket->bid, &config));
         /* A checkpoint precedes changed items, so that a source which loses them cannot undo them. */
         json_int_t digest = flow__standby_digest(items);
@@ -267,6 +284,16 @@ static struct err *follow_clock(const struct receiving *r)
         return NULL;
 }
 
+/* The ACLs of arriving versions are checked against these. */
+static struct err *record_names(const struct receiving *r)
+{
+        json_t *names = json_object_get(r->message, "names");
+        if (!json_is_object(names) || r->snapshot->feature_level < FEATURE_LEVEL_8 ||
+            site_flag(r->message, "dry") || json_equal(names, json_object_get(r->history, "names")))
+                return NULL;
+        return flow__site_remember(r->node, r->bucket->bid, json_pack("{s:O}", "names", names));
+}
+
 static struct err *on_heartbeat(struct receiving *r)
 {
         json_t *config = json_object_get(r->message, "config");
@@ -279,6 +306,7 @@ static struct err *on_heartbeat(struct receiving *r)
         if (parsed.users && !r->by->admin)
                 return err_new(ERR_ACCESS, "only an administrator's key can replicate users");
         TRY(follow_clock(r));
+        TRY(record_names(r));
         if (json_object_get(r->message, "items") != NULL)
                 TRY(follow_in_turn(r));
         TRY(apply_removals(r));
@@ -339,6 +367,7 @@ static struct err *on_begin(struct receiving *r)
         TRY(flow_replica_admit(r->node, r->bucket, r->source, true));
         TRY(flow__site_remember(r->node, r->bucket->bid,
                                 json_pack("{s:s%}", "returning", r->source.p, r->source.n)));
+        TRY(record_names(r));
         clock_sleep_ns(NS_PER_SEC); /* for writes that were admitted before, at either site */
         if (!is_source(r))
                 return NULL;

@@ -8,6 +8,7 @@
 #include "flow/site/config.h"
 #include "flow/site/followed.h"
 #include "flow/site/issuers.h"
+#include "flow/site/names.h"
 #include "flow/site/removals.h"
 #include "flow/site/settings.h"
 #include "os/clock.h"
@@ -321,9 +322,38 @@ static struct err *find_missing(struct node *n, const struct site_sender *by,
         return NULL;
 }
 
-struct err *flow__standby_follow(struct node *n, const struct bucket *b,
-                                 const struct site_sender *by, const json_t *message,
-                                 json_t *differences)
+/* Takes the rights of names that mean somebody else here out of `want`, and thereby out of items that were received earlier.
+ * A new role that is refused as a whole stays as it is. */
+static struct err *withhold(struct node *n, const struct following *f, const struct providers *p,
+                            const json_t *message, json_t *want, json_t *differences)
+{
+        AUTO_JSON json_t *own = NULL;
+        const char *key;
+        json_t *value;
+        char text[512];
+        TRY(flow_names_of(n->cluster, false, &own));
+        json_object_foreach (want, key, value) {
+                AUTO_ERR struct err *whole =
+                        json_object_get(f->have, key) == NULL
+                                ? err_first(flow_issuers_check(p->own, want, key),
+                                            flow_issuers_check_missing(p->missing, value))
+                                : NULL;
+                AUTO_ERR struct err *e =
+                        whole != NULL ? NULL
+                                      : flow_names_withhold(own, json_object_get(message, "names"),
+                                                            key, value);
+                if (e == NULL)
+                        continue;
+                report(differences, "setting", key, err_text(e, text, sizeof(text)));
+                if (json_object_size(value) == 0)
+                        json_object_set(want, key, json_null());
+        }
+        return NULL;
+}
+
+/* *ret_again: rights were withheld, and the accounts that have arrived with them may have removed the cause. */
+static struct err *follow(struct node *n, const struct bucket *b, const struct site_sender *by,
+                          const json_t *message, json_t *differences, bool *ret_again)
 {
         AUTO_JSON json_t *ledger = NULL, *want = NULL, *have = NULL, *removals = NULL;
         AUTO_JSON json_t *changes = json_object(), *refused = json_object();
@@ -344,6 +374,8 @@ struct err *flow__standby_follow(struct node *n, const struct bucket *b,
                         json_object_del(own_issuers, key);
         const struct providers providers = { own_issuers, missing };
         TRY(find_missing(n, by, &f, &providers, want));
+        TRY(withhold(n, &f, &providers, message, want, differences));
+        bool withheld = json_array_size(differences) > 0;
         json_object_foreach (f.received, key, value)
                 if (json_integer_value(value) != ABSENT && json_object_get(want, key) == NULL &&
                     (site_flag(message, "users") || !needs_users(key)))
@@ -372,6 +404,7 @@ struct err *flow__standby_follow(struct node *n, const struct bucket *b,
                         report(differences, "note", key, "only the destination has this setting");
         if (dry || is_overtaken(ledger, message))
                 return NULL;
+        *ret_again = withheld && json_object_size(changes) > 0;
         TRY(release_groups(n, have, want, NULL, changes));
         TRY(apply(n, b, changes));
         json_object_foreach (want, key, value)
@@ -382,6 +415,20 @@ struct err *flow__standby_follow(struct node *n, const struct bucket *b,
                 json_object_set(ledger, "index", json_object_get(message, "index"));
         }
         return flow__site_doc_put(n, LEDGER_DOC, b->bid, ledger);
+}
+
+struct err *flow__standby_follow(struct node *n, const struct bucket *b,
+                                 const struct site_sender *by, const json_t *message,
+                                 json_t *differences)
+{
+        AUTO_JSON json_t *found = json_array();
+        bool again = false;
+        TRY(follow(n, b, by, message, found, &again));
+        if (again) {
+                json_array_clear(found);
+                TRY(follow(n, b, by, message, found, &again));
+        }
+        return json_array_extend(differences, found) == 0 ? NULL : err_static(ERR_NO_MEMORY);
 }
 
 /* ---- promotion and failback ---- */
@@ -433,6 +480,10 @@ struct err *flow__standby_changes(struct node *n, const struct bucket *b, bool r
                 return err_static(ERR_NO_MEMORY);
         if (!rebuilt)
                 json_object_set(message, "base", base);
+        AUTO_JSON json_t *names = NULL;
+        TRY(flow_names_of(n->cluster, true, &names));
+        if (json_object_set(message, "names", names) != 0)
+                return err_static(ERR_NO_MEMORY);
         return json_object_set(message, "items", items) == 0 ? NULL : err_static(ERR_NO_MEMORY);
 }
 
@@ -476,11 +527,16 @@ struct err *flow__standby_merge(struct node *n, const struct bucket *b,
                      stays_removed(removals, base, removed_users, key, value, NULL)))
                         json_object_set(missing, key, value);
         TRY(flow_issuers_of(n->cluster, have, &own_issuers));
+        AUTO_JSON json_t *names = NULL;
+        TRY(flow_names_of(n->cluster, false, &names));
+        flow_names_add_users(names, want);
         /* These are removed, or replaced without a conflict. */
         json_object_foreach (want, key, value)
-                if (json_is_null(value) ||
-                    (base != NULL && digest(json_object_get(have, key)) == site_number(base, key)))
+                if (json_is_null(value) || (base != NULL && digest(json_object_get(have, key)) ==
+                                                                    site_number(base, key))) {
                         json_object_del(own_issuers, key);
+                        json_object_del(json_object_get(names, "issuers"), key);
+                }
         json_object_foreach (want, key, value) {
                 const json_t *now = json_object_get(have, key);
                 if (digest(now) == digest(value))
@@ -497,6 +553,9 @@ struct err *flow__standby_merge(struct node *n, const struct bucket *b,
                 }
                 e = err_first(flow_issuers_check(own_issuers, incoming, key),
                               flow_issuers_check_missing(missing, value));
+                if (e == NULL)
+                        e = flow_names_withhold(names, json_object_get(message, "names"), key,
+                                                value);
                 if (e != NULL)
                         return err_recode(e, ERR_ACCESS, "%s", flow_account_text(key, name));
                 if (base != NULL && digest(now) != site_number(base, key) &&

@@ -13,6 +13,7 @@
 #include "flow/changes/gap.h"
 #include "flow/site/checkpoint.h"
 #include "flow/site/message.h"
+#include "flow/site/names.h"
 #include "flow/site/sync.h"
 #include "flow/site/unanswered.h"
 #include "flow/work.h"
@@ -423,13 +424,16 @@ static struct err *heartbeat(struct running *r, const struct snapshot *snap)
         return NULL;
 }
 
-/* A changed setting goes ahead of the objects that were written under it. */
+/* A changed setting or issuer goes ahead of the objects that were written under it. */
 static struct err *send_settings(struct running *r, const struct snapshot *snap)
 {
-        json_t *now = NULL;
-        if (!r->config.to_orlop || !r->config.settings || r->seq == snap->seq)
+        AUTO_JSON json_t *items = NULL, *names = NULL;
+        if (!r->config.to_orlop || r->seq == snap->seq)
                 return NULL;
-        TRY(flow__standby_items(r->stream->node, r->link.bucket, false, &now));
+        if (r->config.settings)
+                TRY(flow__standby_items(r->stream->node, r->link.bucket, false, &items));
+        TRY(flow_names_of(r->stream->node->cluster, true, &names));
+        json_t *now = json_pack("[O, O*]", names, items);
         bool changed = r->settings != NULL && !json_equal(r->settings, now);
         json_decref(r->settings);
         r->settings = now;

@@ -9,6 +9,7 @@
 #include "flow/own/ask.h"
 #include "flow/own/begin.h"
 #include "flow/own/cause.h"
+#include "flow/site/names.h"
 #include "flow/site/version.h"
 #include "os/backoff.h"
 #include "os/clock.h"
@@ -77,6 +78,8 @@ static struct err *try_owner(struct node *n, const struct bucket *b, const struc
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         const struct cluster_member *owner;
         b = flow__bucket_now(s, b);
+        if (flow_cause().via == VIA_REPLICATION && t->op != TRANSFER_DROP)
+                TRY(flow__names_check_version(n, b->bid, t->pairs));
         if (snapshot_owns(s, snapshot_digest(b, t->name)))
                 return flow__transfer_here(n, b, t, in, ret);
         TRY(flow__owner_of(s, b, t->name, &owner));

@@ -1,0 +1,311 @@
+/* flow/site/names.c: see names.h. */
+#include "flow/site/names.h"
+
+#include <stdio.h>
+
+#include "cluster/document.h"
+#include "cluster/replication.h"
+#include "flow/own/teams.h"
+#include "flow/site/config.h"
+#include "flow/site/issuers.h"
+#include "s3/policy.h"
+
+#define NOBODY "https://withheld.invalid#" /* before a name; no issuer has this address */
+#define IDENTITY_KEYS                                                                              \
+        (S3_C_BIT(USERNAME) | S3_C_BIT(USERID) | S3_C_BIT(PRINCIPAL_ARN) | S3_C_BIT(JWT))
+
+/* The people of auth.oidc.allowed_iss do not get the names of these documents. */
+static const char *const user_docs[] = { USER_DOC, "user/", "authn/removed:" };
+
+static struct err *add_issuer(void *issuers, struct str key, struct str body)
+{
+        json_t *doc;
+        TRY(json_parse(body, SIZE_MAX, &doc));
+        return json_object_setn_new_nocheck(issuers, key.p, key.n, doc) == 0
+                       ? NULL
+                       : err_static(ERR_NO_MEMORY);
+}
+
+static struct err *add_user(void *users, struct str key, struct str body)
+{
+        (void)body;
+        for (size_t i = 0; i < ARRAY_LEN(user_docs); i++) {
+                if (!str_starts(key, str_of(user_docs[i])))
+                        continue;
+                struct str name = str_skip(key, strlen(user_docs[i]));
+                if (json_object_setn_new_nocheck(users, name.p, name.n, json_true()) != 0)
+                        return err_static(ERR_NO_MEMORY);
+        }
+        return NULL;
+}
+
+struct err *flow_names_of(struct cluster *c, bool sent, json_t **ret)
+{
+        AUTO_JSON json_t *issuers = json_object(), *all = NULL, *users = json_object();
+        *ret = NULL;
+        TRY(cluster_doc_each(c, STR(ISSUER_DOC), add_issuer, issuers));
+        TRY(flow_issuers_of(c, issuers, &all));
+        json_t *url = json_object_get(all, ISSUER_CONFIGURED);
+        for (size_t i = 0; i < ARRAY_LEN(user_docs) && (url != NULL || !sent); i++)
+                TRY(cluster_doc_each(c, str_of(user_docs[i]), add_user, users));
+        *ret = json_pack("{s:o, s:O, s:o*}", "issuers", flow_issuers_outline(issuers), "users",
+                         users, "plain", url != NULL ? json_pack("{s:O}", "url", url) : NULL);
+        return *ret != NULL ? NULL : err_static(ERR_NO_MEMORY);
+}
+
+void flow_names_add_users(json_t *own, json_t *accounts)
+{
+        const char *key;
+        json_t *doc;
+        json_object_foreach (accounts, key, doc)
+                if (json_is_object(doc))
+                        err_free(add_user(json_object_get(own, "users"), str_of(key), STR_NONE));
+}
+
+/* ---- who has a name ---- */
+
+static const json_t *issuer_of(const json_t *names, struct str name)
+{
+        char key[128];
+        if (str_find(name, ':') < 0)
+                return NULL;
+        struct str issuer = str_cut(&name, ':');
+        snprintf(key, sizeof(key), ISSUER_DOC STR_FMT, STR_ARG(issuer));
+        return json_object_get(json_object_get(names, "issuers"), key);
+}
+
+static bool has_url(struct str name)
+{
+        return str_starts(name, STR("https://")) && str_find(name, '#') >= 0;
+}
+
+/* An issuer; JSON true for a local user; null for nobody. */
+static const json_t *user_of(const json_t *names, struct str name)
+{
+        const json_t *issuer = issuer_of(names, name),
+                     *local = json_object_getn(json_object_get(names, "users"), name.p, name.n);
+        return issuer != NULL ? issuer : local != NULL ? local : json_object_get(names, "plain");
+}
+
+static const json_t *group_of(const json_t *names, struct str name)
+{
+        const json_t *named = issuer_of(names, name);
+        const char *key;
+        json_t *issuer;
+        if (named != NULL)
+                return named;
+        json_object_foreach (json_object_get(names, "issuers"), key, issuer)
+                if (site_flag(issuer, "default"))
+                        return issuer;
+        return json_object_get(names, "plain");
+}
+
+static bool differ(const json_t *here, const json_t *there)
+{
+        if (here == NULL || there == NULL)
+                return false;
+        if (json_is_true(here) || json_is_true(there))
+                return !json_equal(here, there);
+        return flow_issuer_ends(there, here);
+}
+
+struct sites {
+        json_t *own, *theirs;
+};
+
+/* The backups of earlier releases have only the issuers. */
+static bool knows_plain(const json_t *names)
+{
+        return json_object_get(names, "users") != NULL;
+}
+
+static bool is_other_user(const struct sites *s, struct str name)
+{
+        if (name.n == 0 || has_url(name))
+                return false;
+        const json_t *there = user_of(s->theirs, name);
+        if (there == NULL && str_find(name, ':') < 0 && knows_plain(s->theirs))
+                there = json_true(); /* local users are not listed if nobody else has such names */
+        return differ(user_of(s->own, name), there);
+}
+
+/* Whether that can be so for any name. */
+static bool has_other_users(const struct sites *s)
+{
+        const json_t *plain = json_object_get(s->own, "plain");
+        const char *key;
+        json_t *one;
+        json_object_foreach (json_object_get(s->own, "issuers"), key, one)
+                if (differ(one, json_object_get(json_object_get(s->theirs, "issuers"), key)))
+                        return true;
+        return plain != NULL && knows_plain(s->theirs) &&
+               !json_equal(plain, json_object_get(s->theirs, "plain"));
+}
+
+static struct err *refuse(struct str name)
+{
+        return err_new(ERR_EXISTS,
+                       "its rights for " STR_FMT " would pass to the wrong people, because the "
+                       "clusters give that name to different providers or users: give them the "
+                       "same issuers, or remove the name",
+                       STR_ARG(name));
+}
+
+/* ---- policies ---- */
+
+/* A policy may have one value in place of a list. */
+static json_t *item(json_t *list, size_t i)
+{
+        return json_is_array(list) ? json_array_get(list, i) : i == 0 ? list : NULL;
+}
+
+/* The forms are those of s3/policy.h. Empty for a role or everybody. */
+static struct str user_in(struct str principal)
+{
+        if (!str_starts(principal, STR("arn:aws:iam::")))
+                return str_eq(principal, STR("*")) ? STR_NONE : principal;
+        struct str rest = str_skip(principal, strlen("arn:aws:iam::"));
+        ptrdiff_t user = str_find_str(rest, STR(":user/"));
+        if (user >= 0)
+                return str_skip(rest, (size_t)user + strlen(":user/"));
+        return str_ends(rest, STR(":root")) ? (struct str){ rest.p, rest.n - strlen(":root") }
+                                            : STR_NONE;
+}
+
+static bool allows(const json_t *statement)
+{
+        return str_eq(site_text(statement, "Effect"), STR("Allow"));
+}
+
+/* The exception from a Deny is a right too. */
+static struct err *check_principals(const struct sites *s, const json_t *statement)
+{
+        json_t *who = json_object_get(statement, allows(statement) ? "Principal" : "NotPrincipal");
+        const char *kind;
+        json_t *list;
+        json_object_foreach (who, kind, list)
+                for (size_t i = 0; item(list, i) != NULL; i++)
+                        if (is_other_user(s, user_in(json_str(item(list, i)))))
+                                return refuse(user_in(json_str(item(list, i))));
+        return NULL;
+}
+
+static struct err *check_policy(const struct sites *s, struct str text, json_t *statements)
+{
+        AUTO_ARENA struct arena a;
+        const struct s3_policy *p;
+        struct s3_fault fault;
+        arena_init(&a, 4096, 0);
+        for (size_t i = 0; item(statements, i) != NULL; i++)
+                TRY(check_principals(s, item(statements, i)));
+        if (has_other_users(s) &&
+            (s3_policy_parse(&a, text, &p, &fault) != S3_OK || s3_policy_reads(p, IDENTITY_KEYS)))
+                return refuse(STR("a name in a variable or condition"));
+        return NULL;
+}
+
+/* Without its Deny statements, the policy would open the bucket to this cluster's roles. */
+static struct err *withhold_policy(const struct sites *s, json_t *value)
+{
+        AUTO_JSON json_t *policy = NULL, *denials = json_array();
+        struct str text = site_text(value, "policy");
+        bool gives = false;
+        err_free(json_parse(text, SIZE_MAX, &policy)); /* flow_setting_check() refuses that */
+        json_t *statements = json_object_get(policy, "Statement");
+        for (size_t i = 0; item(statements, i) != NULL; i++)
+                if (allows(item(statements, i)))
+                        gives = true;
+                else if (json_array_append(denials, item(statements, i)) != 0)
+                        return err_static(ERR_NO_MEMORY);
+        struct err *e = gives ? check_policy(s, text, statements) : NULL;
+        if (e == NULL)
+                return NULL;
+        json_object_clear(value);
+        if (json_array_size(denials) > 0 && json_object_set(policy, "Statement", denials) == 0) {
+                AUTO_FREE char *rest = json_dumps(policy, JSON_COMPACT);
+                json_object_set_new(value, "policy", json_string(rest));
+        }
+        return e;
+}
+
+/* ---- the others ---- */
+
+struct err *flow_names_check_acl(json_t *own, json_t *theirs, struct str acl)
+{
+        const struct sites s = { own, theirs };
+        struct str rest = s3_acl_of_text(acl).grants;
+        for (struct s3_grant g; theirs != NULL && rest.n > 0 && s3_grants_next(&rest, &g);)
+                if (g.to == S3_TO_USER && is_other_user(&s, g.user))
+                        return refuse(g.user);
+        return NULL;
+}
+
+struct err *flow__names_check_version(struct node *n, uint64_t bid, struct str pairs)
+{
+        AUTO_JSON json_t *history = NULL, *own = NULL;
+        struct str acl = store_custom_get(pairs, STR(S3_PAIR_ACL));
+        if (acl.n == 0 || s3_acl_of_text(acl).grants.n == 0)
+                return NULL;
+        TRY(flow__site_history(n, bid, &history));
+        TRY(flow_names_of(n->cluster, false, &own));
+        struct err *e = flow_names_check_acl(own, json_object_get(history, "names"), acl);
+        return e != NULL ? err_recode(e, ERR_ACCESS, "the object's ACL") : NULL;
+}
+
+struct err *flow_names_check_issuer(struct node *n, struct str name, const json_t *doc)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        char key[128], text[192];
+        snprintf(key, sizeof(key), ISSUER_DOC STR_FMT, STR_ARG(name));
+        for (size_t i = 0; i < s->bucket_count; i++) {
+                AUTO_JSON json_t *history = NULL;
+                const struct bucket *b = snapshot_bucket_at(s, i);
+                if (bck_is_removed(&b->bck) || !snapshot_is_replica(s, b->bid))
+                        continue;
+                TRY(flow__site_history(n, b->bid, &history));
+                const json_t *there = json_object_get(json_object_get(history, "names"), "issuers");
+                if (differ(doc, json_object_get(there, key)))
+                        return err_new(ERR_EXISTS,
+                                       "issuer " STR_FMT " is another provider at the source of "
+                                       "%s, so rights would pass to the wrong people: choose "
+                                       "another name",
+                                       STR_ARG(name), bck_text(&b->bck, text));
+        }
+        return NULL;
+}
+
+static struct err *withhold_groups(const struct sites *s, json_t *groups)
+{
+        struct err *e = NULL;
+        for (size_t i = json_array_size(groups); i-- > 0;) {
+                struct str name = json_str(json_array_get(groups, i));
+                if (has_url(name) || !differ(group_of(s->own, name), group_of(s->theirs, name)))
+                        continue;
+                e = err_first(e, refuse(name));
+                json_array_remove(groups, i);
+        }
+        return e;
+}
+
+struct err *flow_names_withhold(json_t *own, json_t *theirs, const char *key, json_t *value)
+{
+        const struct sites s = { own, theirs };
+        struct str owner = site_text(value, "owner");
+        struct err *e = NULL;
+        if (theirs == NULL || !json_is_object(value))
+                return NULL;
+        if (str_starts(str_of(key), STR(ROLE_DOC)))
+                return withhold_groups(&s, json_object_get(value, "groups"));
+        if (strcmp(key, "policy") == 0)
+                return withhold_policy(&s, value);
+        if (strcmp(key, "acl") == 0) {
+                e = flow_names_check_acl(own, theirs, site_text(value, "grants"));
+                if (e != NULL)
+                        json_object_clear(value);
+        } else if (strcmp(key, "owner") == 0 && is_other_user(&s, owner)) {
+                e = refuse(owner);
+                /* A bucket without an owner would be open to every key without a user. */
+                json_object_set_new(value, "owner", json_sprintf(NOBODY STR_FMT, STR_ARG(owner)));
+        }
+        return e;
+}

@@ -1,0 +1,28 @@
+/* flow/site/names.h: keeps the rights that settings, roles and object ACLs give to a name from somebody else who has that
+ * name in the receiving cluster (docs/design/access.md). Threads: workers. */
+#ifndef ORLOP_FLOW_SITE_NAMES_H
+#define ORLOP_FLOW_SITE_NAMES_H
+
+#include "base/json.h"
+#include "flow/flow.h"
+
+/* What names mean in this cluster (docs/format/transfer.md). sent: without the local users, unless an issuer's people have
+ * plain names too. The caller json_decref()s *ret, also after an error. */
+MUST_CHECK struct err *flow_names_of(struct cluster *c, bool sent, json_t **ret);
+/* Makes the users among these accounts count as local users. */
+void flow_names_add_users(json_t *own, json_t *accounts);
+
+/* `theirs` is what the other cluster has sent. If it is null, no name differs. */
+
+/* EXISTS: this setting or role gives rights to a name that means somebody else here. They are taken out of `value`, and
+ * its restrictions remain. It may end up empty. */
+MUST_CHECK struct err *flow_names_withhold(json_t *own, json_t *theirs, const char *key,
+                                           json_t *value);
+/* EXISTS: an object's ACL has such a grant. */
+MUST_CHECK struct err *flow_names_check_acl(json_t *own, json_t *theirs, struct str acl);
+/* The same for the metadata of a version that a replica receives. */
+MUST_CHECK struct err *flow__names_check_version(struct node *n, uint64_t bid, struct str pairs);
+/* EXISTS: a replica's source gives this issuer's name to another provider, whose rights may have arrived already. */
+MUST_CHECK struct err *flow_names_check_issuer(struct node *n, struct str name, const json_t *doc);
+
+#endif
