@@ -90,6 +90,13 @@ static uint64_t digest(const char *text)
         return text[0] ? hash_xxh64(text, strlen(text), 0) | 1 : 0;
 }
 
+/* In a listing, a value ends at a space or a bracket. */
+static uint64_t tag_digest(const char *text)
+{
+        size_t n = strcspn(text, " ]");
+        return n > 0 ? hash_xxh64(text, n, 0) | 1 : 0;
+}
+
 /* Parses seconds since 1970, with a fraction. -1: the text does not begin with a time. */
 static int64_t parse_time(const char *text)
 {
@@ -134,6 +141,7 @@ static struct facts facts_of(uint64_t size, const char *cksum, const char *versi
         return (struct facts){ .kind = link && size > 0 && size < MOUNT_LINK_MAX ? KIND_LINK : KIND_FILE,
                                .size = size,
                                .cksum = digest(cksum),
+                               .cksum_length = strlen(cksum),
                                .version = digest(version),
                                .mtime_ns = mtime_ns,
                                .exact_time = mtime_ns >= 0 };
@@ -143,6 +151,9 @@ struct facts mount__facts(const struct orlop_info *info)
 {
         struct facts f = facts_of(info->size, info->cksum_value, info->version, mount__custom(info, FILE_MTIME),
                                   mount__custom(info, FILE_LINK)[0] == '1');
+        f.tag = tag_digest(mount__custom(info, "ETag"));
+        if (!info->present) /* the cloud's checksum ends when the object is cached */
+                f.cksum = 0;
         if (!f.exact_time)
                 f.mtime_ns = when(info->last_modified, "%a, %d %b %Y %T GMT");
         return f;
@@ -161,9 +172,19 @@ struct facts mount__facts_listed(const struct orlop_entry *e)
         const char *mtime = strstr(e->custom, FILE_MTIME ":");
         struct facts f = facts_of(e->size, e->checksum, e->version, mtime ? mtime + sizeof(FILE_MTIME) : "",
                                   strstr(e->custom, FILE_LINK ":1") != NULL);
+        const char *tag = strstr(e->custom, "[ETag:");
+        if (!tag)
+                tag = strstr(e->custom, " ETag:");
+        f.tag = tag ? tag_digest(tag + strlen(" ETag:")) : 0;
+        f.brief = f.tag && !f.exact_time && !strstr(e->custom, "LastModified:");
         if (!f.exact_time)
                 f.mtime_ns = when(e->modified, "%Y-%m-%dT%TZ");
         return f;
+}
+
+static bool have_cksums(const struct facts *a, const struct facts *b)
+{
+        return a->cksum && b->cksum && (a->cksum_length == b->cksum_length || !a->tag || !b->tag);
 }
 
 bool mount__same(const struct facts *a, const struct facts *b)
@@ -172,8 +193,10 @@ bool mount__same(const struct facts *a, const struct facts *b)
                 return false;
         if (a->size == 0)
                 return true;
-        if (a->cksum && b->cksum)
+        if (have_cksums(a, b))
                 return a->cksum == b->cksum;
+        if (a->tag && b->tag && a->tag != b->tag)
+                return false;
         if (a->exact_time && b->exact_time && a->mtime_ns != b->mtime_ns)
                 return false;
         return a->version == b->version || !a->version || !b->version;
@@ -193,7 +216,7 @@ bool mount__unchanged(const struct mount *m, const struct facts *old, const stru
 {
         if (!mount__same(old, now))
                 return false;
-        if (old->size == 0 || (old->cksum && now->cksum))
+        if (old->size == 0 || have_cksums(old, now))
                 return true;
         if (old->etag && now->etag && old->path == now->path)
                 return old->etag == now->etag;
@@ -222,7 +245,7 @@ int mount__require_edits(struct mount *m)
         return error;
 }
 
-int mount__store_time(struct mount *m, const char *path, int64_t mtime_ns)
+int mount__replace_time(struct mount *m, const char *path, int64_t mtime_ns)
 {
         struct backoff p = { .failures = 0 };
         char pair[TIME_TEXT];
@@ -245,6 +268,55 @@ int mount__head(struct mount *m, const char *path, struct facts *ret, struct orl
         while (mount__again(m, &p, &error));
         *ret = error ? (struct facts){ .kind = KIND_ABSENT } : mount__facts_at(info, path);
         return error == ENOENT ? 0 : error;
+}
+
+static bool is_open(struct mount *m, const struct facts *object)
+{
+        LOCK_SCOPE(&m->lock);
+        LIST_FOREACH (l, &m->files) {
+                const struct facts *stored = &LIST_ENTRY(l, struct file, link)->inode->stored;
+                if (stored->size > 0 && mount__same(stored, object))
+                        return true;
+        }
+        return false;
+}
+
+/* New metadata can change a cloud's ETag, which an open file would take for another client's write. */
+int mount__store_time(struct mount *m, const char *path, int64_t mtime_ns)
+{
+        struct facts now;
+        if (!m->latest)
+                return mount__replace_time(m, path, mtime_ns);
+        int error = mount__head(m, path, &now, NULL);
+        if (error || now.exact_time || is_open(m, &now))
+                return error;
+        return mount__replace_time(m, path, mtime_ns);
+}
+
+static bool discard(void *arg, const void *p, size_t n)
+{
+        (void)arg;
+        (void)p;
+        (void)n;
+        return true;
+}
+
+/* Only a read makes the cluster drop a stale copy. */
+int mount__head_latest(struct mount *m, const char *path, struct facts *ret,
+                       struct orlop_info *ret_info)
+{
+        const struct orlop_get_options one = { .length = 1 };
+        struct backoff p = { .failures = 0 };
+        struct orlop_info own, *info = ret_info ? ret_info : &own;
+        int error = mount__head(m, path, ret, info);
+        if (error || !m->latest || ret->kind == KIND_ABSENT || !info->present)
+                return error;
+        do {
+                enum orlop_code code =
+                        orlop_get(m->latest, &m->o.bucket, path, &one, discard, NULL, NULL, NULL);
+                error = code == ORLOP_RANGE || code == ORLOP_NOT_FOUND ? 0 : mount__errno(code);
+        } while (mount__again(m, &p, &error));
+        return error ? error : mount__head(m, path, ret, info);
 }
 
 struct look {
@@ -307,5 +379,6 @@ int mount__ask(struct mount *m, const char *path, struct facts *ret)
         if (!error && more && l.folder.kind == KIND_ABSENT)
                 error = look(m, "/", &l);
         *ret = l.folder.kind == KIND_FOLDER ? l.folder : l.object;
-        return !error && more && ret->kind == KIND_ABSENT ? mount__head(m, path, ret, NULL) : error;
+        bool unknown = ret->kind == KIND_ABSENT ? more : ret->brief && m->latest;
+        return !error && unknown ? mount__head(m, path, ret, NULL) : error;
 }

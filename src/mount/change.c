@@ -113,7 +113,7 @@ int mount_rmdir(struct mount *m, struct mount_inode *folder, const char *leaf)
 static int store_folder_time(struct mount *m, const char *folder, int64_t mtime_ns)
 {
         struct path marker;
-        int error = mount__join(&marker, folder, "/") ? mount__store_time(m, marker.text, mtime_ns)
+        int error = mount__join(&marker, folder, "/") ? mount__replace_time(m, marker.text, mtime_ns)
                                                       : ENAMETOOLONG;
         if (error == ENOENT)
                 error = create_marker(m, folder, mtime_ns);
@@ -134,8 +134,8 @@ int mount_set_time(struct mount *m, struct mount_inode *inode, int64_t mtime_ns)
                 c.removed || inode == &m->root || (inode->file && inode->file->state != FILE_CLEAN);
         mutex_unlock(&m->lock);
         if (!local)
-                error = (inode->kind == KIND_FOLDER ? store_folder_time
-                                                    : mount__store_time)(m, c.path.text, mtime_ns);
+                error = inode->kind == KIND_FOLDER ? store_folder_time(m, c.path.text, mtime_ns)
+                                                   : mount__replace_time(m, c.path.text, mtime_ns);
         if (error)
                 return error;
         LOCK_SCOPE(&m->lock);
@@ -143,7 +143,7 @@ int mount_set_time(struct mount *m, struct mount_inode *inode, int64_t mtime_ns)
         if (!local) {
                 inode->stored.mtime_ns = mtime_ns;
                 inode->stored.exact_time = true;
-                if (mount__is_cloud(m)) /* new metadata can change the ETag there */
+                if (m->latest) /* new metadata can change the ETag there */
                         inode->stored.etag = 0;
         }
         return 0;

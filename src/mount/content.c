@@ -37,10 +37,11 @@ static bool check(void *arg, const struct orlop_info *info, uint64_t n)
         struct fetch *x = arg;
         struct facts facts = mount__facts(info);
         x->doubtful = !mount__same(&facts, &x->facts);
-        x->data_id =
-                !facts.cksum && info->etag[0] ? hash_xxh3(info->etag, strlen(info->etag)) | 1 : 0;
-        if (n != x->n || facts.size != x->facts.size ||
-            (x->doubtful && (n == facts.size || facts.version != x->facts.version)))
+        bool has_id = !facts.cksum && !(facts.tag && x->facts.tag) && info->etag[0];
+        bool other = facts.version != x->facts.version ||
+                     (facts.tag && x->facts.tag && facts.tag != x->facts.tag);
+        x->data_id = has_id ? hash_xxh3(info->etag, strlen(info->etag)) | 1 : 0;
+        if (n != x->n || facts.size != x->facts.size || (x->doubtful && (n == facts.size || other)))
                 x->error = ESTALE;
         return !x->error;
 }
@@ -389,6 +390,7 @@ int mount__identify(struct mount *m, const char *path, struct facts *stored)
                 return ESTALE;
         stored->etag = now.etag;
         stored->path = now.path;
+        stored->tag = now.tag;
         return 0;
 }
 

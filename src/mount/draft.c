@@ -38,6 +38,18 @@ int mount__draft_empty(struct file *f, bool lockable)
         return 0;
 }
 
+/* A resize that changes nothing here is done only if the object is still the same. */
+static int check_unchanged(struct file *f, const char *path)
+{
+        struct facts now;
+        int error = mount__head_latest(f->m, path, &now, NULL);
+        LOCK_SCOPE(&f->m->lock);
+        if (error || mount__unchanged(f->m, &f->inode->stored, &now))
+                return error;
+        mount__outdate(f->inode);
+        return ESTALE;
+}
+
 int mount__draft_resize(struct file *f, const char *path, uint64_t size)
 {
         struct draft *d = &f->draft;
@@ -48,7 +60,7 @@ int mount__draft_resize(struct file *f, const char *path, uint64_t size)
         if (f->state == FILE_BROKEN)
                 return f->error;
         if (size == f->inode->size)
-                return 0;
+                return f->state == FILE_CLEAN && path[0] ? check_unchanged(f, path) : 0;
         if (size < mount__upload_extent(d->upload)) { /* an upload cannot drop parts */
                 int error = mount__draft_recall(f, path, 0, UINT64_MAX);
                 if (error)

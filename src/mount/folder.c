@@ -160,6 +160,8 @@ struct mount_inode *mount_folder_inode(const struct mount_folder *f, size_t i)
         if (i < DOTS)
                 return NULL;
         const struct entry *e = &f->v[i - DOTS];
+        if (e->facts.brief && f->m->latest) /* a lookup finds its time */
+                return NULL;
         LOCK_SCOPE(&f->m->lock);
         struct name *name = mount__name_get(f->m, f->name, e->name);
         if (!name)

@@ -1,6 +1,22 @@
 /* mount/mount.c: creating and freeing a mount. */
+#include <string.h>
+
+#include "base/json.h"
 #include "mount/priv.h"
 #include "os/random.h"
+
+/* Whether the cluster has only cached copies of objects that others can write. */
+static bool is_cached(const struct orlop_bucket *b, const char *props)
+{
+        json_t *j = NULL;
+        if (strcmp(b->provider, "ais") != 0)
+                return strcmp(b->provider, "hf") != 0;
+        AUTO_ERR struct err *e = json_parse(str_of(props), SIZE_MAX, &j);
+        const json_t *backend = json_object_get(j, "backend_bck");
+        bool cached = e || json_str(json_object_get(backend, "name")).n > 0;
+        json_decref(j);
+        return cached || b->namespace_[0] == '@';
+}
 
 enum orlop_code mount_new(const struct mount_options *o, struct mount **ret,
                           struct orlop_error *ret_error)
@@ -36,6 +52,12 @@ enum orlop_code mount_new(const struct mount_options *o, struct mount **ret,
                 orlop_set_retry(m->h, 0, ORLOP_RETRY_DISCOVER); /* ask.c does the waiting */
         if (!code)
                 code = orlop_bucket_props(m->h, &o->bucket, &props, ret_error);
+        if (!code && is_cached(&o->bucket, props))
+                code = orlop_open(&server, &m->latest, ret_error);
+        if (m->latest) {
+                orlop_set_retry(m->latest, 0, ORLOP_RETRY_DISCOVER);
+                orlop_set_latest(m->latest, true);
+        }
         free(props);
         if (code)
                 mount_free(m);
@@ -64,6 +86,7 @@ void mount_free(struct mount *m)
         pool_free(m->pool);
         ASSERT(!m->names && m->piece_bytes == 0);
         orlop_close(m->h);
+        orlop_close(m->latest);
         cond_fini(&m->changed);
         cond_fini(&m->ended);
         mutex_fini(&m->lock);

@@ -32,7 +32,10 @@ struct facts {
         uint64_t size;
         uint64_t cksum, version; /* their digests; 0: not known */
         uint64_t etag, path;     /* digests from a HEAD or a write. A rename can change the ETag */
+        uint64_t tag;            /* the digest of a cloud's ETag, whether or not it is cached */
+        size_t cksum_length;     /* tells a cloud's type of checksum from the cluster's */
         int64_t mtime_ns;
+        bool brief;      /* a cloud's listing has given these facts, without the metadata */
         bool exact_time; /* the time is that of FILE_MTIME */
         bool marked;     /* the folder has a marker */
         bool unmatched;  /* no stored version has this data */
@@ -125,6 +128,7 @@ struct mount_handle {
 struct mount {
         struct mount_options o;
         struct orlop *h;
+        struct orlop *latest; /* reads with latest-ver. Null: the cluster caches nothing here */
         struct pool *pool;
         uint64_t id;
         atomic_bool can_edit, told_of_names, ending;
@@ -177,6 +181,9 @@ bool mount__unchanged(const struct mount *m, const struct facts *old, const stru
 bool mount__is_result(const struct facts *object, const struct facts *sent);
 /* Describes an object, or gives KIND_ABSENT. ret_info may be null. */
 int mount__head(struct mount *m, const char *path, struct facts *ret, struct orlop_info *ret_info);
+/* As mount__head(), but never of a stale copy of a cloud's object. It can start a cold read. */
+int mount__head_latest(struct mount *m, const char *path, struct facts *ret,
+                       struct orlop_info *ret_info);
 /* Describes a folder, or else an object, or gives KIND_ABSENT. */
 int mount__ask(struct mount *m, const char *path, struct facts *ret);
 /* Counts the first few objects in a folder, and tells whether it has a marker. */
@@ -184,6 +191,8 @@ int mount__look_in(struct mount *m, const char *folder, unsigned *ret_objects, b
 /* ENOTSUP: the cluster is too old for client/edit.h. */
 int mount__require_edits(struct mount *m);
 /* Sets the time of an object. */
+int mount__replace_time(struct mount *m, const char *path, int64_t mtime_ns);
+/* The same for an object whose listing had no exact time. In a cloud, a stored time stays, and an open file gets none. */
 int mount__store_time(struct mount *m, const char *path, int64_t mtime_ns);
 
 /* ---- names.c: names and inodes. The caller holds the lock ---- */

@@ -120,7 +120,12 @@ static int edit_once(struct storing *s)
         struct draft *d = &f->draft;
         struct orlop_info info;
         struct facts now;
-        int error = mount__head(f->m, s->path, &now, &info);
+        /* A server that accepts edits compares the condition with the cloud's object. */
+        int error = f->m->latest ? mount__require_edits(f->m) : 0;
+        if (!error)
+                error = mount__head(f->m, s->path, &now, &info);
+        else if (error == ENOTSUP)
+                error = mount__head_latest(f->m, s->path, &now, &info);
         if (error)
                 return error;
         bool exists = now.kind != KIND_ABSENT;

@@ -186,6 +186,9 @@ static struct err *rename_condition(struct api_req *r, const char *param, struct
                 return err_recode(e, ERR_PRECONDITION, "rename: the object to replace was deleted");
         TRY(e);
         *ret = flow_unchanged(r->bucket, &m);
+        if (!source && ret->kind == COND_CKSUM) /* a 412 would make the client try again */
+                return err_new(ERR_NOT_IMPLEMENTED,
+                               "a rename in a cloud bucket cannot depend on the object to replace");
         m = flow_plain_meta(&m);
         if (!str_eq(api__object_etag(r, &m), api_param(r, param)))
                 return err_new(ERR_PRECONDITION, "rename: the object's ETag differs from %s",
