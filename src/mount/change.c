@@ -15,8 +15,7 @@ static int remove_object(struct mount *m, const char *path)
 
 /* ---- folders ---- */
 
-/* EEXIST. ENOTSUP: the cluster or its cloud cannot create markers. */
-static int create_marker(struct mount *m, const char *folder, int64_t mtime_ns)
+int mount__create_marker(struct mount *m, const char *folder, int64_t mtime_ns)
 {
         struct backoff p = { .failures = 0 };
         struct orlop_info info;
@@ -47,7 +46,7 @@ int mount_mkdir(struct mount *m, struct mount_inode *folder, const char *leaf,
         int error = mount__claim_in(m, folder, leaf, CLAIM_EXCLUSIVE, &c);
         if (error || mount__check_new(&c))
                 return error ? error : EINVAL;
-        error = create_marker(m, c.path.text, facts.mtime_ns);
+        error = mount__create_marker(m, c.path.text, facts.mtime_ns);
         /* A user may have the right to write only further down. */
         if (error && error != ENOTSUP && error != EACCES)
                 return error;
@@ -72,7 +71,7 @@ void mount__preserve(struct mount *m, struct mount_inode *folder, unsigned leavi
         if (safe || mount__look_in(m, path.text, &objects, &marked) != 0 ||
             (!marked && (objects == 0 || objects > leaving)))
                 return;
-        int error = marked ? 0 : create_marker(m, path.text, clock_wall_ns());
+        int error = marked ? 0 : mount__create_marker(m, path.text, clock_wall_ns());
         LOCK_SCOPE(&m->lock);
         folder->stored.marked = !error || error == EEXIST;
         if (!folder->stored.marked)
@@ -116,7 +115,7 @@ static int store_folder_time(struct mount *m, const char *folder, int64_t mtime_
         int error = mount__join(&marker, folder, "/") ? mount__replace_time(m, marker.text, mtime_ns)
                                                       : ENAMETOOLONG;
         if (error == ENOENT)
-                error = create_marker(m, folder, mtime_ns);
+                error = mount__create_marker(m, folder, mtime_ns);
         return error == ENOTSUP || error == EACCES || error == EEXIST
                        ? 0
                        : error; /* as in mount_mkdir() */

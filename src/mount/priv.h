@@ -265,6 +265,8 @@ int mount__check_new(const struct claim *c);
 
 /* Gives a folder a marker before it loses its last objects. The caller has claimed a name in it. */
 void mount__preserve(struct mount *m, struct mount_inode *folder, unsigned leaving);
+/* EEXIST. ENOTSUP: the cluster or its cloud cannot create markers. */
+int mount__create_marker(struct mount *m, const char *folder, int64_t mtime_ns);
 /* Removes the marker of a claimed folder. ENOTEMPTY. */
 int mount__remove_empty_folder(const struct claim *c);
 

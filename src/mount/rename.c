@@ -197,17 +197,21 @@ static bool is_marker(const struct moved *object)
         return str_ends(str_of(object->suffix), STR("/"));
 }
 
-static void move_one(struct moving *x, const struct moved *object)
+static int move_object(struct mount *m, const char *old, const char *new,
+                       const struct moved *object, bool keep)
 {
         struct path from, to;
-        struct renaming one = { .m = x->m,
-                                .from = from.text,
-                                .to = to.text,
-                                .facts = &object->facts,
-                                .keep = !is_marker(object) };
-        bool fits = mount__join(&from, x->from, object->suffix) &&
-                    mount__join(&to, x->to, object->suffix);
-        int error = fits ? rename_object(&one) : ENAMETOOLONG;
+        struct renaming one = {
+                .m = m, .from = from.text, .to = to.text, .facts = &object->facts, .keep = keep
+        };
+        bool fits =
+                mount__join(&from, old, object->suffix) && mount__join(&to, new, object->suffix);
+        return fits ? rename_object(&one) : ENAMETOOLONG;
+}
+
+static void move_one(struct moving *x, const struct moved *object, bool keep)
+{
+        int error = move_object(x->m, x->from, x->to, object, keep);
         if (error)
                 x->error = error;
         else
@@ -218,19 +222,44 @@ static void move_some(void *arg)
 {
         struct moving *x = arg;
         for (size_t i; !x->error && (i = x->next++) < x->n;)
-                move_one(x, &x->v[i]);
+                move_one(x, &x->v[i], !is_marker(&x->v[i]));
 }
 
-/* One file goes first. If two hosts publish the same set of files under one name, the loser has moved nothing. */
+static bool is_file(const struct moved *object)
+{
+        return !is_marker(object);
+}
+
+static bool is_own_marker(const struct moved *object)
+{
+        return strcmp(object->suffix, "/") == 0;
+}
+
+/* Moves one object of a kind ahead of the others. False: there is none. */
+static bool move_first(struct moving *x, bool (*is_wanted)(const struct moved *))
+{
+        for (size_t i = x->next; !x->error && i < x->n; i++)
+                if (is_wanted(&x->v[i])) {
+                        const struct moved first = x->v[i];
+                        x->v[i] = x->v[x->next];
+                        x->v[x->next++] = first;
+                        move_one(x, &first, true);
+                        return true;
+                }
+        return false;
+}
+
+/* Of two hosts that rename folders to one name, the one that stores its marker wins. A file goes before the marker,
+ * because a folder that has only a marker is empty, and can be replaced. */
 static void move_all(struct moving *x)
 {
-        for (size_t i = 0; !x->error && x->next == 0 && i < x->n; i++)
-                if (!is_marker(&x->v[i])) {
-                        const struct moved first = x->v[i];
-                        x->v[i] = x->v[0];
-                        x->v[0] = first;
-                        move_one(x, &x->v[x->next++]);
-                }
+        bool has_file = move_first(x, is_file);
+        if (!move_first(x, is_own_marker) && !x->error && has_file &&
+            mount__create_marker(x->m, x->to, clock_wall_ns()) == EEXIST)
+                x->error = EEXIST;
+        if (x->error == EEXIST && x->done == 1 &&
+            move_object(x->m, x->to, x->from, x->v, true) == 0)
+                x->done = 0;
         crew_run("rename", (unsigned)MIN(x->n + 1, AT_ONCE), move_some, x);
 }
 

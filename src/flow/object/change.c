@@ -1,7 +1,8 @@
 /* flow/object/change.c: what changes an object without writing content here: delete, custom metadata, another name.
  *
  * A new name may be another target's. Then the content is copied to it under the rules of an ordinary write, and the
- * old name is removed if it still is what was copied; if it is not, whoever changed it did so after the rename. */
+ * old name is removed if it still is what was copied; if it is not, whoever changed it did so after the rename.
+ * Other renames and conditional writes of the old name wait meanwhile (commit.c). */
 #include "flow/changes/record.h"
 #include "flow/cloud/object.h"
 #include "flow/object/commit.h"
@@ -13,10 +14,12 @@
 #include "flow/object/versions.h"
 #include "flow/object/write.h"
 #include "flow/own/begin.h"
+#include "flow/own/claim.h"
 #include "flow/protocol/table.h"
 #include "flow/replica/holders.h"
 #include "flow/replica/sources.h"
 #include "flow/single/lost_disks.h"
+#include "os/backoff.h"
 #include "os/clock.h"
 #include "s3/grants.h"
 #include "s3/read.h"
@@ -125,6 +128,7 @@ struct err *flow_set_custom_of(struct node *n, const struct bucket *b, struct st
 /* ---- rename ---- */
 
 #define RENAME_TRIES 4u
+#define RENAME_AGAIN_NS (50 * NS_PER_MS)
 
 /* Both names are this node's under one epoch, and settled; then the gate. NOT_OWNER: one of them is not. */
 static struct err *begin_both(struct node *n, const struct bucket *b, struct str from, struct str to,
@@ -216,10 +220,9 @@ static struct err *rename_away(struct node *n, const struct bucket *b, struct st
         return e;
 }
 
-struct err *flow_rename_if(struct node *n, const struct bucket *b, struct str from, const struct obj_cond *from_is, struct str to,
-                           const struct obj_cond *to_is, struct stamp *ret_stamp)
+static struct err *rename_claimed(struct node *n, const struct bucket *b, struct str from, const struct obj_cond *from_is, struct str to,
+                                  const struct obj_cond *to_is, struct stamp *ret_stamp)
 {
-        TRY(flow__check_owner(n, b, from));
         /* Else a new version there and a delete marker here, or slices of the new name, as by
          * any write. The change log, too, knows a rename as a copy and a delete. */
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
@@ -232,6 +235,23 @@ struct err *flow_rename_if(struct node *n, const struct bucket *b, struct str fr
                 e = rename_away(n, b, from, from_is, to, to_is, ret_stamp);
         }
         return err_code(e) == ERR_NOT_FOUND ? flow__object_err(e, b, from) : e;
+}
+
+struct err *flow_rename_if(struct node *n, const struct bucket *b, struct str from, const struct obj_cond *from_is, struct str to,
+                           const struct obj_cond *to_is, struct stamp *ret_stamp)
+{
+        struct backoff retry = { .first_ns = RENAME_AGAIN_NS, .deadline_ns = clock_mono_ns() + FLOW_WAIT_NS, .jitter = true };
+        for (;;) {
+                struct flow_claim claim;
+                TRY(flow__check_owner(n, b, from));
+                TRY(flow__claim(n, b->bid | BID_RENAMES, from, retry.deadline_ns, &claim));
+                struct err *e = rename_claimed(n, b, from, from_is, to, to_is, ret_stamp);
+                flow__unclaim(n, &claim);
+                if (err_code(e) != ERR_CONFLICT)
+                        return e;
+                if (!backoff_retry(&retry, &e))
+                        return err_recode(e, ERR_UNAVAILABLE, "repeat the rename");
+        }
 }
 
 struct err *flow_rename(struct node *n, const struct bucket *b, struct str from, struct str to)

@@ -7,6 +7,8 @@
 #include "flow/object/retention.h"
 #include "flow/object/versions.h"
 #include "flow/object/write.h"
+#include "flow/own/begin.h"
+#include "flow/own/claim.h"
 #include "flow/own/limits.h"
 #include "flow/own/parts.h"
 #include "flow/protocol/table.h"
@@ -14,6 +16,8 @@
 #include "os/clock.h"
 #include "os/date.h"
 #include "store/faults.h"
+
+#define CROSSED_WAIT_NS (100 * NS_PER_MS)
 
 /* ---- the attributes ---- */
 
@@ -191,8 +195,8 @@ static bool has_lost_files(struct node *n, const struct flow_version *v, const s
                (v->options->cond.kind == COND_NONE || store_disk_is_failing(n->store));
 }
 
-struct err *flow__commit(struct node *n, const struct bucket *b, struct str key,
-                         struct flow_version *v, struct arena *a)
+static struct err *commit_version(struct node *n, const struct bucket *b, struct str key,
+                                  struct flow_version *v, struct arena *a)
 {
         if (v->put != NULL)
                 return commit(n, b, key, v, v->put, a);
@@ -210,4 +214,27 @@ struct err *flow__commit(struct node *n, const struct bucket *b, struct str key,
                         return e;
                 err_free(e); /* the targets or the disks changed in between, and nothing was done */
         }
+}
+
+struct err *flow__commit(struct node *n, const struct bucket *b, struct str key,
+                         struct flow_version *v, struct arena *a)
+{
+        const struct flow_put_options *o = v->options;
+        bool builds_on_old = o->cond.kind == COND_STAMP || o->cond.kind == COND_CKSUM;
+        struct flow_claim claim;
+        if (o->rewrites || (!builds_on_old && !o->moves))
+                return commit_version(n, b, key, v, a);
+        /* A rename holds its own old name, for which the rename of this name may be waiting. */
+        int64_t deadline = clock_mono_ns() + (o->moves ? CROSSED_WAIT_NS : FLOW_WAIT_NS);
+        struct err *e = flow__claim(n, b->bid | BID_RENAMES, key, deadline, &claim);
+        if (e != NULL) {
+                store_put_abort(v->put);
+                return o->moves ? err_recode(e, ERR_CONFLICT, "the new name is being renamed") : e;
+        }
+        if (!builds_on_old)
+                flow__unclaim(n, &claim);
+        e = commit_version(n, b, key, v, a);
+        if (builds_on_old)
+                flow__unclaim(n, &claim);
+        return e;
 }

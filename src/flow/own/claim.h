@@ -9,6 +9,8 @@
 #define BID_MENDS (UINT64_C(1) << 61)
 /* Likewise: one repair at a time copies a large name to its holders. */
 #define BID_COPIES (UINT64_C(1) << 59)
+/* Likewise: a rename holds its old name from the copy to the delete (docs/design/mount.md#renames). */
+#define BID_RENAMES (UINT64_C(1) << 57)
 struct flow_stripe;
 struct flow_claim {
         struct list link;
