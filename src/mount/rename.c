@@ -88,7 +88,7 @@ static int check_replaced(const struct renaming *x, struct orlop_info *info, con
         *ret = x->keep ? EDIT_ABSENT : NULL;
         if (x->keep || !x->replaced || mount__locks(x->m, x->replaced, NULL, NULL) == LOCKS_NONE)
                 return 0;
-        int error = mount__head(x->m, x->to, &now, info);
+        int error = mount__head_latest(x->m, x->to, &now, info);
         if (error)
                 return error;
         *ret = now.kind == KIND_ABSENT ? EDIT_ABSENT : info->etag;
@@ -209,9 +209,9 @@ static int move_object(struct mount *m, const char *old, const char *new,
         return fits ? rename_object(&one) : ENAMETOOLONG;
 }
 
-static void move_one(struct moving *x, const struct moved *object, bool keep)
+static void move_one(struct moving *x, const struct moved *object)
 {
-        int error = move_object(x->m, x->from, x->to, object, keep);
+        int error = move_object(x->m, x->from, x->to, object, !is_marker(object));
         if (error)
                 x->error = error;
         else
@@ -222,44 +222,50 @@ static void move_some(void *arg)
 {
         struct moving *x = arg;
         for (size_t i; !x->error && (i = x->next++) < x->n;)
-                move_one(x, &x->v[i], !is_marker(&x->v[i]));
+                move_one(x, &x->v[i]);
 }
 
-static bool is_file(const struct moved *object)
+/* Takes the first object of a kind ahead of the others. Null: there is none. */
+static const struct moved *take_first(struct moving *x, bool own_marker)
 {
-        return !is_marker(object);
-}
-
-static bool is_own_marker(const struct moved *object)
-{
-        return strcmp(object->suffix, "/") == 0;
-}
-
-/* Moves one object of a kind ahead of the others. False: there is none. */
-static bool move_first(struct moving *x, bool (*is_wanted)(const struct moved *))
-{
-        for (size_t i = x->next; !x->error && i < x->n; i++)
-                if (is_wanted(&x->v[i])) {
+        for (size_t i = x->next; i < x->n; i++)
+                if (own_marker ? strcmp(x->v[i].suffix, "/") == 0 : !is_marker(&x->v[i])) {
                         const struct moved first = x->v[i];
                         x->v[i] = x->v[x->next];
-                        x->v[x->next++] = first;
-                        move_one(x, &first, true);
-                        return true;
+                        x->v[x->next] = first;
+                        return &x->v[x->next++];
                 }
-        return false;
+        return NULL;
 }
 
-/* Of two hosts that rename folders to one name, the one that stores its marker wins. A file goes before the marker,
+/* Stores the new folder's marker. EEXIST: another host has done so, and has files there. */
+static int claim_folder(struct moving *x)
+{
+        const struct moved *marker = take_first(x, true);
+        unsigned objects;
+        bool marked;
+        int error = marker ? move_object(x->m, x->from, x->to, marker, true)
+                           : mount__create_marker(x->m, x->to, clock_wall_ns());
+        if (error != EEXIST)
+                return marker ? error : 0; /* as in mount_mkdir(), a new marker is optional */
+        error = mount__look_in(x->m, x->to, &objects, &marked);
+        if (error || objects > 1)
+                return error ? error : EEXIST;
+        return marker ? move_object(x->m, x->from, x->to, marker, false) : 0;
+}
+
+/* Of two hosts that rename folders to one name, the one that stores the marker wins. A file goes before the marker,
  * because a folder that has only a marker is empty, and can be replaced. */
 static void move_all(struct moving *x)
 {
-        bool has_file = move_first(x, is_file);
-        if (!move_first(x, is_own_marker) && !x->error && has_file &&
-            mount__create_marker(x->m, x->to, clock_wall_ns()) == EEXIST)
-                x->error = EEXIST;
-        if (x->error == EEXIST && x->done == 1 &&
-            move_object(x->m, x->to, x->from, x->v, true) == 0)
-                x->done = 0;
+        const struct moved *first = take_first(x, false);
+        if (first && !x->error)
+                move_one(x, first);
+        if (x->done > 0) {
+                x->error = claim_folder(x);
+                if (x->error == EEXIST && move_object(x->m, x->to, x->from, first, true) == 0)
+                        x->done = 0;
+        }
         crew_run("rename", (unsigned)MIN(x->n + 1, AT_ONCE), move_some, x);
 }
 
