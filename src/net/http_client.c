@@ -8,6 +8,7 @@
  * An idle connection may be closed by the peer at the moment we use it. No byte of an answer means that the request
  * may be sent again, once, on a fresh connection, as the header says. */
 #include <errno.h>
+#include <poll.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -594,13 +595,21 @@ struct err *http_client_push(struct http_reply *r, const void *p, size_t n)
         return r->out.n < CLIENT_PIECE ? buf_err(&r->out) : push_out(r, true);
 }
 
+static bool has_hung_up(const struct client_conn *conn)
+{
+        short events = 0;
+        AUTO_ERR struct err *e = sock_poll(conn->fd, POLLRDHUP, 0, &events);
+
+        return !e && events != 0;
+}
+
 struct err *http_client_end(struct http_reply *r)
 {
         if (r->out_ended)
                 return NULL;
         r->out_ended = true;
         /* A peer that has closed since its "100 Continue" certainly never gets the end, although sending would succeed. */
-        if (r->got_bytes && !r->have_head && client__conn_readable(r->conn))
+        if (r->got_bytes && !r->have_head && has_hung_up(r->conn))
                 TRY(answered_early(r, &(bool){ false }));
         buf_add(&r->out, "0\r\n\r\n", 5);
         return push_out(r, false);
