@@ -102,6 +102,7 @@ struct snapshot {
         int64_t created_ns;
         uint64_t smap_version, bmd_version, config_version;
         unsigned feature_level;      /* of the cluster: every member understands it, and it never decreases */
+        uint64_t since_epoch;        /* with which this node joined, or came back after it was down */
         const struct config *config; /* in force: persistent and transient values */
 
         const struct cluster_node *proxy;   /* this node's entries; a role it does not have is null */

@@ -50,6 +50,7 @@ void s3_add_asker(const struct s3_req *q, struct buf *b)
 {
         buf_printf(b, "Orlop-S3-Id: %s\r\nOrlop-S3-From: " STR_FMT "\r\n", q->id,
                    STR_ARG(s3_asker(q)));
+        buf_printf(b, "Orlop-S3-Epoch: %lu\r\n", (unsigned long)q->r->snap->placement.epoch);
         if (q->open)
                 buf_adds(b, STR("Orlop-S3-Open: yes\r\n"));
         if (q->user.p != NULL)

@@ -86,6 +86,8 @@ static struct change_cause cause_of(const struct s3_req *q)
 {
         struct change_cause cause = { .user = q->user, .address = s3_asker(q) };
         (void)str_hex64(str_of(q->id), &cause.request);
+        if (q->passed_on)
+                (void)str_u64(http_req_header(q->r->rq, STR("Orlop-S3-Epoch")), &cause.sent);
         if (q->form != NULL || (q->passed_on && http_req_header(q->r->rq, STR("Orlop-S3-Form")).p != NULL))
                 cause.via = VIA_FORM;
         else if (q->t.op == S3_OP_COPY_OBJECT)

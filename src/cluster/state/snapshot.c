@@ -154,6 +154,7 @@ static bool fill_nodes(struct full *f, const struct state *s, const char *self)
         const struct member *me = cluster__state_member(s, str_of(self));
         const struct member *primary = cluster__state_member(s, str_of(s->primary));
         if (me) {
+                f->first.pub.since_epoch = me->since;
                 f->first.pub.proxy = node_of(f, me, false, &extra);
                 f->first.pub.target = node_of(f, me, true, &extra);
         }

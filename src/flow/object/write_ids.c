@@ -205,6 +205,9 @@ static struct err *commit_id(struct node *n, struct write_report *r, struct aren
         if (w == NULL)
                 return err_new(ERR_UNAVAILABLE,
                                "the write is no longer open at the object's owner");
+        struct change_cause cause = flow_cause();
+        cause.sent = cause.sent != 0 ? cause.sent : w->epoch;
+        CAUSE_SCOPE(cause);
         struct err *e =
                 w->id & LAYOUT_SHAPE_MASK ? commit_slices(n, w, r, a) : commit_copies(n, w, r, a);
         close_write(n, w);

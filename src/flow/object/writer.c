@@ -7,6 +7,7 @@
 #include "flow/layout/write.h"
 #include "flow/object/commit.h"
 #include "flow/object/held_body.h"
+#include "flow/own/gate.h"
 #include "flow/own/ask.h"
 #include "flow/own/begin.h"
 #include "flow/own/damage.h"
@@ -350,6 +351,8 @@ struct err *flow__writer_resend(struct node *n, const struct write_plan *plan,
         struct backoff retry = { .first_ns = RESEND_AGAIN_NS };
         ASSERT(data->size == plan->size);
         for (;;) {
+                AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+                TRY(flow__check_fence(n, s));
                 struct flow_stream *x = stream_new(n, plan);
                 struct err *e = x != NULL ? send_once(x, data, r, a) : err_static(ERR_NO_MEMORY);
                 flow__writer_free(x);

@@ -20,6 +20,7 @@
 #include "flow/own/source.h"
 #include "flow/replica/holders.h"
 #include "net/rpc.h"
+#include "meta/evictable.h"
 #include "os/backoff.h"
 #include "os/clock.h"
 
@@ -128,7 +129,7 @@ static struct err *expect_failover(struct node *n, const struct bucket *b, struc
         if (err_code(e) != ERR_UNAVAILABLE)
                 return e;
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        return flow__is_replicated(s, b) ? err_recode(e, ERR_NOT_OWNER, "no other target has taken over yet") : e;
+        return flow__is_replicated(s, b) || bucket_is_cache(b) ? err_recode(e, ERR_NOT_OWNER, "no other target has taken over yet") : e;
 }
 
 bool flow__ask_again(int64_t *deadline, struct err **e)
@@ -385,6 +386,7 @@ struct err *flow__peer_read_cause(struct rpc_req *rq, struct change_cause *ret)
         *ret = (struct change_cause){ .via = via <= VIA_MAINTENANCE ? (enum change_via)via : VIA_PLAIN,
                                       .user = rpc_query(rq, "user"), .address = rpc_query(rq, "from") };
         TRY(rpc_query_u64(rq, "fence", 0, &ret->fence));
+        TRY(rpc_query_u64(rq, "sent", 0, &ret->sent));
         TRY(rpc_query_u64(rq, "since", 0, &ret->since));
         return rpc_query_u64(rq, "request", 0, &ret->request);
 }
@@ -410,6 +412,8 @@ struct err *flow__peer_write(struct node *n, const struct cluster_member *m, con
                 buf_add_percent(&target, o->cond.cksum, false);
         }
         flow__peer_add_cause(&target);
+        AUTO_SNAPSHOT const struct snapshot *now = cluster_pin(n->cluster);
+        buf_printf(&target, "&sent=%lu", (unsigned long)now->placement.epoch);
         flow__origin_add(&target, s->origin);
         if (flow_key_exists(o->key)) { /* the owner creates a key of the same kind */
                 ASSERT(o->key->by.kind != ENCRYPTION_CUSTOMER);

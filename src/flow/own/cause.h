@@ -19,6 +19,7 @@ struct change_cause {
         struct str user, address; /* borrowed */
         uint64_t request;
         uint64_t fence; /* if not 0, changes are refused unless this is snapshot_owners_epoch() */
+        uint64_t sent;  /* if not 0, the epoch in which another node has sent the request here */
         uint64_t since; /* obj_cond.since for the writes of a job that repeats its work */
 };
 /* This thread's. */

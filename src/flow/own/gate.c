@@ -41,9 +41,18 @@ struct err *flow__check_epoch(struct node *n, uint64_t epoch)
         return flow__is_newest_epoch(n, epoch) ? NULL : err_new(ERR_CONFLICT, "the set of targets has changed");
 }
 
+static bool was_down_since(const struct snapshot *s, uint64_t epoch)
+{
+        const struct cluster_member *me = snapshot_member(s, str_of(s->member_id));
+        return epoch < s->since_epoch || (me != NULL && !me->up);
+}
+
 struct err *flow__check_fence(struct node *n, const struct snapshot *s)
 {
-        uint64_t fence = flow_cause().fence;
+        const struct change_cause cause = flow_cause();
+        uint64_t fence = cause.fence;
+        if (cause.sent != 0 && was_down_since(s, cause.sent))
+                return err_new(ERR_NOT_OWNER, "this target has been down since the request was sent");
         if (fence == 0)
                 return NULL;
         if (!cluster_has_lease(n->cluster, clock_mono_ns()))

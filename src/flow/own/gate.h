@@ -13,7 +13,8 @@ MUST_CHECK struct err *flow__enter_epoch(struct node *n, uint64_t epoch, struct 
 bool flow__is_newest_epoch(struct node *n, uint64_t epoch);
 /* CONFLICT unless this node still has its lease and knows of no later epoch. If so, no later epoch has opened yet. */
 MUST_CHECK struct err *flow__check_epoch(struct node *n, uint64_t epoch);
-/* UNAVAILABLE if this thread has a fence (cause.h), and the owners have changed since or may have. */
+/* UNAVAILABLE if this thread has a fence (cause.h), and the owners have changed since or may have.
+ * NOT_OWNER if the request was sent here before this node was declared down: its client may have written again. */
 MUST_CHECK struct err *flow__check_fence(struct node *n, const struct snapshot *s);
 /* Leaves the gate after a commit that ended with e (taken), and returns the operation's outcome. It may wait for
  * the lease. */
