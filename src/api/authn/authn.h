@@ -25,6 +25,12 @@ MUST_CHECK struct err *authn_body(struct api_req *r);
 bool authn_is_plain(struct str s, const char *more);
 /* Whether a role or a cluster may be called so. INVALID. */
 MUST_CHECK struct err *authn_check_name(const char *what, struct str name);
+/* ACCESS if another site replicates a document of this kind whose `member`, or an item of that list, matches. A removal asks
+ * before its first change. */
+MUST_CHECK struct err *authn_check_own_where(struct cluster *c, enum users_kind kind,
+                                             const char *member,
+                                             bool (*matches)(struct str item, struct str text),
+                                             struct str text);
 /* Answers with this JSON; takes it. */
 MUST_CHECK struct err *authn_reply(struct api_req *r, json_t *j);
 /* A token of this user, as his roles are. It lives so long. */

@@ -178,6 +178,8 @@ struct err *authn_issuer_remove(struct api_req *r)
                 return err_new(ERR_FORBIDDEN, "this issuer may have the only administrators: first "
                                               "run `orlop user add NAME --admin`");
         TRY(users_check_own(c, USERS_ISSUER, r->items[2]));
+        TRY(authn_check_own_where(c, USERS_ROLE, "groups", str_starts, prefix));
+        TRY(authn_check_own_where(c, USERS_S3KEY, "user", str_starts, prefix));
         TRY(delete_of_users(c, USERS_S3KEY, prefix));
         TRY(delete_of_users(c, USERS_GROUPS, prefix));
         TRY(users_put(c, USERS_ISSUER_KEYS, r->items[2], NULL));

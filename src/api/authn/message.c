@@ -41,3 +41,22 @@ struct err *authn_check_name(const char *what, struct str name)
                err_new(ERR_INVALID, "%s name \"" STR_FMT "\" is invalid: expecting 1 to 32 letters and digits, "
                                     "and '-' or '_' inside", what, STR_ARG(name));
 }
+
+struct err *authn_check_own_where(struct cluster *c, enum users_kind kind, const char *member,
+                                  bool (*matches)(struct str item, struct str text),
+                                  struct str text)
+{
+        AUTO_JSON json_t *all = NULL;
+        const char *name;
+        json_t *doc;
+        TRY(users_all(c, kind, &all));
+        json_object_foreach (all, name, doc) {
+                const json_t *value = json_object_get(doc, member);
+                bool found = json_is_string(value) && matches(json_str(value), text);
+                for (size_t i = 0; i < json_array_size(value) && !found; i++)
+                        found = matches(json_str(json_array_get(value, i)), text);
+                if (found)
+                        TRY(users_check_own(c, kind, str_of(name)));
+        }
+        return NULL;
+}

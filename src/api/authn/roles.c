@@ -169,6 +169,7 @@ struct err *authn_role_remove(struct api_req *r)
         if (role == NULL)
                 return unknown(r->items[2]);
         TRY(users_check_own(r->node->cluster, USERS_ROLE, r->items[2]));
+        TRY(authn_check_own_where(r->node->cluster, USERS_USER, "roles", str_eq, r->items[2]));
         struct str quota = str_printf(r->arena, LIMITS_DOC TEAM_ROLE STR_FMT, STR_ARG(r->items[2]));
         TRY(quota.p != NULL ? cluster_doc_put(r->node->cluster, quota, STR_NONE)
                             : err_static(ERR_NO_MEMORY));

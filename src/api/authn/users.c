@@ -392,6 +392,8 @@ static struct err *remove_person(struct api_req *r, struct str id)
         AUTO_JSON json_t *mark = json_object();
         struct cluster *c = r->node->cluster;
         TRY(policies_need_level_8(r, "removals of an issuer's users"));
+        TRY_WRAP(authn_check_own_where(c, USERS_S3KEY, "user", str_eq, id),
+                 "only `orlop user disable` works here");
         TRY(users_put(c, USERS_DISABLED, id, mark));
         TRY(people_end_credentials(c, id));
         TRY_WRAP(users_drop_s3_keys(c, id), "the user is disabled here, but still has keys");
@@ -411,6 +413,8 @@ struct err *authn_user_remove(struct api_req *r)
                 return remove_person(r, id);
         TRY(find(r, &user));
         TRY(users_check_own(r->node->cluster, USERS_USER, id));
+        TRY(users_check_own(r->node->cluster, USERS_DISABLED, id));
+        TRY(authn_check_own_where(r->node->cluster, USERS_S3KEY, "user", str_eq, id));
         TRY(check_left(r, NULL));
         TRY(note_removal(r, r->items[2]));
         TRY(users_drop_s3_keys(r->node->cluster, r->items[2]));
