@@ -75,7 +75,7 @@ class Bucket:
     used before and after a fork, and pickled for a spawned process.
 
     Without a token or a client certificate, it uses the login that `orlop login` has saved for its endpoint;
-    `token=""` prevents that. If no endpoint is named either, ORLOP_PROFILE selects one.
+    `token=""` prevents that. If no endpoint is named, ORLOP_PROFILE selects one, and the environment's token is ignored.
 
     `endpoint` may be several nodes, as a list or with commas between them; the others are learned from the cluster map. While the
     cluster is unreachable or busy, calls are repeated for `patience` seconds. The default is ORLOP_RETRY, else 120 seconds
@@ -121,7 +121,7 @@ class Bucket:
     def _options_elsewhere(self) -> dict[str, Any]:
         """For another process: all known nodes, and the endpoint under which it finds the saved login."""
         options = {**self._options, "endpoint": self._core.endpoints}
-        if self._core.login and self._core.login != options["endpoint"]:
+        if self._core.login:
             options["_login"] = self._core.login
         return options
 

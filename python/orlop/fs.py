@@ -57,6 +57,16 @@ _COMMON_OPTIONS = {
 _FILE_OPTIONS = {"cache_type", "size", "encoding", "errors", "newline", "maxdepth"}
 
 
+def _logins_version() -> tuple[int, ...]:
+    """Changes whenever `orlop login`, `logout` or `profile` replaces profiles.json (src/client/profiles.c)."""
+    base = os.environ.get("XDG_CONFIG_HOME") or f"{os.environ.get('HOME', '')}/.config"
+    try:
+        file = os.stat(f"{base}/orlop/profiles.json")
+    except OSError:
+        return ()
+    return file.st_ino, file.st_ctime_ns, file.st_size
+
+
 class OrlopFileSystem(AbstractFileSystem):
     """Buckets and objects as directories and files. A file that is written appears as a whole when it is closed.
 
@@ -99,9 +109,13 @@ class OrlopFileSystem(AbstractFileSystem):
             "patience": patience,
         }
         self._scheme = f"{provider}://"
-        self._bucket = lru_cache(maxsize=64)(
-            lambda name: Bucket(self._scheme + name, **self._options)
+        self._handles = lru_cache(maxsize=64)(
+            lambda name, logins: Bucket(self._scheme + name, **self._options)
         )
+
+    def _bucket(self, name: str) -> Bucket:
+        """fsspec reuses this instance for the life of the process, so a login or logout requires new handles."""
+        return self._handles(name, _logins_version())
 
     def _split(self, path: str) -> tuple[str, str]:
         bucket, _, name = self._strip_protocol(path).partition("/")

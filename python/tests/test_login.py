@@ -99,6 +99,30 @@ def test_explicit_credentials_win(url: str, monkeypatch: pytest.MonkeyPatch, tmp
             orlop.Bucket("ais://data", endpoint=url).get("o")
 
 
+def test_a_profile_ignores_the_environments_token(url: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    command("profile", "set", "lab", url)
+    login("--profile", "lab")
+    monkeypatch.setenv("ORLOP_PROFILE", "lab")
+    monkeypatch.setenv("ORLOP_TOKEN", "of another cluster")
+    bucket, explicit = orlop.Bucket("ais://data"), orlop.Bucket("ais://data", token="own")._core
+    assert (bucket._core.endpoint, explicit.endpoint, explicit.token()) == (url, url, "own")
+    with multiprocessing.get_context("spawn").Pool(1) as pool:
+        assert pool.map(read, [bucket]) == [b"private"]
+    assert orlop.Bucket("ais://data", **bucket._options_elsewhere()).get("o") == b"private"
+
+
+def test_fsspec_uses_the_present_login(url: str) -> None:
+    pytest.importorskip("fsspec")
+    from orlop.fs import OrlopFileSystem
+
+    login("--endpoint", url)
+    assert OrlopFileSystem(endpoint=url).cat_file("data/o") == b"private"
+    login("--endpoint", url)  # the first token stays valid
+    command("--endpoint", url, "logout")
+    with pytest.raises(orlop.Denied):
+        OrlopFileSystem(endpoint=url).open("data/o")
+
+
 def test_a_worker_that_knows_more_nodes(url: str) -> None:
     login("--endpoint", url)
     bucket = orlop.Bucket("ais://data", endpoint=f"{url},http://127.0.0.1:9", _login=url)

@@ -139,11 +139,9 @@ enum orlop_code orlop_open(const struct orlop_options *o, struct orlop **ret,
         return open_handle(o ? o : &no_options, NULL, NULL, ret, ret_error);
 }
 
-/* An empty token counts too: a program's unset variable must not select the saved login. */
-static bool has_credentials(const struct orlop_options *o)
+static bool environment_has_credentials(void)
 {
-        return o->token || o->token_file || profiles_token_variable() ||
-               pick(NULL, "ORLOP_CERT", "AIS_CRT", NULL) ||
+        return profiles_token_variable() || pick(NULL, "ORLOP_CERT", "AIS_CRT", NULL) ||
                pick(NULL, "ORLOP_CERT_KEY", "AIS_CRT_KEY", NULL);
 }
 
@@ -152,10 +150,15 @@ enum orlop_code orlop_open_saved(const struct orlop_options *o, const char *logi
 {
         AUTO_JSON json_t *doc = NULL;
         struct orlop_options own = o ? *o : no_options;
-        if (has_credentials(&own))
-                return orlop_open(&own, ret, ret_error);
         own.endpoint = pick(own.endpoint, "ORLOP_ENDPOINT", "AIS_ENDPOINT", NULL);
-        const char *name = own.endpoint ? NULL : profiles_variable("ORLOP_PROFILE");
+        const char *profile = profiles_variable("ORLOP_PROFILE"),
+                   *name = own.endpoint ? NULL : profile;
+        /* An empty token counts too: a program's unset variable must not select the saved login.
+         * With a profile, a token in the environment may be another cluster's. */
+        bool has_credentials = own.token || own.token_file ||
+                               (!name && !(profile && login) && environment_has_credentials());
+        if (has_credentials && !profile)
+                return orlop_open(&own, ret, ret_error);
         json_t *named = NULL;
         struct err *e = profiles_load(&doc);
         if (name && !e)
@@ -167,7 +170,11 @@ enum orlop_code orlop_open_saved(const struct orlop_options *o, const char *logi
                 own.endpoint = name ? text_of(named, "endpoint") : DEFAULT_ENDPOINT;
         if (!login)
                 login = own.endpoint;
-        return open_handle(&own, login, profiles_for_endpoint(doc, login), ret, ret_error);
+        const json_t *saved = profiles_for_endpoint(doc, login);
+        if (!has_credentials)
+                return open_handle(&own, login, saved, ret, ret_error);
+        own.ca_file = pick(own.ca_file, "ORLOP_CA_FILE", NULL, text_of(saved, "ca_file"));
+        return orlop_open(&own, ret, ret_error);
 }
 
 const char *orlop_login(const struct orlop *h)

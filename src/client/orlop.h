@@ -95,7 +95,8 @@ struct orlop;
 enum orlop_code orlop_open(const struct orlop_options *o, struct orlop **ret, struct orlop_error *ret_error);
 /* As orlop_open(). But unless the options or the environment have a token or a client certificate, the handle uses what
  * `orlop login` and `orlop profile set` have saved for its endpoint, and reads the login again after a 401. If no endpoint is
- * named either, ORLOP_PROFILE selects one. login: null, or orlop_login() of a handle whose orlop_endpoints() are the endpoint. */
+ * named, ORLOP_PROFILE selects one, and the environment's token is ignored.
+ * login: null, or orlop_login() of a handle whose orlop_endpoints() are the endpoint. */
 enum orlop_code orlop_open_saved(const struct orlop_options *o, const char *login,
                                  struct orlop **ret, struct orlop_error *ret_error);
 /* The endpoint whose saved login the handle uses if there is one. Null: it does not use saved logins. */
