@@ -310,6 +310,8 @@ bool api__s3_keys_know(struct s3_keys *k, struct cluster *c, struct arena *a, st
         struct err *e = find_doc(c, a, S3_USER_DOC, user, &doc);
         if (e == NULL && doc == NULL)
                 e = users_get(c, USERS_USER, user, &doc);
+        if (e == NULL && doc == NULL) /* a person who has signed in */
+                e = users_get(c, USERS_GROUPS, user, &doc);
         bool known = e == NULL && doc != NULL;
         if (e == NULL)
                 json_decref(doc);
