@@ -4,7 +4,9 @@
 #include <stdio.h>
 
 #include "base/hash.h"
+#include "flow/own/teams.h"
 #include "flow/site/accounts.h"
+#include "flow/site/issuers.h"
 
 #define REMOVAL_DOC "authn/gone:"
 #define ID_CHARS 16
@@ -68,6 +70,21 @@ bool flow_removals_forbid(const json_t *removals, const char *key, const json_t 
         return !str_starts(str_of(key), STR(ROLE_DOC)) && flow_removals_have(removals, key, doc);
 }
 
+/* As `orlop issuer rm` does. Without their issuer, these would be groups of the default issuer. */
+static struct err *release_groups(struct node *n, json_t *accounts, const char *issuer)
+{
+        AUTO_JSON json_t *ended = json_pack("{s:O}", issuer, json_object_get(accounts, issuer));
+        const char *key;
+        json_t *doc;
+        if (ended == NULL)
+                return err_static(ERR_NO_MEMORY);
+        json_object_foreach (accounts, key, doc)
+                if (str_starts(str_of(key), STR(ROLE_DOC)) &&
+                    flow_issuers_remove_groups(ended, doc))
+                        TRY(flow_account_put(n, key, doc));
+        return NULL;
+}
+
 /* The records are stored last, so that an interrupted call is repeated in full. */
 struct err *flow_removals_apply(struct node *n, json_t *removals)
 {
@@ -92,6 +109,8 @@ struct err *flow_removals_apply(struct node *n, json_t *removals)
                         TRY(flow_removal_record(n->cluster, key, doc));
                 if (!orphan && !flow_removals_forbid(fresh, key, doc))
                         continue;
+                if (flow_is_issuer(key))
+                        TRY(release_groups(n, accounts, key));
                 json_object_set(users, key, doc);
                 TRY(flow_account_put(n, key, json_null()));
         }
