@@ -245,6 +245,35 @@ def test_a_restore_gives_no_group_to_another_provider(issuer, tmp_path):
             assert "readers" in site.orlop("role", "ls").stdout and roles("corp:ml") == []
 
 
+def test_the_advice_for_another_default_issuer(issuer, tmp_path):
+    (tmp_path / "other").mkdir()
+    with contextlib.closing(Issuer(tmp_path / "other", *issuer.pair)) as other, Node() as first, Node() as second:
+        other.add_key("k")
+        other.cert = issuer.cert
+        old, new = prepare(Site(first.port), issuer), Site(second.port).close()
+        old.orlop("role", "add", "bare", "--bucket", "data=ro", "--group", "plain")
+        old.orlop("backup", "--all", "--secrets", tmp_path / "backup")
+        add(new, "ext", other)
+        add(new, "corp", issuer)
+        said = new.orlop("restore", tmp_path / "backup", "--state", check=False).stderr
+        assert "default issuer corp" in said and "`orlop issuer rm` there for ext and corp" in said, said
+        for name in "ext", "corp":
+            new.orlop("issuer", "rm", name)
+        new.orlop("restore", tmp_path / "backup", "--state", check=False)
+        assert explain(new, id_token(issuer, "mia", groups=["plain"]))["roles"] == ["bare"]
+
+
+def test_an_acl_names_a_person(site, issuer):
+    site.orlop("role", "add", "guests", "--bucket", "elsewhere=ro", "--group", "corp:guests")
+    site.bucket("granted", "o")
+    person = site.s3(own_key(site, id_token(issuer, "guest", groups=["guests"])))
+    where = {"Bucket": "granted", "Key": "o"}
+    assert refusal(person.get_object, **where) == DENIED
+    assert refusal(site.owner.put_object_acl, **where, GrantRead='id="corp:unknown"') == ("InvalidArgument", 400)
+    site.owner.put_object_acl(**where, GrantRead=f'id="corp:{b"guest".hex()}"')
+    assert person.get_object(**where)["Body"].read() == b"private"
+
+
 def test_restart_while_the_issuer_is_down(issuer, tmp_path):
     def accepted_after_restart():
         assert node.stop() == 0
@@ -333,3 +362,15 @@ def test_restores_respect_removals(tmp_path, issuer):
         new.orlop("issuer", "set", "corp", "--name-claim", "sub")
         assert reads(new, keys[2])
         assert restore(new, "late")[2] == restore(new, "early")[2] == [False] * 3
+
+
+def test_a_recorded_removal_takes_the_issuers_groups(tmp_path, issuer):
+    with Node() as first, Node() as second:
+        old, new = prepare(Site(first.port), issuer), Site(second.port).close()
+        old.orlop("backup", "--all", "--secrets", tmp_path / "early")
+        old.orlop("issuer", "rm", "corp")
+        old.orlop("backup", "--all", "--secrets", tmp_path / "late")
+        new.orlop("restore", tmp_path / "early", "--state", check=False)
+        new.orlop("role", "add", "own", "--bucket", "data=ro", "--group", "corp:team")
+        new.orlop("restore", tmp_path / "late", "--state", check=False)
+        assert "corp" not in new.orlop("issuer", "ls").stdout + new.orlop("--json", "role", "ls").stdout

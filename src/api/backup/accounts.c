@@ -54,16 +54,6 @@ static const char *issuer_of(const char *key, const json_t *doc, char buf[static
         return buf;
 }
 
-/* A new cluster may have added the same issuer before the restore. */
-static void rebind(json_t *key, const json_t *saved_issuer, const json_t *own_issuer)
-{
-        json_t *external = json_object_get(key, "external");
-        if (json_equal(json_object_get(saved_issuer, "url"), json_object_get(own_issuer, "url")) &&
-            json_equal(json_object_get(external, CLAIM_ISSUER),
-                       json_object_get(saved_issuer, "created")))
-                json_object_set(external, CLAIM_ISSUER, json_object_get(own_issuer, "created"));
-}
-
 static struct err *check_issuers(struct cluster *c, json_t *saved, json_t *have)
 {
         AUTO_JSON json_t *own = NULL;
@@ -89,7 +79,9 @@ struct err *backup_accounts_choose(struct cluster *c, json_t *saved, json_t *hav
         TRY(find_revived(saved, revive, revived));
         json_object_foreach (saved, key, doc) {
                 const char *issuer = issuer_of(key, doc, buf);
-                rebind(doc, json_object_get(saved, issuer), json_object_get(have, issuer));
+                /* A new cluster may have added the same issuer before the restore. */
+                flow_issuer_rebind(doc, json_object_get(saved, issuer),
+                                   json_object_get(have, issuer));
                 if (json_object_get(have, key) != NULL)
                         continue;
                 bool orphan = flow_account_depends(key, doc, withheld) ||

@@ -177,6 +177,20 @@ static void report_refusals(const struct failback *f)
         }
 }
 
+/* The other site compares names with its own issuers, but it takes messages only for a bucket. */
+static struct err *check_without_bucket(const struct failback *f)
+{
+        AUTO_JSON json_t *names = NULL;
+        TRY(flow_names_of(f->node->cluster, true, &names));
+        if (!f->merge.rules.settings || (json_object_size(json_object_get(names, "issuers")) == 0 &&
+                                         json_object_get(names, "plain") == NULL))
+                return NULL;
+        return err_new(ERR_INVALID,
+                       "a dry run cannot compare the sites' issuers until that bucket exists: "
+                       "create it there%s, and repeat the dry run",
+                       f->bucket->props.object_lock[0] != '\0' ? " with Object Lock" : "");
+}
+
 static struct err *check(struct failback *f)
 {
         AUTO_JSON json_t *message = NULL;
@@ -194,8 +208,7 @@ static struct err *check(struct failback *f)
         TRY(check_clocks(f));
         if (f->link.absent && !dry)
                 TRY(flow__link_create(&f->link));
-        if (!f->link.absent || !dry)
-                TRY(send_items(f, true, &message));
+        TRY(f->link.absent && dry ? check_without_bucket(f) : send_items(f, true, &message));
         report_refusals(f);
         return go_to(f, !f->sends ? "plan" : dry ? "done" : "begin");
 }

@@ -41,6 +41,26 @@ static bool is_same_provider(const json_t *issuer, const json_t *other)
         return has_same(issuer, other, "created") || flow_issuers_collide(issuer, other);
 }
 
+bool flow_issuers_agree(const json_t *issuer, const json_t *other)
+{
+        AUTO_JSON json_t *a = json_deep_copy(issuer), *b = json_deep_copy(other);
+        static const char *const history[] = { "created", "revived", "default" };
+        for (size_t i = 0; i < ARRAY_LEN(history); i++) {
+                json_object_del(a, history[i]);
+                json_object_del(b, history[i]);
+        }
+        return json_is_object(a) && json_equal(a, b);
+}
+
+void flow_issuer_rebind(json_t *doc, const json_t *from, const json_t *to)
+{
+        static const char claim[] = "orlop_issuer"; /* CLAIM_ISSUER of api/users/external.h */
+        json_t *external = json_object_get(doc, "external");
+        if (has_same(from, to, "url") &&
+            json_equal(json_object_get(external, claim), json_object_get(from, "created")))
+                json_object_set(external, claim, json_object_get(to, "created"));
+}
+
 bool flow_is_issuer(const char *key)
 {
         return str_starts(str_of(key), STR(ISSUER_DOC));
@@ -130,7 +150,7 @@ struct err *flow_issuers_check_missing(json_t *missing, const json_t *role)
                         return err_new(ERR_EXISTS,
                                        "the receiving cluster lacks issuer " STR_FMT
                                        ", so rights would pass to the wrong people: "
-                                       "remove its groups from the role",
+                                       "add that issuer there, or remove its groups from the role",
                                        STR_ARG(name));
         }
         return NULL;
@@ -159,6 +179,27 @@ static struct err *check_provider(const char *own_key, const json_t *own, const 
                        name_of(own_key), name_of(own_key));
 }
 
+/* An issuer cannot become the default later, so both must arrive from the other cluster. */
+static struct err *check_default(json_t *own, const char *own_key, json_t *incoming)
+{
+        const char *key;
+        json_t *doc;
+        json_object_foreach (incoming, key, doc) {
+                if (doc != find(incoming, STR_NONE) ||
+                    is_same_provider(json_object_get(own, own_key), doc))
+                        continue;
+                bool both = strcmp(key, own_key) != 0 && json_object_get(own, key) != NULL;
+                return err_new(ERR_EXISTS,
+                               "groups without a prefix belong to the default issuer %s, but the "
+                               "receiving cluster's default is another provider: write them as "
+                               "ISSUER:GROUP, or run `orlop issuer rm` there for %s%s%s, which "
+                               "deletes their people's keys",
+                               name_of(key), name_of(own_key), both ? " and " : "",
+                               both ? name_of(key) : "");
+        }
+        return NULL;
+}
+
 /* `name` is a person or a group: "ISSUER:NAME", or any other text for the default issuer. */
 static struct err *check_name(json_t *own, json_t *incoming, struct str name)
 {
@@ -169,7 +210,8 @@ static struct err *check_name(json_t *own, json_t *incoming, struct str name)
         json_t *doc;
         json_object_foreach (own, key, doc)
                 if (is_named(key, doc, issuer))
-                        TRY(check_provider(key, doc, find(incoming, issuer)));
+                        TRY(issuer.p != NULL ? check_provider(key, doc, find(incoming, issuer))
+                                             : check_default(own, key, incoming));
         return NULL;
 }
 

@@ -22,6 +22,10 @@ MUST_CHECK struct err *flow_issuers_check(json_t *own, json_t *incoming, const c
 MUST_CHECK struct err *flow_issuers_of(struct cluster *c, json_t *accounts, json_t **ret);
 /* The issuers among these accounts, with only the members that identify a provider. The caller json_decref()s. */
 json_t *flow_issuers_outline(json_t *accounts);
+/* Whether both are the same provider with the same settings, as when two sites have each added it. */
+bool flow_issuers_agree(const json_t *issuer, const json_t *other);
+/* A person's access key is bound to the creation of their issuer. Binds `doc` to `to`, if it is such a key of `from`. */
+void flow_issuer_rebind(json_t *doc, const json_t *from, const json_t *to);
 /* Whether a change removes an issuer, or gives its name to another provider. */
 bool flow_issuer_ends(const json_t *before, const json_t *after);
 

@@ -151,6 +151,19 @@ static struct err *refuse(struct str name)
                        STR_ARG(name));
 }
 
+static struct err *refuse_user(const struct sites *s, struct str name)
+{
+        if (str_find(name, ':') >= 0 ||
+            (json_is_object(user_of(s->own, name)) && json_is_object(user_of(s->theirs, name))))
+                return refuse(name);
+        return err_new(ERR_EXISTS,
+                       "its rights for " STR_FMT " would pass to the wrong people: that is a "
+                       "person in one cluster, and a present or removed local user in the other. "
+                       "Take the name out of it; to name the person, run `orlop issuer add` in "
+                       "both clusters and write ISSUER:" STR_FMT,
+                       STR_ARG(name), STR_ARG(name));
+}
+
 /* ---- policies ---- */
 
 /* A policy may have one value in place of a list. */
@@ -186,7 +199,7 @@ static struct err *check_principals(const struct sites *s, const json_t *stateme
         json_object_foreach (who, kind, list)
                 for (size_t i = 0; item(list, i) != NULL; i++)
                         if (is_other_user(s, user_in(json_str(item(list, i)))))
-                                return refuse(user_in(json_str(item(list, i))));
+                                return refuse_user(s, user_in(json_str(item(list, i))));
         return NULL;
 }
 
@@ -236,7 +249,7 @@ struct err *flow_names_check_acl(json_t *own, json_t *theirs, struct str acl)
         struct str rest = s3_acl_of_text(acl).grants;
         for (struct s3_grant g; theirs != NULL && rest.n > 0 && s3_grants_next(&rest, &g);)
                 if (g.to == S3_TO_USER && is_other_user(&s, g.user))
-                        return refuse(g.user);
+                        return refuse_user(&s, g.user);
         return NULL;
 }
 
@@ -303,7 +316,7 @@ struct err *flow_names_withhold(json_t *own, json_t *theirs, const char *key, js
                 if (e != NULL)
                         json_object_clear(value);
         } else if (strcmp(key, "owner") == 0 && is_other_user(&s, owner)) {
-                e = refuse(owner);
+                e = refuse_user(&s, owner);
                 /* A bucket without an owner would be open to every key without a user. */
                 json_object_set_new(value, "owner", json_sprintf(NOBODY STR_FMT, STR_ARG(owner)));
         }

@@ -202,6 +202,14 @@ static struct err *read_both(struct node *n, const struct bucket *b, const struc
         return flow__standby_items(n, b, site_flag(message, "users"), ret_have);
 }
 
+static void rebind_keys(json_t *items, const json_t *from, const json_t *to)
+{
+        const char *key;
+        json_t *value;
+        json_object_foreach (items, key, value)
+                flow_issuer_rebind(value, from, to);
+}
+
 /* ---- following ---- */
 
 struct following {
@@ -226,14 +234,26 @@ static bool is_blocked(const struct following *f, const char *key, const json_t 
                s3_policy_is_public(p);
 }
 
+/* Whether this site has itself added the source's issuer. It stays this site's own, because credentials here are bound to it. */
+static bool is_twin(const struct following *f, const char *key, const json_t *value)
+{
+        const json_t *own = json_object_get(f->have, key);
+        return flow_is_issuer(key) && site_number(f->received, key) == ABSENT &&
+               !json_equal(own, value) && flow_issuers_agree(own, value);
+}
+
 static struct err *check_not_own(const struct following *f, const char *key, const json_t *value)
 {
         bool set_by_replication = strcmp(key, "versioning") == 0 || strcmp(key, "owner") == 0 ||
                                   flow_account_is_person(key);
         if (flow_removals_forbid(f->removals, key, value))
                 return err_new(ERR_ACCESS, "it was removed at the destination; remove it here too");
-        if (json_object_get(f->have, key) != NULL && site_number(f->received, key) == ABSENT &&
-            !set_by_replication)
+        const json_t *own =
+                site_number(f->received, key) == ABSENT ? json_object_get(f->have, key) : NULL;
+        if (own != NULL && flow_is_issuer(key) && flow_issuers_collide(own, value))
+                return err_new(ERR_EXISTS, "the destination has its own, with other settings; "
+                                           "make them equal with `orlop issuer set`");
+        if (own != NULL && !set_by_replication)
                 return err_new(ERR_EXISTS,
                                "the destination has its own; remove it there to get the source's");
         if (flow_account_depends(key, value, f->refused))
@@ -367,6 +387,9 @@ static struct err *follow(struct node *n, const struct bucket *b, const struct s
         const struct following f = { have, removals, json_object_get(ledger, "received"), refused };
         json_int_t before = digest(f.received);
         TRY(hand_over(n, b, message, &f));
+        json_object_foreach (want, key, value)
+                if (is_twin(&f, key, value))
+                        rebind_keys(want, value, json_object_get(have, key));
         AUTO_JSON json_t *own_issuers = NULL, *missing = json_object();
         TRY(flow_issuers_of(n->cluster, have, &own_issuers));
         json_object_foreach (f.received, key, value)
@@ -383,6 +406,8 @@ static struct err *follow(struct node *n, const struct bucket *b, const struct s
         json_object_foreach (want, key, value) {
                 const json_t *now = json_object_get(have, key);
                 bool same = digest(now) == digest(value);
+                if (is_twin(&f, key, value))
+                        continue;
                 AUTO_ERR struct err *e =
                         same ? NULL : check_change(n, by, &f, &providers, want, key);
                 if (e != NULL) {
@@ -408,7 +433,7 @@ static struct err *follow(struct node *n, const struct bucket *b, const struct s
         TRY(release_groups(n, have, want, NULL, changes));
         TRY(apply(n, b, changes));
         json_object_foreach (want, key, value)
-                if (json_object_get(refused, key) == NULL)
+                if (json_object_get(refused, key) == NULL && !is_twin(&f, key, value))
                         record(f.received, key, value);
         if (digest(f.received) != before) {
                 json_object_set(ledger, "time", json_object_get(message, "time"));
@@ -526,6 +551,11 @@ struct err *flow__standby_merge(struct node *n, const struct bucket *b,
                     (json_object_get(want, key) == NULL ||
                      stays_removed(removals, base, removed_users, key, value, NULL)))
                         json_object_set(missing, key, value);
+        json_object_foreach (incoming, key, value) /* each site has added it itself */
+                if (flow_is_issuer(key) && json_object_get(want, key) == NULL &&
+                    flow_issuers_collide(value, json_object_get(have, key)) &&
+                    !flow_removals_have(removals, key, value))
+                        rebind_keys(want, value, json_object_get(have, key));
         TRY(flow_issuers_of(n->cluster, have, &own_issuers));
         AUTO_JSON json_t *names = NULL;
         TRY(flow_names_of(n->cluster, false, &names));
