@@ -348,18 +348,13 @@ static struct err *open_once(const struct hub_repo *r, const struct hub_entry *f
                 e = err_first(backend_hub_expect(r->node->backends, r->bucket, f.name, &f.source), e);
         if (e != NULL)
                 return flow__bypass_full_cache(r->node, r->bucket, f.name, e, a, ret);
-        struct flow_open_options o = { .stored = true, .unaliased = true, .hot = true };
         if (!place.here && flow_can_spread(s)) {
                 struct heat_read read = { .digest = snapshot_digest(r->bucket, place.name),
                                           .length = how != NULL && how->partial ? MIN(file->size, HUB_LARGE) : file->size };
                 flow_heat_count(r->node, &read, clock_mono_ns());
-                bool warm = flow_heat_of(r->node, read.digest, clock_mono_ns()).warm;
-                AUTO_ERR struct err *failed = warm ? flow_open(r->node, r->bucket, place.name, &o, a, ret) : NULL;
-                if (warm && failed == NULL)
-                        return NULL;
         }
-        o = (struct flow_open_options){ .stored = true, .unaliased = true, .anywhere = true, .download = how != NULL, .arriving = how };
-        e = flow_open(r->node, r->bucket, place.name, &o, a, ret);
+        e = flow_open(r->node, r->bucket, place.name,
+                      FLOW_OPEN(.stored = true, .unaliased = true, .anywhere = true, .download = how != NULL, .arriving = how), a, ret);
         return err_code(e) == ERR_NOT_FOUND ? err_recode(e, ERR_CONFLICT, "the file has just been evicted") : e;
 }
 

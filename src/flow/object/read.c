@@ -287,15 +287,18 @@ static struct err *open_away(struct node *n, const struct bucket *b, struct str 
         return err_code(e) == ERR_CONFLICT ? err_recode(e, ERR_NOT_OWNER, "the object changed while it was opened") : e;
 }
 
-/* The stored name of a hub's file is the hash of its data, so any replica is current. */
-static bool open_hub_replica(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct flow_object *ret)
+/* Opens a hub's file from a replica or the memory cache here. Its name is the hash of its data, so any replica is current. */
+static bool open_hub_file(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct flow_object *ret)
 {
         struct obj_meta here;
         AUTO_ERR struct err *foreign = flow__check_owner(n, b, name);
         if (foreign == NULL || n->store == NULL || !str_starts(name, STR(HUB_FILES)))
                 return false;
         AUTO_ERR struct err *e = store_head(n->store, &(struct obj_key){ b->bid, name }, a, &here);
-        return e == NULL && here.layout == 0 && open_described(n, b, name, &here, ret);
+        if (e == NULL && here.layout == 0 && open_described(n, b, name, &here, ret))
+                return true;
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        return is_warm(n, s, b, name) && open_hot(n, b, name, true, a, ret);
 }
 
 static struct err *open_anywhere(struct node *n, const struct bucket *b, struct str name, const struct flow_open_options *o,
@@ -324,7 +327,7 @@ struct err *flow_open(struct node *n, const struct bucket *b, struct str name, c
                 opened = (o->hot ? open_described_hot : open_described)(n, b, name, o->current, ret);
         else if (o->hot || o->nearby)
                 opened = o->hot ? open_hot(n, b, name, o->unaliased, a, ret) : open_nearby(n, b, name, a, ret);
-        else if (!o->unaliased || o->cached || !open_hub_replica(n, b, name, a, ret))
+        else if (!o->unaliased || o->cached || !open_hub_file(n, b, name, a, ret))
                 TRY((o->anywhere ? open_anywhere : open_owned)(n, b, name, o, a, ret));
         if (!opened)
                 return err_static(ERR_NOT_OWNER);
