@@ -1,7 +1,7 @@
 /* jobs/kinds/disks.c: the disk health checker (wire: fshc). Errors of I/O, fshc.io_err_limit within fshc.io_err_time, or one that
  * ended a mountpath's writes, lead to a test of it; fshc.error_limit errors of that test take it out of service. What it
  * held is made whole again by a resilver, as far as there are copies; what only it has is an error, not absent, until
- * somebody enables it again, or disables or detaches it for good.
+ * somebody enables it again, or declares it lost.
  *
  * A disk that hangs, has damaged metadata or has lost its files needs no test (docs/design/disks.md). */
 #define LOG_FOLDER "jobs"

@@ -427,6 +427,9 @@ static struct err *take_out(struct store *s, const char *path, bool no_resilver,
         mutex_unlock(&s->lock);
         if (!mp)
                 return err_new(ERR_MOUNTPATH_NOT_FOUND, "mountpath %s does not exist", path);
+        if (!detach && !no_resilver && (state == MOUNTPATH_FAILED || atomic_load(&mp->unopened)))
+                return err_new(ERR_CONFLICT, "mountpath %s has failed or is missing, so its objects cannot be moved: enable it when "
+                               "it works again, or declare its objects lost with `orlop mountpath detach --give-up`", path);
         atomic_store(&mp->resumes, false);
         bool emptying = state == MOUNTPATH_DISABLED && atomic_load(&mp->open) && !atomic_load(&mp->closing);
         if (state == MOUNTPATH_DISABLED && !emptying) {
