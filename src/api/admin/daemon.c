@@ -19,6 +19,7 @@
 #include "jobs/kinds/kinds.h"
 #include "os/clock.h"
 #include "os/date.h"
+#include "os/sandbox.h"
 
 #define LOG_TEXT_MAX (16 * 1024 * 1024)
 #define LOG_ARCHIVE_MAX (128 * 1024 * 1024)
@@ -327,12 +328,24 @@ static struct err *after_mountpath(struct api_req *r, bool changed, bool resilve
         return NULL;
 }
 
+/* Takes e, the result of bringing a disk into service. */
+static struct err *explain_denial(struct err *e, const char *path)
+{
+        char text[2048];
+
+        /* The metadata database reports a text, but no errno. */
+        if (e == NULL || !sandbox_is_entered() || strstr(err_text(e, text, sizeof(text)), "Permission denied") == NULL)
+                return e;
+        return err_wrap(e, "the node cannot write to %s. If the daemon's user can, the sandbox forbids it, because the node did not "
+                        "start with this directory: restart the node with the directory in place and in its options", path);
+}
+
 static struct err *trust_if_forced(struct api_req *r, const char *path)
 {
         bool force;
 
         TRY(api_param_bool(r, "outdated", &force));
-        return force ? store_mountpath_trust(r->node->store, path) : NULL;
+        return force ? explain_denial(store_mountpath_trust(r->node->store, path), path) : NULL;
 }
 
 static struct err *put_mountpath(struct api_req *r)
@@ -351,9 +364,9 @@ static struct err *put_mountpath(struct api_req *r)
                 return err_new(ERR_INVALID, "mountpath %s is not a directory", path);
         TRY(api_param_bool(r, "anew", &anew));
         if (anew)
-                TRY(store_mountpath_anew(r->node->store, path));
+                TRY(explain_denial(store_mountpath_anew(r->node->store, path), path));
         TRY(trust_if_forced(r, path));
-        TRY(store_mountpath_attach(r->node->store, path, label.p ? label.p : ""));
+        TRY(explain_denial(store_mountpath_attach(r->node->store, path, label.p ? label.p : ""), path));
         return after_mountpath(r, true, !no_resilver);
 }
 
@@ -366,7 +379,7 @@ static struct err *post_mountpath(struct api_req *r)
         TRY(api_param_bool(r, "dntres", &no_resilver));
         if (str_eq(r->env.action, STR("enable-mp"))) {
                 TRY(trust_if_forced(r, path));
-                TRY(store_mountpath_enable(r->node->store, path, &changed));
+                TRY(explain_denial(store_mountpath_enable(r->node->store, path, &changed), path));
         } else if (str_eq(r->env.action, STR("disable-mp")))
                 TRY(store_mountpath_disable(r->node->store, path, no_resilver, &changed));
         else if (str_eq(r->env.action, STR("rescan-mp")))
