@@ -8,6 +8,7 @@
 #include "api/request/count.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
+#include "flow/object/append_failed.h"
 
 static struct err *take(void *piece, const void *p, size_t n)
 {
@@ -17,11 +18,11 @@ static struct err *take(void *piece, const void *p, size_t n)
 static struct err *append_end(struct api_req *r, void *arg, struct err *e)
 {
         struct flow_append *piece = arg;
-        if (e != NULL) {
+        if (e != NULL)
                 flow_append_abort(piece);
-                return e;
-        }
-        TRY(flow_append_end(piece));
+        else
+                e = flow_append_end(piece);
+        TRY(flow_append_failed(r->node, r->bucket, r->object, api_param(r, "append_handle"), piece, e));
         api_reply_empty(r, 200);
         http_resp_header(r->rs, "Ais-Append-Handle", str_of(piece->handle));
         api__count_done(r, API_OP_APPEND, 0);

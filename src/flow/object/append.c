@@ -20,6 +20,7 @@
 #include "flow/cloud/tags.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/object/append_crypt.h"
+#include "flow/object/append_failed.h"
 #include "flow/object/commit.h"
 #include "flow/object/condition.h"
 #include "flow/object/parts_crypt.h"
@@ -27,7 +28,11 @@
 #include "flow/object/reuse.h"
 #include "flow/object/upload_finished.h"
 #include "flow/object/upload_quota.h"
+#include "flow/object/upload_sweep.h"
 #include "flow/object/write.h"
+#include "flow/own/begin.h"
+#include "os/clock.h"
+#include "store/slices.h"
 
 #define BASE_MAX 17
 #define FLUSH_TRIES 8u
@@ -143,6 +148,15 @@ static struct err *begin_piece(struct node *n, const struct bucket *b, struct st
         return flow__part_encrypt(&ret->piece, &key);
 }
 
+/* The handle is set at once, so that a failure can discard the upload. */
+static struct err *new_replicated(struct node *n, const struct bucket *b, struct str name, struct str custom,
+                                  char ret_id[static FLOW_UPLOAD_ID_MAX], struct flow_append *ret)
+{
+        TRY(flow__upload_new(n, b, name, UPLOAD_APPEND, custom, ret_id));
+        snprintf(ret->handle, sizeof(ret->handle), "owner|%s_0||", ret_id);
+        return NULL;
+}
+
 static struct err *begin_replicated(struct node *n, const struct bucket *b, struct str name, const struct encryption *by,
                                     struct flow_append *ret)
 {
@@ -152,7 +166,7 @@ static struct err *begin_replicated(struct node *n, const struct bucket *b, stru
         TRY(flow_key_new(n, by, NULL, true, &key));
         if (flow_key_exists(&key))
                 TRY(flow_pair_set(STR_NONE, CUSTOM_SEALED, str_of(key.pair), &custom));
-        TRY(flow__upload_new(n, b, name, UPLOAD_APPEND, buf_str(&custom), id));
+        TRY(new_replicated(n, b, name, buf_str(&custom), id, ret));
         return begin_piece(n, b, name, str_of(id), 0, ret);
 }
 
@@ -164,18 +178,25 @@ static bool may_link(struct node *n, const struct bucket *b, struct str name, co
 }
 
 /* Makes the object the first piece of a new upload `u`, which the caller closes. *ret_done stays false if this target cannot
- * link its files. */
-static struct err *begin_linked(struct node *n, const struct bucket *b, const struct flow_origin *origin, struct upload_record *u,
-                                struct flow_append *ret, bool *ret_done)
+ * link its files. An `internal` upload ends with its request. */
+static struct err *begin_linked(struct node *n, const struct bucket *b, const struct flow_origin *origin, bool internal,
+                                struct upload_record *u, struct flow_append *ret, bool *ret_done)
 {
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        AUTO_BUF struct buf custom = BUF_INIT;
         AUTO_ARENA struct arena a;
         char id[FLOW_UPLOAD_ID_MAX];
         struct content *old;
         struct flow_part first = { .node = n };
         arena_init(&a, 1024, 0);
-        TRY(flow__upload_new(n, b, origin->key.name, UPLOAD_APPEND, STR_NONE, id));
+        if (internal)
+                TRY(flow_pair_set(STR_NONE, UPLOAD_REQUEST_AT, str_of(s->member_id), &custom));
+        TRY(new_replicated(n, b, origin->key.name, buf_str(&custom), id, ret));
         TRY(open_replicated(n, b, origin->key.name, str_of(id), false, &a, u));
         u->custom = STR_NONE;
+        if (internal)
+                TRY(flow__claim(n, u->uploads->bid, str_skip(str_of(u->name), UPLOAD_KEY_ID_AT), clock_mono_ns() + FLOW_WAIT_NS, &u->claim));
+        u->claimed = internal;
         first.bid = u->uploads->bid;
         const struct obj_key key = { first.bid, flow__part_name(str_of(u->parts), 1, first.name) };
         AUTO_ERR struct err *unlinked = flow__origin_link(n, origin, &key, &first.put, &old);
@@ -200,7 +221,7 @@ struct err *flow__append_link(struct node *n, const struct bucket *b, struct str
         bool linked = false;
         if (b->props.data_slices > 0 || !may_link(n, b, name, old, &origin))
                 return err_static(ERR_UNSUPPORTED);
-        struct err *e = begin_linked(n, b, &origin, ret_upload, &a, &linked);
+        struct err *e = begin_linked(n, b, &origin, true, ret_upload, &a, &linked);
         a.piece.counted.bid = b->bid; /* without `node`, no quota applies */
         if (e == NULL && !linked)
                 e = err_static(ERR_UNSUPPORTED);
@@ -251,11 +272,14 @@ static struct err *begin_new(struct node *n, const struct bucket *b, const struc
         struct flow_origin origin;
         AUTO_UPLOAD struct upload_record upload = { .node = NULL };
         bool linked = false;
-        if (by.kind == ENCRYPTION_NONE && may_link(n, b, key->name, &old, &origin)) {
+        char away[STORE_PATH_MAX];
+        /* Pieces with one copy cannot be listed while a disk is missing. */
+        bool listable = flow_uploads_are_replicated(s, b) || !store_away(n->store, away);
+        if (listable && by.kind == ENCRYPTION_NONE && may_link(n, b, key->name, &old, &origin)) {
                 e = flow__upload_count(&(struct flow_part){ .counted = { .node = n, .bid = b->bid } }, origin.size);
                 if (e == NULL)
-                        e = begin_linked(n, b, &origin, &upload, ret, &linked);
-        } else if (flow__uploads_have_records(n, s, b)) {
+                        e = begin_linked(n, b, &origin, false, &upload, ret, &linked);
+        } else if (listable && flow__uploads_have_records(n, s, b)) {
                 e = begin_replicated(n, b, key->name, &by, ret);
         } else {
                 e = begin_local(n, key, STR_NONE, by.kind != ENCRYPTION_NONE, &by, ret);
@@ -294,11 +318,44 @@ struct err *flow_append_begin(struct node *n, const struct bucket *b, struct str
                 e = err_new(ERR_INVALID, "the APPEND handle is too long");
         a.piece.counted.node = n;
         a.piece.counted.bid = b->bid;
-        if (e != NULL)
-                flow_append_abort(&a);
-        else
+        if (e == NULL) {
                 *ret = a;
-        return e;
+                return NULL;
+        }
+        flow_append_abort(&a);
+        return flow_append_failed(n, b, name, handle, &a, e);
+}
+
+static struct err *discard(struct node *n, const struct bucket *b, struct str name, struct str handle)
+{
+        AUTO_ARENA struct arena a;
+        AUTO_UPLOAD struct upload_record u = { .node = NULL };
+        struct unfinished *local;
+        struct str target, id;
+        unsigned pieces;
+        bool encrypted;
+        arena_init(&a, 1024, 0);
+        TRY(parse_handle(handle, &target, &id));
+        if (parse_replicated(id, &id, &pieces)) {
+                TRY(open_replicated(n, b, name, id, true, &a, &u));
+                return flow__upload_finished(&u);
+        }
+        TRY(own_append(n, handle, &id, &encrypted));
+        TRY(store_append_open(n->store, &(struct obj_key){ b->bid, name }, id, &local));
+        return store_unfinished_close(local, true);
+}
+
+struct err *flow_append_failed(struct node *n, const struct bucket *b, struct str name, struct str handle,
+                               const struct flow_append *a, struct err *e)
+{
+        if (e == NULL || a->handle[0] == '\0' || (handle.n > 0 && e->code != ERR_QUOTA))
+                return e;
+        struct err *stays = discard(n, b, name, str_of(a->handle));
+        if (err_code(stays) == ERR_NOT_FOUND)
+                err_free(stays);
+        else
+                log_err(LOG_WARN, LOG_FOLDER, stays, "the pieces of a failed append stay until they expire");
+        return e->code == ERR_QUOTA ? err_wrap(e, "the append is discarded") : e;
 }
 
 struct err *flow_append_write(struct flow_append *a, const void *data, size_t len)
@@ -502,6 +559,14 @@ static struct err *flush(struct flush *f, struct str handle, enum cksum_type exp
         return err_new(ERR_BUSY, "the object keeps changing while the append is flushed: repeat the flush");
 }
 
+/* A refused flush can be repeated, unless its pieces leave no quota for other uploads and appends. */
+static bool blocks_quota(const struct flush *f)
+{
+        const struct flow_part all = { .counted = { .node = f->node, .bid = f->bucket->bid } };
+        AUTO_ERR struct err *e = flow__upload_count(&all, f->data.size);
+        return err_code(e) == ERR_QUOTA;
+}
+
 struct err *flow_append_flush(struct node *n, const struct bucket *b, struct str name, struct str handle,
                               enum cksum_type expect_type, struct str expect)
 {
@@ -510,12 +575,13 @@ struct err *flow_append_flush(struct node *n, const struct bucket *b, struct str
         struct err *e = flush(&f, handle, expect_type, expect);
         flow__parts_plaintext_close(&f.plaintext);
         flow__parts_close(&f.pieces);
-        bool over = e == NULL || f.outdated;
+        bool blocks = err_code(e) == ERR_QUOTA && blocks_quota(&f);
+        bool over = e == NULL || f.outdated || blocks;
         struct err *stays = over && f.local == NULL ? flow__upload_finished(&f.upload) : store_unfinished_close(f.local, over);
         log_err(LOG_WARN, LOG_FOLDER, stays, "a flushed append could not be removed from the list");
         flow__upload_close(&f.upload);
         arena_fini(&f.arena);
-        return e;
+        return blocks ? err_wrap(e, "the append is discarded") : e;
 }
 
 /* The checksum takes long, so the bucket's settings are read after it. */

@@ -43,7 +43,7 @@ static void remove_upload(struct flow_extension *x)
 {
         if (x->upload.uploads != NULL)
                 log_err(LOG_WARN, LOG_FOLDER, flow__upload_finished(&x->upload),
-                        "the pieces of an append stay until they expire");
+                        "the pieces of an append are left for the sweep");
         flow__upload_close(&x->upload);
         x->upload = (struct upload_record){ .node = NULL };
 }

@@ -203,6 +203,11 @@ struct err *flow__upload_new(struct node *n, const struct bucket *b, struct str 
                       (struct flow_write){ .put = put, .data = flow__put_source(put), .attrs.custom = buf_str(&pairs) });
 }
 
+struct str flow__upload_custom_of(const struct obj_meta *record)
+{
+        return store_custom_get(record->custom, STR(PAIR_CUSTOM));
+}
+
 /* Takes e, the result of reading m. */
 static struct err *take_record(struct upload_record *u, struct str id, const struct obj_meta *m, struct err *e)
 {
@@ -211,7 +216,7 @@ static struct err *take_record(struct upload_record *u, struct str id, const str
                 return flow__no_upload(id);
         }
         TRY(e);
-        u->custom = store_custom_get(m->custom, STR(PAIR_CUSTOM));
+        u->custom = flow__upload_custom_of(m);
         return NULL;
 }
 

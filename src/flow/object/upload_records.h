@@ -53,6 +53,8 @@ MUST_CHECK struct err *flow__upload_locate(struct node *n, const struct bucket *
                                            struct upload_record *ret);
 /* Then sets `custom`, which it reads at the owner. */
 MUST_CHECK struct err *flow__upload_read_anywhere(struct upload_record *u, struct str id, struct arena *a);
+/* The pairs that an upload was started with. */
+struct str flow__upload_custom_of(const struct obj_meta *record);
 /* Removes the record. Its parts are removed in the background. */
 MUST_CHECK struct err *flow__upload_remove(const struct upload_record *u);
 

@@ -1,4 +1,4 @@
-/* flow/object/upload_sweep.h (inside flow): the thread that removes what is left of replicated uploads: the parts of
+/* flow/object/upload_sweep.h: the thread that removes what is left of replicated uploads: the parts of
  * those that were completed or aborted, and the uploads to buckets that no longer exist. It also deletes abandoned
  * appends, replicated or not. */
 #ifndef ORLOP_FLOW_OBJECT_UPLOAD_SWEEP_H
@@ -7,10 +7,17 @@
 #include "flow/flow.h"
 #include "meta/upload_key.h"
 
+/* This pair marks an append that ends with its request, so that no client can continue it. Its
+ * value is the member that serves the request, which holds a claim on the random part of the ID. */
+#define UPLOAD_REQUEST_AT "request-at"
+
 /* Iterates over the system buckets that store uploads. *at is 0 at first. Null at the end. */
 const struct bucket *flow_next_uploads_bucket(const struct snapshot *s, size_t *at);
 /* Has the parts with this prefix removed without waiting for the next sweep. Any thread. */
 void flow__sweep_parts_soon(struct node *n, uint64_t bid, const char prefix[static UPLOAD_KEY_SIZE]);
+
+/* Has the next sweep begin now. Any thread. */
+void flow_sweep_uploads_soon(struct node *n);
 
 /* Starts the thread. */
 MUST_CHECK struct err *flow__upload_sweep_start(struct node *n);

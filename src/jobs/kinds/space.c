@@ -4,6 +4,7 @@
 #include "flow/layout/sweep.h"
 #include "flow/cloud/pieces.h"
 #include "flow/shard/shard.h"
+#include "flow/object/upload_sweep.h"
 #include "jobs/core/job.h"
 #include "jobs/core/launch.h"
 #include "jobs/kinds/empty_objects.h"
@@ -55,6 +56,7 @@ static struct err *cleanup(struct job *j, void *plan)
 
         if (!job_go_on(j))
                 return job__cancelled();
+        flow_sweep_uploads_soon(job_node(j));
         TRY(store_cleanup(job_node(j)->store, config_int(snap->config, "space.dont_cleanup_time"), &files, &bytes));
         struct flow_moved removed = { files, bytes, 0 };
         TRY(release_chunks(j, plan, &removed));
