@@ -1,4 +1,5 @@
 /* cluster/change_config.c: commands on the configuration, and on what this process has. */
+#include "cluster/disk_losses.h"
 #include "cluster/member/member.h"
 #include "cluster/state/change_frame.h"
 #include "cluster/state/instance.h"
@@ -116,4 +117,15 @@ struct err *cluster_mountpaths_set(struct cluster *c, const struct cluster_mount
         struct mountpath_list l = { mps, n };
         cluster__places_follow(&c->places, mps, n);
         return cluster__change_local(c, true, replace_mountpaths, &l);
+}
+
+void cluster_release_disk(struct cluster *c, const char *path)
+{
+        cluster__places_release(&c->places, path);
+}
+
+void cluster_reopen_disks(struct cluster *c)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
+        cluster__places_follow(&c->places, s->mountpaths, s->mountpath_count);
 }

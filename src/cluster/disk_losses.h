@@ -9,5 +9,10 @@ MUST_CHECK struct err *cluster_report_disk_losses(struct cluster *c, uint64_t lo
 /* Has this target's weight follow its working disks, of which `disks` is a digest. Their total `size` counts only at the
  * start and when the digest changes, because some file systems report a size that varies. Errors are as above. */
 MUST_CHECK struct err *cluster_report_disks(struct cluster *c, uint64_t disks, uint64_t size);
+/* Closes the copy of the node's state on a disk that has failed, so that the disk can be unmounted. It never waits, and
+ * may therefore do nothing: call it periodically. */
+void cluster_release_disk(struct cluster *c, const char *path);
+/* Keeps copies on the released disks again, as cluster_mountpaths_set() also does. */
+void cluster_reopen_disks(struct cluster *c);
 
 #endif

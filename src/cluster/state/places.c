@@ -372,6 +372,21 @@ static const struct cluster_mountpath *listed(const struct cluster_mountpath *mp
         return NULL;
 }
 
+void cluster__places_release(struct places *p, const char *path)
+{
+        if (!mutex_trylock(&p->lock))
+                return;
+        unsigned current = 0;
+        for (unsigned i = 0; i < p->n; i++)
+                current += !p->list[i].behind;
+        for (unsigned i = p->n; i-- > 1;) {
+                const struct place *x = &p->list[i];
+                if (x->path && !strcmp(x->path, path) && (x->behind || current > 1)) /* the last current set stays */
+                        drop_place(p, i);
+        }
+        mutex_unlock(&p->lock);
+}
+
 void cluster__places_follow(struct places *p, const struct cluster_mountpath *mps, size_t n)
 {
         LOCK_SCOPE(&p->lock);

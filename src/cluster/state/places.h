@@ -34,6 +34,8 @@ void cluster__places_init(struct places *p, int control);
 void cluster__places_fini(struct places *p);
 /* Keeps copies on these disks from now on, and on no others: what was detached forgets who it was. */
 void cluster__places_follow(struct places *p, const struct cluster_mountpath *mps, size_t n);
+/* Closes the copy on this disk until the next cluster__places_follow(), unless a write is in progress. */
+void cluster__places_release(struct places *p, const char *path);
 /* Replaces a file in all places, durably. A disk that fails or hangs is not waited for, and brought up to date when it can
  * be written again. Errors of file_replace(): no disk has it for sure. */
 MUST_CHECK struct err *cluster__places_write(struct places *p, const char *name, struct str content);

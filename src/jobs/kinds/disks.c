@@ -92,6 +92,13 @@ static void report_size(struct node *n, const struct snapshot *snap)
                 err_free(cluster_report_disks(n->cluster, disks, size));
 }
 
+static void release_failed(struct node *n)
+{
+        for (unsigned i = 0; i < CLUSTER_MOUNTPATHS_MAX; i++)
+                if (store_mountpath_is_released(n->store, i))
+                        cluster_release_disk(n->cluster, store_mountpath_path(n->store, i));
+}
+
 struct err *jobs_check_disks(struct jobs *js, const struct snapshot *snap)
 {
         struct store *s = jobs__node(js)->store;
@@ -100,8 +107,11 @@ struct err *jobs_check_disks(struct jobs *js, const struct snapshot *snap)
                 return NULL;
         if (config_bool(snap->config, "fshc.enabled") && (store_disk_errors(s) || store_disk_hangs(s)))
                 TRY(check_all(js, snap));
-        if (store_mountpaths_resume(s))
+        release_failed(jobs__node(js));
+        if (store_mountpaths_resume(s)) {
+                cluster_reopen_disks(jobs__node(js)->cluster);
                 TRY(jobs_resilver_of_change(js, "a disk responds again"));
+        }
         struct store_lack lack = store_lacks(s);
         err_free(cluster_report_disk_losses(jobs__node(js)->cluster, lack.losses)); /* an error must not pause the checks */
         report_size(jobs__node(js), snap);

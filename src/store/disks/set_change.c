@@ -579,6 +579,12 @@ static const struct mountpath *at(struct store *s, unsigned index)
         return index < atomic_load(&s->nmp) ? s->mp[index] : NULL;
 }
 
+bool store_mountpath_is_released(struct store *s, unsigned index)
+{
+        const struct mountpath *mp = at(s, index);
+        return mp && !atomic_load(&mp->open) && atomic_load(&mp->state) == MOUNTPATH_DISABLED && !atomic_load(&mp->detached);
+}
+
 const char *store_mountpath_path(struct store *s, unsigned index)
 {
         return at(s, index) ? at(s, index)->path : "";
