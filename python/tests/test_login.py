@@ -106,6 +106,8 @@ def test_a_profile_ignores_the_environments_token(url: str, monkeypatch: pytest.
     monkeypatch.setenv("ORLOP_TOKEN", "of another cluster")
     bucket, explicit = orlop.Bucket("ais://data"), orlop.Bucket("ais://data", token="own")._core
     assert (bucket._core.endpoint, explicit.endpoint, explicit.token()) == (url, url, "own")
+    with pytest.raises(orlop.Invalid, match="the token is empty"):
+        orlop.Bucket("ais://data", token="")
     with multiprocessing.get_context("spawn").Pool(1) as pool:
         assert pool.map(read, [bucket]) == [b"private"]
     assert orlop.Bucket("ais://data", **bucket._options_elsewhere()).get("o") == b"private"

@@ -174,6 +174,11 @@ enum orlop_code orlop_open_saved(const struct orlop_options *o, const char *logi
         if (!has_credentials)
                 return open_handle(&own, login, saved, ret, ret_error);
         own.ca_file = pick(own.ca_file, "ORLOP_CA_FILE", NULL, text_of(saved, "ca_file"));
+        bool is_empty = !(own.token && own.token[0]) && !(own.token_file && own.token_file[0]);
+        if (name && is_empty && profiles_token_variable())
+                return client__error(ret_error, ORLOP_INVALID,
+                                     "the token is empty, and the environment's may not belong to ORLOP_PROFILE's cluster: "
+                                     "pass a token, or none");
         return orlop_open(&own, ret, ret_error);
 }
 
