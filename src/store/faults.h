@@ -32,6 +32,8 @@ void store_put_under_lock(struct put *p);
 bool store_put_disk_has_left(const struct put *p);
 /* Enables the abandoned disks that respond again. Returns whether there was one. */
 bool store_mountpaths_resume(struct store *s);
+/* Whether this disk has failed or is missing, so that its objects cannot be moved. */
+bool store_mountpath_has_failed(struct store *s, const char *path);
 /* Whether the disk with this index is out of service but not detached, and the store has closed it. Any index is allowed. */
 bool store_mountpath_is_released(struct store *s, unsigned index);
 /* Declares the disks lost that are away, if store_losses_mended() has covered them. The caller knows that no

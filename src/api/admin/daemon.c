@@ -16,10 +16,12 @@
 #include "api/route.h"
 #include "api/state.h"
 #include "base/log.h"
+#include "flow/replica/spare.h"
 #include "jobs/kinds/kinds.h"
 #include "os/clock.h"
 #include "os/date.h"
 #include "os/sandbox.h"
+#include "store/faults.h"
 
 #define LOG_TEXT_MAX (16 * 1024 * 1024)
 #define LOG_ARCHIVE_MAX (128 * 1024 * 1024)
@@ -370,6 +372,15 @@ static struct err *put_mountpath(struct api_req *r)
         return after_mountpath(r, true, !no_resilver);
 }
 
+/* Disabling a failed disk declares it lost. Where that loses objects, the operator must say so. */
+static struct err *disable_mountpath(struct api_req *r, const char *path, bool give_up, bool *ret_changed)
+{
+        if (!give_up && flow_any_unreplicated(r->snap) && store_mountpath_has_failed(r->node->store, path))
+                return err_new(ERR_CONFLICT, "mountpath %s has failed or is missing, so its objects cannot be moved: enable it when "
+                               "it works again, or declare its objects lost with `orlop mountpath detach --give-up`", path);
+        return store_mountpath_disable(r->node->store, path, give_up, ret_changed);
+}
+
 static struct err *post_mountpath(struct api_req *r)
 {
         bool changed = false, no_resilver;
@@ -381,7 +392,7 @@ static struct err *post_mountpath(struct api_req *r)
                 TRY(trust_if_forced(r, path));
                 TRY(explain_denial(store_mountpath_enable(r->node->store, path, &changed), path));
         } else if (str_eq(r->env.action, STR("disable-mp")))
-                TRY(store_mountpath_disable(r->node->store, path, no_resilver, &changed));
+                TRY(disable_mountpath(r, path, no_resilver, &changed));
         else if (str_eq(r->env.action, STR("rescan-mp")))
                 TRY(known_mountpath(r, path)); /* disks are looked up at each question: nothing to scan */
         else if (str_eq(r->env.action, STR("fshc-mp"))) {

@@ -427,9 +427,6 @@ static struct err *take_out(struct store *s, const char *path, bool no_resilver,
         mutex_unlock(&s->lock);
         if (!mp)
                 return err_new(ERR_MOUNTPATH_NOT_FOUND, "mountpath %s does not exist", path);
-        if (!detach && !no_resilver && (state == MOUNTPATH_FAILED || atomic_load(&mp->unopened)))
-                return err_new(ERR_CONFLICT, "mountpath %s has failed or is missing, so its objects cannot be moved: enable it when "
-                               "it works again, or declare its objects lost with `orlop mountpath detach --give-up`", path);
         atomic_store(&mp->resumes, false);
         bool emptying = state == MOUNTPATH_DISABLED && atomic_load(&mp->open) && !atomic_load(&mp->closing);
         if (state == MOUNTPATH_DISABLED && !emptying) {
@@ -465,6 +462,13 @@ static struct err *take_out(struct store *s, const char *path, bool no_resilver,
 struct err *store_mountpath_detach(struct store *s, const char *path, bool no_resilver, bool *ret_changed)
 {
         return take_out(s, path, no_resilver, true, ret_changed);
+}
+
+bool store_mountpath_has_failed(struct store *s, const char *path)
+{
+        LOCK_SCOPE(&s->lock);
+        const struct mountpath *mp = find(s, path);
+        return mp && (atomic_load(&mp->state) == MOUNTPATH_FAILED || atomic_load(&mp->unopened));
 }
 
 struct err *store_mountpath_disable(struct store *s, const char *path, bool no_resilver, bool *ret_changed)
