@@ -261,7 +261,7 @@ static void move_all(struct moving *x)
         const struct moved *first = take_first(x, false);
         if (first && !x->error)
                 move_one(x, first);
-        if (x->done > 0) {
+        if (first && !x->error) {
                 x->error = claim_folder(x);
                 if (x->error == EEXIST && move_object(x->m, x->to, x->from, first, true) == 0)
                         x->done = 0;
