@@ -299,8 +299,9 @@ struct flow_summary {
 /* Counts a bucket (below a prefix). go_on may be null; false from it: CANCELLED. */
 MUST_CHECK struct err *flow_summary(struct node *n, const struct bucket *b, struct str prefix, bool (*go_on)(void *arg, const struct flow_summary *so_far), void *arg,
                                     struct flow_summary *ret);
-/* The same for the whole bucket, on all targets, by listing it. Errors as flow_list(). */
-MUST_CHECK struct err *flow_summary_by_list(struct node *n, const struct bucket *b, struct str prefix,
+/* The same for the whole bucket, on all targets, by listing it. With `owned_in`, only the names count that this target owns
+ * in that snapshot. Errors as flow_list(). */
+MUST_CHECK struct err *flow_summary_by_list(struct node *n, const struct bucket *b, struct str prefix, const struct snapshot *owned_in,
                                             bool (*go_on)(void *arg, const struct flow_summary *so_far), void *arg,
                                             struct flow_summary *ret);
 /* Adds to *sum what the cloud has of a bucket that lives in one. go_on as above. */

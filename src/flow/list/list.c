@@ -451,7 +451,20 @@ static void count_entry(void *arg, const struct flow_list_entry *e)
         count_object(arg, flow_plain_size(e->meta));
 }
 
-struct err *flow_summary_by_list(struct node *n, const struct bucket *b, struct str prefix,
+struct share {
+        const struct snapshot *snap; /* null: all names */
+        const struct bucket *bucket;
+        struct flow_summary *sum;
+};
+
+static void count_if_owned(void *arg, const struct flow_list_entry *e)
+{
+        const struct share *x = arg;
+        if (x->snap == NULL || snapshot_owns(x->snap, snapshot_digest(x->bucket, e->name)))
+                count_entry(x->sum, e);
+}
+
+struct err *flow_summary_by_list(struct node *n, const struct bucket *b, struct str prefix, const struct snapshot *owned_in,
                                  bool (*go_on)(void *arg, const struct flow_summary *so_far), void *arg,
                                  struct flow_summary *ret)
 {
@@ -462,7 +475,7 @@ struct err *flow_summary_by_list(struct node *n, const struct bucket *b, struct 
                 struct flow_list_options o = { .prefix = prefix, .start_after = buf_str(&position), .page_size = 4096 };
                 struct str last;
                 arena_init(&a, 0, 0);
-                TRY(flow_list(n, b, &o, count_entry, &sum, &a, &more, &last));
+                TRY(flow_list(n, b, &o, count_if_owned, &(struct share){ owned_in, b, &sum }, &a, &more, &last));
                 buf_clear(&position);
                 buf_adds(&position, last);
                 TRY(buf_err(&position));

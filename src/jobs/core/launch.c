@@ -241,8 +241,9 @@ static struct err *launch_all(struct jobs *js, struct job_plan *plan)
         struct err *e;
 
         TRY(job__plan_check(plan));
+        bool is_relaunched = plan->resumes; /* its new parts must agree with those that have stayed (refresh.c) */
         plan->resumes = snap->feature_level >= FEATURE_LEVEL_7;
-        plan->unsettled |= plan->resumes && snap->earlier_count > 0;
+        plan->unsettled |= plan->resumes && !is_relaunched && snap->earlier_count > 0;
         plan->since = (uint64_t)cluster_time_ns(js->node->cluster);
         if (job__has_document(plan) && !cluster_is_leader(js->node->cluster))
                 return err_static(ERR_NOT_PRIMARY);

@@ -19,7 +19,7 @@ struct summary_args {
         unsigned at;       /* row being counted */
         struct job *job;
         int64_t shown_ns;
-        bool lists;
+        bool lists, resumes;
 };
 #define SHOW_EVERY_NS (100 * NS_PER_MS)
 #define MESSAGE_MAX ((size_t)1 << 20)
@@ -98,25 +98,34 @@ static struct err *check_countable(const struct snapshot *s, const struct bucket
         return NULL;
 }
 
-/* All targets must count in the same way, so the choice must not change when the rebalance completes. */
-static bool counts_by_list(const struct snapshot *s, const struct bucket *b, const struct summary_args *a)
+/* Whether the owners may lack their objects. */
+static bool needs_listing(const struct snapshot *s, const struct bucket *b, const struct summary_args *a)
 {
         return flow_is_authoritative(b) && (a->lists || (b->props.redundancy > 1 && !snapshot_bucket_is_settled(s, b->bid)));
 }
 
+/* All targets must count in the same way, so the choice must not change when a rebalance begins or completes. Only a plan
+ * below feature level 7 does not record it. */
+static bool counts_by_list(const struct snapshot *s, const struct bucket *b, const struct summary_args *a)
+{
+        return (a->lists || !a->resumes) && needs_listing(s, b, a);
+}
+
 /* This target's share of the sum. While the owners may lack their objects, one
- * target lists the whole bucket instead. */
+ * target lists the whole bucket instead. If that has begun since the start, as after a crash, others may have counted their
+ * shares already, so this target finds its own in the listing. */
 static struct err *count_share(struct job *j, const struct snapshot *s, const struct bucket *b, struct str prefix,
                                struct summary_args *a, struct flow_summary *ret)
 {
         TRY(check_countable(s, b));
-        if (!counts_by_list(s, b, a))
+        bool whole = counts_by_list(s, b, a);
+        if (!needs_listing(s, b, a))
                 return flow_summary(job_node(j), b, prefix, go_on, a, ret);
         *ret = (struct flow_summary){ .objects = 0 };
         unsigned tries = 0;
         struct err *e;
         do
-                e = job__is_ours(s, b, STR("")) ? flow_summary_by_list(job_node(j), b, prefix, go_on, a, ret) : NULL;
+                e = !whole || job__is_ours(s, b, STR("")) ? flow_summary_by_list(job_node(j), b, prefix, whole ? NULL : s, go_on, a, ret) : NULL;
         while (job__try_again(j, &e, &tries));
         return e;
 }
@@ -124,7 +133,7 @@ static struct err *count_share(struct job *j, const struct snapshot *s, const st
 static struct err *summary(struct job *j, void *plan)
 {
         const struct job_plan *p = plan;
-        struct summary_args a = { .job = j, .lists = p->unsettled || job__epoch(j) != p->epoch };
+        struct summary_args a = { .job = j, .resumes = p->resumes, .lists = p->unsettled || job__epoch(j) != p->epoch };
 
         if (p->bid) { /* waits until it is known here */
                 AUTO_SNAPSHOT const struct snapshot *snap = NULL;
