@@ -54,7 +54,7 @@ struct pending {
         char id[FLOW_HANDLE_MAX], data[OBJECT_MAX];
         unsigned parts;
         size_t size;
-        struct state base; /* whose data an append began with */
+        struct state base; /* the state with which an append began */
 };
 static struct history {
         struct str name;
