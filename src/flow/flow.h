@@ -48,7 +48,7 @@ struct flow_open_options {
         bool range_only; /* a partial read caches nothing, unless checksum.validate_cold_get requires the whole object */
         bool latest;    /* the cloud's current object, even if the bucket disables cold reads */
         bool cached;    /* NOT_FOUND unless it is cached */
-        bool unaliased; /* the name is a stored one (own/alias.h) */
+        bool unaliased; /* the name is a stored one (own/alias.h); `hot` then adds to `anywhere` */
         /* If set, a large object is read while it arrives, and has the cloud's checksum. Its last bytes come after the
          * copy is verified. With `partial`, flow_object_select() must precede the first read. */
         const struct flow_fetch_options *arriving;

@@ -179,6 +179,11 @@ void content_release(void *content)
         content_unref(content);
 }
 
+const struct obj_key *content_key(const struct content *c)
+{
+        return &c->key;
+}
+
 const struct obj_meta *content_meta(const struct content *c)
 {
         return &c->meta;

@@ -86,6 +86,8 @@ void content_unref(struct content *c);
 void content_release(void *content);
 /* Metadata; lives as long as the content. */
 const struct obj_meta *content_meta(const struct content *c);
+/* The key under which it was opened; lives as long as the content. */
+const struct obj_key *content_key(const struct content *c);
 /* What options.render made for it. */
 struct str content_rendered(const struct content *c);
 /* The bytes when they are in memory, else p null. */

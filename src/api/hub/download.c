@@ -65,8 +65,6 @@ static struct err *send_object(struct api_req *r, struct flow_object *o, bool su
 
 static struct err *redirect_to(struct api_req *r, const struct cluster_node *target, struct str name, const char *parameter)
 {
-        if (target == NULL)
-                return err_new(ERR_UNAVAILABLE, "the download cannot be redirected, because its target is down");
         struct redirect d = { .base = str_of(target->addr[CLUSTER_NET_PUBLIC].url),
                               .path = str_printf(r->arena, HUB_PLACES "%s/" STR_FMT, r->bucket->bck.name, STR_ARG(name)),
                               .target = target->id, .hops = 1, .may = ACCESS_GET, .user = api__asker(r), .parameter = parameter };
@@ -74,19 +72,6 @@ static struct err *redirect_to(struct api_req *r, const struct cluster_node *tar
                 return err_new(ERR_UNAVAILABLE, "the download cannot be redirected to target %s", d.target);
         http_resp_status(r->rs, 302);
         return NULL;
-}
-
-/* Serves a hot file that another target holds. After any failure the client is redirected to that target. */
-static struct err *serve_hot(struct api_req *r, struct str name, uint64_t digest)
-{
-        struct flow_object o;
-        AUTO_ERR struct err *e = flow_open(r->node, r->bucket, name, FLOW_OPEN(.stored = true, .hot = true, .unaliased = true), r->arena, &o);
-        if (e == NULL)
-                e = send_object(r, &o, false);
-        if (e == NULL)
-                return NULL;
-        http_resp_reset(r->rs);
-        return redirect_to(r, snapshot_owner_of(r->snap, digest), name, ROUTE_HOT_KEY "=0");
 }
 
 /* Counts a download of a cached file. If the file is hot, returns the other target whose turn it is. */
@@ -108,12 +93,13 @@ struct err *hub__serve_place(struct api_req *r, struct str name)
         bool suspect = backend_hub_is_suspect(r->node->backends, r->bucket, name);
         uint64_t digest = snapshot_digest(r->bucket, name);
         r->role_target = true;
-        if (api__sign_number(r->rq->query, ROUTE_HOT_KEY) != 0 && !snapshot_owns(r->snap, digest))
-                return serve_hot(r, name, digest);
+        bool hot = api__sign_number(r->rq->query, ROUTE_HOT_KEY) != 0;
         const struct flow_fetch_options how = { .partial = range_of(r).n > 0 };
-        struct err *e = flow_open(r->node, r->bucket, name, FLOW_OPEN(.stored = true, .unaliased = true, .download = true, .arriving = &how), r->arena, &o);
-        if (err_code(e) == ERR_NOT_FOUND || err_code(e) == ERR_CONFLICT || err_code(e) == ERR_NOT_OWNER)
-                return err_recode(e, ERR_UNAVAILABLE, "this target no longer holds the file; repeat the download");
+        struct err *e = flow_open(r->node, r->bucket, name,
+                                  FLOW_OPEN(.stored = true, .unaliased = true, .anywhere = true, .hot = hot, .download = true, .arriving = &how),
+                                  r->arena, &o);
+        if (err_code(e) == ERR_NOT_FOUND || err_code(e) == ERR_CONFLICT)
+                return err_recode(e, ERR_UNAVAILABLE, "the file has been evicted; repeat the download");
         TRY(e);
         bool may_spread = (o.content != NULL || o.meta.layout != 0) && !suspect && !api__query_has(r->rq->query, ROUTE_HOT_KEY);
         const struct cluster_node *next = may_spread ? next_target(r, name, digest, o.meta.size) : NULL;
@@ -124,9 +110,9 @@ struct err *hub__serve_place(struct api_req *r, struct str name)
         return send_object(r, &o, suspect);
 }
 
-static struct err *redirect(struct api_req *r, const struct hub_place *place, const struct hub_entry *file)
+static struct err *redirect(struct api_req *r, const struct cluster_node *target, struct str name, const struct hub_entry *file)
 {
-        TRY(redirect_to(r, snapshot_node(r->snap, str_of(place->member->target)), place->name, NULL));
+        TRY(redirect_to(r, target, name, NULL));
         http_resp_headerf(r->rs, "X-Linked-Etag", "\"" STR_FMT "\"", STR_ARG(hub_entry_hash(file)));
         http_resp_headerf(r->rs, "X-Linked-Size", "%llu", (unsigned long long)file->size);
         return NULL;
@@ -139,8 +125,12 @@ static struct err *get(struct hub_req *q, const struct hub_entry *file)
         bool suspect = false;
         if (file->size >= HUB_LARGE && r->snap->key_count > 0 && config_bool_at(r->snap->config, CONFIG_O_HUB_REDIRECT)) {
                 struct hub_place place;
-                TRY(flow_hub_locate(&q->repo, r->snap, file, resumes(r) ? HUB_OWNER : HUB_ANY, r->arena, &place));
-                return place.here ? hub__serve_place(r, place.name) : redirect(r, &place, file);
+                TRY(flow_hub_locate(&q->repo, file, resumes(r) ? HUB_OWNER : HUB_ANY, r->arena, &place));
+                const struct cluster_node *target = snapshot_node(r->snap, place.target);
+                if (place.here)
+                        return hub__serve_place(r, place.name);
+                if (target != NULL) /* else it has joined during this request */
+                        return redirect(r, target, place.name, file);
         }
         /* A small file is verified before any of it is sent. */
         struct flow_fetch_options how = { .partial = range_of(r).n > 0 };

@@ -54,7 +54,6 @@ struct reading {
         struct body_part part;
         struct buf piece;
         struct node *node;
-        struct obj_key key;     /* bid 0: no other target has a copy */
         struct content *failed; /* the local copy, after the read has left it */
 };
 
@@ -69,7 +68,7 @@ static struct err *read_next(void *arg, struct buf *out, bool *ret_end)
                 content_read_ahead(v->object.content, &v->ahead, v->at);
         size_t wanted = n;
         struct err *e = flow_object_next(&v->object, v->at, p, wanted, &n);
-        if (e != NULL && v->key.bid != 0 && flow_object_fail_over(v->node, &v->key, &v->object, &v->failed)) {
+        if (e != NULL && flow_object_fail_over(v->node, &v->object, &v->failed)) {
                 AUTO_ERR struct err *elsewhere = flow_object_next(&v->object, v->at, p, wanted, &n);
                 if (elsewhere != NULL)
                         return e;
@@ -146,8 +145,6 @@ static struct err *begin_reading(struct api_req *r, const struct flow_object *o,
                 return err_static(ERR_NO_MEMORY);
         *v = (struct reading){ .object = *o, .at = offset, .end = offset + length, .ahead.end = offset + length, .piece = BUF_INIT,
                                .node = r->node };
-        if (r->bucket != NULL && r->bucket->props.redundancy > 1 && r->object.n > 0)
-                v->key = (struct obj_key){ r->bucket->bid, r->object };
         *ret = v;
         return NULL;
 }
@@ -158,7 +155,7 @@ static struct err *send_other_copy(struct api_req *r, struct flow_object *o, uin
 {
         struct reading *v = NULL;
         AUTO_ERR struct err *e = begin_reading(r, o, offset, length, &v);
-        if (v == NULL || v->key.bid == 0 || !flow_object_fail_over(v->node, &v->key, &v->object, &v->failed))
+        if (v == NULL || !flow_object_fail_over(v->node, &v->object, &v->failed))
                 return local;
         *o = (struct flow_object){ .content = NULL };
         for (bool end = false; e == NULL && !end; buf_clear(&v->piece))

@@ -21,7 +21,7 @@ bool flow__cloud_stands_in(struct node *n, const struct bucket *b, const struct 
                cluster_has_lease(n->cluster, clock_mono_ns()) && store_away(n->store, path);
 }
 
-static struct err *open_uncached(struct node *n, const struct bucket *b, struct str name,
+struct err *flow__open_uncached(struct node *n, const struct bucket *b, struct str name,
                                  struct arena *a, struct flow_object *ret)
 {
         struct obj_meta m;
@@ -35,7 +35,7 @@ struct err *flow__bypass_full_cache(struct node *n, const struct bucket *b, stru
         if (!flow__cache_is_bypassed(b, e) && !(bck_is_hub(&b->bck) && err_code(e) == ERR_NO_SPACE))
                 return e;
         err_free(e);
-        return open_uncached(n, b, name, a, ret);
+        return flow__open_uncached(n, b, name, a, ret);
 }
 
 static struct err *open_cold(struct node *n, const struct bucket *b, struct str name,
@@ -45,7 +45,7 @@ static struct err *open_cold(struct node *n, const struct bucket *b, struct str 
         *ret = (struct flow_object){ .content = NULL };
         if (how != NULL && how->partial &&
             (flow_keeps_pieces(b) || strcmp(b->props.extra.cold_range, "none") == 0))
-                return open_uncached(n, b, name, a, ret);
+                return flow__open_uncached(n, b, name, a, ret);
         if (flow__cache_is_tight(
                     n, b)) { /* one HEAD request then serves both the decision and the reader */
                 struct obj_meta m;
@@ -76,6 +76,6 @@ struct err *flow__cloud_open(struct node *n, const struct bucket *b, struct str 
         err_free(miss);
         bool partial = o->arriving != NULL && o->arriving->partial;
         if (disk_away || (o->range_only && partial && !b->props.checksum.validate_cold_get))
-                return open_uncached(n, b, name, a, ret);
+                return flow__open_uncached(n, b, name, a, ret);
         return open_cold(n, b, name, o->arriving, a, ret);
 }

@@ -9,6 +9,9 @@
 MUST_CHECK struct err *flow__cloud_open(struct node *n, const struct bucket *b, struct str name,
                                         const struct flow_open_options *o, struct err *miss,
                                         struct arena *a, struct flow_object *ret);
+/* Opens the cloud's object, and caches nothing. */
+MUST_CHECK struct err *flow__open_uncached(struct node *n, const struct bucket *b, struct str name,
+                                           struct arena *a, struct flow_object *ret);
 /* Takes `e`, the result of an attempt to cache the object. If the cache is full, it opens the cloud's object. */
 MUST_CHECK struct err *flow__bypass_full_cache(struct node *n, const struct bucket *b,
                                                struct str name, struct err *e, struct arena *a,

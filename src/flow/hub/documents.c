@@ -10,7 +10,6 @@
 #include "flow/cloud/fill.h"
 #include "flow/cloud/copy.h"
 #include "flow/own/claim.h"
-#include "os/backoff.h"
 #include "os/date.h"
 
 #define AHEAD_MAX_NS (900 * NS_PER_SEC) /* a later date was written by a wrong clock */
@@ -20,7 +19,6 @@
 #define CLAIM_WAIT_NS (120 * NS_PER_SEC)
 #define CALL_NS (600 * NS_PER_SEC) /* a large file from the hub */
 #define MOMENT_NS (2 * NS_PER_SEC) /* for which a failure or a refusal stands */
-#define AGAIN_NS (50 * NS_PER_MS)
 
 /* ---- other nodes ---- */
 
@@ -49,17 +47,15 @@ struct err *hub__call(struct node *n, const struct cluster_member *m, struct buf
                                   .replay_any = true, .deadline_ns = clock_mono_ns() + CALL_NS, .idle_timeout_ns = CALL_NS,
                                   .max = HUB_DOCUMENT_MAX + HEADER_BYTES, .ret_answered = &answered };
         struct err *e = rpc_call_with(c, &peer, &rq, ret);
-        return answered ? e : flow__peer_err(e, m->id);
+        /* Every call can be repeated, and the next owner can ask the hub. */
+        return answered || e == NULL ? e : err_recode(e, ERR_NOT_OWNER, "target %s cannot be reached", m->id);
 }
 
-bool hub__again(struct err **e, int64_t deadline_ns)
+bool hub__again(int64_t *deadline, struct err **e)
 {
-        if (err_code(*e) != ERR_NOT_OWNER && err_code(*e) != ERR_CONFLICT)
-                return false;
-        if (backoff_retry(&(struct backoff){ .first_ns = AGAIN_NS, .deadline_ns = deadline_ns }, e))
-                return true;
-        *e = err_recode(*e, ERR_UNAVAILABLE, "the cluster's targets are changing");
-        return false;
+        if (err_code(*e) == ERR_CONFLICT)
+                *e = err_recode(*e, ERR_NOT_OWNER, "the cached object has changed");
+        return flow__ask_again(deadline, e);
 }
 
 /* ---- the stored form ---- */
@@ -309,10 +305,10 @@ struct err *hub__document(struct node *n, const struct bucket *b, const struct h
                 known = NULL;
                 return use(taken, ret);
         }
-        int64_t deadline = clock_mono_ns() + FLOW_WAIT_NS;
+        int64_t deadline = 0;
         struct err *e;
         do
                 e = get_once(n, b, name, ask, &a, ret);
-        while (hub__again(&e, deadline));
+        while (hub__again(&deadline, &e));
         return e;
 }

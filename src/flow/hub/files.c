@@ -228,8 +228,9 @@ static struct err *ask(const struct file *f, unsigned holder, enum op op, const 
                 buf_add_percent(&target, source.at, false);
                 TRY(hub__call(f->node, m, &target, source.token, STR_NONE, &found));
         }
-        *ret = (struct hub_place){ m, found.n > 0 ? str_arena(f->arena, buf_str(&found)) : f->name, here, found.n > 0 };
-        return ret->name.p != NULL ? NULL : err_static(ERR_NO_MEMORY);
+        *ret = (struct hub_place){ str_arena(f->arena, str_of(m->target)), found.n > 0 ? str_arena(f->arena, buf_str(&found)) : f->name, here,
+                                   found.n > 0 };
+        return ret->target.p != NULL && ret->name.p != NULL ? NULL : err_static(ERR_NO_MEMORY);
 }
 
 static bool is_chosen(const struct file *f, const struct cluster_member *m)
@@ -314,21 +315,25 @@ static struct err *locate(const struct file *f, enum hub_choice choice, struct h
         return e;
 }
 
-struct err *flow_hub_locate(const struct hub_repo *r, const struct snapshot *s, const struct hub_entry *file, enum hub_choice choice,
-                            struct arena *a, struct hub_place *ret)
+struct err *flow_hub_locate(const struct hub_repo *r, const struct hub_entry *file, enum hub_choice choice, struct arena *a,
+                            struct hub_place *ret)
 {
-        struct file f;
-        TRY(file_init(&f, r, s, file, a));
-        return locate(&f, choice, ret);
+        for (int64_t deadline = 0;;) {
+                AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(r->node->cluster);
+                struct file f;
+                TRY(file_init(&f, r, s, file, a));
+                struct err *e = locate(&f, choice, ret);
+                if (!hub__again(&deadline, &e))
+                        return e;
+        }
 }
 
 struct err *hub__file_is_cached(const struct hub_repo *r, const struct hub_entry *file, bool *ret)
 {
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(r->node->cluster);
         AUTO_ARENA struct arena a;
         struct hub_place place = { .here = false };
         arena_init(&a, 1024, 0);
-        TRY(flow_hub_locate(r, s, file, HUB_OWNER, &a, &place));
+        TRY(flow_hub_locate(r, file, HUB_OWNER, &a, &place));
         *ret = place.cached;
         return NULL;
 }
@@ -361,13 +366,13 @@ static struct err *open_once(const struct hub_repo *r, const struct hub_entry *f
 struct err *flow_hub_open_file(const struct hub_repo *r, const struct hub_entry *file, const struct flow_fetch_options *how, struct arena *a,
                                struct flow_object *ret, bool *ret_suspect)
 {
-        int64_t deadline = clock_mono_ns() + FLOW_WAIT_NS;
+        int64_t deadline = 0;
         struct obj_meta shown;
         struct err *e;
         TRY(hub__file_meta(r, file, a, &shown));
         do
                 e = open_once(r, file, how, a, ret, ret_suspect);
-        while (hub__again(&e, deadline));
+        while (hub__again(&deadline, &e));
         TRY(e);
         /* It looks the same whether it is cached or not. */
         ret->meta.mtime_ns = shown.mtime_ns;
@@ -398,21 +403,25 @@ static struct err *fetch_once(const struct hub_repo *r, const struct hub_entry *
 
 struct err *hub__file_fetch(const struct hub_repo *r, const struct hub_entry *file, const struct flow_fetch_options *o)
 {
-        int64_t deadline = clock_mono_ns() + FLOW_WAIT_NS;
+        int64_t deadline = 0;
         struct err *e;
         do
                 e = fetch_once(r, file, o);
-        while (hub__again(&e, deadline));
+        while (hub__again(&deadline, &e));
         return e;
 }
 
 struct err *hub__file_drop(struct node *n, const struct bucket *b, struct str name)
 {
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         AUTO_ARENA struct arena a;
-        struct file f = { .node = n, .bucket = b, .snap = s, .arena = &a, .name = name };
-        struct hub_place unused;
         arena_init(&a, 1024, 0);
-        TRY(choose_holders(&f, 1));
-        return ask(&f, 0, OP_DROP, NULL, &unused);
+        for (int64_t deadline = 0;;) {
+                AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+                struct file f = { .node = n, .bucket = b, .snap = s, .arena = &a, .name = name };
+                struct hub_place unused;
+                TRY(choose_holders(&f, 1));
+                struct err *e = ask(&f, 0, OP_DROP, NULL, &unused);
+                if (!hub__again(&deadline, &e))
+                        return e;
+        }
 }

@@ -65,8 +65,7 @@ void flow_hub_close(struct hub_repo *r);
 
 /* Where a file is read. */
 struct hub_place {
-        const struct cluster_member *member; /* of the caller's snapshot */
-        struct str name;                     /* stored name, in the arena */
+        struct str target, name; /* its ID, and the stored name; in the arena */
         bool here, cached;
 };
 enum hub_choice {
@@ -76,8 +75,8 @@ enum hub_choice {
 };
 /* Chooses a holder. A holder that lacks its copy starts to make it, and the owner is chosen meanwhile. The owner of a file
  * that is not cached is told where to fetch it. */
-MUST_CHECK struct err *flow_hub_locate(const struct hub_repo *r, const struct snapshot *s, const struct hub_entry *file, enum hub_choice choice,
-                                       struct arena *a, struct hub_place *ret);
+MUST_CHECK struct err *flow_hub_locate(const struct hub_repo *r, const struct hub_entry *file, enum hub_choice choice, struct arena *a,
+                                       struct hub_place *ret);
 /* Opens a file on any node. `how` is as flow_open_options.arriving, which applies only on its owner; null: it is cached first.
  * *ret_suspect (may be null): readers may recently have got wrong bytes of it. */
 MUST_CHECK struct err *flow_hub_open_file(const struct hub_repo *r, const struct hub_entry *file, const struct flow_fetch_options *how,

@@ -52,15 +52,16 @@ struct hub_ask {
 };
 /* A document, from the target that owns its name. The caller unrefs it. */
 MUST_CHECK struct err *hub__document(struct node *n, const struct bucket *b, const struct hub_ask *ask, struct hub_document **ret);
-/* Calls a route of flow/hub on another node. target has its query; the token travels in a header. */
+/* Calls a route of flow/hub on another node. target has its query; the token travels in a header.
+ * NOT_OWNER: also if the node does not respond. */
 MUST_CHECK struct err *hub__call(struct node *n, const struct cluster_member *m, struct buf *target, struct str token, struct str body,
                                  struct buf *ret);
 /* The token of such a call. */
 struct str hub__token_of(const struct rpc_req *rq);
 /* Whether this is the node itself. */
 bool hub__is_self(const struct snapshot *s, const struct cluster_member *m);
-/* Whether an operation that ended with *e is repeated, because a key has moved. If not, such an error becomes UNAVAILABLE. */
-bool hub__again(struct err **e, int64_t deadline_ns);
+/* As flow__ask_again(), and also after CONFLICT. */
+bool hub__again(int64_t *deadline, struct err **e);
 rpc_handler_fn hub__serve_document;
 
 /* ---- prefetched.c ---- */

@@ -182,18 +182,18 @@ struct err *flow_reopen(struct node *n, uint64_t bid, struct str name, struct fl
         return NULL;
 }
 
-bool flow_object_fail_over(struct node *n, const struct obj_key *key, struct flow_object *o,
-                           struct content **ret_failed)
+bool flow_object_fail_over(struct node *n, struct flow_object *o, struct content **ret_failed)
 {
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        const struct bucket *b = snapshot_bucket_by_id(s, key->bid);
         struct flow_object *stored = flow__object_source(o);
-        if (b == NULL || stored->content == NULL)
+        if (stored->content == NULL)
                 return false;
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        const struct obj_key *key = content_key(stored->content);
+        const struct bucket *b = snapshot_bucket_by_id(s, key->bid);
         struct flow_object other = { .meta = *content_meta(stored->content) };
-        AUTO_ERR struct err *e = other.meta.layout == 0
-                                         ? flow__read_from(n, NULL, b, key->name, &other)
-                                         : err_static(ERR_UNSUPPORTED);
+        if (b == NULL || b->props.redundancy <= 1 || other.meta.layout != 0)
+                return false;
+        AUTO_ERR struct err *e = flow__read_from(n, NULL, b, key->name, &other);
         if (e != NULL)
                 return false;
         ((struct peer_reader *)other.reader.arg)->local_failed = true;

@@ -288,7 +288,7 @@ static struct err *open_away(struct node *n, const struct bucket *b, struct str 
 }
 
 /* Opens a hub's file from a replica or the memory cache here. Its name is the hash of its data, so any replica is current. */
-static bool open_hub_file(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct flow_object *ret)
+static bool open_hub_file(struct node *n, const struct bucket *b, struct str name, bool hot, struct arena *a, struct flow_object *ret)
 {
         struct obj_meta here;
         AUTO_ERR struct err *foreign = flow__check_owner(n, b, name);
@@ -298,7 +298,7 @@ static bool open_hub_file(struct node *n, const struct bucket *b, struct str nam
         if (e == NULL && here.layout == 0 && open_described(n, b, name, &here, ret))
                 return true;
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        return is_warm(n, s, b, name) && open_hot(n, b, name, true, a, ret);
+        return (hot || is_warm(n, s, b, name)) && open_hot(n, b, name, true, a, ret);
 }
 
 static struct err *open_anywhere(struct node *n, const struct bucket *b, struct str name, const struct flow_open_options *o,
@@ -310,6 +310,11 @@ static struct err *open_anywhere(struct node *n, const struct bucket *b, struct 
                         return e;
                 err_free(e);
                 e = flow__bypass_full_cache(n, b, name, open_away(n, b, name, o->unaliased, a, ret), a, ret);
+                /* Only the former owner has been told where the hub has a file that is not cached yet. */
+                if (err_code(e) == ERR_NOT_FOUND && o->unaliased && o->arriving != NULL) {
+                        err_free(e);
+                        e = flow__open_uncached(n, b, name, a, ret);
+                }
                 if (!flow__ask_again(&deadline, &e))
                         return e;
         }
@@ -321,13 +326,13 @@ struct err *flow_open(struct node *n, const struct bucket *b, struct str name, c
         static const struct flow_open_options defaults;
         if (o == NULL)
                 o = &defaults;
-        ASSERT(o->anywhere + o->nearby + o->hot <= 1);
+        ASSERT(o->unaliased ? !o->nearby : o->anywhere + o->nearby + o->hot <= 1);
         bool opened = true;
         if (o->current != NULL)
                 opened = (o->hot ? open_described_hot : open_described)(n, b, name, o->current, ret);
-        else if (o->hot || o->nearby)
-                opened = o->hot ? open_hot(n, b, name, o->unaliased, a, ret) : open_nearby(n, b, name, a, ret);
-        else if (!o->unaliased || o->cached || !open_hub_file(n, b, name, a, ret))
+        else if (!o->unaliased && (o->hot || o->nearby))
+                opened = o->hot ? open_hot(n, b, name, false, a, ret) : open_nearby(n, b, name, a, ret);
+        else if (!o->unaliased || o->cached || !open_hub_file(n, b, name, o->hot, a, ret))
                 TRY((o->anywhere ? open_anywhere : open_owned)(n, b, name, o, a, ret));
         if (!opened)
                 return err_static(ERR_NOT_OWNER);

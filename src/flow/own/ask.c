@@ -129,7 +129,7 @@ static struct err *expect_failover(struct node *n, const struct bucket *b, struc
         if (err_code(e) != ERR_UNAVAILABLE)
                 return e;
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        return flow__is_replicated(s, b) || bucket_is_cache(b) ? err_recode(e, ERR_NOT_OWNER, "no other target has taken over yet") : e;
+        return flow__is_replicated(s, b) || bucket_is_cache(b) || bck_is_hub(&b->bck) ? err_recode(e, ERR_NOT_OWNER, "no other target has taken over yet") : e;
 }
 
 bool flow__ask_again(int64_t *deadline, struct err **e)
