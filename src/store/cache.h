@@ -47,6 +47,7 @@ struct content {
         bool spread;             /* some of its files are on other disks than `mp` */
         bool is_spare;           /* it is one of those */
         bool may_mend;           /* read for others, with no lock held: what no copy has may be made anew */
+        _Atomic bool continued;  /* other nodes have sent some of its bytes, so its readers wait for no further repair */
         bool may_pass;           /* its bucket is larger than memory: see content_passing() */
         uint64_t nblocks;
         _Atomic uint64_t *verified;       /* a bit per block */

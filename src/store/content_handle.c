@@ -179,11 +179,6 @@ void content_release(void *content)
         content_unref(content);
 }
 
-const struct obj_key *content_key(const struct content *c)
-{
-        return &c->key;
-}
-
 const struct obj_meta *content_meta(const struct content *c)
 {
         return &c->meta;
@@ -650,8 +645,19 @@ static struct err *read_blocks(struct content *c, struct err *e, uint64_t offset
         return NULL;
 }
 
+static bool read_elsewhere(struct content *c, uint64_t offset, char *p, size_t n)
+{
+        const struct chunk_hooks *hooks = &c->store->chunk_hooks;
+        if (!c->may_mend || !hooks->fetch)
+                return false;
+        AUTO_ERR struct err *e = hooks->fetch(hooks->arg, &c->key, &c->meta, offset, p, n);
+        if (!e && !atomic_exchange(&c->continued, true))
+                atomic_fetch_add(&c->store->stat_continued, 1);
+        return !e;
+}
+
 /* A reader does not wait for the repair of a disk that is absent or hangs: other nodes have the same bytes. */
-static bool may_fetch(const struct content *c, const struct err *e)
+static bool skips_repair(const struct content *c, const struct err *e)
 {
         return c->spread && c->may_mend && c->store->chunk_hooks.fetch &&
                (e->code == ERR_UNAVAILABLE || chunks_are_lacking(c->mp, c->record.chunks));
@@ -660,18 +666,26 @@ static bool may_fetch(const struct content *c, const struct err *e)
 /* Takes e, the error of reading it here. */
 static struct err *fetch(struct content *c, struct err *e, uint64_t offset, char *p, size_t n)
 {
-        const struct chunk_hooks *hooks = &c->store->chunk_hooks;
         for (size_t done = 0, part; done < n; done += part) {
                 struct content_slot *s = &c->slots[slot_at(c, offset + done)];
                 uint64_t inside = offset + done - s->offset;
                 part = (size_t)MIN((uint64_t)(n - done), s->size - inside);
                 AUTO_ERR struct err *local = read_slot(c, s, inside, p + done, part);
-                AUTO_ERR struct err *remote = local ? hooks->fetch(hooks->arg, &c->key, &c->meta, offset + done, p + done, part) : NULL;
-                if (!remote)
+                if (!local || read_elsewhere(c, offset + done, p + done, part))
                         continue;
                 e = read_blocks(c, e, offset + done, p + done, n - done);
                 return err_code(e) == ERR_CORRUPT && atomic_load(&c->store->may_return) ? store_vanished(e) : e;
         }
+        err_free(e);
+        return NULL;
+}
+
+/* Takes e, the error of reading it here. Other nodes are the last resort, if the copy cannot be repaired. */
+static struct err *read_repaired(struct content *c, struct err *e, uint64_t offset, char *p, size_t n)
+{
+        e = read_blocks(c, e, offset, p, n);
+        if (!mirror__is_bad(e) || !store__is_replicated(c->store, c->key.bid) || !read_elsewhere(c, offset, p, n))
+                return e;
         err_free(e);
         return NULL;
 }
@@ -682,7 +696,7 @@ struct err *content_read(struct content *c, uint64_t offset, void *p, size_t n)
         TRY(check_range(c, offset, n));
         if (!c->mem) {
                 struct err *e = read_any(&q, c);
-                return e ? (may_fetch(c, e) ? fetch : read_blocks)(c, e, offset, p, n) : NULL;
+                return e ? (skips_repair(c, e) ? fetch : read_repaired)(c, e, offset, p, n) : NULL;
         }
         if (n)
                 memcpy(p, c->mem + offset, n);
@@ -692,12 +706,11 @@ struct err *content_read(struct content *c, uint64_t offset, void *p, size_t n)
 /* What this copy lacks is read from others, to be sure that whoever reads will find it. */
 static struct err *verify_blocks(struct content *c, struct err *e, uint64_t offset, uint64_t length)
 {
-        uint64_t step = c->spread ? FETCH_STEP : CONTENT_BLOCK / 4;
-        AUTO_FREE char *block = malloc((size_t)step);
+        AUTO_FREE char *block = malloc(FETCH_STEP);
         if (!block || c->is_spare || err_code(e) == ERR_RANGE)
                 return e;
         for (uint64_t done = 0; done < length;) {
-                size_t n = (size_t)MIN(length - done, step);
+                size_t n = (size_t)MIN(length - done, FETCH_STEP);
                 struct err *e2 = content_read(c, offset + done, block, n);
                 if (e2)
                         return store_is_vanished(e2) ? err_first(e2, e) : err_first(e, e2);

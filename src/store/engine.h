@@ -192,7 +192,7 @@ struct store {
         _Atomic(void *) batch_hook_arg;
         _Atomic unsigned batch_hook_users; /* commit threads that may be inside the hook */
         _Atomic uint64_t stat_commits, stat_batches, stat_io_errors, stat_corrupt, stat_verify_bytes;
-        _Atomic uint64_t stat_passed;
+        _Atomic uint64_t stat_passed, stat_continued;
         _Atomic bool stopping;
 };
 

@@ -285,6 +285,7 @@ void store_stats(struct store *s, struct store_stats *ret)
         ret->commits = atomic_load(&s->stat_commits);
         ret->batches = atomic_load(&s->stat_batches);
         ret->passed = atomic_load(&s->stat_passed);
+        ret->continued = atomic_load(&s->stat_continued);
         ret->io_errors = atomic_load(&s->stat_io_errors);
         ret->corrupt = atomic_load(&s->stat_corrupt);
         ret->verify_bytes = atomic_load(&s->stat_verify_bytes);

@@ -86,8 +86,6 @@ void content_unref(struct content *c);
 void content_release(void *content);
 /* Metadata; lives as long as the content. */
 const struct obj_meta *content_meta(const struct content *c);
-/* The key under which it was opened; lives as long as the content. */
-const struct obj_key *content_key(const struct content *c);
 /* What options.render made for it. */
 struct str content_rendered(const struct content *c);
 /* The bytes when they are in memory, else p null. */
@@ -440,6 +438,7 @@ struct store_stats {
         uint64_t cache_bytes, cache_entries, cache_files, cache_hits, cache_misses;
         uint64_t commits, batches, io_errors, corrupt, verify_bytes;
         uint64_t passed; /* contents read by content_pass */
+        uint64_t continued; /* contents whose readers have needed other nodes */
 };
 /* Numbers of this moment. Loops may call it. */
 void store_stats(struct store *s, struct store_stats *ret);

@@ -360,7 +360,7 @@ static void write_events(struct api *a, struct buf *b)
         own(b, "events_lag_seconds", "gauge", "Age of the oldest bucket notification that a webhook has failed to accept", lag_s);
 }
 
-static void write_transfers(struct flow_stats *stats, struct buf *b)
+static void write_transfers(struct flow_stats *stats, const struct store_stats *store, struct buf *b)
 {
         static const struct {
                 const char *name, *label, *help;
@@ -383,13 +383,13 @@ static void write_transfers(struct flow_stats *stats, struct buf *b)
                                    (long long)stat_get(stats, families[i].rows[k].id));
         }
         own(b, "reads_continued_total", "counter", "Reads that continued from another source after theirs had failed",
-            (uint64_t)stat_get(stats, STAT_READ_CONTINUED));
+            (uint64_t)stat_get(stats, STAT_READ_CONTINUED) + store->continued);
 }
 
 static void own_metrics(struct api_req *r, struct buf *b)
 {
         struct http_server_stats hs = { 0 };
-        struct store_stats ss;
+        struct store_stats ss = { .continued = 0 };
         struct pool_stats ps;
         uint64_t exported, dropped;
 
@@ -410,7 +410,9 @@ static void own_metrics(struct api_req *r, struct buf *b)
         if (r->api->audit != NULL)
                 own(b, "audit_lost_total", "counter", "Requests whose audit record could not be written", audit_lost(r->api->audit));
         write_events(r->api, b);
-        write_transfers(&r->node->stats, b);
+        if (r->node->store)
+                store_stats(r->node->store, &ss);
+        write_transfers(&r->node->stats, &ss, b);
         trace_totals(&exported, &dropped);
         own(b, "trace_spans_exported_total", "counter", "Spans that the receiver of traces accepted", exported);
         own(b, "trace_spans_dropped_total", "counter", "Spans lost because the receiver of traces was slow or unreachable, or refused them", dropped);
@@ -419,7 +421,6 @@ static void own_metrics(struct api_req *r, struct buf *b)
         own(b, "worker_refused_total", "counter", "Requests refused because no worker was free", ps.refused);
         if (!r->node->store)
                 return;
-        store_stats(r->node->store, &ss);
         own(b, "store_cache_bytes", "gauge", "Memory used by the object cache", ss.cache_bytes);
         own(b, "store_cache_entries", "gauge", "Objects in the object cache", ss.cache_entries);
         own(b, "store_cache_hits_total", "counter", "Object reads served from the object cache", ss.cache_hits);

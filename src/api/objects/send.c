@@ -5,7 +5,6 @@
 #include "api/objects/objects.h"
 #include "api/request/loop.h"
 #include "api/request/request.h"
-#include "flow/object/peer_reader.h"
 #include "meta/hub.h"
 #include "os/bulk.h"
 #include "os/file.h"
@@ -53,8 +52,6 @@ struct reading {
         struct read_ahead ahead;
         struct body_part part;
         struct buf piece;
-        struct node *node;
-        struct content *failed; /* the local copy, after the read has left it */
 };
 
 static struct err *read_next(void *arg, struct buf *out, bool *ret_end)
@@ -66,16 +63,7 @@ static struct err *read_next(void *arg, struct buf *out, bool *ret_end)
                 return err_static(ERR_NO_MEMORY);
         if (v->object.content != NULL)
                 content_read_ahead(v->object.content, &v->ahead, v->at);
-        size_t wanted = n;
-        struct err *e = flow_object_next(&v->object, v->at, p, wanted, &n);
-        if (e != NULL && flow_object_fail_over(v->node, &v->object, &v->failed)) {
-                AUTO_ERR struct err *elsewhere = flow_object_next(&v->object, v->at, p, wanted, &n);
-                if (elsewhere != NULL)
-                        return e;
-                err_free(e);
-        } else if (e != NULL) {
-                return e;
-        }
+        TRY(flow_object_next(&v->object, v->at, p, n, &n));
         out->n += n;
         v->at += n;
         *ret_end = v->at == v->end;
@@ -132,49 +120,16 @@ static void read_release(void *arg)
         struct reading *v = arg;
         buf_fini(&v->piece);
         flow_object_close(&v->object);
-        if (v->failed != NULL)
-                content_unref(v->failed);
-}
-
-static struct err *begin_reading(struct api_req *r, const struct flow_object *o, uint64_t offset, uint64_t length,
-                                 struct reading **ret)
-{
-        TRY(api__reserve_held(r, OBJECT_STEP + (flow_object_decrypts(o) ? BULK_SIZE : 0))); /* a reader who stops keeps a piece */
-        struct reading *v = arena_new(r->arena, struct reading);
-        if (v == NULL)
-                return err_static(ERR_NO_MEMORY);
-        *v = (struct reading){ .object = *o, .at = offset, .end = offset + length, .ahead.end = offset + length, .piece = BUF_INIT,
-                               .node = r->node };
-        *ret = v;
-        return NULL;
-}
-
-/* Takes `local`, the failure to read a short range here. The other copy is read twice, so that its damage too is
- * reported before the status is sent. */
-static struct err *send_other_copy(struct api_req *r, struct flow_object *o, uint64_t offset, uint64_t length, struct err *local)
-{
-        struct reading *v = NULL;
-        AUTO_ERR struct err *e = begin_reading(r, o, offset, length, &v);
-        if (v == NULL || !flow_object_fail_over(v->node, &v->object, &v->failed))
-                return local;
-        *o = (struct flow_object){ .content = NULL };
-        for (bool end = false; e == NULL && !end; buf_clear(&v->piece))
-                e = read_next(v, &v->piece, &end);
-        if (e != NULL) {
-                read_release(v);
-                return local;
-        }
-        err_free(local);
-        v->at = offset;
-        http_resp_gen(r->rs, read_next, (int64_t)length, read_release, v);
-        return NULL;
 }
 
 static struct err *send_pieces(struct api_req *r, const struct flow_object *o, uint64_t offset,
                                uint64_t length)
 {
-        struct reading *v;
-        TRY(begin_reading(r, o, offset, length, &v));
+        TRY(api__reserve_held(r, OBJECT_STEP + (flow_object_decrypts(o) ? BULK_SIZE : 0))); /* a reader who stops keeps a piece */
+        struct reading *v = arena_new(r->arena, struct reading);
+        if (v == NULL)
+                return err_static(ERR_NO_MEMORY);
+        *v = (struct reading){ .object = *o, .at = offset, .end = offset + length, .ahead.end = offset + length, .piece = BUF_INIT };
         /* Many machines read the same large files of a hub, so verifying them once pays. */
         if (flow_object_reader(o).ops->file != NULL || (o->content != NULL && r->bucket != NULL && bck_is_hub(&r->bucket->bck)))
                 http_resp_parts(r->rs, follow_next, (int64_t)length, read_release, v);
@@ -215,7 +170,7 @@ static struct err *send_decrypted(struct api_req *r, struct flow_object *o, uint
         struct err *e = p != NULL ? flow_object_read(o, offset, p, length) : err_static(ERR_NO_MEMORY);
         if (e != NULL) {
                 free(p);
-                return send_other_copy(r, o, offset, length, e);
+                return e;
         }
         http_resp_mem(r->rs, (struct str){ p, length }, free, p);
         flow_object_close(o);
@@ -234,9 +189,7 @@ struct err *api__object_send(struct api_req *r, struct flow_object *o, uint64_t 
                 TRY(api__needs_worker());
         if (c != NULL && !ready && length <= OBJECT_VERIFY_AT_ONCE) {
                 bool sent;
-                struct err *e = read_range(r, c, offset, length, &sent);
-                if (e != NULL)
-                        return send_other_copy(r, o, offset, length, e);
+                TRY(read_range(r, c, offset, length, &sent));
                 if (sent) {
                         content_touch(c);
                         flow_object_close(o);

@@ -171,6 +171,18 @@ static struct err *take_joined(const struct content_part *parts, unsigned count,
         return NULL;
 }
 
+static struct err *take_read(const struct flow_object *o, uint64_t at, uint64_t n, struct flow_parts *to, uint64_t *ret_n)
+{
+        n = MIN(n, FLOW_PARTS_ROOM - to->used);
+        char *p = flow_parts_reserve(to, n);
+        if (!p)
+                return err_static(ERR_NO_MEMORY);
+        TRY(flow_object_read(o, at, p, n));
+        flow_parts_commit(to, n);
+        *ret_n = n;
+        return NULL;
+}
+
 static struct err *take_files(struct flow_batch *b, struct content *c, uint64_t at, uint64_t n, struct flow_parts *to,
                               uint64_t *ret_n)
 {
@@ -183,7 +195,9 @@ static struct err *take_files(struct flow_batch *b, struct content *c, uint64_t 
                 n = MIN(n, VERIFY_STEP);
                 to->read += n;
         }
-        TRY(content_parts(c, at, n, &b->scratch, &parts, &count));
+        AUTO_ERR struct err *damage = content_parts(c, at, n, &b->scratch, &parts, &count);
+        if (damage != NULL) /* a read can get the bytes from another node */
+                return take_read(&(struct flow_object){ .content = c }, at, n, to, ret_n);
         if (n <= JOIN_MAX)
                 return take_joined(parts, count, to, ret_n);
         uint64_t done = 0;
@@ -193,18 +207,6 @@ static struct err *take_files(struct flow_batch *b, struct content *c, uint64_t 
         }
         to->bytes += done;
         *ret_n = done;
-        return NULL;
-}
-
-static struct err *take_read(const struct flow_object *o, uint64_t at, uint64_t n, struct flow_parts *to, uint64_t *ret_n)
-{
-        n = MIN(n, FLOW_PARTS_ROOM - to->used);
-        char *p = flow_parts_reserve(to, n);
-        if (!p)
-                return err_static(ERR_NO_MEMORY);
-        TRY(flow_object_read(o, at, p, n));
-        flow_parts_commit(to, n);
-        *ret_n = n;
         return NULL;
 }
 

@@ -22,7 +22,7 @@ bool flow__cloud_stands_in(struct node *n, const struct bucket *b, const struct 
 }
 
 struct err *flow__open_uncached(struct node *n, const struct bucket *b, struct str name,
-                                 struct arena *a, struct flow_object *ret)
+                                struct arena *a, struct flow_object *ret)
 {
         struct obj_meta m;
         TRY(flow_cloud_head(n, b, name, a, &m));

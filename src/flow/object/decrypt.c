@@ -93,11 +93,6 @@ const struct flow_object *flow_object_stored(const struct flow_object *o)
         return o->reader.ops == &ops ? &((const struct plain_reader *)o->reader.arg)->stored : o;
 }
 
-struct flow_object *flow__object_source(struct flow_object *o)
-{
-        return o->reader.ops == &ops ? &((struct plain_reader *)o->reader.arg)->stored : o;
-}
-
 struct err *flow_object_decrypt_with(struct flow_object *o, const struct data_key *key)
 {
         if (!flow_key_exists(key))

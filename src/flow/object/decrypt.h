@@ -7,7 +7,5 @@
 
 /* As flow_object_decrypt(), with a key that the caller has opened. After an error the object is as it was. */
 MUST_CHECK struct err *flow_object_decrypt_with(struct flow_object *o, const struct data_key *key);
-/* As flow_object_stored(), for replacing the source. */
-struct flow_object *flow__object_source(struct flow_object *o);
 
 #endif

@@ -5,7 +5,6 @@
 #include "flow/object/peer_reader.h"
 
 #include "flow/cloud/fallback.h"
-#include "flow/object/decrypt.h"
 #include "flow/own/ask.h"
 #include "flow/own/pins.h"
 #include "flow/replica/sources.h"
@@ -18,7 +17,6 @@ struct peer_reader {
         uint64_t at;
         struct content *local;
         struct flow_pin pin;
-        bool local_failed;
         char failed[RPC_ID_MAX + 1]; /* a peer that accepts requests, but cannot send the data */
         char key[OBJECT_KEY_MAX];
 };
@@ -51,7 +49,7 @@ static struct err *use_target(void *reader, const struct cluster_member *at,
 static bool use_local(struct peer_reader *r)
 {
         struct content *c;
-        if (r->node->store == NULL || r->local_failed)
+        if (r->node->store == NULL)
                 return false;
         AUTO_ERR struct err *e =
                 store_open_object(r->node->store, &(struct obj_key){ r->row.bid, r->row.name }, &c);
@@ -180,26 +178,4 @@ struct err *flow_reopen(struct node *n, uint64_t bid, struct str name, struct fl
         TRY(flow__read_anywhere(n, b, name, o));
         stat_add(&n->stats, STAT_READ_CONTINUED, 1);
         return NULL;
-}
-
-bool flow_object_fail_over(struct node *n, struct flow_object *o, struct content **ret_failed)
-{
-        struct flow_object *stored = flow__object_source(o);
-        if (stored->content == NULL)
-                return false;
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        const struct obj_key *key = content_key(stored->content);
-        const struct bucket *b = snapshot_bucket_by_id(s, key->bid);
-        struct flow_object other = { .meta = *content_meta(stored->content) };
-        if (b == NULL || b->props.redundancy <= 1 || other.meta.layout != 0)
-                return false;
-        AUTO_ERR struct err *e = flow__read_from(n, NULL, b, key->name, &other);
-        if (e != NULL)
-                return false;
-        ((struct peer_reader *)other.reader.arg)->local_failed = true;
-        *ret_failed = stored->content;
-        stored->content = NULL;
-        stored->reader = other.reader;
-        stat_add(&n->stats, STAT_READ_CONTINUED, 1);
-        return true;
 }

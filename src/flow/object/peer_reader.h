@@ -17,8 +17,5 @@ MUST_CHECK struct err *flow__read_anywhere(struct node *n, const struct bucket *
 /* Sets o->reader for the stored version in o->meta, whose transfer from its owner has broken. */
 MUST_CHECK struct err *flow_reopen(struct node *n, uint64_t bid, struct str name,
                                    struct flow_object *o);
-/* After a failed read of a local copy, makes `o` read the same version from another target. The caller releases *ret_failed
- * after closing `o`. False: nothing has changed. */
-bool flow_object_fail_over(struct node *n, struct flow_object *o, struct content **ret_failed);
 
 #endif

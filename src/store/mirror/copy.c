@@ -166,7 +166,8 @@ struct err *mirror__elsewhere(struct content *c, struct err *e, struct err *(*re
 {
         if (c->is_spare || !mirror__is_bad(e))
                 return e;
-        if (read_spare(c, read, arg) || (c->may_mend && mirror__made_anew(c->store, &c->key) && read_spare(c, read, arg))) {
+        if (read_spare(c, read, arg) ||
+            (c->may_mend && !atomic_load(&c->continued) && mirror__made_anew(c->store, &c->key) && read_spare(c, read, arg))) {
                 err_free(e);
                 return NULL;
         }
