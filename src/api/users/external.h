@@ -10,9 +10,9 @@
 #define ORLOP_API_USERS_EXTERNAL_H
 
 #include "api/users/rights.h"
+#include "flow/own/teams.h"
 
-#define CLAIM_ISSUER "orlop_issuer" /* when the issuer was added; absent for allowed_iss */
-#define CLAIM_LOGIN "orlop_login"   /* in a token of the cluster: the description of a person */
+#define CLAIM_LOGIN "orlop_login" /* in a token of the cluster: the description of a person */
 
 /* The list of all issuers. The caller json_decref()s. */
 MUST_CHECK struct err *external_issuers(struct cluster *c, json_t **ret);

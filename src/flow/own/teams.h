@@ -13,6 +13,7 @@
 #define PERSON_DOC "authn/groups:" /* api/users/people.h */
 #define PERSON_GROUPS "orlop_groups"
 #define PERSON_KEYLESS "orlop_keyless"
+#define CLAIM_ISSUER "orlop_issuer" /* when a person's issuer was added; absent for allowed_iss */
 
 /* Whether a quota's name is "role:NAME" or "group:NAME". */
 bool flow_is_team(struct str of);

@@ -54,11 +54,10 @@ bool flow_issuers_agree(const json_t *issuer, const json_t *other)
 
 void flow_issuer_rebind(json_t *doc, const json_t *from, const json_t *to)
 {
-        static const char claim[] = "orlop_issuer"; /* CLAIM_ISSUER of api/users/external.h */
         json_t *external = json_object_get(doc, "external");
         if (has_same(from, to, "url") &&
-            json_equal(json_object_get(external, claim), json_object_get(from, "created")))
-                json_object_set(external, claim, json_object_get(to, "created"));
+            json_equal(json_object_get(external, CLAIM_ISSUER), json_object_get(from, "created")))
+                json_object_set(external, CLAIM_ISSUER, json_object_get(to, "created"));
 }
 
 bool flow_is_issuer(const char *key)
