@@ -430,6 +430,18 @@ int cli__run_user_switch(struct cli *c, const struct cli_args *a)
         return code ? code : unknown;
 }
 
+int cli__run_user_release(struct cli *c, const struct cli_args *a)
+{
+        AUTO_BUF struct buf body = BUF_INIT;
+        buf_adds(&body, STR("{\"name\":"));
+        json_quote(&body, str_of(a->pos[0]));
+        buf_addc(&body, '}');
+        int code = cli__authn_call(c, "POST", "/v1/authn/release", NULL, &body, NULL);
+        if (!code)
+                cli__done(c, a->pos[0], "released");
+        return code;
+}
+
 static int remove_all(struct cli *c, const struct cli_args *a, const char *place)
 {
         int code = CLI_OK;

@@ -274,6 +274,87 @@ def test_an_acl_names_a_person(site, issuer):
     assert person.get_object(**where)["Body"].read() == b"private"
 
 
+def test_an_acl_names_a_person_who_has_just_signed_in(site, issuer):
+    site.bucket("fresh")
+    for i in range(20):
+        assert site.ask(id_token(issuer, f"new{i}"), "GET", "/v1/authn/whoami", port=site.admin_port)[0] == 200
+        site.owner.put_object(Bucket="fresh", Key=f"o{i}", GrantRead=f'id="corp:{f"new{i}".encode().hex()}"')
+
+
+@pytest.mark.parametrize("how", ["put", "copy", "object-acl", "bucket-acl", "policy", "variable"])
+def test_a_name_with_rights_is_reserved(issuer, tmp_path, how):
+    """Neither a local user nor another provider's person gets it, until it is released."""
+    def allow(provider):
+        site.orlop("config", "set", f"auth.oidc.allowed_iss={json.dumps([provider.url])}", f"auth.oidc.issuer_ca_bundle={issuer.cert}")
+
+    def name_at(provider, sub="ann"):
+        return json.loads(site.ask(provider.token("k", aud="orlop", sub=sub), "GET", "/v1/authn/whoami")[1])["user"]
+
+    def grant(name):
+        to, where = {"GrantRead": f'id="{name}"'}, {"Bucket": "data", "Key": "o"}
+        principal, folder = ({"AWS": name}, "") if how == "policy" else ("*", "${aws:username}/")
+        {"put": lambda: site.owner.put_object(**where, **to),
+         "copy": lambda: site.owner.copy_object(Bucket="data", Key="copy", CopySource="data/o", **to),
+         "object-acl": lambda: site.owner.put_object_acl(**where, **to),
+         "bucket-acl": lambda: site.owner.put_bucket_acl(Bucket="data", **to),
+         }.get(how, lambda: site.owner.put_bucket_policy(Bucket="data", Policy=json.dumps(policy(
+             {**says("Allow", "s3:GetObject", f"data/{folder}*"), "Principal": principal}))))()
+
+    (tmp_path / "other").mkdir()
+    with contextlib.closing(Issuer(tmp_path / "other", *issuer.pair)) as other, Node() as node:
+        other.add_key("k")
+        other.cert = issuer.cert
+        site = Site(node.port, folder=tmp_path).close()
+        site.bucket("data", "o")
+        allow(issuer)
+        assert (name_at(issuer), name_at(issuer, "mia")) == ("ann", "mia")
+        site.user("mia")  # she has no rights yet
+        grant("ann")
+        for words in ["user", "add", "ann"], ["s3", "key", "add", "ann", "--yes"]:
+            said = site.orlop(*words, check=False).stderr
+            assert issuer.url in said and "orlop user release" in said, said
+        allow(other)
+        assert name_at(other) == f"{other.url}#ann"
+        site.orlop("user", "release", issuer.url)
+        assert name_at(other) == "ann" and "not reserved" in site.orlop("user", "release", "ann", check=False).stderr
+
+        add(site, "corp", issuer)
+        grant(name_at(issuer))
+        site.orlop("issuer", "rm", "corp")
+        assert "orlop user release 'corp:'" in add(site, "corp", other, check=False).stderr
+        assert name_at(other, "corp:ann") == f"{other.url}#corp:ann"
+        add(site, "corp", issuer)
+        site.orlop("issuer", "rm", "corp")
+        site.orlop("user", "release", "corp:")
+        add(site, "corp", other)
+
+
+@pytest.mark.parametrize("verb", ["disable", "rm"])
+def test_a_renamed_person_stays_disabled(issuer, tmp_path, verb):
+    def allow(*urls):
+        site.orlop("config", "set", f"auth.oidc.allowed_iss={json.dumps(urls)}", f"auth.oidc.issuer_ca_bundle={issuer.cert}")
+
+    def accepted():
+        return [site.ask(issuer.token("k", aud="orlop", sub=sub), "GET", "/v1/authn/whoami")[0] == 200 for sub in ("leo", "eva", "mia")]
+
+    with Node() as node:
+        site = Site(node.port, folder=tmp_path).close()
+        allow(issuer.url)
+        assert accepted() == [True, True, True]
+        site.orlop("user", verb, "leo")
+        assert "orlop user release" in site.orlop("user", "add", "leo", check=False).stderr
+        allow(f"{issuer.url}/other", issuer.url)
+        assert accepted() == [False, True, True]
+        site.orlop("user", verb, f"{issuer.url}#eva")
+        allow(issuer.url)
+        assert accepted() == [False, False, True]
+        add(site, "corp", issuer)
+        allow()
+        assert accepted() == [False, False, True]
+        site.orlop("user", "enable", "leo", f"{issuer.url}#eva")
+        assert accepted() == [True, True, True]
+
+
 def test_restart_while_the_issuer_is_down(issuer, tmp_path):
     def accepted_after_restart():
         assert node.stop() == 0
@@ -362,6 +443,21 @@ def test_restores_respect_removals(tmp_path, issuer):
         new.orlop("issuer", "set", "corp", "--name-claim", "sub")
         assert reads(new, keys[2])
         assert restore(new, "late")[2] == restore(new, "early")[2] == [False] * 3
+
+
+def test_a_removed_user_of_an_earlier_release():
+    """Each of their passwords looks like another account."""
+    def restore(since):
+        user = {"authn/user:leaver": {"password": "!", "since": since, "roles": []}}
+        status, body = site.ask(site.root, "POST", "/v1/orlop", {"action": "restore-state", "value": {"documents": user}})
+        assert status == 200, body
+        return json.loads(body)["removed"]
+
+    with Node() as node:
+        site = Site(node.port).close()
+        assert restore(2) == []
+        site.orlop("user", "rm", "leaver")
+        assert restore(2) == restore(1) == ["user leaver"]
 
 
 def test_a_recorded_removal_takes_the_issuers_groups(tmp_path, issuer):

@@ -59,6 +59,7 @@ MUST_CHECK struct err *authn_user_check_other(struct api_req *r);
 /* Whether who asks may change what his message changes of this user. UNAUTHORIZED. */
 MUST_CHECK struct err *authn_user_may_set(struct api_req *r);
 api_handler_fn authn_whoami, authn_user_list, authn_user_get, authn_user_add, authn_user_set, authn_user_remove;
+api_handler_fn authn_name_release;
 /* issuers.c */
 api_handler_fn authn_issuer_list, authn_issuer_add, authn_issuer_set, authn_issuer_remove;
 /* explain.c */

@@ -5,6 +5,7 @@
 #include "api/request/tokens.h"
 #include "api/users/external.h"
 #include "cluster/document.h"
+#include "flow/site/holders.h"
 #include "flow/site/issuers.h"
 #include "flow/site/names.h"
 #include "os/date.h"
@@ -110,7 +111,10 @@ struct err *authn_issuer_add(struct api_req *r)
                 return err_new(ERR_INVALID, "a cluster has at most %u issuers", ISSUERS_MAX);
         bool first = json_array_size(all) == 0 || (json_object_get(same, "name") == NULL &&
                                                    json_is_true(json_object_get(same, "default")));
-        json_object_set_new(doc, "default", json_boolean(first));
+        bool reserved;
+        TRY(flow_holder_excludes(c, HELD_GROUPS, STR(""), doc, &reserved));
+        json_object_set_new(doc, "default", json_boolean(first && !reserved));
+        TRY(flow_holders_check_issuer(c, name, doc));
         if (!users_any(c, USERS_KEY)) /* auth.client_auth_required needs one */
                 TRY(authn_make_key(r->api->token_keys, c));
         TRY(users_swap(c, USERS_ISSUER, name, NULL, doc));

@@ -24,6 +24,7 @@ static const struct row rows[] = {
         { HTTP_POST, "users", false, ADMIN, true, authn_user_add },
         { HTTP_PUT, "users", true, USER, true, authn_user_set },
         { HTTP_DELETE, "users", true, ADMIN, true, authn_user_remove },
+        { HTTP_POST, "release", false, ADMIN, true, authn_name_release },
         { HTTP_GET, "login", false, ANYBODY, false, authn_sign_in_places },
         { HTTP_POST, "login", false, ANYBODY, true, authn_sign_in },
         { HTTP_GET, "recent-uses", false, ADMIN, false, authn_recent_uses },
@@ -111,6 +112,10 @@ static struct err *run(struct api_req *r, const struct row *row)
                 TRY(authn_body(r));
                 effects_note_name(r, user ? "iam:CreateUser" : "iam:CreateRole",
                                   json_str(json_get_nocase(r->env.doc, user ? "id" : "name")));
+        }
+        if (row->fn == authn_name_release) {
+                TRY(authn_body(r));
+                effects_note_name(r, "iam:ReleaseName", json_str(json_object_get(r->env.doc, "name")));
         }
         if (row->fn == authn_user_set) /* what he may depends on what he wants */
                 TRY(authn_user_may_set(r));

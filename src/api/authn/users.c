@@ -9,6 +9,7 @@
 #include "api/users/last_use.h"
 #include "api/users/people.h"
 #include "api/users/s3_keys.h"
+#include "flow/site/holders.h"
 #include "os/clock.h"
 #include "os/date.h"
 #include "os/password.h"
@@ -242,6 +243,7 @@ static struct err *make_user(struct token_keys *k, struct cluster *c, struct str
         TRY(users_get(c, USERS_USER, name, &known));
         if (known != NULL)
                 return err_new(ERR_EXISTS, "user " STR_FMT " already exists", STR_ARG(name));
+        TRY(flow_holders_check_user(c, name));
         if (password.n > 0)
                 TRY(password_hash(password, text));
         else /* the text tells this user from an earlier one of the same name (users/credentials.h) */
@@ -317,7 +319,6 @@ static struct err *check_known(struct api_req *r, struct str name)
 
 static struct err *set_disabled(struct api_req *r, const json_t *disabled)
 {
-        AUTO_JSON json_t *mark = json_object();
         if (!json_is_boolean(disabled) || json_object_size(r->env.doc) != 1)
                 return err_new(ERR_INVALID, "expecting only \"disabled\", with true or false");
         TRY(policies_need_level_7(r, "disabled users"));
@@ -331,7 +332,7 @@ static struct err *set_disabled(struct api_req *r, const json_t *disabled)
         TRY(users_has(c, USERS_GROUPS, id, &seen));
         if (json_is_true(disabled))
                 TRY(check_left(r, NULL));
-        TRY(users_put(c, USERS_DISABLED, id, json_is_true(disabled) ? mark : NULL));
+        TRY(json_is_true(disabled) ? external_disable(c, id) : users_put(c, USERS_DISABLED, id, NULL));
         if (marked &&
             !str_eq(id, r->items[2])) /* it was taken for an ID before the first sign-in */
                 TRY(users_put(c, USERS_DISABLED, r->items[2], NULL));
@@ -389,14 +390,21 @@ static struct err *note_removal(struct api_req *r, struct str name)
 /* The person stays disabled, because their issuer may still sign them in. */
 static struct err *remove_person(struct api_req *r, struct str id)
 {
-        AUTO_JSON json_t *mark = json_object();
         struct cluster *c = r->node->cluster;
         TRY(policies_need_level_8(r, "removals of an issuer's users"));
         TRY_WRAP(authn_check_own_where(c, USERS_S3KEY, "user", str_eq, id),
                  "only `orlop user disable` works here");
-        TRY(users_put(c, USERS_DISABLED, id, mark));
+        TRY(external_disable(c, id));
         TRY(people_end_credentials(c, id));
         TRY_WRAP(users_drop_s3_keys(c, id), "the user is disabled here, but still has keys");
+        api_reply_empty(r, 200);
+        return NULL;
+}
+
+struct err *authn_name_release(struct api_req *r)
+{
+        TRY(authn_body(r));
+        TRY(flow_holders_release(r->node->cluster, json_str(json_object_get(r->env.doc, "name"))));
         api_reply_empty(r, 200);
         return NULL;
 }

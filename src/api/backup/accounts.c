@@ -68,8 +68,20 @@ static struct err *check_issuers(struct cluster *c, json_t *saved, json_t *have)
         return NULL;
 }
 
+/* Earlier releases gave users no time of creation, so a new password made them another account. */
+static bool had_name(struct cluster *c, const json_t *have, const char *key, const json_t *doc)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
+        char note[256];
+        if (s->feature_level < FEATURE_LEVEL_8 || !str_starts(str_of(key), STR(USER_DOC)) ||
+            json_object_get(doc, "created") != NULL)
+                return false;
+        snprintf(note, sizeof(note), "authn/removed:%.200s", key + strlen(USER_DOC));
+        return json_object_get(have, note) != NULL;
+}
+
 struct err *backup_accounts_choose(struct cluster *c, json_t *saved, json_t *have,
-                                   const json_t *revive, json_t *report)
+                                   const json_t *revive, bool unrecorded, json_t *report)
 {
         AUTO_JSON json_t *removals = NULL, *revived = json_object(), *withheld = json_object();
         char text[256], buf[64];
@@ -86,7 +98,10 @@ struct err *backup_accounts_choose(struct cluster *c, json_t *saved, json_t *hav
                         continue;
                 bool orphan = flow_account_depends(key, doc, withheld) ||
                               json_object_get(withheld, issuer) != NULL;
-                if (!orphan && !flow_removals_have(removals, key, doc))
+                bool removed = flow_removals_have(removals, key, doc) ||
+                               had_name(c, have, key, doc) ||
+                               (unrecorded && flow_account_gives_access(key));
+                if (!orphan && !removed)
                         continue;
                 bool wanted = !orphan && json_object_get(revived, key) != NULL;
                 if (!wanted)

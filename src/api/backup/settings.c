@@ -30,6 +30,7 @@ struct request {
         json_t *keys;  /* wrapped data keys to try */
         json_t *acls;  /* ACLs of objects to check */
         json_t *apply; /* names of settings */
+        bool hold;     /* it is no dry run: reserve the names that get rights */
 };
 
 static struct err *check_keys(struct api_req *r, const json_t *keys)
@@ -53,6 +54,18 @@ static struct err *check_acls(json_t *own, json_t *saved, const json_t *acls)
         return NULL;
 }
 
+static struct err *hold_names(struct cluster *c, json_t *saved, const json_t *acls,
+                              json_t *settings)
+{
+        const char *name;
+        json_t *value;
+        for (size_t i = 0; i < json_array_size(acls); i++)
+                TRY(flow_names_hold_acl(c, saved, STR_NONE, json_str(json_array_get(acls, i))));
+        json_object_foreach (settings, name, value)
+                TRY(flow_names_hold(c, saved, STR_NONE, value));
+        return NULL;
+}
+
 static bool is_listed(const json_t *names, const char *name)
 {
         for (size_t i = 0; i < json_array_size(names); i++)
@@ -70,6 +83,7 @@ struct err *api__backup_settings(struct api_req *r)
                 JSON_FIELD(struct request, "keys", JSON_F_ARRAY, keys),
                 JSON_FIELD(struct request, "acls", JSON_F_ARRAY, acls),
                 JSON_FIELD(struct request, "apply", JSON_F_ARRAY, apply),
+                JSON_FIELD(struct request, "hold", JSON_F_BOOL, hold),
         };
         AUTO_JSON json_t *want = NULL, *have = NULL, *changes = json_object();
         AUTO_JSON json_t *missing = json_array(), *different = json_array();
@@ -109,6 +123,8 @@ struct err *api__backup_settings(struct api_req *r)
                 else
                         json_array_append_new(now == NULL ? missing : different, json_string(name));
         }
+        if (in.hold && json_is_object(names))
+                TRY(hold_names(r->node->cluster, names, in.acls, b != NULL ? changes : want));
         if (b != NULL)
                 TRY(flow_settings_change(r->node, b, changes));
         api__json(r, &w, &out);

@@ -37,7 +37,7 @@ struct err *api__backup_state_get(struct api_req *r)
         jw_json(&w, "config", doc);
         AUTO_JSON json_t *removals = NULL;
         TRY(flow_removals_get(r->node->cluster, &removals));
-        if (json_object_size(removals) > 0)
+        if (r->snap->feature_level >= FEATURE_LEVEL_8)
                 jw_json(&w, "removals", removals);
         AUTO_JSON json_t *names = NULL;
         TRY(flow_names_of(r->node->cluster, true, &names));
@@ -132,6 +132,7 @@ struct err *api__backup_state_put(struct api_req *r)
 {
         struct wanted {
                 json_t *config, *documents, *removals, *revive, *names;
+                struct str cluster; /* the origin of a backup without records of removals */
                 bool dry_run;
         } in = { .dry_run = false };
         static const struct json_field fields[] = {
@@ -141,6 +142,7 @@ struct err *api__backup_state_put(struct api_req *r)
                 JSON_FIELD(struct wanted, "removals", JSON_F_OBJECT, removals),
                 JSON_FIELD(struct wanted, "revive", JSON_F_ARRAY, revive),
                 JSON_FIELD(struct wanted, "names", JSON_F_OBJECT, names),
+                JSON_FIELD(struct wanted, "cluster", JSON_F_STR, cluster),
         };
         AUTO_BUF struct buf b = BUF_INIT;
         const char *key;
@@ -157,7 +159,8 @@ struct err *api__backup_state_put(struct api_req *r)
         TRY(flow_accounts_get(r->node, ACCOUNTS_STORED, have));
         AUTO_JSON json_t *report =
                 json_pack("{s:[], s:[], s:[], s:[]}", "removed", "revived", "deleted", "broken");
-        TRY(backup_accounts_choose(r->node->cluster, in.documents, have, in.revive, report));
+        TRY(backup_accounts_choose(r->node->cluster, in.documents, have, in.revive,
+                                   str_eq(in.cluster, str_of(r->snap->uuid)), report));
         TRY(check_groups(r->node->cluster, in.documents, have, in.names));
         json_object_foreach (in.documents, key, doc)
                 if (json_object_get(have, key) == NULL)
@@ -166,6 +169,8 @@ struct err *api__backup_state_put(struct api_req *r)
                 TRY(cluster_config_edit(r->node->cluster, load, in.config, false));
         json_object_foreach (in.documents, key, doc) {
                 bool is_new = json_object_get(have, key) == NULL;
+                if (is_new && !in.dry_run && in.names != NULL)
+                        TRY(flow_names_hold(r->node->cluster, in.names, STR_NONE, doc));
                 if ((is_new || (flow_account_is_person(key) && json_is_object(doc))) && !in.dry_run)
                         TRY(flow_account_put(r->node, key, doc));
                 made += is_new;

@@ -400,7 +400,8 @@ static enum auth_fault check_parts(struct issuers *s, const struct api *api,
         if (e != NULL)
                 return AUTH_CLAIMS;
         if ((e = credentials_check_enabled(c, json_str(json_object_get(description, "sub")))) !=
-            NULL)
+                    NULL ||
+            (e = external_check_former_names(c, p->claims)) != NULL)
                 return AUTH_DISABLED;
         log_err(LOG_WARN, LOG_FOLDER, people_record(c, description, PEOPLE_REQUEST),
                 "cannot record the claims of an issuer's user");

@@ -89,6 +89,7 @@ struct err *s3__put_object_acl(struct s3_req *q)
         TRY(s3_rules_load(q, &r));
         TRY(wanted_acl(q, r.owner.n > 0 ? r.owner : q->user, &l));
         TRY(check_allowed(q, &r, &l));
+        TRY(s3_acl_hold(q, &l));
         buf_add_lstr(&pairs, STR(S3_PAIR_ACL));
         buf_add_lstr(&pairs, s3_acl_text(&l));
         TRY(buf_err(&pairs));

@@ -157,6 +157,7 @@ static struct err *pairs_of_copy(struct s3_req *q, const struct obj_meta *source
         struct s3_acl_list acl;
         bool any;
         TRY(s3_acl_of_request(q, &acl, &any));
+        TRY(s3_acl_hold(q, &acl));
         if (s3_acl_text(&acl).n > 0)
                 s3_pair_set(&own, S3_PAIR_ACL, s3_acl_text(&acl));
         TRY(buf_err(&kept));

@@ -7,6 +7,7 @@
 
 #include <stdio.h>
 
+#include "api/request/loop.h"
 #include "api/s3/encrypt.h"
 #include "api/s3/keys.h"
 #include "api/s3/lock.h"
@@ -14,12 +15,14 @@
 #include "api/s3/rules.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/object/version_id.h"
+#include "flow/site/names.h"
 #include "os/clock.h"
 #include "s3/grants.h"
 #include "s3/lifecycle.h"
 #include "s3/seal.h"
 #include "s3/when.h"
 
+#define SYNC_NS (2 * NS_PER_SEC)
 #define META_MAX 2048 /* bytes of x-amz-meta-* names and values, as S3 has it */
 
 /* Standard headers that an object keeps, and the query parameter that replaces each in a response (S3_P_COUNT: none). */
@@ -56,15 +59,32 @@ void s3_pair_set(struct buf *pairs, const char *name, struct str value)
 
 /* ---- in ---- */
 
-struct err *s3_grants_check(struct s3_req *q, struct str grants)
+static struct str unknown_grantee(struct s3_req *q, struct str grants)
 {
-        struct s3_grant g;
-        while (!q->open && s3_grants_next(&grants, &g))
+        for (struct s3_grant g; !q->open && s3_grants_next(&grants, &g);)
                 if (g.to == S3_TO_USER && !str_eq(g.user, q->user) &&
                     !api__s3_keys_know(q->r->api->s3_keys, q->r->node->cluster, q->r->arena,
                                        g.user))
-                        return s3_refuse(q, S3_INVALID_ARGUMENT, "Invalid id: there is no user \"" STR_FMT "\"", STR_ARG(g.user));
-        return NULL;
+                        return g.user.p != NULL ? g.user : STR("");
+        return STR_NONE;
+}
+
+struct err *s3_grants_check(struct s3_req *q, struct str grants)
+{
+        struct str user = unknown_grantee(q, grants);
+        if (user.p != NULL && q->user.n > 0) { /* they may have just signed in at another node */
+                TRY(api__needs_worker());
+                err_free(cluster_sync(q->r->node->cluster, clock_mono_ns() + SYNC_NS));
+                user = unknown_grantee(q, grants);
+        }
+        return user.p == NULL ? NULL
+                              : s3_refuse(q, S3_INVALID_ARGUMENT,
+                                          "Invalid id: there is no user \"" STR_FMT "\"", STR_ARG(user));
+}
+
+struct err *s3_acl_hold(struct s3_req *q, const struct s3_acl_list *l)
+{
+        return flow_names_hold_acl(q->r->node->cluster, NULL, STR_NONE, l->grants);
 }
 
 struct err *s3_acl_of_request(struct s3_req *q, struct s3_acl_list *ret, bool *ret_any)
@@ -127,6 +147,7 @@ struct err *s3_pairs_of_request(struct s3_req *q, bool tags, struct buf *ret)
         bool any;
         TRY(s3_acl_of_request(q, &acl, &any));
         if (tags && s3_acl_text(&acl).n > 0) {
+                TRY(s3_acl_hold(q, &acl));
                 buf_add_lstr(&b, STR(S3_PAIR_ACL));
                 buf_add_lstr(&b, s3_acl_text(&acl));
         }

@@ -32,6 +32,7 @@
 #include "api/users/docs.h"
 #include "base/log.h"
 #include "cluster/document.h"
+#include "flow/site/holders.h"
 #include "flow/site/followed.h"
 #include "flow/site/removals.h"
 #include "os/clock.h"
@@ -244,6 +245,7 @@ static struct err *put_user(struct api_req *r, struct str user, struct str displ
         TRY(cluster_doc_first(r->node->cluster, key, r->arena, &have, &body));
         if (str_eq(have, key) && display.n == 0)
                 return NULL;
+        TRY(flow_holders_check_user(r->node->cluster, user));
         jw_init(&j, &b, false);
         jw_object(&j, NULL);
         jw_str(&j, "display_name", display);

@@ -11,6 +11,7 @@
 #include "cluster/document.h"
 #include "cluster/encryption.h"
 #include "flow/site/followed.h"
+#include "flow/site/names.h"
 #include "s3/write.h"
 
 #define DOC_PREFIX BUCKET_CONFIG_DOC
@@ -133,6 +134,13 @@ static struct err *set_lifecycle_flag(void *arg, struct bucket_props *p)
         return NULL;
 }
 
+static struct err *hold_names(struct s3_req *q, struct str text)
+{
+        AUTO_JSON json_t *doc = NULL;
+        TRY(json_parse(text, SIZE_MAX, &doc));
+        return flow_names_hold(q->r->node->cluster, NULL, STR_NONE, doc);
+}
+
 struct err *s3_rules_store(struct s3_req *q, const struct s3_rules *r)
 {
         AUTO_BUF struct buf b = BUF_INIT;
@@ -141,6 +149,7 @@ struct err *s3_rules_store(struct s3_req *q, const struct s3_rules *r)
         TRY(buf_err(&b));
         const struct cluster_bucket_doc doc = { DOC_PREFIX, buf_str(&b) };
         TRY(flow_check_own_settings(q->r->node->cluster, q->r->bucket, r->stored, doc.body));
+        TRY(hold_names(q, doc.body));
         TRY(cluster_bucket_doc_swap(q->r->node->cluster, q->r->bucket->bid, &doc, r->stored,
                                     set_lifecycle_flag, &lifecycle));
         api__buckets_spread(q->r);
@@ -155,6 +164,8 @@ struct err *s3_rules_create(struct s3_req *q, const struct bucket_props *props, 
         bool any = write_rules(&own, &b);
         TRY(buf_err(&b));
         const struct cluster_bucket_doc doc = { DOC_PREFIX, any ? buf_str(&b) : STR_NONE };
+        if (any)
+                TRY(hold_names(q, doc.body));
         return cluster_bucket_create_with(q->r->node->cluster, &q->r->bck, props, &doc, 1, NULL);
 }
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "cluster/document.h"
+#include "flow/site/holders.h"
 #include "s3/policy.h"
 
 static struct str text(const json_t *object, const char *member)
@@ -58,11 +59,14 @@ struct err *external_issuers(struct cluster *c, json_t **ret)
         json_array_foreach (urls, i, one) {
                 if (external_issuer(all, json_str(one)) != NULL)
                         continue;
-                json_t *issuer = json_pack("{s:O, s:O, s:s+, s:b}", "url", one, "audience",
-                                           audience, "prefix", json_string_value(one), "#",
-                                           "default", i == 0 && !has_default);
+                json_t *issuer = json_pack("{s:O, s:O, s:s+}", "url", one, "audience", audience,
+                                           "prefix", json_string_value(one), "#");
+                bool taken = i > 0 || has_default;
                 if (json_array_append_new(all, issuer) != 0)
                         return err_static(ERR_NO_MEMORY);
+                if (!taken)
+                        TRY(flow_holder_excludes(c, HELD_GROUPS, STR(""), issuer, &taken));
+                json_object_set_new(issuer, "default", json_boolean(!taken));
         }
         *ret = json_incref(all);
         return NULL;
@@ -113,6 +117,17 @@ static struct str name_in(const json_t *issuer, const json_t *claims)
         return json_str(s3_claim(claims, str_of(claim)));
 }
 
+static struct err *is_reserved(struct cluster *c, const json_t *issuer, struct str name, bool *ret)
+{
+        struct str rest = name, prefix = str_cut(&rest, ':');
+        TRY(flow_holder_excludes(c, HELD_USER, name, issuer, ret));
+        if (!*ret)
+                TRY(flow_holder_excludes(c, HELD_USERS, STR(""), issuer, ret));
+        return *ret || prefix.n == name.n
+                       ? NULL
+                       : flow_holder_excludes(c, HELD_ISSUER, prefix, issuer, ret);
+}
+
 /* Stored policies name the users of auth.oidc.allowed_iss without a prefix. The first of those
  * issuers keeps such a name unless somebody else has it or had it. */
 static struct err *may_omit_prefix(struct cluster *c, const json_t *issuers, const json_t *issuer,
@@ -121,7 +136,7 @@ static struct err *may_omit_prefix(struct cluster *c, const json_t *issuers, con
         AUTO_ARENA struct arena a;
         char key[AUTH_USER_MAX + 8];
         struct str has_keys;
-        bool user, removed;
+        bool user, removed, reserved;
         arena_init(&a, 0, 0);
         *ret = false;
         if (is_named(issuer) || !json_is_true(json_object_get(issuer, "default")) ||
@@ -131,8 +146,50 @@ static struct err *may_omit_prefix(struct cluster *c, const json_t *issuers, con
         TRY(cluster_doc_get(c, str_of(key), &a, &has_keys));
         TRY(users_has(c, USERS_USER, name, &user));
         TRY(users_has(c, USERS_REMOVED, name, &removed));
-        *ret = !user && !removed && has_keys.p == NULL;
+        TRY(is_reserved(c, issuer, name, &reserved));
+        *ret = !user && !removed && !reserved && has_keys.p == NULL;
         return NULL;
+}
+
+struct err *external_disable(struct cluster *c, struct str id)
+{
+        AUTO_JSON json_t *issuers = NULL, *mark = NULL;
+        bool seen;
+        TRY(users_get(c, USERS_DISABLED, id, &mark));
+        if (json_object_get(mark, "url") != NULL)
+                return NULL;
+        if (mark == NULL)
+                mark = json_object();
+        TRY(external_issuers(c, &issuers));
+        TRY(users_has(c, USERS_GROUPS, id, &seen));
+        for (size_t i = 0; i < json_array_size(issuers); i++) {
+                const json_t *issuer = json_array_get(issuers, i);
+                bool plain;
+                TRY(may_omit_prefix(c, issuers, issuer, id, &plain));
+                if (plain && json_object_set(mark, "url", json_object_get(issuer, "url")) != 0)
+                        return err_static(ERR_NO_MEMORY);
+                if (plain && seen) /* enabling a local user of this name would enable the person */
+                        TRY(flow_holder_put(c, HELD_USER, id, mark, STR_NONE));
+        }
+        return users_put(c, USERS_DISABLED, id, mark);
+}
+
+struct err *external_check_former_names(struct cluster *c, const json_t *claims)
+{
+        AUTO_ARENA struct arena a;
+        AUTO_JSON json_t *mark = NULL;
+        struct str url = text(claims, "iss"), name = text(claims, "sub");
+        bool disabled;
+        arena_init(&a, 512, 0);
+        struct str whole = str_printf(&a, STR_FMT "#" STR_FMT, STR_ARG(url), STR_ARG(name));
+        if (whole.p == NULL)
+                return err_static(ERR_NO_MEMORY);
+        TRY(users_has(c, USERS_DISABLED, whole, &disabled));
+        TRY(users_get(c, USERS_DISABLED, name, &mark));
+        if (!disabled && (mark == NULL || !str_eq(text(mark, "url"), url)))
+                return NULL;
+        return err_new(ERR_UNAUTHORIZED, "the user is disabled as " STR_FMT,
+                       STR_ARG(disabled ? whole : name));
 }
 
 /* Other applications have a claim `admin` too. */
@@ -296,6 +353,7 @@ struct err *external_add_roles(struct cluster *c, const json_t *description, jso
                 TRY(may_omit_prefix(c, issuers, issuer, name, &valid));
         if (!valid)
                 return err_new(ERR_UNAUTHORIZED, "the user has another name now: sign in again");
+        TRY(external_check_former_names(c, claims));
         return add_roles(c, issuers, issuer, claims, roles);
 }
 

@@ -25,6 +25,12 @@ bool external_is_qualified(const json_t *issuers, struct str name);
 /* The claim that names an issuer's users. */
 const char *external_name_claim(const json_t *issuer);
 
+/* Disables a user. If that is a person with a name without a prefix, it notes their issuer. */
+MUST_CHECK struct err *external_disable(struct cluster *c, struct str id);
+/* UNAUTHORIZED: the person was disabled under a name that auth.oidc.allowed_iss gave them. Those
+ * names change with that list, and with `orlop issuer add`. */
+MUST_CHECK struct err *external_check_former_names(struct cluster *c, const json_t *claims);
+
 /* What only this node knows. */
 struct external_node {
         const json_t *own_keys; /* its access keys, by user */

@@ -255,6 +255,8 @@ static int restore_state(struct restoring *r, const struct manifest *m, bool las
                 "documents", documents, "dry_run", r->dry_run ? json_true() : NULL);
         if (json_object_set(value, "revive", r->revive) == 0)
                 json_object_set(value, "removals", json_object_get(m->state, "removals"));
+        if (r->revive != NULL && json_object_get(m->state, "removals") == NULL)
+                json_object_set(value, "cluster", json_object_get(m->state, "cluster"));
         if (r->checks_names)
                 json_object_set(value, "names", json_object_get(m->state, "names"));
         if (call_state(r->cli->h, NULL, value, &answer, &error))

@@ -20,6 +20,8 @@ static int ask_settings(struct restoring *r, const char *name, json_t *checks, j
                 json_object_del(json_object_get(about, "s3"), "kms");
         AUTO_JSON json_t *value =
                 json_pack("{s:O, s:O*}", "about", about, "apply", r->dry_run ? NULL : apply);
+        if (r->checks_names && !r->dry_run)
+                json_object_set_new(value, "hold", json_true());
         if (checks != NULL && json_object_update(value, checks) != 0)
                 return cli__fail_err(err_static(ERR_NO_MEMORY));
         return call_bucket(r->cli->h, "POST", &r->to, "backup-settings", value, ret, &error)

@@ -7,6 +7,7 @@
 #include "flow/crypt/data_key.h"
 #include "flow/crypt/master_keys.h"
 #include "flow/own/limits.h"
+#include "flow/site/holders.h"
 #include "flow/site/issuers.h"
 
 #define HERE "this cluster" /* replaces the UUID in a role */
@@ -206,6 +207,11 @@ struct err *flow_account_check(struct node *n, enum accounts_form form, const ch
         if (k == NULL || (form == ACCOUNTS_PLAIN && k->is == NAMED_KEY) ||
             !(json_is_object(doc) || (form == ACCOUNTS_PLAIN && json_is_null(doc))))
                 return err_new(ERR_INVALID, "\"%s\" cannot be restored into another cluster", key);
+        struct str name = str_of(key + strlen(k->prefix));
+        bool user = strcmp(k->prefix, USER_DOC) == 0 || strcmp(k->prefix, "user/") == 0;
+        if (json_is_object(doc) && (user || flow_is_issuer(key)))
+                return user ? flow_holders_check_user(n->cluster, name)
+                            : flow_holders_check_issuer(n->cluster, name, doc);
         AUTO_ERR struct err *e =
                 wrapped.n > 0 ? flow_master_unwrap(n->master_keys, wrapped, &plain) : NULL;
         return e == NULL ? NULL

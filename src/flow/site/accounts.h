@@ -13,7 +13,8 @@ enum accounts_form {
 };
 /* Adds {document key: document} to an object. */
 MUST_CHECK struct err *flow_accounts_get(struct node *n, enum accounts_form form, json_t *into);
-/* Whether this is such a document, and this cluster can decrypt it. JSON null is a removal. */
+/* Whether this is such a document, its name is not reserved for another (holders.h), and this
+ * cluster can decrypt it. JSON null is a removal. */
 MUST_CHECK struct err *flow_account_check(struct node *n, enum accounts_form form, const char *key,
                                           const json_t *doc);
 /* Stores or removes a document. */

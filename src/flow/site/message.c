@@ -288,8 +288,14 @@ static struct err *follow_clock(const struct receiving *r)
 static struct err *record_names(const struct receiving *r)
 {
         json_t *names = json_object_get(r->message, "names");
+        char from[64];
         if (!json_is_object(names) || r->snapshot->feature_level < FEATURE_LEVEL_8 ||
-            site_flag(r->message, "dry") || json_equal(names, json_object_get(r->history, "names")))
+            site_flag(r->message, "dry"))
+                return NULL;
+        TRY(flow__names_source(r->node, r->bucket->bid, from));
+        if (from[0] != '\0')
+                TRY(flow__names_follow(r->node->cluster, names, str_of(from)));
+        if (json_equal(names, json_object_get(r->history, "names")))
                 return NULL;
         return flow__site_remember(r->node, r->bucket->bid, json_pack("{s:O}", "names", names));
 }

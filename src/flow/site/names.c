@@ -7,6 +7,7 @@
 #include "cluster/replication.h"
 #include "flow/own/teams.h"
 #include "flow/site/config.h"
+#include "flow/site/holders.h"
 #include "flow/site/issuers.h"
 #include "s3/policy.h"
 
@@ -39,20 +40,6 @@ static struct err *add_user(void *users, struct str key, struct str body)
         return NULL;
 }
 
-struct err *flow_names_of(struct cluster *c, bool sent, json_t **ret)
-{
-        AUTO_JSON json_t *issuers = json_object(), *all = NULL, *users = json_object();
-        *ret = NULL;
-        TRY(cluster_doc_each(c, STR(ISSUER_DOC), add_issuer, issuers));
-        TRY(flow_issuers_of(c, issuers, &all));
-        json_t *url = json_object_get(all, ISSUER_CONFIGURED);
-        for (size_t i = 0; i < ARRAY_LEN(user_docs) && (url != NULL || !sent); i++)
-                TRY(cluster_doc_each(c, str_of(user_docs[i]), add_user, users));
-        *ret = json_pack("{s:o, s:O, s:o*}", "issuers", flow_issuers_outline(issuers), "users",
-                         users, "plain", url != NULL ? json_pack("{s:O}", "url", url) : NULL);
-        return *ret != NULL ? NULL : err_static(ERR_NO_MEMORY);
-}
-
 void flow_names_add_users(json_t *own, json_t *accounts)
 {
         const char *key;
@@ -79,12 +66,50 @@ static bool has_url(struct str name)
         return str_starts(name, STR("https://")) && str_find(name, '#') >= 0;
 }
 
+/* The backups of earlier releases have only the issuers. */
+static bool knows_plain(const json_t *names)
+{
+        return json_object_get(names, "users") != NULL;
+}
+
+static const json_t *held(const json_t *names, const char *kind, struct str name)
+{
+        char key[320];
+        snprintf(key, sizeof(key), "%s" STR_FMT, kind, STR_ARG(name));
+        return json_object_get(json_object_get(names, "held"), key);
+}
+
+static const json_t *either(const json_t *first, const json_t *second)
+{
+        return first != NULL ? first : second;
+}
+
+/* The provider of "ISSUER:NAME", also after the issuer's removal. */
+static const json_t *provider_of(const json_t *names, struct str name)
+{
+        struct str rest = name, issuer = str_cut(&rest, ':');
+        return issuer.n < name.n ? either(issuer_of(names, name), held(names, HELD_ISSUER, issuer))
+                                 : NULL;
+}
+
+static const json_t *plain_users_of(const json_t *names)
+{
+        return either(held(names, HELD_USERS, STR("")), json_object_get(names, "plain"));
+}
+
 /* An issuer; JSON true for a local user; null for nobody. */
 static const json_t *user_of(const json_t *names, struct str name)
 {
-        const json_t *issuer = issuer_of(names, name),
-                     *local = json_object_getn(json_object_get(names, "users"), name.p, name.n);
-        return issuer != NULL ? issuer : local != NULL ? local : json_object_get(names, "plain");
+        const json_t *local = json_object_getn(json_object_get(names, "users"), name.p, name.n);
+        return either(either(provider_of(names, name), local),
+                      either(held(names, HELD_USER, name), plain_users_of(names)));
+}
+
+/* The same for what a cluster has sent. It lists no local users if nobody else has such names. */
+static const json_t *sent_user_of(const json_t *names, struct str name)
+{
+        return either(user_of(names, name),
+                      str_find(name, ':') < 0 && knows_plain(names) ? json_true() : NULL);
 }
 
 static const json_t *group_of(const json_t *names, struct str name)
@@ -97,49 +122,83 @@ static const json_t *group_of(const json_t *names, struct str name)
         json_object_foreach (json_object_get(names, "issuers"), key, issuer)
                 if (site_flag(issuer, "default"))
                         return issuer;
-        return json_object_get(names, "plain");
+        return either(held(names, HELD_GROUPS, STR("")), json_object_get(names, "plain"));
 }
 
-static bool differ(const json_t *here, const json_t *there)
+/* Most holders are who the name would mean anyway. */
+static void omit_obvious(json_t *names)
 {
-        if (here == NULL || there == NULL)
-                return false;
-        if (json_is_true(here) || json_is_true(there))
-                return !json_equal(here, there);
-        return flow_issuer_ends(there, here);
+        json_t *all = json_object_get(names, "held"), *holder;
+        AUTO_JSON json_t *copy = json_copy(all);
+        const char *key;
+        json_object_foreach (copy, key, holder) {
+                if (!str_starts(str_of(key), STR(HELD_USER)))
+                        continue;
+                json_object_del(all, key);
+                const json_t *anyway = sent_user_of(names, str_of(key + strlen(HELD_USER)));
+                if (anyway == NULL || flow_holders_differ(holder, anyway))
+                        json_object_set(all, key, holder);
+        }
+}
+
+struct err *flow_names_of(struct cluster *c, bool sent, json_t **ret)
+{
+        AUTO_JSON json_t *issuers = json_object(), *all = NULL, *users = json_object(),
+                         *holders = NULL;
+        *ret = NULL;
+        TRY(cluster_doc_each(c, STR(ISSUER_DOC), add_issuer, issuers));
+        TRY(flow_issuers_of(c, issuers, &all));
+        TRY(flow_holders_get(c, STR_NONE, &holders));
+        json_t *url = json_object_get(all, ISSUER_CONFIGURED);
+        bool lists = !sent || url != NULL || json_is_object(json_object_get(holders, HELD_USERS));
+        for (size_t i = 0; i < ARRAY_LEN(user_docs) && lists; i++)
+                TRY(cluster_doc_each(c, str_of(user_docs[i]), add_user, users));
+        *ret = json_pack("{s:o, s:O, s:o*, s:O}", "issuers", flow_issuers_outline(issuers), "users",
+                         users, "plain", url != NULL ? json_pack("{s:O}", "url", url) : NULL,
+                         "held", holders);
+        if (sent)
+                omit_obvious(*ret);
+        return *ret != NULL ? NULL : err_static(ERR_NO_MEMORY);
 }
 
 struct sites {
         json_t *own, *theirs;
 };
 
-/* The backups of earlier releases have only the issuers. */
-static bool knows_plain(const json_t *names)
+/* Whom the other cluster means by the names of a holder's record. */
+static const json_t *holder_of(const json_t *theirs, const char *key)
 {
-        return json_object_get(names, "users") != NULL;
+        char prefix[128];
+        if (strcmp(key, HELD_USERS) == 0)
+                return either(plain_users_of(theirs), knows_plain(theirs) ? json_true() : NULL);
+        if (strcmp(key, HELD_GROUPS) == 0)
+                return group_of(theirs, STR(""));
+        if (str_starts(str_of(key), STR(HELD_USER)))
+                return sent_user_of(theirs, str_of(key + strlen(HELD_USER)));
+        snprintf(prefix, sizeof(prefix), "%s:", key + strlen(HELD_ISSUER));
+        return provider_of(theirs, str_of(prefix));
 }
 
 static bool is_other_user(const struct sites *s, struct str name)
 {
-        if (name.n == 0 || has_url(name))
-                return false;
-        const json_t *there = user_of(s->theirs, name);
-        if (there == NULL && str_find(name, ':') < 0 && knows_plain(s->theirs))
-                there = json_true(); /* local users are not listed if nobody else has such names */
-        return differ(user_of(s->own, name), there);
+        return name.n > 0 && !has_url(name) &&
+               flow_holders_differ(user_of(s->own, name), sent_user_of(s->theirs, name));
 }
 
 /* Whether that can be so for any name. */
 static bool has_other_users(const struct sites *s)
 {
-        const json_t *plain = json_object_get(s->own, "plain");
         const char *key;
         json_t *one;
         json_object_foreach (json_object_get(s->own, "issuers"), key, one)
-                if (differ(one, json_object_get(json_object_get(s->theirs, "issuers"), key)))
+                if (flow_holders_differ(
+                            one, json_object_get(json_object_get(s->theirs, "issuers"), key)))
                         return true;
-        return plain != NULL && knows_plain(s->theirs) &&
-               !json_equal(plain, json_object_get(s->theirs, "plain"));
+        json_object_foreach (json_object_get(s->own, "held"), key, one)
+                if (str_starts(str_of(key), STR(HELD_ISSUER)) &&
+                    flow_holders_differ(one, holder_of(s->theirs, key)))
+                        return true;
+        return flow_holders_differ(plain_users_of(s->own), holder_of(s->theirs, HELD_USERS));
 }
 
 static struct err *refuse(struct str name)
@@ -191,12 +250,26 @@ static bool allows(const json_t *statement)
 }
 
 /* The exception from a Deny is a right too. */
+static json_t *favored_by(const json_t *statement)
+{
+        return json_object_get(statement, allows(statement) ? "Principal" : "NotPrincipal");
+}
+
+static bool reads_names(struct str policy)
+{
+        AUTO_ARENA struct arena a;
+        const struct s3_policy *p;
+        struct s3_fault fault;
+        arena_init(&a, 4096, 0);
+        return s3_policy_parse(&a, policy, &p, &fault) != S3_OK ||
+               s3_policy_reads(p, IDENTITY_KEYS);
+}
+
 static struct err *check_principals(const struct sites *s, const json_t *statement)
 {
-        json_t *who = json_object_get(statement, allows(statement) ? "Principal" : "NotPrincipal");
         const char *kind;
         json_t *list;
-        json_object_foreach (who, kind, list)
+        json_object_foreach (favored_by(statement), kind, list)
                 for (size_t i = 0; item(list, i) != NULL; i++)
                         if (is_other_user(s, user_in(json_str(item(list, i)))))
                                 return refuse_user(s, user_in(json_str(item(list, i))));
@@ -205,14 +278,9 @@ static struct err *check_principals(const struct sites *s, const json_t *stateme
 
 static struct err *check_policy(const struct sites *s, struct str text, json_t *statements)
 {
-        AUTO_ARENA struct arena a;
-        const struct s3_policy *p;
-        struct s3_fault fault;
-        arena_init(&a, 4096, 0);
         for (size_t i = 0; item(statements, i) != NULL; i++)
                 TRY(check_principals(s, item(statements, i)));
-        if (has_other_users(s) &&
-            (s3_policy_parse(&a, text, &p, &fault) != S3_OK || s3_policy_reads(p, IDENTITY_KEYS)))
+        if (has_other_users(s) && reads_names(text))
                 return refuse(STR("a name in a variable or condition"));
         return NULL;
 }
@@ -241,6 +309,136 @@ static struct err *withhold_policy(const struct sites *s, json_t *value)
         return e;
 }
 
+/* ---- reserving names ---- */
+
+struct holding {
+        struct cluster *cluster;
+        json_t *theirs; /* null: this cluster gives the rights */
+        struct str from;
+};
+
+static struct err *hold_name(const struct holding *h, const json_t *names, struct str name)
+{
+        const json_t *provider = provider_of(names, name);
+        return provider != NULL ? flow_holder_put(h->cluster, HELD_ISSUER, str_cut(&name, ':'),
+                                                  provider, h->from)
+                                : flow_holder_put(h->cluster, HELD_USER, name,
+                                                  sent_user_of(names, name), h->from);
+}
+
+/* This cluster's own local users need no record, because their documents outlive them. A name that
+ * nobody has yet may be meant for a later user. */
+static struct err *hold_user(const struct holding *h, struct str name)
+{
+        AUTO_ARENA struct arena a;
+        AUTO_JSON json_t *own = NULL;
+        struct str person;
+        arena_init(&a, 512, 0);
+        if (name.n == 0 || has_url(name))
+                return NULL;
+        if (h->theirs != NULL)
+                return hold_name(h, h->theirs, name);
+        struct str key = str_printf(&a, PERSON_DOC STR_FMT, STR_ARG(name));
+        if (key.p == NULL)
+                return err_static(ERR_NO_MEMORY);
+        TRY(cluster_doc_get(h->cluster, key, &a, &person));
+        if (person.p == NULL && str_find(name, ':') < 0)
+                return NULL;
+        bool fixed;
+        TRY(flow_holder_is_fixed(h->cluster, name, &fixed));
+        if (fixed)
+                return NULL;
+        TRY(flow_names_of(h->cluster, false, &own));
+        return issuer_of(own, name) != NULL ||
+                               (person.p != NULL && json_is_object(user_of(own, name)))
+                       ? hold_name(h, own, name)
+                       : NULL;
+}
+
+/* A variable or condition can give rights to any name. */
+static struct err *hold_everybody(const struct holding *h)
+{
+        AUTO_JSON json_t *own = NULL;
+        const char *key;
+        json_t *issuer;
+        if (h->theirs == NULL)
+                TRY(flow_names_of(h->cluster, false, &own));
+        const json_t *names = either(own, h->theirs);
+        json_object_foreach (json_object_get(names, "issuers"), key, issuer)
+                if (flow_is_issuer(key))
+                        TRY(flow_holder_put(h->cluster, HELD_ISSUER,
+                                            str_of(key + strlen(ISSUER_DOC)), issuer, h->from));
+        return flow_holder_put(h->cluster, HELD_USERS, STR(""),
+                               own != NULL ? plain_users_of(own) : holder_of(names, HELD_USERS),
+                               h->from);
+}
+
+static struct err *hold_policy(const struct holding *h, struct str text)
+{
+        AUTO_JSON json_t *policy = NULL;
+        const char *kind;
+        json_t *list;
+        bool gives = false;
+        err_free(json_parse(text, SIZE_MAX, &policy));
+        json_t *statements = json_object_get(policy, "Statement");
+        for (size_t i = 0; item(statements, i) != NULL; i++) {
+                gives = gives || allows(item(statements, i));
+                json_object_foreach (favored_by(item(statements, i)), kind, list)
+                        for (size_t k = 0; item(list, k) != NULL; k++)
+                                TRY(hold_user(h, user_in(json_str(item(list, k)))));
+        }
+        return gives && reads_names(text) ? hold_everybody(h) : NULL;
+}
+
+struct err *flow_names_hold_acl(struct cluster *c, json_t *theirs, struct str from, struct str acl)
+{
+        const struct holding h = { c, theirs, from };
+        struct str rest = s3_acl_of_text(acl).grants;
+        for (struct s3_grant g; rest.n > 0 && s3_grants_next(&rest, &g);)
+                if (g.to == S3_TO_USER)
+                        TRY(hold_user(&h, g.user));
+        return NULL;
+}
+
+struct err *flow_names_hold(struct cluster *c, json_t *theirs, struct str from, const json_t *doc)
+{
+        const struct holding h = { c, theirs, from };
+        const json_t *group;
+        size_t i;
+        TRY(hold_user(&h, site_text(doc, "owner")));
+        TRY(flow_names_hold_acl(c, theirs, from, site_text(doc, "grants")));
+        if (site_text(doc, "policy").n > 0)
+                TRY(hold_policy(&h, site_text(doc, "policy")));
+        /* The removal of an issuer takes the groups with its prefix out of the roles. */
+        json_array_foreach (json_object_get(doc, "groups"), i, group)
+                if (!has_url(json_str(group)) && issuer_of(theirs, json_str(group)) == NULL)
+                        return flow_holder_put(c, HELD_GROUPS, STR(""),
+                                               holder_of(theirs, HELD_GROUPS), from);
+        return NULL;
+}
+
+struct err *flow__names_follow(struct cluster *c, json_t *theirs, struct str from)
+{
+        AUTO_JSON json_t *all = NULL;
+        const char *key;
+        json_t *holder;
+        ASSERT(from.n > 0);
+        TRY(flow_holders_get(c, from, &all));
+        json_object_foreach (all, key, holder)
+                if (flow_holders_differ(holder, holder_of(theirs, key)))
+                        TRY(flow_holder_put(c, key, STR(""), holder_of(theirs, key), from));
+        return NULL;
+}
+
+struct err *flow__names_source(struct node *n, uint64_t bid, char ret[static 64])
+{
+        AUTO_JSON json_t *state = NULL;
+        TRY(flow_replica_state(n, bid, &state));
+        struct str source = site_text(state, "source");
+        str_copy(ret, 64, source.n > 0 ? str_cut(&source, '/') : STR(""));
+        return NULL;
+}
+
 /* ---- the others ---- */
 
 struct err *flow_names_check_acl(json_t *own, json_t *theirs, struct str acl)
@@ -257,12 +455,17 @@ struct err *flow__names_check_version(struct node *n, uint64_t bid, struct str p
 {
         AUTO_JSON json_t *history = NULL, *own = NULL;
         struct str acl = store_custom_get(pairs, STR(S3_PAIR_ACL));
+        char from[64];
         if (acl.n == 0 || s3_acl_of_text(acl).grants.n == 0)
                 return NULL;
         TRY(flow__site_history(n, bid, &history));
         TRY(flow_names_of(n->cluster, false, &own));
-        struct err *e = flow_names_check_acl(own, json_object_get(history, "names"), acl);
-        return e != NULL ? err_recode(e, ERR_ACCESS, "the object's ACL") : NULL;
+        json_t *theirs = json_object_get(history, "names");
+        struct err *e = flow_names_check_acl(own, theirs, acl);
+        if (e != NULL)
+                return err_recode(e, ERR_ACCESS, "the object's ACL");
+        TRY(flow__names_source(n, bid, from));
+        return theirs != NULL ? flow_names_hold_acl(n->cluster, theirs, str_of(from), acl) : NULL;
 }
 
 struct err *flow_names_check_issuer(struct node *n, struct str name, const json_t *doc)
@@ -277,7 +480,7 @@ struct err *flow_names_check_issuer(struct node *n, struct str name, const json_
                         continue;
                 TRY(flow__site_history(n, b->bid, &history));
                 const json_t *there = json_object_get(json_object_get(history, "names"), "issuers");
-                if (differ(doc, json_object_get(there, key)))
+                if (flow_holders_differ(doc, json_object_get(there, key)))
                         return err_new(ERR_EXISTS,
                                        "issuer " STR_FMT " is another provider at the source of "
                                        "%s, so rights would pass to the wrong people: choose "
@@ -292,7 +495,8 @@ static struct err *withhold_groups(const struct sites *s, json_t *groups)
         struct err *e = NULL;
         for (size_t i = json_array_size(groups); i-- > 0;) {
                 struct str name = json_str(json_array_get(groups, i));
-                if (has_url(name) || !differ(group_of(s->own, name), group_of(s->theirs, name)))
+                if (has_url(name) ||
+                    !flow_holders_differ(group_of(s->own, name), group_of(s->theirs, name)))
                         continue;
                 e = err_first(e, refuse(name));
                 json_array_remove(groups, i);

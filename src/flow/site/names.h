@@ -22,6 +22,19 @@ MUST_CHECK struct err *flow_names_withhold(json_t *own, json_t *theirs, const ch
 MUST_CHECK struct err *flow_names_check_acl(json_t *own, json_t *theirs, struct str acl);
 /* The same for the metadata of a version that a replica receives. */
 MUST_CHECK struct err *flow__names_check_version(struct node *n, uint64_t bid, struct str pairs);
+
+/* Reserves the names to which a setting, a role or a bucket's whole configuration gives rights (holders.h). theirs null: this
+ * cluster gives them. from: as for flow_holder_put(). */
+MUST_CHECK struct err *flow_names_hold(struct cluster *c, json_t *theirs, struct str from,
+                                       const json_t *doc);
+/* The same for an ACL. */
+MUST_CHECK struct err *flow_names_hold_acl(struct cluster *c, json_t *theirs, struct str from,
+                                           struct str acl);
+/* Gives the names that only this source has reserved the meaning that they now have there. */
+MUST_CHECK struct err *flow__names_follow(struct cluster *c, json_t *theirs, struct str from);
+/* The UUID of a replica's source cluster; empty if it has none. */
+MUST_CHECK struct err *flow__names_source(struct node *n, uint64_t bid, char ret[static 64]);
+
 /* EXISTS: a replica's source gives this issuer's name to another provider, whose rights may have arrived already. */
 MUST_CHECK struct err *flow_names_check_issuer(struct node *n, struct str name, const json_t *doc);
 

@@ -166,6 +166,20 @@ static struct err *apply(struct node *n, const struct bucket *b, json_t *changes
         return flow_settings_change(n, b, settings);
 }
 
+/* Reserves the names in the items that this site takes, before they are in force. */
+static struct err *hold_names(struct node *n, const struct bucket *b, const json_t *message,
+                              json_t *items, const json_t *refused)
+{
+        json_t *names = json_object_get(message, "names"), *value;
+        const char *key;
+        char from[64];
+        TRY(flow__names_source(n, b->bid, from));
+        json_object_foreach (json_is_object(names) ? items : NULL, key, value)
+                if (json_object_get(refused, key) == NULL)
+                        TRY(flow_names_hold(n->cluster, names, str_of(from), value));
+        return NULL;
+}
+
 /* As `orlop issuer rm` does, takes the groups of the issuers that `changes` ends from the roles. Exempt are the roles that
  * the other site has too: in `want`, or with their digest in `base`. */
 static struct err *release_groups(struct node *n, json_t *have, const json_t *want,
@@ -430,6 +444,7 @@ static struct err *follow(struct node *n, const struct bucket *b, const struct s
         if (dry || is_overtaken(ledger, message))
                 return NULL;
         *ret_again = withheld && json_object_size(changes) > 0;
+        TRY(hold_names(n, b, message, want, refused));
         TRY(release_groups(n, have, want, NULL, changes));
         TRY(apply(n, b, changes));
         json_object_foreach (want, key, value)
@@ -599,6 +614,7 @@ struct err *flow__standby_merge(struct node *n, const struct bucket *b,
         }
         if (site_flag(message, "dry"))
                 return NULL;
+        TRY(hold_names(n, b, message, changes, NULL));
         TRY(release_groups(n, have, want, base, changes));
         return apply(n, b, changes);
 }

@@ -1,0 +1,232 @@
+/* flow/site/holders.c: see holders.h. */
+#include "flow/site/holders.h"
+
+#include <stdio.h>
+
+#include "cluster/document.h"
+#include "flow/own/teams.h"
+#include "flow/site/issuers.h"
+
+#define HOLDER_DOC "authn/held:"
+#define NAME_BYTES_MAX 255 /* no user has a longer name */
+
+bool flow_holders_differ(const json_t *a, const json_t *b)
+{
+        if (a == NULL || b == NULL)
+                return false;
+        if (json_is_true(a) || json_is_true(b))
+                return !json_equal(a, b);
+        return flow_issuer_ends(a, b);
+}
+
+static struct str url_of(const json_t *holder)
+{
+        return json_str(json_object_get(holder, "url"));
+}
+
+/* ---- the records ---- */
+
+struct record {
+        struct arena arena;
+        struct str key, body; /* body.p null: there is none */
+        json_t *doc;
+};
+
+static void record_fini(struct record *r)
+{
+        json_decref(r->doc);
+        arena_fini(&r->arena);
+}
+
+#define AUTO_RECORD __attribute__((cleanup(record_fini)))
+
+/* The caller calls record_fini(), also after an error. */
+static struct err *load(struct cluster *c, const char *prefix, const char *kind, struct str name,
+                        struct record *r)
+{
+        r->doc = NULL;
+        arena_init(&r->arena, 512, 0);
+        r->key = str_printf(&r->arena, "%s%s" STR_FMT, prefix, kind, STR_ARG(name));
+        if (r->key.p == NULL)
+                return err_static(ERR_NO_MEMORY);
+        TRY(cluster_doc_get(c, r->key, &r->arena, &r->body));
+        return r->body.p != NULL ? json_parse(r->body, SIZE_MAX, &r->doc) : NULL;
+}
+
+struct collecting {
+        json_t *all;
+        struct str from;
+};
+
+static struct err *collect(void *arg, struct str key, struct str body)
+{
+        const struct collecting *k = arg;
+        AUTO_JSON json_t *doc = NULL;
+        TRY(json_parse(body, SIZE_MAX, &doc));
+        if (k->from.n > 0 && !str_eq(k->from, json_str(json_object_get(doc, "from"))))
+                return NULL;
+        key = str_skip(key, strlen(HOLDER_DOC));
+        return json_object_setn_nocheck(k->all, key.p, key.n, json_object_get(doc, "holder")) == 0
+                       ? NULL
+                       : err_static(ERR_NO_MEMORY);
+}
+
+struct err *flow_holders_get(struct cluster *c, struct str from, json_t **ret)
+{
+        AUTO_JSON json_t *all = json_object();
+        TRY(cluster_doc_each(c, STR(HOLDER_DOC), collect, &(struct collecting){ all, from }));
+        *ret = json_incref(all);
+        return NULL;
+}
+
+static struct err *swap(struct cluster *c, const char *kind, struct str name, const json_t *holder,
+                        struct str from)
+{
+        AUTO_RECORD struct record r;
+        TRY(load(c, HOLDER_DOC, kind, name, &r));
+        struct str source = json_str(json_object_get(r.doc, "from"));
+        bool differs = flow_holders_differ(json_object_get(r.doc, "holder"), holder),
+             decides = r.doc == NULL || (source.n > 0 && str_eq(source, from));
+        if (r.doc != NULL && (decides ? !differs : source.n == 0))
+                return NULL;
+        AUTO_JSON json_t *doc = json_pack(
+                "{s:O, s:o*}", "holder", decides ? holder : json_object_get(r.doc, "holder"),
+                "from", decides && from.n > 0 ? json_stringn(from.p, from.n) : NULL);
+        AUTO_FREE char *text = json_dumps(doc, JSON_COMPACT);
+        return text != NULL ? cluster_doc_swap(c, r.key, r.body, str_of(text))
+                            : err_static(ERR_NO_MEMORY);
+}
+
+struct err *flow_holder_put(struct cluster *c, const char *kind, struct str name,
+                            const json_t *holder, struct str from)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
+        AUTO_JSON json_t *utf8 = json_stringn(name.n > 0 ? name.p : "", name.n);
+        unsigned tries = 0;
+        struct err *e;
+        if (holder == NULL || s->feature_level < FEATURE_LEVEL_8 || utf8 == NULL ||
+            name.n > NAME_BYTES_MAX || str_find(name, '\0') >= 0)
+                return NULL;
+        do
+                e = swap(c, kind, name, holder, from);
+        while (cluster_doc_retry(c, &tries, &e));
+        return e;
+}
+
+struct err *flow_holder_is_fixed(struct cluster *c, struct str user, bool *ret)
+{
+        AUTO_RECORD struct record r;
+        bool prefixed = str_find(user, ':') >= 0;
+        TRY(load(c, HOLDER_DOC, prefixed ? HELD_ISSUER : HELD_USER, str_cut(&user, ':'), &r));
+        *ret = r.doc != NULL && json_object_get(r.doc, "from") == NULL;
+        return NULL;
+}
+
+struct err *flow_holder_excludes(struct cluster *c, const char *kind, struct str name,
+                                 const json_t *who, bool *ret)
+{
+        AUTO_RECORD struct record r;
+        TRY(load(c, HOLDER_DOC, kind, name, &r));
+        *ret = flow_holders_differ(json_object_get(r.doc, "holder"), who);
+        return NULL;
+}
+
+/* ---- new users and issuers ---- */
+
+static struct err *refuse(struct str name, const json_t *holder, struct str release)
+{
+        return err_new(ERR_EXISTS,
+                       "rights that were given to " STR_FMT " of " STR_FMT
+                       " would pass to the wrong people: choose another name, or pass them on "
+                       "with `orlop user release '" STR_FMT "'`",
+                       STR_ARG(name),
+                       STR_ARG(json_is_true(holder) ? STR("local users") : url_of(holder)),
+                       STR_ARG(release));
+}
+
+static struct err *exists(struct cluster *c, const char *prefix, struct str name, bool *ret)
+{
+        AUTO_RECORD struct record r;
+        TRY(load(c, prefix, "", name, &r));
+        *ret = r.doc != NULL;
+        return NULL;
+}
+
+struct err *flow_holders_check_user(struct cluster *c, struct str name)
+{
+        bool user, has_keys, person;
+        TRY(exists(c, USER_DOC, name, &user));
+        TRY(exists(c, "user/", name, &has_keys));
+        TRY(exists(c, PERSON_DOC, name, &person));
+        if (user || has_keys)
+                return NULL;
+        AUTO_RECORD struct record one;
+        TRY(load(c, HOLDER_DOC, HELD_USER, name, &one));
+        if (json_is_object(json_object_get(one.doc, "holder")))
+                return refuse(name, json_object_get(one.doc, "holder"), name);
+        AUTO_RECORD struct record all;
+        TRY(load(c, HOLDER_DOC, HELD_USERS, STR(""), &all));
+        return person && one.doc == NULL && json_is_object(json_object_get(all.doc, "holder"))
+                       ? refuse(name, json_object_get(all.doc, "holder"), STR("*"))
+                       : NULL;
+}
+
+/* Whether the record is about names that start with "ISSUER:". */
+static bool has_prefix(struct str key, struct str issuer)
+{
+        struct str kind = str_cut(&key, ':');
+        if (str_eq(kind, STR("issuer")))
+                return str_eq(key, issuer);
+        return str_find(key, ':') >= 0 && str_eq(str_cut(&key, ':'), issuer);
+}
+
+struct err *flow_holders_check_issuer(struct cluster *c, struct str name, const json_t *issuer)
+{
+        AUTO_JSON json_t *all = NULL;
+        const char *key;
+        json_t *holder;
+        char prefix[NAME_BYTES_MAX + 2], people[sizeof(prefix) + 16];
+        TRY(flow_holders_get(c, STR_NONE, &all));
+        snprintf(prefix, sizeof(prefix), STR_FMT ":", STR_ARG(name));
+        snprintf(people, sizeof(people), "the people %s*", prefix);
+        json_object_foreach (all, key, holder)
+                if (has_prefix(str_of(key), name) && flow_holders_differ(holder, issuer))
+                        return refuse(str_of(people), holder, str_of(prefix));
+        holder = json_object_get(all, HELD_GROUPS);
+        return json_is_true(json_object_get(issuer, "default")) &&
+                               flow_holders_differ(holder, issuer)
+                       ? refuse(STR("the groups without a prefix"), holder, STR("*"))
+                       : NULL;
+}
+
+static bool is_meant(struct str key, const json_t *holder, struct str what)
+{
+        if (str_eq(what, STR("*")))
+                return str_find(key, ':') < 0;
+        if (str_ends(what, STR(":")) && has_prefix(key, (struct str){ what.p, what.n - 1 }))
+                return true;
+        return str_eq(url_of(holder), what) ||
+               (str_starts(key, STR(HELD_USER)) && str_eq(str_skip(key, strlen(HELD_USER)), what));
+}
+
+struct err *flow_holders_release(struct cluster *c, struct str what)
+{
+        AUTO_JSON json_t *all = NULL;
+        const char *key;
+        json_t *holder;
+        bool found = false;
+        TRY(flow_holders_get(c, STR_NONE, &all));
+        json_object_foreach (all, key, holder) {
+                char whole[sizeof(HOLDER_DOC HELD_ISSUER) + NAME_BYTES_MAX];
+                if (what.n == 0 || !is_meant(str_of(key), holder, what))
+                        continue;
+                snprintf(whole, sizeof(whole), HOLDER_DOC "%s", key);
+                TRY(cluster_doc_put(c, str_of(whole), STR_NONE));
+                found = true;
+        }
+        return found ? NULL
+                     : err_new(ERR_NOT_FOUND,
+                               "\"" STR_FMT "\" is not reserved: expected NAME, ISSUER:, a "
+                               "provider's URL or *",
+                               STR_ARG(what));
+}
