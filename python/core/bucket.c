@@ -549,6 +549,36 @@ static PyObject *bucket_remove(PyObject *self, PyObject *args)
         return none_or(code, &e);
 }
 
+/* put_if(object, etag, read, rewind, length); etag None: the object must be absent */
+static PyObject *bucket_put_if(PyObject *self, PyObject *args)
+{
+        struct core_bucket *b = (struct core_bucket *)self;
+        const char *object, *etag;
+        struct orlop_error e;
+        enum orlop_code code;
+        struct body file;
+        long long length;
+        if (!PyArg_ParseTuple(args, "yzOOL:put_if", &object, &etag, &file.read, &file.rewind,
+                              &length))
+                return NULL;
+        const struct orlop_source body = { length, body_read, body_rewind, &file };
+        WAITING(code = orlop_put_if(b->h, &b->b, object, etag, &body, NULL, NULL, &e));
+        return none_or(code, &e);
+}
+
+/* remove_if(object, etag) */
+static PyObject *bucket_remove_if(PyObject *self, PyObject *args)
+{
+        struct core_bucket *b = (struct core_bucket *)self;
+        const char *object, *etag;
+        struct orlop_error e;
+        enum orlop_code code;
+        if (!PyArg_ParseTuple(args, "ys:remove_if", &object, &etag))
+                return NULL;
+        WAITING(code = orlop_remove_if(b->h, &b->b, object, etag, &e));
+        return none_or(code, &e);
+}
+
 /* rename(object, to) */
 static PyObject *bucket_rename(PyObject *self, PyObject *args)
 {
@@ -665,6 +695,8 @@ static PyMethodDef methods[] = {
         { "put_from", bucket_put_from, METH_VARARGS,
           "put_from(object, read, rewind, length, metadata)" },
         { "send", bucket_send, METH_VARARGS, "send(path, query, read, rewind, length)" },
+        { "put_if", bucket_put_if, METH_VARARGS, "put_if(object, etag, read, rewind, length)" },
+        { "remove_if", bucket_remove_if, METH_VARARGS, "remove_if(object, etag)" },
         { "remove", bucket_remove, METH_VARARGS, "remove(object)" },
         { "rename", bucket_rename, METH_VARARGS, "rename(object, to)" },
         { "copy", bucket_copy, METH_VARARGS, "copy(object, bucket, to)" },

@@ -55,10 +55,14 @@ def _address(bucket: Bucket, name: str, query: dict[str, str]) -> tuple[str, str
     return f"/v1/objects/{bucket_name}/{quote(_raw(name))}", urlencode(query)
 
 
-def replace_if(bucket: Bucket, name: str, etag: str | None, file: Any) -> bool:
+def quoted(etag: str) -> str:
+    return '"' + etag.strip('"') + '"'
+
+
+def replace_if(bucket: Bucket, name: str, etag: str | None, file: Any) -> None:
     """Stores a seekable file if the object still has this ETag, or is absent (None). Otherwise it raises Changed.
 
-    False: nothing was stored, because the cluster is below feature level 8. docs/design/mount.md describes the request."""
+    docs/design/mount.md describes the requests."""
     size = file.seek(0, io.SEEK_END)
     header = io.BytesIO(struct.pack("<QQ", 0, size) if size else b"")
 
@@ -72,17 +76,21 @@ def replace_if(bucket: Bucket, name: str, etag: str | None, file: Any) -> bool:
         file.seek(0)
 
     rewind()
-    condition = "absent" if etag is None else '"' + etag.strip('"') + '"'
-    edit = {"append_type": "edit", "edit-if": condition, "edit-keep": "0", "edit-size": str(size)}
+    etag = None if etag is None else quoted(etag)
+    edit = {"append_type": "edit", "edit-if": etag or "absent", "edit-keep": "0", "edit-size": str(size)}
     try:
-        bucket._core.send(*_address(bucket, name, edit), read, rewind, len(header.getvalue()) + size)
+        try:
+            bucket._core.send(*_address(bucket, name, edit), read, rewind, len(header.getvalue()) + size)
+        except Error as e:
+            if e.status not in (400, 501):  # below feature level 8
+                raise
+            header = io.BytesIO()
+            rewind()
+            bucket._core.put_if(_raw(name), etag, read, rewind, size)
     except Error as e:
         if e.status == 412:
             raise Changed(f"{bucket.uri}/{name} was not stored: another client has written or deleted it") from None
-        if e.status not in (400, 501):
-            raise
-        return False
-    return True
+        raise
 
 
 class _Parts:

@@ -453,15 +453,22 @@ class OrlopFileSystem(AbstractFileSystem):
     def rm_file(self, path: str) -> None:
         self._rm(path)
 
-    def _remove(self, plan: Plan, paths: Sequence[str]) -> None:
-        """Deletes the files, and then the markers of the folders that have become empty, and such buckets."""
+    def _files(self, plan: Plan, paths: Sequence[str]) -> dict[str, list[str]]:
+        """The names of those paths that are files, by bucket."""
         names: dict[str, list[str]] = {}
         for p in paths:
             if plan.kind(p) == "file":
                 bucket, name = self._split(p)
                 names.setdefault(bucket, []).append(name)
-        for bucket, some in names.items():
-            _fs_bulk.delete(self._bucket(bucket), some)
+        return names
+
+    def _remove(self, plan: Plan, paths: Sequence[str]) -> None:
+        for bucket, names in self._files(plan, paths).items():
+            _fs_bulk.delete(self._bucket(bucket), names)
+        self._remove_folders(plan, paths)
+
+    def _remove_folders(self, plan: Plan, paths: Sequence[str]) -> None:
+        """Deletes the markers of the folders that have become empty, and such buckets."""
         for p in sorted(paths, reverse=True):
             if p in plan.marked or plan.isdir(p) or not self._split(p)[1]:
                 self.rmdir(p)
@@ -502,11 +509,16 @@ class OrlopFileSystem(AbstractFileSystem):
         files = {source for source in sources - plan.marked if plan.kind(source) == "file"}
         renamed = each(lambda pair: pair[0] in files and self._rename(*pair), pairs)
         pairs = [pair for pair, done in zip(pairs, renamed, strict=True) if not done]
+        leaving = [source for source, _ in pairs if source not in taken]
+        versions = [_fs_bulk.Versions(self._bucket(b), names) for b, names in self._files(plan, leaving).items()]
         each(lambda pair: self._copy_planned(plan, *pair), pairs)
-        self._remove(plan, [source for source, _ in pairs if source not in taken])
+        changed = [uri for some in versions for uri in some.delete()]
+        if changed:
+            raise Changed(f"another client has written these sources during the move, so they remain: {', '.join(changed)}")
+        self._remove_folders(plan, leaving)
 
     def _rename(self, source: str, to: str) -> bool:
-        """Unlike a copy and a delete, a rename spares another client's write to the source. False: it cannot be used."""
+        """False: a rename cannot be used."""
         (bucket, name), (other, new) = self._split(source), self._split(to)
         if bucket != other or not new:
             return False
@@ -517,7 +529,7 @@ class OrlopFileSystem(AbstractFileSystem):
             if name in b or new not in b:
                 b.rename(name, new)
         except Error as e:
-            if e.status not in (400, 403, 501):  # no right to rename, or an older server
+            if e.status not in (400, 403):  # no right to rename, or an older server
                 raise
             return False
         return True
@@ -744,8 +756,10 @@ class _Writer(SpooledTemporaryFile):  # type: ignore[type-arg]
         if self.closed:
             return
         try:
-            if self._opened_as == "wb" or not _streams.replace_if(self._bucket, self._name, self._etag, self):
+            if self._opened_as == "wb":
                 _streams.upload(self._bucket, self._name, self._copy_to)
+            else:
+                _streams.replace_if(self._bucket, self._name, self._etag, self)
         except Changed:
             if self._opened_as == "xb":
                 raise FileExistsError(f"{self._bucket.uri}/{self._name}") from None

@@ -9,6 +9,7 @@ import subprocess
 import sys
 import urllib.error
 import urllib.request
+from collections.abc import Iterator
 
 import fsspec
 import pytest
@@ -25,7 +26,8 @@ from fsspec.tests.abstract import (
 
 import orlop
 import orlop.torch
-from lib.orlop import ROOT, Node, free_port
+from lib.interleave import relayed
+from lib.orlop import BINARY, ROOT, Node, free_port
 from orlop.fs import OrlopFileSystem
 
 
@@ -321,17 +323,48 @@ def test_another_writer_is_not_erased(fs: OrlopFileSystem, size: int) -> None:
     fs.rm("fs/race", recursive=True)
 
 
-def test_a_move_spares_a_later_write(fs: OrlopFileSystem, monkeypatch: pytest.MonkeyPatch) -> None:
-    remove = fs._remove
+@pytest.fixture(params=["current", "released"])
+def any_node(request: pytest.FixtureRequest) -> Iterator[Node]:
+    binary = BINARY
+    if request.param == "released":
+        binary = subprocess.check_output([ROOT / "tests/released/build", "fbb526d"], text=True).strip()
+    with Node(binary=binary) as node:
+        for bucket in "one", "two":
+            node.wire().create_bucket(bucket)
+        yield node
 
-    def write_and_remove(*args: object) -> None:
-        fs.pipe_file("fs/spared/a", b"theirs")
-        remove(*args)
 
-    fs.pipe_file("fs/spared/a", b"mine")
-    monkeypatch.setattr(fs, "_remove", write_and_remove)
-    fs.mv("fs/spared/a", "fs/spared/b")
-    assert fs.cat("fs/spared/*") == {"fs/spared/a": b"theirs", "fs/spared/b": b"mine"}
+@pytest.mark.parametrize("count", [1, 30])
+def test_a_move_spares_a_later_write(any_node: Node, count: int) -> None:
+    wire, names = any_node.wire(), [f"d/a+b {i}&" for i in range(count)]
+    with relayed(any_node.port) as (url, events):
+        fs = OrlopFileSystem(endpoint=url)
+        fs.pipe({f"one/{name}": b"mine" for name in names})
+        events.append((b"delete", "before", lambda: wire.put("one", names[0], b"ours")))
+        with pytest.raises(orlop.Changed, match=re.escape(f"ais://one/{names[0]}")):
+            fs.mv("one/d", "two/d", recursive=True)
+        assert wire.names("one") == names[:1] and fs.cat_file(f"one/{names[0]}") == b"ours"
+        assert fs.cat("two/d", recursive=True) == {f"two/{name}": b"mine" for name in names}
+        if count > 1:
+            events.append((b"delete-if", "before", lambda: None))
+        fs.mv("two/d", "one/e", recursive=True)
+        assert (wire.names("two"), len(fs.find("one/e")), len(events)) == ([], count, count > 1)
+        events.clear()
+
+
+def test_a_late_writer_is_not_erased(any_node: Node) -> None:
+    with relayed(any_node.port) as (url, events):
+        fs = OrlopFileSystem(endpoint=url)
+        for mode, error, body in ("xb", FileExistsError, b"<mine>"), ("ab", orlop.Changed, b"theirs<mine>"):
+            f = fs.open("one/o", mode)
+            f.write(b"<mine>")
+            events.append((body, "before", lambda: any_node.wire().put("one", "o", b"theirs")))
+            with pytest.raises(error):
+                f.close()
+        for path, mode in ("one/o", "ab"), ("one/p", "xb"):
+            with fs.open(path, mode) as f:
+                f.write(b"+")
+        assert fs.cat(["one/o", "one/p"]) == {"one/o": b"theirs+", "one/p": b"+"}
 
 
 def test_markers_are_folders(node, fs, tmp_path):

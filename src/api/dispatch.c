@@ -183,10 +183,13 @@ static struct err *permit(struct api_req *r, const struct api_route *row)
 /* What it counts as. */
 static enum api_op op_of(struct api_req *r, const struct api_route *row)
 {
+        if (row->action != NULL && strcmp(row->action, "delete-if") == 0)
+                return API_OP_DELETE;
         if (row->action != NULL)
                 return strcmp(row->action, "rename-obj") == 0 ? API_OP_RENAME : API_OP_NONE;
         struct str type = api_param(r, "append_type");
-        return type.n > 0 && !str_eq(type, STR("edit")) ? API_OP_APPEND : api__op_of_method(r->rq->method);
+        bool appends = type.n > 0 && !str_eq(type, STR("edit")) && !str_eq(type, STR("replace"));
+        return appends ? API_OP_APPEND : api__op_of_method(r->rq->method);
 }
 
 struct err *api__dispatch(struct api_req *r)

@@ -100,6 +100,7 @@ struct err *backends_new(const struct backend_options *o, struct backends **ret)
                 return err_static(ERR_NO_MEMORY);
         arena_init(&be->arena, 1024, 0);
         mutex_init(&be->pace_lock, "pace", RANK_LEAF);
+        mutex_init(&be->probes_lock, "probes", RANK_LEAF);
         for (size_t i = 0; i < ARRAY_LEN(be->outages); i++)
                 be->outages[i].be = be;
         struct err *e = start(be, o);
@@ -126,6 +127,7 @@ void backends_free(struct backends *be)
         hf_free(be->hf);
         clusters_free(be->clusters);
         mutex_fini(&be->pace_lock);
+        mutex_fini(&be->probes_lock);
         arena_fini(&be->arena);
         free(be);
 }
@@ -304,55 +306,10 @@ struct err *backend_check_writable(const struct bck *b)
         return err_new(ERR_UNSUPPORTED, "%s is read-only: its files can be evicted, but not written or deleted", bck_text(b, text));
 }
 
-struct err *backend__check_condition(struct backends *be, const struct bucket *b, struct str name, const struct cloud_condition *x)
+struct err *backend__remove(struct backends *be, const struct bucket *b, struct str name,
+                            struct cloud_condition *x)
 {
-        AUTO_ARENA struct arena a = { .chunks = NULL };
-        struct backend_object now;
-        if (x->wanted.kind == BACKEND_IF_ANY)
-                return NULL;
-        arena_init(&a, 4096, 0);
-        struct err *e = backend_head(be, b, name, &a, &now);
-        if (err_code(e) != ERR_NOT_FOUND)
-                TRY(e);
-        bool holds = x->wanted.kind == BACKEND_IF_ABSENT
-                             ? e != NULL
-                             : e == NULL && str_eq(now.etag, x->wanted.object.etag);
-        err_free(e);
-        return holds ? NULL : err_static(ERR_PRECONDITION);
-}
-
-bool backend__adapt_condition(struct backends *be, const struct bucket *b, struct str name, struct cloud_condition *x, struct err **e)
-{
-        /* Ceph and DigitalOcean compare the quotes too. Other stores require them. */
-        bool unquote = err_code(*e) == ERR_PRECONDITION && b->bck.provider == PROVIDER_AWS &&
-                       x->wanted.kind == BACKEND_IF_SAME && !x->unquoted;
-        if (*e == NULL || x->wanted.kind == BACKEND_IF_ANY || !(unquote || x->unsupported))
-                return false;
-        err_free(*e);
-        *e = backend__check_condition(be, b, name, x);
-        x->unquoted = true;
-        if (*e == NULL && x->unsupported)
-                x->wanted.kind = BACKEND_IF_ANY;
-        return *e == NULL;
-}
-
-struct err *backend_delete(struct backends *be, const struct bucket *b, struct str name)
-{
-        return backend_delete_if(be, b, name, &(struct backend_condition){ .kind = BACKEND_IF_ANY });
-}
-
-struct err *backend_delete_if(struct backends *be, const struct bucket *b, struct str name, const struct backend_condition *condition)
-{
-        struct cloud_condition x = { .wanted = *condition };
-        struct err *e;
-        TRY(backend_check_writable(&b->bck));
-        do
-                e = understood(backend__ops_of(&b->bck)->remove(be, b, name, &x));
-        while (backend__adapt_condition(be, b, name, &x, &e));
-        if (err_code(e) != ERR_NOT_FOUND)
-                return e;
-        err_free(e);
-        return NULL;
+        return understood(backend__ops_of(&b->bck)->remove(be, b, name, x));
 }
 
 struct err *backend_set_custom(struct backends *be, const struct bucket *b, struct str name, const struct backend_object *now, struct str custom, bool merge)

@@ -1,8 +1,9 @@
 /* backend/condition.h: writes and deletes that the cloud refuses if another program has changed the object.
  *
- * Attached clusters and some S3-compatible stores have no such conditions. There the object is only compared shortly
- * before the change. Threads and errors are those of backend.h.
- * PRECONDITION: the condition does not hold, and nothing was changed. */
+ * AIStore, older Orlop clusters and some S3-compatible stores cannot enforce conditions. There the object is only
+ * compared shortly before the change. Threads and errors are those of backend.h.
+ * PRECONDITION: the condition does not hold, and nothing was changed.
+ * NOT_IMPLEMENTED: the bucket validates its reads, so other programs write to it, and the store is one of those. */
 #ifndef ORLOP_BACKEND_CONDITION_H
 #define ORLOP_BACKEND_CONDITION_H
 
@@ -23,5 +24,8 @@ MUST_CHECK struct err *backend_put_begin_if(struct backends *be, const struct bu
 MUST_CHECK struct err *backend_delete_if(struct backends *be, const struct bucket *b,
                                          struct str name,
                                          const struct backend_condition *condition);
+/* Whether backend_delete_if() would accept a condition. For a caller that changes something else first. */
+MUST_CHECK struct err *backend_check_delete_if(struct backends *be, const struct bucket *b,
+                                               struct str name);
 
 #endif

@@ -69,7 +69,10 @@ struct err *backend_put_begin_if(struct backends *be, const struct bucket *b, st
         p->about = about;
         p->condition.wanted = *condition;
         arena_init(&p->arena, 4096, 0);
-        struct err *e = p->ops->describe(p);
+        enum cloud_step step = source->size > ONE_REQUEST ? CLOUD_COMPLETE : CLOUD_PUT;
+        struct err *e = backend__admit_condition(be, b, name, step, &p->condition);
+        if (e == NULL)
+                e = p->ops->describe(p);
         if (e == NULL && source->size > ONE_REQUEST)
                 e = upload(p);
         if (e == NULL && source->size > ONE_REQUEST) /* that took long, and some stores ignore the commit's condition */

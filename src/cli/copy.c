@@ -212,13 +212,28 @@ static void note(struct download *d, int code)
                 atomic_compare_exchange_strong(&d->work.worst, &none, code);
 }
 
-static int remove_source(struct download *d, const char *object)
+/* A move notes the version of its source before it copies, and deletes only that version. */
+static int note_source(struct download *d, const char *object, struct orlop_info *ret)
 {
         struct orlop_error e;
         char uri[ORLOP_OBJECT_MAX + 256];
-        if (orlop_remove(d->cli->h, &d->from.bucket, object, &e) && e.code != ORLOP_NOT_FOUND)
-                return cli__fail(&e, "remove %s", orlop_uri_text(&d->from.bucket, object, uri, sizeof(uri)));
-        return CLI_OK;
+        if (!d->t.remove || !orlop_head(d->cli->h, &d->from.bucket, object, ret, &e))
+                return CLI_OK;
+        return cli__fail(&e, "move %s", orlop_uri_text(&d->from.bucket, object, uri, sizeof(uri)));
+}
+
+static int remove_source(struct download *d, const char *object, const struct orlop_info *copied)
+{
+        struct orlop_error e;
+        char uri[ORLOP_OBJECT_MAX + 256];
+        if (!orlop_remove_if(d->cli->h, &d->from.bucket, object, copied->etag, &e) ||
+            e.code == ORLOP_NOT_FOUND)
+                return CLI_OK;
+        orlop_uri_text(&d->from.bucket, object, uri, sizeof(uri));
+        if (e.status != 412)
+                return cli__fail(&e, "remove %s", uri);
+        cli__error("%s was not deleted, because it changed during the move", uri);
+        return CLI_FAILED;
 }
 
 static int download_item(struct cli_work *w, struct cli_item *item)
@@ -226,8 +241,23 @@ static int download_item(struct cli_work *w, struct cli_item *item)
         struct download *d = w->arg;
         if (cli__interrupted())
                 return CLI_INTERRUPTED;
-        int code = cli__get_file(w, d->options, &d->from.bucket, item->from, item->to);
-        return !code && d->t.remove ? count_removal(w, remove_source(d, item->from)) : code;
+        struct orlop_info source;
+        int code = note_source(d, item->from, &source);
+        if (code) {
+                cli__work_done(w, false, clock_mono_ns());
+                return code;
+        }
+        code = cli__get_file(w, d->options, &d->from.bucket, item->from, item->to);
+        return !code && d->t.remove ? count_removal(w, remove_source(d, item->from, &source)) : code;
+}
+
+static int download_to_stdout(struct download *d, const struct orlop_get_options *o)
+{
+        struct orlop_info source;
+        int code = note_source(d, d->from.object, &source);
+        if (!code)
+                code = cli__get_stdout(&d->work, o, &d->from.bucket, d->from.object);
+        return !code && d->t.remove ? remove_source(d, d->from.object, &source) : code;
 }
 
 static bool found_entry(void *arg, const struct orlop_entry *e)
@@ -253,7 +283,12 @@ static int make_folder(struct download *d, const struct orlop_entry *e, const ch
                                                 "\"%s\" has a folder's name and %" PRIu64 " bytes",
                                                 e->name, e->size)
                                       : file_mkdir_all(path, 0777);
-        int code = bad ? cli__fail_err(bad) : d->t.remove ? remove_source(d, e->name) : CLI_OK;
+        struct orlop_info marker = { .size = 0 };
+        int code = bad ? cli__fail_err(bad) : note_source(d, e->name, &marker);
+        if (!code && marker.size > 0)
+                code = cli__fail_err(err_new(ERR_CONFLICT, "\"%s\" is no longer empty", e->name));
+        if (!code && d->t.remove)
+                code = remove_source(d, e->name, &marker);
         cli__work_done(&d->work, code == CLI_OK, start);
         return code;
 }
@@ -484,9 +519,7 @@ static int download(struct cli *c, const struct transfer *t, const char *uri, co
         if (to_stdout && c->dry) {
                 would(&d->work, t, uri, dest);
         } else if (to_stdout) {
-                code = cli__get_stdout(&d->work, &o, &d->from.bucket, d->from.object);
-                if (!code && t->remove)
-                        code = remove_source(d, d->from.object);
+                code = download_to_stdout(d, &o);
         } else {
                 code = recursive ? list_into(d) : download_one(d, &o, dest);
         }
@@ -551,13 +584,17 @@ static int remote_copy(struct remote *r, const char *from, const char *to, uint6
                 return orlop_rename(r->from.cli->h, b, from, to, &e) ? cli__fail(&e, "move %s", uri) :
                                                                        cli__put_metadata(r->from.cli, &r->how, b, to);
         }
-        int code = cli__copy_object(&r->from.work, b, from, &r->to.bucket, to, bytes);
+        struct orlop_info source;
+        int code = note_source(&r->from, from, &source);
+        if (code)
+                return code;
+        code = cli__copy_object(&r->from.work, b, from, &r->to.bucket, to, bytes);
         bool copied = !code || code == CLI_PARTIAL;
         if (copied && cli__put_metadata(r->from.cli, &r->how, &r->to.bucket, to))
                 code = CLI_FAILED;
         if (copied && code && r->from.t.remove)
                 cli__error("%s was not deleted, because its copy is incomplete", uri);
-        return !code && r->from.t.remove ? remove_source(&r->from, from) : code;
+        return !code && r->from.t.remove ? remove_source(&r->from, from, &source) : code;
 }
 
 static int remote_item(struct cli_work *w, struct cli_item *item)

@@ -267,6 +267,19 @@ enum orlop_code orlop_head(struct orlop *h, const struct orlop_bucket *b, const 
                            struct orlop_error *ret_error);
 /* Removes an object; NOT_FOUND if absent. */
 enum orlop_code orlop_remove(struct orlop *h, const struct orlop_bucket *b, const char *object, struct orlop_error *ret_error);
+/* The next two calls change an object only if it still has `etag`, from orlop_head(). Otherwise they return CONFLICT with
+ * the status 412. A cluster of an earlier release requires that its S3 API accepts the handle's token, if any.
+ * UNSUPPORTED: the cluster, or the store behind it, cannot enforce the condition. */
+
+/* Like orlop_put(), but not repeated after a lost response. A null `etag` requires that the object is absent. `custom` is as
+ * in orlop_put_options. ret_info may be null; it has only the size if the object was replaced again at once. */
+enum orlop_code orlop_put_if(struct orlop *h, const struct orlop_bucket *b, const char *object,
+                             const char *etag, const struct orlop_source *body,
+                             const char *const *custom, struct orlop_info *ret_info,
+                             struct orlop_error *ret_error);
+/* Like orlop_remove(). */
+enum orlop_code orlop_remove_if(struct orlop *h, const struct orlop_bucket *b, const char *object,
+                                const char *etag, struct orlop_error *ret_error);
 /* Renames an object within its bucket. */
 enum orlop_code orlop_rename(struct orlop *h, const struct orlop_bucket *b, const char *from, const char *to, struct orlop_error *ret_error);
 /* Copies inside the cluster. */

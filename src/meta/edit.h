@@ -7,8 +7,9 @@
 #include "base/err.h"
 #include "base/str.h"
 
-#define EDIT_ABSENT "absent"          /* the condition that no object has the name */
-#define FILE_MTIME "x-amz-meta-mtime" /* as in rclone and s3fs */
+#define EDIT_ABSENT "absent"            /* the condition that no object has the name */
+#define EDIT_UNKNOWN_ETAG "\"unknown\"" /* in a response: the object has changed again */
+#define FILE_MTIME "x-amz-meta-mtime"   /* as in rclone and s3fs */
 #define FILE_LINK "x-amz-meta-orlop-link"
 
 /* Whether a metadata key describes the data, so that new data must not inherit it. */

@@ -122,8 +122,9 @@ static int rename_once(struct renaming *x, struct backoff *away)
                                                    to_is, &result, &why));
         while (mount__again(m, away, &error));
         x->etag = mount__facts_at(&result, x->to).etag;
-        if (error == ENOTSUP && (x->keep || !to_is))
-                return EXDEV; /* then mv copies */
+        if (error ==
+            ENOTSUP) /* not EXDEV, after which mv would copy, and delete without a condition */
+                mount__say(m, "%s was not renamed: %s", x->from, why.message);
         if (error != EBUSY || why.status != 412)
                 return error;
         error = x->keep ? mount__head(m, x->to, &now, NULL) : 0;
@@ -296,7 +297,7 @@ static int rename_folder(const struct claim *from, const struct claim *to)
         mount__say(m, "%s was renamed to %s only in part (%s): move the remaining files", x.from,
                    x.to, strerror(x.error));
         /* Programs take these errors to mean that nothing has moved. */
-        return x.error == EEXIST || x.error == ENOENT || x.error == EXDEV ? EIO : x.error;
+        return x.error == EEXIST || x.error == ENOENT ? EIO : x.error;
 }
 
 /* ---- the operation ---- */

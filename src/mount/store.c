@@ -13,6 +13,7 @@
 /* The last append of each recent mount, as "MOUNT.DRAFT.SIZE". It keeps an append whose response was lost from being repeated. */
 #define APPENDS "orlop-appends"
 #define APPENDS_TEXT 1000
+#define AS_HEADER "x-amz-meta-" /* before APPENDS, where S3 has to carry it */
 #define CONFLICTS_NS (60 * NS_PER_SEC)
 #define STEP ((size_t)1 << 20)
 
@@ -48,14 +49,37 @@ static int put(struct storing *s, int fd, uint64_t size)
         return error;
 }
 
-/* Applies an edit here, for a server that cannot. The check of the version and the write are two steps then. */
+/* Stores the whole result of an edit, on the edit's condition. */
+static int put_if(struct storing *s, int fd, const struct client_edit *edit)
+{
+        struct mount *m = s->file->m;
+        struct body body = { .fd = fd, .ranges = &(struct byte_range){ 0, edit->size }, .n = 1 };
+        char appends[sizeof(AS_HEADER) + APPENDS_TEXT];
+        const char *custom[] = { s->custom[0], s->custom[1], NULL };
+        const char *etag = strcmp(edit->condition, EDIT_ABSENT) != 0 ? edit->condition : NULL;
+        struct orlop_info info;
+        snprintf(appends, sizeof(appends), AS_HEADER "%s", s->appends);
+        if (custom[1] == s->appends)
+                custom[1] = appends;
+        int error = mount__body_prepare(&body);
+        if (!error)
+                error = mount__errno(orlop_put_if(m->h, &m->o.bucket, s->path, etag, &body.source,
+                                                  custom, &info, &s->why));
+        if (error)
+                return error;
+        s->result = mount__facts_at(&info, s->path);
+        s->result.unmatched = !info.etag[0] && !info.cksum_value[0];
+        return 0;
+}
+
+/* Applies an edit here, for a server that cannot. */
 static int rewrite(struct storing *s, const struct facts *old, const struct client_edit *edit,
                    const struct body *changes)
 {
         AUTO_FD int fd = -1;
         AUTO_FREE char *p = malloc(STEP);
         if (edit->keep == 0 && changes->shift == 0)
-                return put(s, changes->fd, edit->size);
+                return put_if(s, changes->fd, edit);
         int error = p ? mount__download(s->file->m, s->path, old, edit->keep, NULL, &fd) : ENOMEM;
         for (size_t i = 0; i < changes->n; i++)
                 for (uint64_t at = changes->ranges[i].start; !error && at < changes->ranges[i].end;
@@ -68,7 +92,7 @@ static int rewrite(struct storing *s, const struct facts *old, const struct clie
                 }
         if (error)
                 return error == ESTALE ? EAGAIN : error;
-        return put(s, fd, edit->size);
+        return put_if(s, fd, edit);
 }
 
 /* EAGAIN: the object is no longer `old`. */
@@ -85,8 +109,8 @@ static int send_edit(struct storing *s, const struct facts *old, const struct cl
                 error = mount__errno(client_edit(m->h, &m->o.bucket, s->path, edit,
                                                  &changes->source, &info, &s->why));
         if (error == ENOTSUP && !m->can_edit)
-                return rewrite(s, old, edit, changes);
-        if (!error)
+                error = rewrite(s, old, edit, changes);
+        else if (!error)
                 s->result = mount__facts_at(&info, s->path);
         return error == EBUSY && s->why.status == 412 ? EAGAIN : error;
 }
@@ -112,6 +136,12 @@ static uint64_t record_append(struct storing *s, const char *old)
         }
         s->custom[1] = f->inode->size > 0 ? s->appends : NULL;
         return from;
+}
+
+static const char *appends_of(const struct orlop_info *info)
+{
+        const char *list = mount__custom(info, APPENDS);
+        return list[0] ? list : mount__custom(info, AS_HEADER APPENDS);
 }
 
 static int edit_once(struct storing *s)
@@ -144,9 +174,8 @@ static int edit_once(struct storing *s)
                          STR("another client has written or deleted it since it was opened"));
                 return d->intent == DRAFT_CREATES ? EEXIST : ESTALE;
         }
-        const struct byte_range tail = {
-                record_append(s, exists ? mount__custom(&info, APPENDS) : ""), f->inode->size
-        };
+        const struct byte_range tail = { record_append(s, exists ? appends_of(&info) : ""),
+                                         f->inode->size };
         changes.ranges = &tail;
         changes.n = tail.end > tail.start;
         changes.shift = (int64_t)now.size - (int64_t)tail.start;
@@ -155,7 +184,7 @@ static int edit_once(struct storing *s)
         s->result = now;
         if (changes.n > 0 || !exists)
                 error = send_edit(s, &now, &edit, &changes);
-        s->result.unmatched = !same && (now.size > 0 || tail.start > 0);
+        s->result.unmatched |= !same && (now.size > 0 || tail.start > 0);
         return error;
 }
 

@@ -3,7 +3,8 @@ those keys alone. Signatures are checked against tests/lib/signer.py.
 
 Modes: "region", that of all buckets; "empty", so many empty pages before each page of a listing, as after many delete markers;
 "order" of listings; "transcode", as R2 and Google do with gzip; "requester pays"; "throttle", a function that says whether
-a GET is refused with SlowDown; "conditions" of changes: "unquoted" as in Ceph, "refused" or "ignored"."""
+a GET is refused with SlowDown; "conditions" of changes: "unquoted" as in Ceph, "refused", "ignored",
+or "writes only" as in MinIO."""
 
 import gzip
 import hashlib
@@ -127,7 +128,7 @@ class Aws(Request):
         mode = self.cloud.modes.get("conditions")
         if mode == "refused":
             raise Refused(501, "NotImplemented")
-        if mode != "ignored":
+        if mode != "ignored" and (mode, self.command) != ("writes only", "DELETE"):
             if old is None and "If-Match" in self.headers:
                 raise Refused(404, "NoSuchKey")
             self.check_condition(old, "" if mode == "unquoted" else '"', "PreconditionFailed")

@@ -11,6 +11,7 @@
 #include "meta/edit.h"
 
 #define RESULT_MAX ((uint64_t)5 << 40)
+#define DELETE_TRIES 4u
 
 struct editing {
         struct flow_edit edit;
@@ -39,13 +40,16 @@ void api__written_etag(struct api_req *r, const struct obj_meta *m)
 void api__completed_etag(struct api_req *r, struct stamp stamp)
 {
         struct obj_meta m;
-        if (api_param(r, "edit-if").n == 0)
+        if (api_param(r, "edit-if").n == 0 && http_req_header(r->rq, STR("Orlop-Edit")).n == 0)
                 return;
-        AUTO_ERR struct err *e = flow_head(r->node, r->bucket, r->object, r->arena, &m);
-        if (!e && stamp_cmp(m.stamp, stamp) == 0)
-                api__written_etag(r, &m);
-        else
-                http_resp_header(r->rs, "Etag", STR("\"unknown\""));
+        AUTO_ERR struct err *e = flow_head_anywhere(r->node, r->bucket, r->object, r->arena, &m);
+        if (e != NULL || stamp_cmp(m.stamp, stamp) != 0) {
+                http_resp_header(r->rs, "Etag", STR(EDIT_UNKNOWN_ETAG));
+                return;
+        }
+        m = flow_plain_meta(&m);
+        api__object_headers(&m, &r->rs->head);
+        api__written_etag(r, &m);
 }
 
 static bool creates(const struct api_req *r)
@@ -152,16 +156,67 @@ struct err *api__object_edit(struct api_req *r)
         return e != NULL ? end(r, x, e) : api__body_take(r, take, end, x);
 }
 
+/* ---- whole objects ---- */
+
+/* The condition that the object is still the one with this ETag. NOT_FOUND, PRECONDITION. */
+static struct err *etag_condition(struct api_req *r, struct str name, struct str etag,
+                                  struct obj_cond *ret)
+{
+        struct obj_meta m;
+        TRY(flow_head_for_change(r->node, r->bucket, name, r->arena, &m));
+        *ret = flow_unchanged(r->bucket, &m);
+        m = flow_plain_meta(&m);
+        if (str_eq(api__object_etag(r, &m), etag))
+                return NULL;
+        /* Or a HEAD would keep giving the ETag of a stale cached copy. Only the owner can drop it. */
+        err_free(flow_refresh(r->node, r->bucket, name));
+        return err_new(ERR_PRECONDITION, "the ETag of " STR_FMT " differs from the condition",
+                       STR_ARG(name));
+}
+
+struct err *api__replace_condition(struct api_req *r, struct obj_cond *ret)
+{
+        *ret = (struct obj_cond){ .kind = COND_ABSENT };
+        if (creates(r))
+                return NULL;
+        if (!str_starts(api_param(r, "edit-if"), STR("\"")))
+                return err_new(ERR_INVALID, "edit-if must be \"absent\" or an ETag in quotes");
+        struct err *e = etag_condition(r, r->object, api_param(r, "edit-if"), ret);
+        if (err_code(e) == ERR_NOT_FOUND)
+                return err_recode(e, ERR_PRECONDITION, "the object to replace was deleted");
+        return e;
+}
+
 struct err *api__edit_completion(struct api_req *r, struct flow_put_options *ret)
 {
-        *ret = (struct flow_put_options){ .cond.kind = creates(r) ? COND_ABSENT : COND_NONE };
+        *ret = (struct flow_put_options){ .cond.kind = COND_NONE };
         if (api_param(r, "edit-if").p == NULL)
                 return NULL;
         TRY(check_level(r));
-        if (!creates(r) && !str_eq(api_param(r, "edit-if"), STR("any")))
-                return err_new(ERR_INVALID,
-                               "edit-if of a completion must be \"absent\" or \"any\"");
+        if (!str_eq(api_param(r, "edit-if"), STR("any")))
+                TRY(api__replace_condition(r, &ret->cond));
         return api__custom_headers(r, &ret->has_custom, &ret->custom);
+}
+
+struct err *api__object_delete_if(struct api_req *r)
+{
+        struct obj_cond same;
+        r->role_target = true;
+        if (r->env.name.n == 0)
+                return err_new(ERR_INVALID, "delete-if requires the object's ETag as its name");
+        /* A conversion between copies and slices changes the stamp, but not the ETag. */
+        for (unsigned i = 0; i < DELETE_TRIES; i++) {
+                TRY(etag_condition(r, r->object, r->env.name, &same));
+                struct err *e = flow_delete_if(r->node, r->bucket, r->object, &same);
+                if (e == NULL) {
+                        api__count_done(r, API_OP_DELETE, 0);
+                        api_reply_empty(r, 200);
+                }
+                if (err_code(e) != ERR_PRECONDITION)
+                        return e;
+                err_free(e);
+        }
+        return err_new(ERR_PRECONDITION, "the object keeps changing");
 }
 
 /* ---- renames ---- */
@@ -169,7 +224,6 @@ struct err *api__edit_completion(struct api_req *r, struct flow_put_options *ret
 static struct err *rename_condition(struct api_req *r, const char *param, struct str name,
                                     struct obj_cond *ret)
 {
-        struct obj_meta m;
         *ret = (struct obj_cond){ .kind = COND_NONE };
         if (api_param(r, param).p == NULL)
                 return NULL;
@@ -179,21 +233,14 @@ static struct err *rename_condition(struct api_req *r, const char *param, struct
                 ret->kind = COND_ABSENT;
                 return NULL;
         }
-        if (source) /* or a HEAD would keep giving the ETag of a stale cached copy */
-                TRY(flow_refresh(r->node, r->bucket, name));
-        struct err *e = flow_head_for_change(r->node, r->bucket, name, r->arena, &m);
+        struct err *e = etag_condition(r, name, api_param(r, param), ret);
         if (!source && err_code(e) == ERR_NOT_FOUND)
                 return err_recode(e, ERR_PRECONDITION, "rename: the object to replace was deleted");
-        TRY(e);
-        *ret = flow_unchanged(r->bucket, &m);
-        if (!source && ret->kind == COND_CKSUM) /* a 412 would make the client try again */
-                return err_new(ERR_NOT_IMPLEMENTED,
-                               "a rename in a cloud bucket cannot depend on the object to replace");
-        m = flow_plain_meta(&m);
-        if (!str_eq(api__object_etag(r, &m), api_param(r, param)))
-                return err_new(ERR_PRECONDITION, "rename: the object's ETag differs from %s",
-                               param);
-        return NULL;
+        if (source || ret->kind != COND_CKSUM)
+                return e;
+        err_free(e); /* a 412 would make the client try again */
+        return err_new(ERR_NOT_IMPLEMENTED,
+                       "a rename in a cloud bucket cannot depend on the object to replace");
 }
 
 struct err *api__rename_if(struct api_req *r, struct str to)
@@ -210,6 +257,6 @@ struct err *api__rename_if(struct api_req *r, struct str to)
         bool ours = e == NULL && (stamp_cmp(m.stamp, stamp) == 0 || m.born == stamp.hlc);
         if (ours)
                 m = flow_plain_meta(&m);
-        http_resp_header(r->rs, "Etag", ours ? api__object_etag(r, &m) : STR("\"unknown\""));
+        http_resp_header(r->rs, "Etag", ours ? api__object_etag(r, &m) : STR(EDIT_UNKNOWN_ETAG));
         return NULL;
 }

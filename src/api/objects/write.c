@@ -43,6 +43,8 @@ static struct err *put_object(struct api_req *r)
         TRY(api__checksum_headers(r, &o.verify, &o.verify_type, &o.verify_value));
         TRY(api__custom_headers(r, &o.has_custom, &o.custom));
         TRY(api_param_bool(r, "skip_vc", &o.skip_vc));
+        if (api_param(r, "append_type").p != NULL)
+                TRY(api__replace_condition(r, &o.cond));
         struct flow_put *put;
         TRY(flow_put_begin(r->node, r->bucket, r->object, &o, &put));
         return api__body_take(r, take, put_end, put);
@@ -91,6 +93,8 @@ static enum put_kind kind_of(const struct api_req *r)
                 return PUT_RESTORE;
         if (str_eq(api_param(r, "append_type"), STR("edit")))
                 return PUT_EDIT;
+        if (str_eq(api_param(r, "append_type"), STR("replace"))) /* older servers refuse it */
+                return PUT_CONTENT;
         if (api_param(r, "append_type").p != NULL)
                 return PUT_APPEND;
         if (api_param(r, "archpath").n > 0)

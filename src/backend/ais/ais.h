@@ -37,6 +37,7 @@ struct ais_call {
         struct str body;  /* JSON, or, if it is set, */
         const struct backend_source *source; /* of this its part */
         uint64_t offset, length;
+        struct cloud_condition *condition; /* null, or what the request depends on */
 };
 /* Sends it, as often as it takes, and returns an answer of status 2xx, which the caller closes. */
 MUST_CHECK struct err *ais_send(const struct ais_call *call, struct arena *a, struct http_reply **ret);

@@ -3,10 +3,12 @@
  * An object is told from what it was before by its checksum, or without one by its version and size: that is its entity tag here. Its own pairs are kept as they are. */
 #include "backend/ais/ais.h"
 
+#include "meta/edit.h"
 #include "s3/when.h"
 
 #define PAGE_MAX 1000u
 #define JSON_HEAD STR("Content-Type: application/json\r\n")
+#define EDIT_HEAD "Orlop-Edit: 1\r\n"
 #define ONE_LEVEL "2048" /* wire: flags of a list */
 #define IS_DIR 256
 
@@ -158,13 +160,83 @@ static struct err *get(struct backends *be, const struct bucket *b, struct str n
         return range == NULL || c.head.p != NULL ? open_object(&c, a, ret, ret_body) : err_static(ERR_NO_MEMORY);
 }
 
-static struct err *remove_object(struct backends *be, const struct bucket *b, struct str name, struct cloud_condition *condition)
+/* ---- conditions (docs/design/mount.md#whole-objects) ---- */
+
+/* Only an Orlop at feature level 8 gives this response. It is not cached, because the URL may lead to another cluster later. */
+static struct err *ignores(struct backends *be, const struct bucket *b, struct str name,
+                           enum cloud_step step, struct cloud_condition *x)
 {
         AUTO_REPLY struct http_reply *r = NULL;
         AUTO_ARENA struct arena a;
-        (void)condition; /* the AIStore API has none */
+        const struct ais_call c = { .be = be, .bucket = b, .method = "HEAD", .head = STR(EDIT_HEAD) };
+        (void)name;
+        (void)step;
         arena_init(&a, 1024, 0);
-        return ais_send(&(struct ais_call){ .be = be, .bucket = b, .method = "DELETE", .key = name }, &a, &r);
+        struct err *e = ais_send(&c, &a, &r);
+        x->ignored = e != NULL || http_reply_header(r, STR("Orlop-Edit")).n == 0;
+        if (err_code(e) != ERR_FORBIDDEN)
+                return e;
+        err_free(e);
+        return NULL;
+}
+
+/* Makes the call depend on x, if the cluster enforces that. *ret is the condition in the cluster's terms, or empty. */
+static struct err *add_condition(struct ais_call *c, struct cloud_condition *x, struct arena *a,
+                                 struct str *ret)
+{
+        AUTO_REPLY struct http_reply *r = NULL;
+        struct ais_call ask = { .be = c->be, .bucket = c->bucket, .method = "HEAD", .key = c->key };
+        struct backend_object now;
+        *ret = STR("");
+        if (x->wanted.kind == BACKEND_IF_ANY || x->ignored)
+                return NULL;
+        c->condition = x;
+        *ret = STR(EDIT_ABSENT);
+        if (x->wanted.kind == BACKEND_IF_ABSENT)
+                return NULL;
+        ask.query = STR("&props=size,checksum,version,etag");
+        TRY(open_object(&ask, a, &now, &r));
+        if (!str_eq(now.etag, x->wanted.object.etag))
+                return err_static(ERR_PRECONDITION);
+        *ret = str_arena(a, http_reply_header(r, STR("Etag")));
+        return ret->n > 0 ? NULL : err_new(ERR_MALFORMED, "the remote cluster gave no ETag");
+}
+
+/* The same for a write. `query` precedes the condition. */
+static struct err *add_edit_if(struct ais_call *c, struct backend_put *p, const char *query)
+{
+        struct str text;
+        TRY(add_condition(c, &p->condition, &p->arena, &text));
+        if (text.n == 0)
+                return NULL;
+        text = str_percent_encode(&p->arena, text, false);
+        c->query = str_printf(&p->arena, STR_FMT "%s&edit-if=" STR_FMT, STR_ARG(c->query), query,
+                              STR_ARG(text));
+        return text.p != NULL && c->query.p != NULL ? NULL : err_static(ERR_NO_MEMORY);
+}
+
+static struct err *remove_object(struct backends *be, const struct bucket *b, struct str name, struct cloud_condition *condition)
+{
+        AUTO_REPLY struct http_reply *r = NULL;
+        AUTO_BUF struct buf body = BUF_INIT;
+        AUTO_ARENA struct arena a;
+        struct ais_call c = { .be = be, .bucket = b, .method = "DELETE", .key = name };
+        struct json_w w;
+        struct str etag;
+        arena_init(&a, 1024, 0);
+        TRY(add_condition(&c, condition, &a, &etag));
+        if (etag.n == 0)
+                return ais_send(&c, &a, &r);
+        jw_init(&w, &body, false);
+        jw_object(&w, NULL);
+        jw_cstr(&w, "action", "delete-if");
+        jw_str(&w, "name", etag);
+        jw_object_end(&w);
+        TRY(buf_err(&body));
+        c.method = "POST";
+        c.head = JSON_HEAD;
+        c.body = buf_str(&body);
+        return ais_send(&c, &a, &r);
 }
 
 /* ---- writes ---- */
@@ -220,10 +292,31 @@ static struct err *set_custom(struct backends *be, const struct bucket *b, struc
         return ais_send(&c, &a, &r);
 }
 
-/* What it says of the object after a write is what a reader will be told. */
-static struct err *look(struct backend_put *p, struct arena *a, struct backend_object *ret)
+/* Whether a HEAD describes what a write has stored, as far as the write's response tells. */
+static bool is_written(const struct http_reply *written, const struct http_reply *now)
 {
-        return head(p->be, p->bucket, p->name, a, ret);
+        struct str key = STR("Ais-Checksum-Value");
+        if (http_reply_header(written, key).n == 0)
+                key = STR("Ais-Version");
+        struct str value = http_reply_header(written, key);
+        return !str_eq(http_reply_header(written, STR("Etag")), STR(EDIT_UNKNOWN_ETAG)) &&
+               (value.n == 0 || str_eq(value, http_reply_header(now, key)));
+}
+
+/* Describes the object as readers will see it. Our data must not be cached under the ETag of a later write, because an
+ * append would then build on it and erase that write. */
+static struct err *look(struct backend_put *p, const struct http_reply *written, struct arena *a,
+                        struct backend_object *ret)
+{
+        AUTO_REPLY struct http_reply *r = NULL;
+        const struct ais_call c = call_of(p, "HEAD");
+        struct err *e = open_object(&c, a, ret, &r);
+        if (e == NULL ? ret->size == p->source->size && is_written(written, r)
+                      : e->code != ERR_NOT_FOUND)
+                return e;
+        err_free(e);
+        ret->size = p->source->size;
+        return describe(written, a, ret);
 }
 
 static struct err *whole(struct backend_put *p, struct arena *a, struct backend_object *ret)
@@ -233,8 +326,9 @@ static struct err *whole(struct backend_put *p, struct arena *a, struct backend_
         c.head = p->lines;
         c.source = p->source;
         c.length = p->source->size;
+        TRY(add_edit_if(&c, p, "&append_type=replace"));
         TRY(ais_send(&c, &p->arena, &r));
-        return look(p, a, ret);
+        return look(p, r, a, ret);
 }
 
 static struct err *start(struct backend_put *p)
@@ -267,31 +361,35 @@ static struct err *part(const struct backend_put *p, unsigned number, uint64_t o
         return ais_send(&c, &a, &r);
 }
 
-static struct err *end_upload(struct backend_put *p, const char *method, struct str body)
+static struct ais_call end_of_upload(struct backend_put *p, const char *method, struct str body)
 {
-        AUTO_REPLY struct http_reply *r = NULL;
         struct ais_call c = call_of(p, method);
         c.query = str_printf(&p->arena, "&uploadId=" STR_FMT, STR_ARG(p->upload));
-        c.head = JSON_HEAD;
+        c.head = STR("Content-Type: application/json\r\n" EDIT_HEAD);
         c.body = body;
-        return ais_send(&c, &p->arena, &r);
+        return c;
 }
 
 static struct err *complete(struct backend_put *p, struct arena *a, struct backend_object *ret)
 {
+        AUTO_REPLY struct http_reply *r = NULL;
         AUTO_BUF struct buf body = BUF_INIT;
         buf_adds(&body, STR("{\"action\":\"mpt-complete\",\"value\":["));
         for (unsigned i = 0; i < p->nparts; i++)
                 buf_printf(&body, "%s{\"part-number\":%u,\"etag\":\"\"}", i > 0 ? "," : "", i + 1);
         buf_adds(&body, STR("]}"));
         TRY(buf_err(&body));
-        TRY(end_upload(p, "POST", buf_str(&body)));
-        return look(p, a, ret);
+        struct ais_call c = end_of_upload(p, "POST", buf_str(&body));
+        TRY(add_edit_if(&c, p, ""));
+        TRY(ais_send(&c, &p->arena, &r));
+        return look(p, r, a, ret);
 }
 
 static struct err *abort_upload(struct backend_put *p)
 {
-        return end_upload(p, "DELETE", STR("{\"action\":\"mpt-abort\"}"));
+        AUTO_REPLY struct http_reply *r = NULL;
+        const struct ais_call c = end_of_upload(p, "DELETE", STR("{\"action\":\"mpt-abort\"}"));
+        return ais_send(&c, &p->arena, &r);
 }
 
 const struct backend_ops backend__ais = {
@@ -303,6 +401,7 @@ const struct backend_ops backend__ais = {
         .head = head,
         .get = get,
         .remove = remove_object,
+        .ignores = ignores,
         .set_custom = set_custom,
         .describe = describe_put,
         .whole = whole,

@@ -1,7 +1,7 @@
 /* backend/ais/call.c: one request to another cluster, by the native API.
  *
- * The proxy that is asked answers, or names the target that does. What may pass (no answer, 429, 5xx) is tried again; all requests may be sent twice, since they name
- * what is to be, and not a change. */
+ * The proxy that is asked answers, or names the target that does. What may pass (no answer, 429, 5xx) is tried again; requests without a condition may be sent twice, since
+ * they name what is to be, and not a change. */
 #include "backend/ais/ais.h"
 
 #include "os/clock.h"
@@ -41,6 +41,8 @@ static struct err *refused(const struct ais_call *c, struct http_reply *r, int s
         enum err_code code = status == 401 || status == 403 ? ERR_FORBIDDEN : status == 409 ? ERR_BUCKET_EXISTS : status == 416 ? ERR_RANGE :
                              status == 429 || status >= 500 ? ERR_UNAVAILABLE : ERR_INVALID;
         bck_text(&c->bucket->bck, name);
+        if (c->condition != NULL && (status == 412 || status == 501))
+                code = status == 412 ? ERR_PRECONDITION : ERR_NOT_IMPLEMENTED;
         if (status == 404 && c->key.p != NULL && !str_eq(type, STR("ErrBckNotFound")) && !str_eq(type, STR("ErrRemoteBckNotFound")))
                 return err_static(ERR_NOT_FOUND);
         if (status == 404)
@@ -53,6 +55,17 @@ struct first {
         struct str url, head;
 };
 
+/* A conditional change that is repeated fails on its own result, so the caller must know of each repetition. */
+static struct err *exchange(const struct ais_call *c, struct http_client_request *rq,
+                            struct http_reply **ret)
+{
+        struct err *e = http_client_send(c->be->near, rq, ret);
+        int status = e == NULL ? http_reply_status(*ret) : 500;
+        if (c->condition != NULL && status >= 500 && status != 501)
+                c->condition->unanswered = true;
+        return e;
+}
+
 static struct err *send_once(const struct cloud_call *common, void *arg, struct arena *a, struct cloud_again *ret_again, struct http_reply **ret)
 {
         const struct first *f = arg;
@@ -61,7 +74,7 @@ static struct err *send_once(const struct cloud_call *common, void *arg, struct 
         bool tls = false;
         (void)common;
         for (unsigned hop = 0; hop < HOPS_MAX; hop++) {
-                struct http_client_request rq = { .method = c->method, .head = head, .body = c->body, .replay_any = true };
+                struct http_client_request rq = { .method = c->method, .head = head, .body = c->body };
                 struct backend_body body;
                 *ret_again = (struct cloud_again){ .sent = true };
                 TRY(http_url_split(a, url, &rq.endpoint, &rq.target));
@@ -69,8 +82,11 @@ static struct err *send_once(const struct cloud_call *common, void *arg, struct 
                         return err_new(ERR_FORBIDDEN, "the remote cluster redirects from https to " STR_FMT, STR_ARG(url));
                 tls = rq.endpoint.tls;
                 backend__body(&body, c->source, c->offset, c->length, &rq);
+                rq.replay_any = c->condition == NULL;
+                if (c->condition != NULL)
+                        rq.body_rewind = NULL;
                 cloud_outage_watch(c->be, c->bucket, &rq);
-                struct err *e = http_client_send(c->be->near, &rq, ret);
+                struct err *e = exchange(c, &rq, ret);
                 enum err_code code = err_code(e);
                 ret_again->silent = code == ERR_TIMEOUT;
                 ret_again->again = !body.failed && (code == ERR_IO || code == ERR_TIMEOUT || code == ERR_CLOSED);

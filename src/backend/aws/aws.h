@@ -189,4 +189,12 @@ backend_step_fn aws_describe, aws_start, aws_abort;
 backend_part_fn aws_part;
 backend_end_fn aws_complete, aws_whole;
 
+/* Whether requests for this bucket go to Amazon, and not to an endpoint that somebody has named. */
+MUST_CHECK struct err *aws_is_amazon(struct backends *be, const struct bucket *b, bool *ret);
+
+/* ---- probe.c ---- */
+
+/* Only for a bucket that validates its reads, because it writes an object. */
+backend_ignores_fn aws_ignores;
+
 #endif

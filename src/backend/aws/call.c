@@ -122,6 +122,16 @@ static struct err *choose_profile(struct backends *be, struct str name, struct p
         return p->source != NULL ? NULL : err_new(ERR_INVALID, "there is no profile \"" STR_FMT "\" on this node", STR_ARG(name));
 }
 
+struct err *aws_is_amazon(struct backends *be, const struct bucket *b, bool *ret)
+{
+        struct place p = { .identity = NULL };
+        struct err *e = choose_profile(be, str_of(b->props.extra.aws_profile), &p);
+        *ret = e == NULL && b->props.extra.aws_endpoint[0] == '\0' && p.source->endpoint.n == 0 &&
+               be->o.endpoint.n == 0;
+        aws_identity_end(be->aws, p.identity);
+        return e;
+}
+
 static struct err *choose_place(const struct cloud_call *c, struct arena *a, struct place *p)
 {
         const struct bucket_props *props = &c->bucket->props;

@@ -8,6 +8,7 @@ const struct backend_ops backend__aws = {
         .head = aws_head,
         .get = aws_get,
         .remove = aws_delete,
+        .ignores = aws_ignores,
         .set_custom = aws_set_custom,
         .get_tags = aws_get_tags,
         .set_tags = aws_set_tags,

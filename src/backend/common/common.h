@@ -53,6 +53,13 @@ struct backends {
                 int64_t slowed_ns; /* when gap_ns was last raised */
         } pace[256];
         struct cloud_outage outages[256];
+        struct mutex probes_lock; /* RANK_LEAF */
+        struct cloud_probe {
+                uint64_t key; /* of a bucket, its endpoint and a kind of condition */
+                int64_t until_ns;
+                bool ignored;
+        } probes[1024];
+        unsigned probes_made;
         backend_throttled_fn *on_throttled; /* may be null */
         void *on_throttled_arg;
 };
@@ -65,7 +72,10 @@ struct cloud_condition {
         bool unanswered;  /* an attempt may have taken effect */
         bool unsupported; /* the store says so */
         bool unquoted;    /* the ETag is sent without quotes */
+        bool ignored;     /* the store is known not to enforce it */
 };
+/* The request that carries it. */
+enum cloud_step { CLOUD_PUT, CLOUD_COMPLETE, CLOUD_DELETE };
 
 /* A write under way. */
 struct backend_put {
@@ -112,6 +122,9 @@ typedef struct err *backend_get_fn(struct backends *be, const struct bucket *b, 
 /* NOT_FOUND: absent already. */
 typedef struct err *backend_delete_fn(struct backends *be, const struct bucket *b, struct str name,
                                       struct cloud_condition *condition);
+/* Finds out whether the store would enforce this condition, and sets x->ignored. */
+typedef struct err *backend_ignores_fn(struct backends *be, const struct bucket *b, struct str name,
+                                       enum cloud_step step, struct cloud_condition *x);
 /* now: what the object is. */
 typedef struct err *backend_set_custom_fn(struct backends *be, const struct bucket *b,
                                           struct str name, const struct backend_object *now,
@@ -139,6 +152,7 @@ struct backend_ops {
         backend_head_fn *head;
         backend_get_fn *get;
         backend_delete_fn *remove;
+        backend_ignores_fn *ignores; /* null: conditions are always enforced */
         backend_set_custom_fn *set_custom;
         backend_get_tags_fn *get_tags; /* both may be null */
         backend_set_tags_fn *set_tags;
@@ -152,6 +166,13 @@ struct backend_ops {
 };
 /* Those of where a bucket lives. */
 const struct backend_ops *backend__ops_of(const struct bck *b);
+/* One attempt of a delete. */
+MUST_CHECK struct err *backend__remove(struct backends *be, const struct bucket *b, struct str name,
+                                       struct cloud_condition *x);
+/* Precedes a conditional change. NOT_IMPLEMENTED, as in condition.h. */
+MUST_CHECK struct err *backend__admit_condition(struct backends *be, const struct bucket *b,
+                                                struct str name, enum cloud_step step,
+                                                struct cloud_condition *x);
 /* Compares the condition with the object as it is now. PRECONDITION. */
 MUST_CHECK struct err *backend__check_condition(struct backends *be, const struct bucket *b, struct str name, const struct cloud_condition *x);
 /* Whether to repeat a change, because the store has refused only the form of its condition. It can replace *e. True at most twice. */

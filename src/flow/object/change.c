@@ -3,6 +3,7 @@
  * A new name may be another target's. Then the content is copied to it under the rules of an ordinary write, and the
  * old name is removed if it still is what was copied; if it is not, whoever changed it did so after the rename.
  * Other renames and conditional writes of the old name wait meanwhile (commit.c). */
+#include "backend/condition.h"
 #include "flow/changes/record.h"
 #include "flow/cloud/object.h"
 #include "flow/object/commit.h"
@@ -200,6 +201,21 @@ static struct err *delete_renamed(struct node *n, const struct bucket *b, struct
         return err_new(ERR_UNAVAILABLE, "the object's metadata changed during the rename, so both names exist: repeat the rename");
 }
 
+/* While another target owns the old name, the claim does not keep the copy from being renamed back. A cloud can give that
+ * object the same ETag, so the delete is refused if the owners have changed since `owners_epoch`. */
+static struct err *delete_renamed_in_cloud(struct node *n, const struct bucket *b, struct str name,
+                                           const struct obj_meta *copied, uint64_t owners_epoch,
+                                           struct arena *a)
+{
+        struct change_cause fenced = flow_cause();
+        if (fenced.fence == 0)
+                fenced.fence = owners_epoch;
+        CAUSE_SCOPE(fenced);
+        TRY_WRAP(delete_renamed(n, b, name, copied, a),
+                 "both names may exist, so repeat the rename");
+        return NULL;
+}
+
 static struct err *rename_away(struct node *n, const struct bucket *b, struct str from, const struct obj_cond *from_is, struct str to,
                                const struct obj_cond *to_is, struct stamp *ret_stamp)
 {
@@ -207,13 +223,21 @@ static struct err *rename_away(struct node *n, const struct bucket *b, struct st
         struct flow_written written = { .size = 0 };
         arena_init(&a, 512, 0);
         struct flow_object old;
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         TRY(flow_open(n, b, from, FLOW_OPEN(.stored = true, .latest = true), &a, &old));
         const struct obj_cond same = flow_unchanged(b, &old.meta);
+        bool in_cloud = same.kind == COND_CKSUM;
         bool meant = from_is->kind == COND_NONE || (stamp_cmp(from_is->stamp, same.stamp) == 0 && str_eq(from_is->cksum, same.cksum));
         CAUSE_SCOPE(flow_cause_via(VIA_COPY));
-        struct err *e = meant ? write_renamed(n, b, from, &old, to, to_is, &a, &written) : err_static(ERR_PRECONDITION);
+        struct err *e = meant ? NULL : err_static(ERR_PRECONDITION);
+        if (e == NULL && in_cloud)
+                e = backend_check_delete_if(n->backends, b, from);
         if (e == NULL)
-                e = delete_renamed(n, b, from, &old.meta, &a);
+                e = write_renamed(n, b, from, &old, to, to_is, &a, &written);
+        if (e == NULL)
+                e = in_cloud ? delete_renamed_in_cloud(n, b, from, &old.meta,
+                                                       snapshot_owners_epoch(s), &a)
+                             : delete_renamed(n, b, from, &old.meta, &a);
         if (e == NULL && ret_stamp != NULL)
                 *ret_stamp = written.stamp;
         flow_object_close(&old);
