@@ -2,8 +2,10 @@
 
 import http.client
 import random
+import re
 import threading
 import time
+from collections.abc import Callable
 from http.server import BaseHTTPRequestHandler
 from typing import ClassVar
 
@@ -14,12 +16,14 @@ PIECE = 1 << 20
 
 class Relay:
     """Joins 127.0.0.1:port with 127.0.0.1:to. `faults`: shares of requests that are answered by "busy" (a refusal for a
-    moment) or "cut" (half an answer). `endless`: answers to GET never end."""
+    moment) or "cut" (half an answer). `endless`: answers to GET never end. `meanwhile`: patterns of a method and path,
+    and what other programs do just before the next such request."""
 
     def __init__(self, port: int, to: int, seed: int) -> None:
         self.to, self.rng = to, random.Random(seed)
         self.faults: dict[str, float] = {}
         self.endless = False
+        self.meanwhile: list[tuple[str, Callable[[], object]]] = []
         self.done: dict[str, int] = {}
         self.lock = threading.Lock()
         self.server = Server(("127.0.0.1", port), type("Bound", (Pass,), {"relay": self}))
@@ -70,6 +74,9 @@ class Pass(BaseHTTPRequestHandler):
         if kind == "endless":
             self.drip()
             return
+        if event := next((m for m in self.relay.meanwhile if re.search(m[0], f"{self.command} {self.path}")), None):
+            self.relay.meanwhile.remove(event)
+            event[1]()
         reply = self.ask(body)
         length = reply.headers.get("Content-Length")
         text = reply.read() if length is None and self.command != "HEAD" else b""
