@@ -186,7 +186,7 @@ static enum api_op op_of(struct api_req *r, const struct api_route *row)
         if (row->action != NULL && strcmp(row->action, "delete-if") == 0)
                 return API_OP_DELETE;
         if (row->action != NULL)
-                return strcmp(row->action, "rename-obj") == 0 ? API_OP_RENAME : API_OP_NONE;
+                return row->fn == api__object_rename ? API_OP_RENAME : API_OP_NONE;
         struct str type = api_param(r, "append_type");
         bool appends = type.n > 0 && !str_eq(type, STR("edit")) && !str_eq(type, STR("replace"));
         return appends ? API_OP_APPEND : api__op_of_method(r->rq->method);

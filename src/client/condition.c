@@ -1,4 +1,4 @@
-/* client/condition.c: writes and deletes that depend on an object's ETag (docs/design/mount.md#whole-objects).
+/* client/condition.c: writes, deletes and renames that depend on an object's ETag (docs/design/mount.md#whole-objects).
  *
  * Earlier releases refuse the native requests, but their S3 API has the same conditions, with other ETags. */
 #include <string.h>
@@ -261,4 +261,45 @@ enum orlop_code orlop_remove_if(struct orlop *h, const struct orlop_bucket *b, c
         rq.idempotent = rq.deletes = true;
         enum orlop_code code = client__do(h, &rq, NULL, NULL, t.error);
         return code == ORLOP_INVALID ? remove_by_s3(&t) : code;
+}
+
+static enum orlop_code rename_by_s3(struct target *to, const char *from)
+{
+        AUTO_REQUEST struct client_request rq;
+        AUTO_BUF struct buf source = BUF_INIT;
+        struct orlop_info old;
+        buf_printf(&source, "%s/", to->bucket->name);
+        buf_add_percent(&source, str_of(from), true);
+        if (!buf_cstr(&source))
+                return client__error(to->error, ORLOP_NO_MEMORY, "out of memory");
+        s3_request(&rq, "PUT", to);
+        client__query_add(&rq, "renameObject", "");
+        client__header_add(&rq, "x-amz-rename-source", buf_cstr(&source));
+        enum orlop_code code = add_s3_condition(&rq, to, &old);
+        if (code)
+                return code == ORLOP_NOT_FOUND ? changed(to) : code;
+        return client__do(to->h, &rq, NULL, NULL, to->error);
+}
+
+enum orlop_code client_rename_below_level_8(struct orlop *h, const struct orlop_bucket *b,
+                                            const char *from, const char *to, const char *to_is,
+                                            struct orlop_error *ret_error)
+{
+        AUTO_REQUEST struct client_request rq;
+        AUTO_BUF struct buf body = BUF_INIT;
+        struct target t = { h, b, to, strcmp(to_is, EDIT_ABSENT) != 0 ? to_is : NULL, ret_error };
+        native_request(&rq, "POST", &(struct target){ .bucket = b, .object = from });
+        enum orlop_code code = rename_by_s3(&t, from);
+        if (!is_refusal(code))
+                return code;
+        if (t.etag)
+                return explain_refusal(ret_error);
+        const struct orlop_error s3 = *ret_error;
+        client__envelope(&body, "rename-new", to, NULL);
+        rq.body = buf_str(&body);
+        code = client__do(h, &rq, NULL, NULL, ret_error);
+        if (code != ORLOP_INVALID)
+                return code;
+        *ret_error = s3;
+        return explain_refusal(ret_error);
 }

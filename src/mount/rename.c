@@ -113,22 +113,35 @@ static int rename_once(struct renaming *x, struct backoff *away)
                 return error;
         const char *from_is = x->followed ? from.etag : NULL;
         error = from_is || to_is ? mount__require_edits(m) : 0;
-        if (error == ENOTSUP)
-                from_is = to_is = NULL;
+        bool older = error == ENOTSUP;
+        if (older)
+                from_is = NULL;
         else if (error)
                 return error;
         do
-                error = mount__errno(client_rename(m->h, &m->o.bucket, x->from, from_is, x->to,
-                                                   to_is, &result, &why));
+                error = mount__errno(
+                        older && to_is ? client_rename_below_level_8(m->h, &m->o.bucket, x->from,
+                                                                     x->to, to_is, &why)
+                                       : client_rename(m->h, &m->o.bucket, x->from, from_is, x->to,
+                                                       to_is, &result, &why));
         while (mount__again(m, away, &error));
         x->etag = mount__facts_at(&result, x->to).etag;
-        if (error ==
-            ENOTSUP) /* not EXDEV, after which mv would copy, and delete without a condition */
+        /* Not EXDEV, after which mv would copy, and delete without a condition. */
+        if (error == ENOTSUP || error == EACCES)
                 mount__say(m, "%s was not renamed: %s", x->from, why.message);
         if (error != EBUSY || why.status != 412)
                 return error;
         error = x->keep ? mount__head(m, x->to, &now, NULL) : 0;
         return error ? error : x->keep && now.kind != KIND_ABSENT ? EEXIST : EAGAIN;
+}
+
+/* Whether the object is the result of the rename. An older cluster does not say, so its data must have left a mark. */
+static bool is_renamed(const struct renaming *x, const struct facts *now)
+{
+        if (x->etag)
+                return x->etag == now->etag;
+        return (now->tag && now->tag == x->facts->tag) ||
+               (now->exact_time && now->mtime_ns == x->facts->mtime_ns);
 }
 
 static int rename_object(struct renaming *x)
@@ -150,8 +163,7 @@ static int rename_object(struct renaming *x)
         if (!x->facts->exact_time && (!x->followed || !mount__is_cloud(m)) &&
             mount__store_time(m, x->to, x->facts->mtime_ns) != 0)
                 mount__say(m, "%s was renamed, but its modification time could not be kept", x->to);
-        if (x->followed && mount__head(m, x->to, &now, NULL) == 0 &&
-            (!x->etag || x->etag == now.etag))
+        if (x->followed && mount__head(m, x->to, &now, NULL) == 0 && is_renamed(x, &now))
                 note_renamed(m, x->from, &now);
         return 0;
 }

@@ -39,7 +39,7 @@ MESSAGES = {
     "POST download": {"type": "single", "bucket": {"name": "@B"}, "link": "@N/v1/health", "object_name": "x"},
     "copy-listrange": {"value": SOME}, "etl-listrange": {"value": {**SOME, "id": "unchanged"}}, "etl-bck": {"value": {"id": "unchanged"}},
     "archive": {"value": {"objnames": ["o"], "tobck": {"name": "@B"}, "archname": "a.tar"}}, "rename-obj": {"name": "new"},
-    "delete-if": {"name": "any"},
+    "rename-new": {"name": "new"}, "delete-if": {"name": "any"},
     "set-setting": {"name": "tags", "value": {"TagSet": []}}, "purge-bucket": {"value": {"id": "@R"}}, "restore-bucket": {"value": {"id": "@R"}},
 }
 

@@ -113,6 +113,8 @@ const struct api_route api_routes_objects[] = {
           DOES_WRITE },
         { HTTP_POST, "objects", "rename-obj", NEED_BUCKET | NEED_OBJECT, ACCESS_MOVE_OBJ, api__object_rename,
           DOES_READ | DOES_WRITE | DOES_DELETE },
+        { HTTP_POST, "objects", "rename-new", NEED_BUCKET | NEED_OBJECT, ACCESS_MOVE_OBJ,
+          api__object_rename, DOES_READ | DOES_WRITE | DOES_DELETE },
         { HTTP_POST, "objects", "delete-if", NEED_BUCKET | NEED_OBJECT, ACCESS_DELETE_OBJ,
           api__object_delete_if, DOES_DELETE },
         { HTTP_POST, "objects", "check-lock", NEED_BUCKET | NEED_OBJECT, ACCESS_HEAD_OBJ, check_lock, DOES_READ },

@@ -227,12 +227,12 @@ static struct err *rename_condition(struct api_req *r, const char *param, struct
         *ret = (struct obj_cond){ .kind = COND_NONE };
         if (api_param(r, param).p == NULL)
                 return NULL;
-        TRY(check_level(r));
         bool source = str_eq(name, r->object);
         if (!source && str_eq(api_param(r, param), STR(EDIT_ABSENT))) {
                 ret->kind = COND_ABSENT;
                 return NULL;
         }
+        TRY(check_level(r));
         struct err *e = etag_condition(r, name, api_param(r, param), ret);
         if (!source && err_code(e) == ERR_NOT_FOUND)
                 return err_recode(e, ERR_PRECONDITION, "rename: the object to replace was deleted");
@@ -250,6 +250,8 @@ struct err *api__rename_if(struct api_req *r, struct str to)
         struct obj_meta m;
         TRY(rename_condition(r, "from-if", r->object, &from_is));
         TRY(rename_condition(r, "to-if", to, &to_is));
+        if (str_eq(r->env.action, STR("rename-new")))
+                to_is = (struct obj_cond){ .kind = COND_ABSENT };
         TRY(flow_rename_if(r->node, r->bucket, r->object, &from_is, to, &to_is, &stamp));
         if (from_is.kind == COND_NONE)
                 return NULL;
