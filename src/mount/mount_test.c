@@ -166,6 +166,27 @@ static void answer_object(struct http_req *rq, struct http_resp *rs, struct str 
         }
 }
 
+/* The conditions of an earlier release. */
+static void answer_s3(struct http_req *rq, struct http_resp *rs, struct str name)
+{
+        struct str match = http_req_header(rq, STR("If-Match"));
+        struct str source = http_req_header(rq, STR("x-amz-rename-source"));
+        const struct object *o = find(name);
+        uint64_t id = 0;
+        bool holds = match.n > 0 ? o && str_u64(match, &id) && id == o->id : !o;
+        if (rq->method == HTTP_PUT && !holds) {
+                http_resp_status(rs, 412);
+        } else if (source.n > 0) {
+                source = str_skip(source, strlen("b/"));
+                put(arena_dup(rq->arena, name.p, name.n), find(source)->p, find(source)->n);
+                drop(find(source));
+        } else {
+                answer_object(rq, rs, name);
+        }
+        if (find(name))
+                http_resp_headerf(rs, "ETag", "%u", find(name)->id);
+}
+
 static void handle(void *ctx, struct http_req *rq, struct http_resp *rs)
 {
         struct str object = str_skip(rq->path, sizeof("/v1/objects/b/") - 1);
@@ -176,6 +197,8 @@ static void handle(void *ctx, struct http_req *rq, struct http_resp *rs)
                 http_resp_header(rs, "Retry-After", STR("100")); /* so that the client itself does not wait */
         else if (str_starts(rq->path, STR("/v1/objects/b/")))
                 answer_object(rq, rs, object);
+        else if (str_starts(rq->path, STR("/s3/b/")))
+                answer_s3(rq, rs, str_skip(rq->path, strlen("/s3/b/")));
         else if (str_eq(rq->path, STR("/v1/daemon")))
                 http_resp_status(rs, 404); /* no cluster map */
         else if (rq->method == HTTP_HEAD)

@@ -126,6 +126,7 @@ static struct err *enter_uncached(struct node *n, const struct bucket *b, struct
         TRY(check_cloud_if_cached(n, b, name));
         for (int64_t deadline = clock_mono_ns() + 2 * FLOW_WAIT_NS;;) {
                 AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+                TRY(flow__check_fence(n, s));
                 TRY(flow__cache_invalidate(n, b, name));
                 if (ret_owners_epoch != NULL)
                         *ret_owners_epoch = snapshot_owners_epoch(s);
