@@ -351,7 +351,11 @@ def test_a_renamed_person_stays_disabled(issuer, tmp_path, verb):
         add(site, "corp", issuer)
         allow()
         assert accepted() == [False, False, True]
-        site.orlop("user", "enable", "leo", f"{issuer.url}#eva")
+        site.orlop("user", verb, "corp:mia")
+        site.orlop("issuer", "rm", "corp")
+        add(site, "renamed", issuer)
+        assert accepted() == [False, False, False]
+        site.orlop("user", "enable", "renamed:leo", f"{issuer.url}#eva", "renamed:mia")
         assert accepted() == [True, True, True]
 
 

@@ -184,6 +184,7 @@ struct err *authn_issuer_remove(struct api_req *r)
         TRY(users_check_own(c, USERS_ISSUER, r->items[2]));
         TRY(authn_check_own_where(c, USERS_ROLE, "groups", str_starts, prefix));
         TRY(authn_check_own_where(c, USERS_S3KEY, "user", str_starts, prefix));
+        TRY(external_retain_disabled(c, r->items[2]));
         TRY(delete_of_users(c, USERS_S3KEY, prefix));
         TRY(delete_of_users(c, USERS_GROUPS, prefix));
         TRY(users_put(c, USERS_ISSUER_KEYS, r->items[2], NULL));

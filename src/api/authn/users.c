@@ -332,11 +332,12 @@ static struct err *set_disabled(struct api_req *r, const json_t *disabled)
         TRY(users_has(c, USERS_GROUPS, id, &seen));
         if (json_is_true(disabled))
                 TRY(check_left(r, NULL));
-        TRY(json_is_true(disabled) ? external_disable(c, id) : users_put(c, USERS_DISABLED, id, NULL));
+        bool former = false;
+        TRY(json_is_true(disabled) ? external_disable(c, id) : external_enable(c, id, &former));
         if (marked &&
             !str_eq(id, r->items[2])) /* it was taken for an ID before the first sign-in */
                 TRY(users_put(c, USERS_DISABLED, r->items[2], NULL));
-        bool unseen = !local && !seen && (json_is_true(disabled) || !marked);
+        bool unseen = !local && !seen && (json_is_true(disabled) || !(marked || former));
         return authn_reply(r, json_pack("{s:O, s:o*}", "disabled", disabled, "unseen",
                                         unseen ? json_true() : NULL));
 }
