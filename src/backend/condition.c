@@ -1,18 +1,16 @@
 /* backend/condition.c: deletes, and what becomes of a condition at a store that wants another form of it, or cannot enforce it. */
 #include "backend/common/common.h"
-#include "meta/validation.h"
 
 /* The caller's own check is atomic only if all writes go through this cluster. */
 static struct err *check_dispensable(const struct bucket *b)
 {
         char text[192];
-        if (!bucket_validates_reads(&b->props))
+        if (!b->props.extra.direct_writes)
                 return NULL;
         return err_new(ERR_NOT_IMPLEMENTED,
                        "the store of %s cannot enforce the condition of this change, so it could "
                        "erase a direct write: write whole objects without conditions, or, if all "
-                       "writes go through this cluster, set versioning.validate_warm_get and "
-                       "versioning.synchronize to false",
+                       "writes go through this cluster, set extra.direct_writes=false",
                        bck_text(&b->bck, text));
 }
 
@@ -29,7 +27,7 @@ struct err *backend__admit_condition(struct backends *be, const struct bucket *b
 struct err *backend_check_delete_if(struct backends *be, const struct bucket *b, struct str name)
 {
         struct cloud_condition x = { .wanted.kind = BACKEND_IF_SAME };
-        if (!bucket_validates_reads(&b->props))
+        if (!b->props.extra.direct_writes)
                 return NULL;
         return backend__admit_condition(be, b, name, CLOUD_DELETE, &x);
 }

@@ -11,6 +11,7 @@
 #include "cluster/state/redundancy.h"
 #include "cluster/state/state.h"
 #include "cluster/unknown.h"
+#include "meta/evictable.h"
 #include "os/clock.h"
 #include "os/date.h"
 
@@ -55,6 +56,10 @@ static struct err *check_cloud_props(const struct state *s, const struct bucket 
                 return err_new(ERR_INVALID, "extra.cold_range applies only to cloud buckets");
         if (b->props.extra.requester_pays && b->bck.provider != PROVIDER_AWS && b->bck.provider != PROVIDER_GCP)
                 return err_new(ERR_INVALID, "extra.requester_pays applies only to buckets in S3 and Google Cloud Storage");
+        if (b->props.extra.direct_writes && !bucket_is_cache(b))
+                return err_new(ERR_INVALID, "extra.direct_writes applies only to writable cloud buckets");
+        if (b->props.extra.direct_writes && s->feature_level < FEATURE_LEVEL_8)
+                return err_new(ERR_NOT_IMPLEMENTED, "extra.direct_writes requires a finished upgrade: run `orlop cluster upgrade finish`");
         if ((b->props.extra.requester_pays || b->props.extra.cold_range[0]) && s->feature_level < FEATURE_LEVEL_REDUNDANCY)
                 return err_new(ERR_NOT_IMPLEMENTED, "extra.requester_pays and extra.cold_range require a finished upgrade: run `orlop cluster upgrade finish`");
         return NULL;

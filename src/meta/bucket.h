@@ -63,6 +63,7 @@ struct bucket_props {
                 uint64_t aws_multipart_size;
                 char gcp_creds[256], oci_region[64], custom[512];
                 bool requester_pays; /* S3 and Google bill this node's account for requests to the bucket */
+                bool direct_writes;  /* other programs write to the cloud, so only the cloud can check a condition */
                 char cold_range[16]; /* what a range read of an uncached object caches: "" or "object", "none" */
         } extra;
         struct { struct rate_limit backend, frontend; } rate_limit;

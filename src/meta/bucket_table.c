@@ -42,6 +42,7 @@ static const struct prop props[] = {
         OWN("extra.gcp.application_creds", STR, PROP_TEXT, extra.gcp_creds, 0, 0, F_OMIT),
         OWN("extra.oci.region", STR, PROP_TEXT, extra.oci_region, 0, 0, F_OMIT),
         OWN("extra.requester_pays", BOOL, PROP_BOOL, extra.requester_pays, 0, 0, F_OMIT),
+        OWN("extra.direct_writes", BOOL, PROP_BOOL, extra.direct_writes, 0, 0, F_OMIT),
         OWN("extra.cold_range", STR, PROP_TEXT, extra.cold_range, 0, 0, F_OMIT),
         OWN("extra.custom", STR, PROP_TEXT, extra.custom, 0, 0, F_OMIT),
         RATE(backend, BACKEND),

@@ -72,6 +72,8 @@ static const struct row rows[] = {
         USED("extra.requester_pays", "Accept the charges for requests to this S3 or Google bucket, which its owner has set to requester pays."),
         USED("extra.cold_range", "What a range read of an uncached cloud object caches: object (the default) fetches the whole object in the "
                                  "background; pieces caches the 256 KiB pieces that are read; none fetches only the range and caches nothing."),
+        USED("extra.direct_writes", "Other programs write to this cloud bucket directly. Appends, renames and conditional changes are then "
+                                    "refused if the store cannot enforce their condition."),
         USED("extra.custom", "Free text for your own use."),
         USED("features", "AIStore feature flags, as a bit mask. docs/migrate/differences-from-aistore.md lists those that have an effect."),
         USED("fshc.enabled", "Test a disk after I/O errors, and take it out of service if it fails."),

@@ -5,7 +5,6 @@
 #include "backend/aws/aws.h"
 
 #include "base/hash.h"
-#include "meta/validation.h"
 #include "os/clock.h"
 #include "os/random.h"
 
@@ -115,7 +114,7 @@ struct err *aws_ignores(struct backends *be, const struct bucket *b, struct str 
 {
         uint64_t key = key_of(b, step, x);
         bool amazon;
-        if (!bucket_validates_reads(&b->props) || recall(be, key, &x->ignored))
+        if (!b->props.extra.direct_writes || recall(be, key, &x->ignored))
                 return NULL;
         TRY(aws_is_amazon(be, b, &amazon));
         if (amazon)
