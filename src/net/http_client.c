@@ -449,7 +449,9 @@ static struct err *attempt(struct http_client *c, const struct http_client_reque
 
         TRY(reply_new(c, rq, conn, total_deadline_ns, &r));
         r->upgrades = upgrade != NULL;
-        e = send_request(r, rq, upgrade);
+        e = rq->before_send ? rq->before_send() : NULL;
+        if (!e)
+                e = send_request(r, rq, upgrade);
         if (!e || err_code(e) == ERR_CLOSED) {
                 struct err *later = read_head(r); /* after CLOSED: a refusal may have been sent before */
 

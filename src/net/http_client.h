@@ -91,6 +91,7 @@ struct http_client_request {
         int64_t ask_after_idle_ns;      /* then: http_client_send() does not ask if its connection was idle for less time */
         bool replay_any;                /* see above */
         bool at_most_once;              /* between nodes: see above; the header Orlop-Once tells the peer */
+        struct err *(*before_send)(void); /* null, or called on the open connection before each attempt; its error is returned */
         bool own_agent;                 /* `head` says who asks */
         bool clear;                     /* between nodes: the answer's body may come in clear (tls_take_clear()) */
         int64_t total_timeout_ns;       /* 0: the client's */

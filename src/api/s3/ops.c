@@ -82,7 +82,7 @@ const struct s3_op_row s3_ops[S3_OP_COUNT] = {
         [S3_OP_LIST_PARTS] = { s3__list_parts, S3_AT_OWNER },
 };
 
-static struct change_cause cause_of(const struct s3_req *q)
+struct change_cause s3_cause_of(const struct s3_req *q)
 {
         struct change_cause cause = { .user = q->user, .address = s3_asker(q) };
         (void)str_hex64(str_of(q->id), &cause.request);
@@ -101,7 +101,7 @@ struct err *s3_handle(struct s3_req *q)
         q->r->role_target = s3_ops[q->t.op].where == S3_AT_OWNER;
         if (fn == NULL)
                 return s3_refuse(q, S3_NOT_IMPLEMENTED, NULL);
-        q->r->cause = cause_of(q);
+        q->r->cause = s3_cause_of(q);
         CAUSE_SCOPE(q->r->cause);
         struct err *e = fn(q);
         /* Another request has changed the bucket's configuration since the handler read it. */

@@ -15,6 +15,8 @@ struct s3_op_row {
 };
 extern const struct s3_op_row s3_ops[S3_OP_COUNT];
 
+/* The cause of the changes that this request makes. */
+struct change_cause s3_cause_of(const struct s3_req *q);
 /* Runs the handler of q->t.op, which belongs here. */
 MUST_CHECK struct err *s3_handle(struct s3_req *q);
 s3_handler_fn s3__list_buckets, s3__create_bucket, s3__head_bucket, s3__delete_bucket,

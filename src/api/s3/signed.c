@@ -9,6 +9,7 @@
 #include "api/request/count.h"
 #include "api/request/rate.h"
 #include "api/s3/ask.h"
+#include "api/s3/ops.h"
 #include "backend/backend.h"
 #include "flow/cloud/repeat.h"
 #include "meta/features.h"
@@ -121,6 +122,7 @@ struct err *s3_signed_here(struct s3_req *q)
         }
         if (q->t.op == S3_OP_DELETE_OBJECT)
                 TRY(flow_note_cloud_delete(q->r->node, q->r->bucket));
+        CAUSE_SCOPE(s3_cause_of(q));
         struct err *e = exchange(&p, &out);
         return p.begun != NULL ? flow_cloud_change_end(p.begun, e) : e;
 }

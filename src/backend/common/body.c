@@ -1,6 +1,23 @@
 /* backend/common/body.c: request bodies, which a retry sends again from the start, and response bodies. */
 #include "backend/common/common.h"
 
+static _Thread_local struct {
+        backend_fence_fn *check;
+        void *arg;
+} fence;
+
+void backend_set_fence(backend_fence_fn *check, void *arg)
+{
+        ASSERT((check == NULL) != (fence.check == NULL));
+        fence.check = check;
+        fence.arg = arg;
+}
+
+static struct err *check_fence(void)
+{
+        return fence.check != NULL ? fence.check(fence.arg) : NULL;
+}
+
 static struct err *read_body(void *arg, void *p, size_t n, size_t *ret_n)
 {
         struct backend_body *b = arg;
@@ -8,6 +25,8 @@ static struct err *read_body(void *arg, void *p, size_t n, size_t *ret_n)
         b->failed = true;
         if (n > 0)
                 TRY(b->source->read(b->source->arg, b->offset, p, n));
+        if (n > 0 && n == b->left)
+                TRY(check_fence());
         b->failed = false;
         b->offset += n;
         b->left -= n;
@@ -26,6 +45,7 @@ static struct err *rewind_body(void *arg)
 void backend__body(struct backend_body *b, const struct backend_source *source, uint64_t offset, uint64_t length, struct http_client_request *rq)
 {
         *b = (struct backend_body){ source, offset, length, offset, length, false };
+        rq->before_send = cloud_is_read(rq->method) ? NULL : check_fence;
         if (source == NULL)
                 return;
         rq->body_read = read_body;

@@ -4,11 +4,10 @@
 #include "flow/own/begin.h"
 #include "os/date.h"
 
-static struct err *send_once(struct node *n, const struct bucket *b, struct str name,
-                             const struct flow_put_options *o, const struct flow_source *data,
-                             struct arena *a, struct obj_meta *meta)
+static struct err *send_once(struct node *n, const struct snapshot *s, const struct bucket *b,
+                             struct str name, const struct flow_put_options *o,
+                             const struct flow_source *data, struct arena *a, struct obj_meta *meta)
 {
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         const struct cluster_member *owner;
         struct flow_written done = { .size = 0 };
         struct obj_meta stored;
@@ -35,7 +34,9 @@ struct err *flow__cloud_forward(struct node *n, const struct bucket *b, struct s
         meta->size = data->size;
         meta->custom = str_arena(a, o.custom);
         for (int64_t deadline = 0;;) {
-                struct err *e = send_once(n, b, name, &o, data, a, meta);
+                AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+                TRY(flow__check_fence(n, s));
+                struct err *e = send_once(n, s, b, name, &o, data, a, meta);
                 if (!flow__ask_again(&deadline, &e))
                         return e;
         }

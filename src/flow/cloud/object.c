@@ -120,6 +120,29 @@ static struct err *check_cloud_if_cached(struct node *n, const struct bucket *b,
         return absent == NULL ? flow_cache_check_cloud(n, b, name) : NULL;
 }
 
+/* Inside the gate, a lease proves that no other target has owned the key (flow__end()). */
+static struct err *check_lease(void *node)
+{
+        if (flow__await_lease(node, INT64_MAX))
+                return NULL;
+        return err_new(ERR_UNAVAILABLE, "this target lost contact with the cluster's majority: the change may or may not have taken effect");
+}
+
+/* Enters the gate of this snapshot's epoch for a request to the cloud. Ends with leave_gate(). */
+static struct err *enter_gate(struct node *n, const struct snapshot *s, struct gate_pass *ret)
+{
+        TRY(flow__check_fence(n, s));
+        TRY(flow__enter_epoch(n, s->placement.epoch, ret));
+        backend_set_fence(check_lease, n);
+        return NULL;
+}
+
+static struct err *leave_gate(struct node *n, struct gate_pass pass, struct err *e)
+{
+        backend_set_fence(NULL, NULL);
+        return flow__end(n, pass, e);
+}
+
 /* Invalidates the copy and enters the gate under one epoch, so that no other owner can cache the object in between. */
 static struct err *enter_uncached(struct node *n, const struct bucket *b, struct str name, struct gate_pass *ret, uint64_t *ret_owners_epoch)
 {
@@ -130,7 +153,7 @@ static struct err *enter_uncached(struct node *n, const struct bucket *b, struct
                 TRY(flow__cache_invalidate(n, b, name));
                 if (ret_owners_epoch != NULL)
                         *ret_owners_epoch = snapshot_owners_epoch(s);
-                struct err *e = flow__enter_epoch(n, s->placement.epoch, ret);
+                struct err *e = enter_gate(n, s, ret);
                 if (err_code(e) != ERR_CONFLICT)
                         return e;
                 if (clock_mono_ns() >= deadline)
@@ -188,7 +211,7 @@ static struct err *commit_both(struct node *n, const struct bucket *b, struct st
         uint64_t seen_in = 0;
         struct err *e = enter_uncached(n, b, name, &pass, &seen_in);
         if (e == NULL)
-                e = flow__end(n, pass, backend_put_commit(there, a, &o));
+                e = leave_gate(n, pass, backend_put_commit(there, a, &o));
         if (e != NULL) {
                 store_put_abort(w->put);
                 return e;
@@ -302,7 +325,7 @@ struct err *flow_cloud_change_begin(struct node *n, const struct bucket *b, stru
 
 struct err *flow_cloud_change_end(struct flow_cloud_change *c, struct err *e)
 {
-        return end_change(c, flow__end(c->node, c->pass, e));
+        return end_change(c, leave_gate(c->node, c->pass, e));
 }
 
 struct err *flow__cloud_delete(struct node *n, const struct bucket *b, struct str name, const struct obj_cond *cond)
@@ -350,7 +373,7 @@ static struct err *set_both(struct node *n, const struct bucket *b, struct str n
         bool cached = open_copy(n, b, name, &now, a, &copy);
         struct err *e = enter_uncached(n, b, name, &pass, NULL);
         if (e == NULL)
-                e = flow__end(n, pass, backend_set_custom(n->backends, b, name, &now, custom, !replace));
+                e = leave_gate(n, pass, backend_set_custom(n->backends, b, name, &now, custom, !replace));
         if (e == NULL && cached)
                 write_again(n, b, name, &copy, a);
         flow_object_close(&copy);
@@ -387,13 +410,26 @@ static struct err *set_cached_custom(struct node *n, const struct bucket *b, str
         return flow__protocol(s, b)->set_custom(n, b, name, only, custom, replace);
 }
 
+static struct err *set_cloud_tags(struct node *n, const struct bucket *b, struct str name, struct str tags)
+{
+        for (int64_t deadline = clock_mono_ns() + FLOW_WAIT_NS;;) {
+                AUTO_OWN struct flow_ownership own = { NULL, 0, false };
+                struct gate_pass pass;
+                TRY(flow_own(n, b, name, false, deadline, &own, NULL));
+                struct err *e = enter_gate(n, own.snap, &pass);
+                if (e == NULL)
+                        return leave_gate(n, pass, backend_set_tags(n->backends, b, name, tags));
+                if (e->code != ERR_CONFLICT || !flow__read_again(n, &own, deadline, &e))
+                        return e;
+        }
+}
+
 /* Replaces the tags in the cloud, and their number in the cached copy. */
 static struct err *set_tags(struct node *n, const struct bucket *b, struct str name, struct str tags)
 {
         AUTO_BUF struct buf pair = BUF_INIT;
         char count[BACKEND_TAG_COUNT_MAX];
-        TRY(flow__check_owner(n, b, name));
-        struct err *e = backend_set_tags(n->backends, b, name, tags);
+        struct err *e = set_cloud_tags(n, b, name, tags);
         if (err_code(e) == ERR_NOT_FOUND)
                 return err_first(e, flow_drop_copy(n, b, name));
         TRY(e);

@@ -63,7 +63,7 @@ static struct err *own_under(struct node *n, struct flow_ownership *o, const str
         }
         if (!cluster_has_lease(n->cluster, clock_mono_ns()))
                 return await_lease(n, t->deadline);
-        if (t->use != FLOW_READS && !bck_is_remote(&b->bck)) /* a cache must follow what the cloud has accepted */
+        if (t->use != FLOW_READS && !bck_is_remote(&b->bck)) /* cloud/object.c checks before the cloud changes, and the cache must follow */
                 TRY(flow__check_fence(n, s));
         if (all)
                 return NULL;
