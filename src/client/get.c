@@ -143,11 +143,15 @@ static enum orlop_code next_head(const struct get *g, const struct http_reply *r
 {
         struct orlop_info now;
         client__info(r, &now);
-        bool by_etag = !now.cksum_value[0] && now.etag[0] && g->info.etag[0];
-        if ((by_etag && strcmp(now.etag, g->info.etag) != 0) || (content_range_size(r, &now.size) && g->info.size > 0 && now.size != g->info.size))
+        /* A cloud's object has the bucket's checksum and a version only while it is cached. */
+        bool comparable = now.cksum_value[0] && strcmp(now.cksum_type, g->info.cksum_type) == 0;
+        bool by_etag = !comparable && now.etag[0] && g->info.etag[0];
+        bool same = by_etag ? strcmp(now.etag, g->info.etag) == 0 : strcmp(now.cksum_value, g->info.cksum_value) == 0;
+        if (!by_etag || (now.version[0] && g->info.version[0]))
+                same = same && strcmp(now.version, g->info.version) == 0;
+        if (!same || (content_range_size(r, &now.size) && g->info.size > 0 && now.size != g->info.size))
                 return changed(ret_error);
-        if ((g->done > 0 && http_reply_status(r) != 206) || content_range_start(r) != g->start + g->done ||
-            strcmp(now.cksum_value, g->info.cksum_value) != 0 || strcmp(now.version, g->info.version) != 0)
+        if ((g->done > 0 && http_reply_status(r) != 206) || content_range_start(r) != g->start + g->done)
                 return changed(ret_error);
         return ORLOP_OK;
 }

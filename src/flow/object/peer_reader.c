@@ -5,9 +5,11 @@
 #include "flow/object/peer_reader.h"
 
 #include "flow/cloud/fallback.h"
+#include "flow/cloud/range.h"
 #include "flow/own/ask.h"
 #include "flow/own/pins.h"
 #include "flow/replica/sources.h"
+#include "meta/evictable.h"
 
 struct peer_reader {
         struct node *node;
@@ -175,7 +177,12 @@ struct err *flow_reopen(struct node *n, uint64_t bid, struct str name, struct fl
         ASSERT(o->content == NULL && o->reader.ops == NULL);
         if (b == NULL)
                 return err_new(ERR_BUCKET_NOT_FOUND, "the bucket was removed");
-        TRY(flow__read_anywhere(n, b, name, o));
+        struct err *e = flow__read_anywhere(n, b, name, o);
+        if (e != NULL && bucket_refetches(b)) {
+                err_free(e);
+                e = flow__cold_range_open(n, b, name, &o->meta, o);
+        }
+        TRY(e);
         stat_add(&n->stats, STAT_READ_CONTINUED, 1);
         return NULL;
 }
