@@ -1,6 +1,6 @@
 /* flow/object/upload.c: multipart uploads until their completion, which is in complete.c.
  *
- * An upload to a bucket with replicas or chunks has records (upload_records.h). Any other is stored on the target where it began,
+ * An upload to a bucket with replicas, chunks or a cloud has records (upload_records.h). Any other is stored on the target where it began,
  * and its id is "<id of the store><digest of that target, base 36>". */
 #include "flow/object/upload.h"
 

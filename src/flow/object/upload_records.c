@@ -9,6 +9,7 @@
 #include "flow/replica/txn.h"
 #include "flow/replica/holders.h"
 #include "flow/replica/local.h"
+#include "meta/evictable.h"
 #include "os/clock.h"
 #include "os/random.h"
 
@@ -27,6 +28,9 @@ struct err *flow__no_upload(struct str id)
 
 bool flow_uploads_are_replicated(const struct snapshot *s, const struct bucket *b)
 {
+        /* The cloud does not have the parts yet. With one target in service, two copies could not be written. */
+        if (bucket_is_cache(b) && b->props.redundancy <= 1)
+                return s->feature_level >= FEATURE_LEVEL_8 && s->placement.n > 1;
         return s->feature_level >= FEATURE_LEVEL_REDUNDANCY && b->props.redundancy > 1 && flow__expected_targets(s) > 1;
 }
 
@@ -185,9 +189,9 @@ struct err *flow__upload_new(struct node *n, const struct bucket *b, struct str 
         AUTO_BUF struct buf pairs = BUF_INIT;
         char memory[REDUNDANCY_TEXT_MAX], random[UPLOAD_RANDOM_ID + 1], text[24];
         struct put *put;
-        static const struct bucket_props one_copy = { .redundancy = 1 };
+        static const struct bucket_props one_copy = { .redundancy = 1 }, two_copies = { .redundancy = 2 };
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        const struct bucket_props *like = flow_uploads_are_replicated(s, b) ? &b->props : &one_copy;
+        const struct bucket_props *like = !flow_uploads_are_replicated(s, b) ? &one_copy : b->props.redundancy > 1 ? &b->props : &two_copies;
         TRY(ensure_bucket(n, like, redundancy_text(like->redundancy, like->data_slices, memory)));
         random_id(random, UPLOAD_RANDOM_ID);
         snprintf(ret_id, FLOW_UPLOAD_ID_MAX, "%s_%s", random, memory);
