@@ -27,10 +27,13 @@
 #include "flow/shard/cache.h"
 #include "flow/site/sites.h"
 #include "flow/site/transfer.h"
+#include "meta/evictable.h"
 #include "meta/validation.h"
 #include "os/clock.h"
 #include "os/thread.h"
+#include "store/faults.h"
 #include "store/headroom.h"
+#include "store/slices.h"
 
 #define GEN_STEP (256u * 1024u)
 #define BATCH_ITEMS 256u
@@ -75,7 +78,7 @@ static struct err *do_record(struct rpc_req *rq)
                 return err_new(ERR_UNAVAILABLE, "epoch %lu has not reached this target yet", (unsigned long)epoch);
         struct obj_key key = { q.bid, q.name };
         struct parcel p = { .bid = q.bid, .name = q.name, .no_content = true };
-        struct err *e = store_record_head(n->store, &key, rq->http->arena, &p.meta);
+        struct err *e = store_record_to_compare(n->store, &key, rq->http->arena, &p.meta);
         if (err_code(e) == ERR_NOT_FOUND) {
                 err_free(e);
                 e = NULL;
@@ -190,6 +193,22 @@ struct receipt {
         struct err *failed;   /* the first one */
 };
 
+/* A cached copy must not replace a newer record that is on a disk that is away. */
+static struct err *outrank_if_unknown(struct node *n, const struct bucket *b, struct str name)
+{
+        AUTO_ARENA struct arena a;
+        struct obj_meta unused;
+        char path[STORE_PATH_MAX];
+        arena_init(&a, 1024, 0);
+        if (!bucket_refetches(b) || !store_away(n->store, path))
+                return NULL;
+        struct err *e = store_record_to_compare(n->store, &(struct obj_key){ b->bid, name }, &a, &unused);
+        if (err_code(e) != ERR_NOT_FOUND)
+                return e;
+        err_free(e);
+        return NULL;
+}
+
 /* Whether this copy may be taken at all; *ret_confirmed: the epoch that its record gets. */
 static struct err *judge(struct receipt *r, const struct parcel *p, bool *ret_bucket, uint64_t *ret_confirmed)
 {
@@ -207,6 +226,7 @@ static struct err *judge(struct receipt *r, const struct parcel *p, bool *ret_bu
         uint64_t digest = snapshot_digest(b, p->name);
         if (!snapshot_owns(s, digest))
                 return err_new(ERR_CONFLICT, STR_FMT " belongs to another target", STR_ARG(p->name));
+        TRY(outrank_if_unknown(r->node, b, p->name));
         char from[NODE_ID_MAX + 1];
         str_copy(from, sizeof(from), r->from);
         /* If nobody else could have anything newer, this is the truth; else who acts on it will ask. */
@@ -536,7 +556,7 @@ static struct err *do_write(struct rpc_req *rq)
         if (e == NULL)
                 e = reply_parcel(rq, &done);
         parcel_stream_fini(&in);
-        return e;
+        return flow__again_if_unstored(e);
 }
 
 /* object/probes.h */

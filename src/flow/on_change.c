@@ -439,6 +439,15 @@ static void follow_eviction(struct node *n, const struct snapshot *after, const 
         log_err(LOG_ERROR, LOG_FOLDER, e, "access times of bucket %s", changed->bck.name);
 }
 
+static void follow_refetching(struct node *n, const struct snapshot *after, const struct bucket *changed)
+{
+        if (changed == NULL || !bucket_refetches(changed))
+                return;
+        const struct bucket *b = snapshot_bucket_by_id(after, changed->bid);
+        log_err(LOG_ERROR, LOG_FOLDER, store_bucket_refetches(n->store, changed->bid, b != NULL && bucket_refetches(b)),
+                "cache of bucket %s", changed->bck.name);
+}
+
 static struct err *follow_bucket(void *arg, const struct bucket *old, const struct bucket *now)
 {
         const struct following *f = arg;
@@ -454,6 +463,8 @@ static struct err *follow_bucket(void *arg, const struct bucket *old, const stru
         follow_verification(f->node, f->after, now);
         follow_eviction(f->node, f->after, old);
         follow_eviction(f->node, f->after, now);
+        follow_refetching(f->node, f->after, old);
+        follow_refetching(f->node, f->after, now);
         return NULL;
 }
 

@@ -12,11 +12,15 @@ static inline bool bucket_is_cache(const struct bucket *b)
         return bck_is_remote(&b->bck) && !bck_is_hub(&b->bck);
 }
 
-/* The objects must be readable from the cloud afterwards. */
+/* Whether an object that is not cached is read from the cloud. */
+static inline bool bucket_refetches(const struct bucket *b)
+{
+        return bucket_is_cache(b) && !(b->props.features & FEATURE_DISABLE_COLD_GET);
+}
+
 static inline bool bucket_is_evictable_cache(const struct bucket *b)
 {
-        return bucket_is_cache(b) && (b->props.access & ACCESS_DELETE_OBJ) &&
-               !(b->props.features & FEATURE_DISABLE_COLD_GET);
+        return bucket_refetches(b) && (b->props.access & ACCESS_DELETE_OBJ);
 }
 
 #endif

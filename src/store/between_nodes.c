@@ -8,6 +8,8 @@
 #include "store/commit/commit.h"
 #include "store/disks/outdated.h"
 #include "store/engine.h"
+#include "store/faults.h"
+#include "store/find.h"
 #include "store/mirror/mirror.h"
 
 void store_clock_observe(struct store *s, uint64_t hlc)
@@ -140,6 +142,21 @@ struct err *store_copy_tombstone(struct store *s, const struct obj_key *key, con
         struct commit_op op = { .kind = COMMIT_TOMBSTONE, .key = *key, .record = &t };
         TRY(store__stamp_check(m->stamp));
         return commit_in_set(s, &op);
+}
+
+struct err *store_record_to_compare(struct store *s, const struct obj_key *key, struct arena *a, struct obj_meta *ret)
+{
+        struct err *e = store_record_head(s, key, a, ret);
+        if (err_code(e) != ERR_NOT_FOUND || !store__refetches(s, key->bid))
+                return e;
+        struct mp_set *set = store__set_enter(s);
+        bool known = store__knows_all(set, key->bid);
+        store__set_leave(set);
+        if (known)
+                return e;
+        err_free(e);
+        TRY(store_put_tombstone(s, key, store_clock_next(s), 0));
+        return store_record_head(s, key, a, ret);
 }
 
 struct err *store_confirm(struct store *s, const struct obj_key *key, struct stamp stamp, uint64_t epoch)

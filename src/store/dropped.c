@@ -96,6 +96,11 @@ struct err *store_bucket_verifies(struct store *s, uint64_t bid, bool verifies)
         return set_listed(s, &s->verifying, &s->nverifying, bid, verifies);
 }
 
+struct err *store_bucket_refetches(struct store *s, uint64_t bid, bool refetches)
+{
+        return set_listed(s, &s->refetching, &s->nrefetching, bid, refetches);
+}
+
 struct err *store_bucket_evicts(struct store *s, uint64_t bid, bool evicts)
 {
         return set_listed(s, &s->evicting, &s->nevicting, bid, evicts);
@@ -112,6 +117,11 @@ static bool is_listed(struct store *s, uint64_t *const *list, _Atomic unsigned *
 bool store__verifies(struct store *s, uint64_t bid)
 {
         return is_listed(s, &s->verifying, &s->nverifying, bid);
+}
+
+bool store__refetches(struct store *s, uint64_t bid)
+{
+        return is_listed(s, &s->refetching, &s->nrefetching, bid);
 }
 
 bool store__evicts(struct store *s, uint64_t bid)

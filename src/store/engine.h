@@ -164,6 +164,8 @@ struct store {
         _Atomic unsigned nreplicated;
         uint64_t *verifying;    /* store_bucket_verifies(), sorted; under drop_lock */
         _Atomic unsigned nverifying;
+        uint64_t *refetching;   /* store_bucket_refetches(), sorted; under drop_lock */
+        _Atomic unsigned nrefetching;
         uint64_t *evicting;     /* store_bucket_evicts(), sorted; under drop_lock */
         _Atomic unsigned nevicting;
         _Atomic int64_t unrecorded_reads_ns[1021]; /* atime.c; buckets that share an entry only evict later */
@@ -240,6 +242,8 @@ static inline struct name_changes *store__name_changes(struct store *s, const st
 bool store__is_replicated(struct store *s, uint64_t bid);
 /* Whether every read of a bucket is verified: store_bucket_verifies(). */
 bool store__verifies(struct store *s, uint64_t bid);
+/* See store_bucket_refetches(). */
+bool store__refetches(struct store *s, uint64_t bid);
 /* See store_bucket_evicts(). */
 bool store__evicts(struct store *s, uint64_t bid);
 /* Whether a bucket was dropped. */

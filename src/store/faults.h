@@ -44,5 +44,12 @@ MUST_CHECK struct err *store_retire_rebuilt(struct store *s);
 void store_set_needs_away(struct store *s, bool needed);
 /* Sets whether every read of a bucket's data files is verified, also from the page cache. */
 MUST_CHECK struct err *store_bucket_verifies(struct store *s, uint64_t bid, bool verifies);
+/* Sets whether a bucket is a cache that fetches missing objects again. An object that may be on a disk that is away is
+ * then NOT_FOUND, and its delete leaves a tombstone. Listings still fail. */
+MUST_CHECK struct err *store_bucket_refetches(struct store *s, uint64_t bid, bool refetches);
+/* As store_record_head(), for a comparison with another target's record. If such a cache may have the record on a disk
+ * that is away, nobody can tell which copy is the newest. This then stores and returns a tombstone that outranks them all. */
+MUST_CHECK struct err *store_record_to_compare(struct store *s, const struct obj_key *key,
+                                               struct arena *a, struct obj_meta *ret);
 
 #endif

@@ -151,7 +151,7 @@ static struct err *get_copy(struct mp_set *set, const struct obj_key *key, struc
 
 struct err *store__not_found(const struct mp_set *set, const struct obj_key *key)
 {
-        if (store__knows_all(set, key->bid))
+        if (store__trusts_absence(set, key->bid))
                 return err_static(ERR_NOT_FOUND);
         return err_new(ERR_UNAVAILABLE, "mountpath %s could not be opened: whether " STR_FMT " exists is not known",
                        set->unopened->path, STR_ARG(key->name));

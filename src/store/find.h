@@ -7,6 +7,11 @@
 /* Whether what is not found in this set does not exist: all mountpaths are there, or fewer are missing than every object
  * of the bucket has copies; or who asks looks elsewhere, too. */
 bool store__knows_all(const struct mp_set *set, uint64_t bid);
+/* Whether one object that is not found counts as absent. */
+static inline bool store__trusts_absence(const struct mp_set *set, uint64_t bid)
+{
+        return store__knows_all(set, bid) || store__refetches(set->mp[0]->store, bid);
+}
 
 /* That nothing was found: NOT_FOUND, or IO while a mountpath could not be opened, since nobody knows what it holds.
  * Never null. */

@@ -268,6 +268,7 @@ void store_close(struct store *s)
         free(s->elsewhere);
         free(s->replicated);
         free(s->verifying);
+        free(s->refetching);
         free(s->evicting);
         mutex_fini(&s->drop_lock);
         for (size_t i = 0; i < ARRAY_LEN(s->name_changes); i++)

@@ -69,12 +69,12 @@ struct err *store_admit(struct store *s, const struct obj_key *key, uint64_t siz
         return e;
 }
 
-/* Takes e. The failing disk of a replicated bucket is about to be taken out, and the write can then be repeated.
+/* Takes e. The failing disk of a replicated bucket or a cache is about to be taken out, and the write can then be repeated.
  * A disk that hangs stays for too long to wait for that. */
 static struct err *before_commit(const struct mountpath *mp, const struct obj_key *key, struct err *e)
 {
         bool disk_fails = err_code(e) == ERR_IO || (err_code(e) == ERR_UNAVAILABLE && !atomic_load(&mp->hangs_ns));
-        return disk_fails && store__is_replicated(mp->store, key->bid) ? store_unstored(e) : e;
+        return disk_fails && (store__is_replicated(mp->store, key->bid) || store__refetches(mp->store, key->bid)) ? store_unstored(e) : e;
 }
 
 struct err *store__put_new(struct store *s, enum put_kind kind, const struct obj_key *key, struct mountpath *mp,

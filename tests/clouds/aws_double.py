@@ -84,7 +84,8 @@ class Aws(Request):
                 assert self.headers["x-amz-sso_bearer_token"] == SSO_TOKEN and self.query == {"account_id": "1", "role_name": "reader"}
                 said = {k[0].lower() + k[1:]: v for k, v in give(self.cloud, "s").items()}
                 self.answer(200, json.dumps({"roleCredentials": {**said, "expiration": int(time.time() + 3600) * 1000}}).encode())
-            case _:
+            case [bucket, *key]:
+                self.path_parts = [bucket, "/".join(key)] if key else [bucket]
                 self.s3()
 
     def s3(self) -> None:

@@ -14,6 +14,7 @@ from lib.orlop import PATIENCE, until
 from lib.wire import Unavailable, Wire
 
 BUCKETS = {"copies": "3", "slices": "2+1"}
+CLOUD = "cloud"  # the name of a bucket in the double of AWS
 NOISE = random.Random(0).randbytes(25 << 20)
 SMALL = {f"in/small{i:02}": NOISE[i:i + 2000] for i in range(24)}
 LARGE = {f"in/large{i}": NOISE[i:i + 1_200_000] for i in range(8)}
@@ -65,7 +66,7 @@ class S3:
 
 
 def liborlop(member, bucket):
-    return Liborlop(f"http://{member.host}:{member.port}", bucket)
+    return Liborlop(f"http://{member.host}:{member.port}", f"s3://{bucket}" if bucket == CLOUD else bucket)
 
 
 def same(got, want):
@@ -123,11 +124,11 @@ Failure = collections.namedtuple("Failure", "cell is_write error")
 class Load:
     """One thread for each bucket, client and request. At the end, it reads what it has written."""
 
-    def __init__(self, members, seed, requests=READS + WRITES):
+    def __init__(self, members, seed, requests=READS + WRITES, buckets=BUCKETS):
         self.members, self.seed = members, seed
         self.ended, self.resumed = threading.Event(), threading.Event()
         self.failures, self.written, self.threads = [], [], []
-        self.waits = {cell: [] for cell in itertools.product(BUCKETS, (S3, liborlop), requests)
+        self.waits = {cell: [] for cell in itertools.product(buckets, (S3, liborlop), requests)
                       if cell[1:] != (S3, batch)}
 
     def __enter__(self):
@@ -191,9 +192,10 @@ class Load:
                 f"{max(self.waits[cell]):.2f} s ({bucket} {client.__name__} {request.__name__})")
 
 
-def fill(member):
-    for bucket, redundancy in BUCKETS.items():
-        with member.wire(PATIENCE) as w:
-            w.expect(w.create_bucket(bucket, {"redundancy": redundancy}))
+def fill(member, buckets=BUCKETS):
+    for bucket, redundancy in buckets.items():
+        with member.wire(PATIENCE) as w, contextlib.closing(liborlop(member, bucket)) as client:
+            provider = "aws" if bucket == CLOUD else "ais"
+            w.expect(w.action("POST", f"/v1/buckets/{bucket}?provider={provider}", "create-bck", {"redundancy": redundancy}))
             for name, data in STORED.items():
-                w.expect(w.put(bucket, name, data))
+                client.put(name, data)

@@ -24,7 +24,8 @@ struct relay {
 void s3_relay_describe(struct s3_req *q, const struct obj_meta *stored, uint64_t offset,
                        uint64_t length)
 {
-        if (!q->passed_on || length <= API_RELAY_WHOLE_MAX || (stored->born == 0 && !flow_is_cache(q->r->bucket)))
+        if (!q->passed_on || length <= API_RELAY_WHOLE_MAX ||
+            (stored->born == 0 && !flow_is_cache(q->r->bucket)))
                 return;
         AUTO_BUF struct buf frame = BUF_INIT;
         struct parcel p = {

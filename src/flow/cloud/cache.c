@@ -12,6 +12,7 @@
 #include "os/clock.h"
 #include "os/date.h"
 #include "store/space.h"
+#include "store/unstored.h"
 
 #define BELOW_HIGH_PCT 2 /* a full cache must not raise the alarms of space.highwm */
 #define YIELD_PCT 4      /* below the limit for writes */
@@ -102,7 +103,8 @@ bool flow__cache_is_tight(struct node *n, const struct bucket *b)
 bool flow__cache_is_bypassed(const struct bucket *b, const struct err *e)
 {
         bool lacks_holders = err_code(e) == ERR_UNAVAILABLE && b->props.redundancy > 1;
-        return flow_is_cache(b) && (err_code(e) == ERR_NO_SPACE || lacks_holders);
+        return flow_is_cache(b) &&
+               (err_code(e) == ERR_NO_SPACE || lacks_holders || store_is_unstored(e));
 }
 
 bool flow__cache_fits(struct node *n, const struct bucket *b, uint64_t size)

@@ -5,6 +5,7 @@
 #include "flow/cloud/pieces.h"
 #include "flow/own/install.h"
 #include "flow/protocol/table.h"
+#include "flow/replica/calls.h"
 #include "flow/replica/install.h"
 #include "flow/replica/local.h"
 #include "flow/replica/sources.h"
@@ -136,7 +137,7 @@ static struct err *outrank_unseen(struct flow_txn *t)
         return e;
 }
 
-struct err *flow__cache_invalidate(struct node *n, const struct bucket *b, struct str name)
+static struct err *invalidate(struct node *n, const struct bucket *b, struct str name)
 {
         struct flow_txn txn;
         flow__pieces_forget(n, b, name);
@@ -152,6 +153,18 @@ struct err *flow__cache_invalidate(struct node *n, const struct bucket *b, struc
                 e = outrank_unseen(&txn);
         }
         return flow__txn_end(&txn, e);
+}
+
+struct err *flow__cache_invalidate(struct node *n, const struct bucket *b, struct str name)
+{
+        for (int64_t deadline = clock_mono_ns() + FLOW_WAIT_NS;;) {
+                struct err *e = flow__await_disk(n, invalidate(n, b, name));
+                if (err_code(e) != ERR_CONFLICT)
+                        return e;
+                if (clock_mono_ns() >= deadline)
+                        return err_recode(e, ERR_UNAVAILABLE, "cannot remove the cached copy");
+                err_free(e);
+        }
 }
 
 /* ---- repairing ---- */

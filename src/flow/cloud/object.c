@@ -38,7 +38,8 @@
 
 /* ---- reading ---- */
 
-struct err *flow_fetch(struct node *n, const struct bucket *b, struct str name, const struct flow_fetch_options *o)
+struct err *flow_fetch(struct node *n, const struct bucket *b, struct str name,
+                       const struct flow_fetch_options *o)
 {
         if (!bck_is_remote(&b->bck)) /* there is nowhere to fetch from */
                 return NULL;
@@ -56,7 +57,8 @@ struct err *flow_fetch_for_change(struct node *n, const struct bucket *b, struct
         return flow_fetch(n, b, name, NULL);
 }
 
-struct err *flow_head_present(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct obj_meta *ret)
+struct err *flow_head_present(struct node *n, const struct bucket *b, struct str name,
+                              struct arena *a, struct obj_meta *ret)
 {
         if (hub_is_alias(&b->bck, name))
                 return flow__aliases(n)->head(n, b, name, ALIAS_PRESENT, a, ret);
@@ -66,17 +68,22 @@ struct err *flow_head_present(struct node *n, const struct bucket *b, struct str
                 AUTO_OWN struct flow_ownership own = { NULL, 0, false };
                 const struct cluster_member *source = NULL;
                 struct err *e = flow_own(n, b, name, true, deadline, &own, &source);
-                if (e == NULL && own.partial) /* the target that is down may have changed the object */
+                if (e == NULL &&
+                    own.partial) /* the target that is down may have changed the object */
                         e = flow_refresh(n, b, name);
                 if (e == NULL)
-                        e = source == NULL ? flow__confirm_read(n, &own, b, name, ret, store_head(n->store, &key, a, ret)) :
-                                             flow__confirm_relayed(n, &own, b, name, flow__peer_head(n, source, b, name, a, ret));
+                        e = source == NULL ? flow__confirm_read(n, &own, b, name, ret,
+                                                                store_head(n->store, &key, a, ret))
+                                           : flow__confirm_relayed(
+                                                     n, &own, b, name,
+                                                     flow__peer_head(n, source, b, name, a, ret));
                 if (!flow__read_again(n, &own, deadline, &e))
                         return flow__object_err(e, b, name);
         }
 }
 
-struct err *flow_cloud_head(struct node *n, const struct bucket *b, struct str name, struct arena *a, struct obj_meta *ret)
+struct err *flow_cloud_head(struct node *n, const struct bucket *b, struct str name,
+                            struct arena *a, struct obj_meta *ret)
 {
         struct backend_object o;
         int64_t begun = clock_mono_ns();
@@ -84,7 +91,10 @@ struct err *flow_cloud_head(struct node *n, const struct bucket *b, struct str n
                 return flow__aliases(n)->head(n, b, name, ALIAS_REMOTE, a, ret);
         TRY(flow__object_err(backend_head(n->backends, b, name, a, &o), b, name));
         stat_remote(&n->stats, b->bid, STAT_REMOTE_HEAD_N, 0, clock_mono_ns() - begun);
-        *ret = (struct obj_meta){ .size = o.size, .mtime_ns = o.mtime_ns, .custom = o.custom, .cksum = o.cksum,
+        *ret = (struct obj_meta){ .size = o.size,
+                                  .mtime_ns = o.mtime_ns,
+                                  .custom = o.custom,
+                                  .cksum = o.cksum,
                                   .cksum_type = o.cksum.n > 0 ? o.cksum_type : CKSUM_NONE };
         return NULL;
 }
@@ -99,7 +109,8 @@ bool flow_is_authoritative(const struct bucket *b)
 struct obj_cond flow_unchanged(const struct bucket *b, const struct obj_meta *m)
 {
         if (bck_is_remote(&b->bck))
-                return (struct obj_cond){ .kind = COND_CKSUM, .cksum = store_custom_get(m->custom, STR("ETag")) };
+                return (struct obj_cond){ .kind = COND_CKSUM,
+                                          .cksum = store_custom_get(m->custom, STR("ETag")) };
         return (struct obj_cond){ .kind = COND_STAMP, .stamp = m->stamp };
 }
 
@@ -125,7 +136,8 @@ static struct err *check_lease(void *node)
 {
         if (flow__await_lease(node, INT64_MAX))
                 return NULL;
-        return err_new(ERR_UNAVAILABLE, "this target lost contact with the cluster's majority: the change may or may not have taken effect");
+        return err_new(ERR_UNAVAILABLE, "this target lost contact with the cluster's majority: the "
+                                        "change may or may not have taken effect");
 }
 
 /* Enters the gate of this snapshot's epoch for a request to the cloud. Ends with leave_gate(). */
@@ -144,7 +156,8 @@ static struct err *leave_gate(struct node *n, struct gate_pass pass, struct err 
 }
 
 /* Invalidates the copy and enters the gate under one epoch, so that no other owner can cache the object in between. */
-static struct err *enter_uncached(struct node *n, const struct bucket *b, struct str name, struct gate_pass *ret, uint64_t *ret_owners_epoch)
+static struct err *enter_uncached(struct node *n, const struct bucket *b, struct str name,
+                                  struct gate_pass *ret, uint64_t *ret_owners_epoch)
 {
         TRY(check_cloud_if_cached(n, b, name));
         for (int64_t deadline = clock_mono_ns() + 2 * FLOW_WAIT_NS;;) {
@@ -163,7 +176,8 @@ static struct err *enter_uncached(struct node *n, const struct bucket *b, struct
 }
 
 /* Checks the condition of a change under the key's claim. *ret is the same for the cloud, which other programs write to. */
-static struct err *judge(struct node *n, const struct bucket *b, struct str name, const struct obj_cond *cond, struct arena *a,
+static struct err *judge(struct node *n, const struct bucket *b, struct str name,
+                         const struct obj_cond *cond, struct arena *a,
                          struct backend_condition *ret)
 {
         struct backend_object there = { .size = 0 };
@@ -183,7 +197,8 @@ static struct err *judge(struct node *n, const struct bucket *b, struct str name
                 e = flow__cache_head(n, b, name, a, &here);
                 if (e == NULL)
                         e = backend_head(n->backends, b, name, a, &there);
-                holds = e == NULL && stamp_cmp(here.stamp, cond->stamp) == 0 && flow__is_copy_of(&here, &there);
+                holds = e == NULL && stamp_cmp(here.stamp, cond->stamp) == 0 &&
+                        flow__is_copy_of(&here, &there);
                 break;
         case COND_CKSUM:
                 e = backend_head(n->backends, b, name, a, &there);
@@ -192,19 +207,21 @@ static struct err *judge(struct node *n, const struct bucket *b, struct str name
         case COND_NOT_CKSUM:
                 if (cond->since != 0) /* flow__check_cloud_since() compares the data */
                         return NULL;
-                return err_new(ERR_NOT_IMPLEMENTED, "this condition is not implemented for writes to a cloud bucket");
+                return err_new(ERR_NOT_IMPLEMENTED,
+                               "this condition is not implemented for writes to a cloud bucket");
         }
         if (e != NULL && e->code != ERR_NOT_FOUND)
                 return e;
         if (cond->kind != COND_PRESENT)
-                *ret = (struct backend_condition){ e == NULL ? BACKEND_IF_SAME : BACKEND_IF_ABSENT, there };
+                *ret = (struct backend_condition){ e == NULL ? BACKEND_IF_SAME : BACKEND_IF_ABSENT,
+                                                   there };
         err_free(e);
         return holds ? NULL : err_static(ERR_PRECONDITION);
 }
 
 /* Ends w->put. Once the cloud has the object, the write has succeeded even if it cannot be cached. */
-static struct err *commit_both(struct node *n, const struct bucket *b, struct str name, struct backend_put *there, struct flow_write *w,
-                               struct arena *a)
+static struct err *commit_both(struct node *n, const struct bucket *b, struct str name,
+                               struct backend_put *there, struct flow_write *w, struct arena *a)
 {
         struct backend_object o;
         struct gate_pass pass;
@@ -224,14 +241,19 @@ static struct err *commit_both(struct node *n, const struct bucket *b, struct st
         if (e == NULL)
                 return NULL;
         if (b->props.features & FEATURE_DISABLE_COLD_GET) /* nobody could read it */
-                return err_recode(store_partly_stored(e), ERR_UNAVAILABLE, "the object was written to the cloud, but could not be cached");
-        log_err(LOG_INFO, "flow", e, "%s/" STR_FMT " was written to the cloud, but is not cached", b->bck.name, STR_ARG(name));
+                return err_recode(store_partly_stored(e), ERR_UNAVAILABLE,
+                                  "the object was written to the cloud, but could not be cached");
+        log_err(LOG_INFO, "flow", e, "%s/" STR_FMT " was written to the cloud, but is not cached",
+                b->bck.name, STR_ARG(name));
         int64_t now = date_now_ns();
-        w->result = (struct put_result){ .stamp = store_clock_next(n->store), .mtime_ns = o.mtime_ns != 0 ? o.mtime_ns : now, .atime_ns = now };
+        w->result = (struct put_result){ .stamp = store_clock_next(n->store),
+                                         .mtime_ns = o.mtime_ns != 0 ? o.mtime_ns : now,
+                                         .atime_ns = now };
         return NULL;
 }
 
-struct err *flow__cloud_commit(struct node *n, const struct bucket *b, struct str name, struct flow_write *w, struct arena *a)
+struct err *flow__cloud_commit(struct node *n, const struct bucket *b, struct str name,
+                               struct flow_write *w, struct arena *a)
 {
         struct put *put = w->put;
         struct put_attrs *attrs = &w->attrs;
@@ -241,7 +263,8 @@ struct err *flow__cloud_commit(struct node *n, const struct bucket *b, struct st
         struct backend_condition condition;
         int64_t begun = clock_mono_ns();
         struct flow_claim claim;
-        struct err *e = flow__claim(n, b->bid | BID_CLOUD, name, clock_mono_ns() + CLAIM_WAIT_NS, &claim);
+        struct err *e =
+                flow__claim(n, b->bid | BID_CLOUD, name, clock_mono_ns() + CLAIM_WAIT_NS, &claim);
         if (e != NULL) {
                 store_put_abort(put);
                 return e;
@@ -250,7 +273,9 @@ struct err *flow__cloud_commit(struct node *n, const struct bucket *b, struct st
         if (e == NULL)
                 e = flow_resolve_tags(n, b, name, a, &about.custom, NULL);
         if (e == NULL)
-                e = store_put_read(put, 0, NULL, 0); /* what is buffered goes out now: afterwards several may read */
+                e = store_put_read(
+                        put, 0, NULL,
+                        0); /* what is buffered goes out now: afterwards several may read */
         if (e == NULL)
                 e = flow__check_cloud_since(n, b, name, &attrs->cond, &w->data, a);
         if (e == NULL)
@@ -262,7 +287,8 @@ struct err *flow__cloud_commit(struct node *n, const struct bucket *b, struct st
         backend_put_end(there);
         flow__unclaim(n, &claim);
         if (e == NULL)
-                stat_remote(&n->stats, b->bid, STAT_REMOTE_PUT_N, source.size, clock_mono_ns() - begun);
+                stat_remote(&n->stats, b->bid, STAT_REMOTE_PUT_N, source.size,
+                            clock_mono_ns() - begun);
         return e;
 }
 
@@ -276,7 +302,8 @@ struct flow_cloud_change {
         struct backend_condition condition;
 };
 
-static struct err *open_gate(struct flow_cloud_change *c, const struct bucket *b, const struct obj_cond *cond)
+static struct err *open_gate(struct flow_cloud_change *c, const struct bucket *b,
+                             const struct obj_cond *cond)
 {
         struct node *n = c->node;
         struct str name = c->claim.name;
@@ -297,7 +324,8 @@ static struct err *end_change(struct flow_cloud_change *c, struct err *e)
         return e;
 }
 
-static struct err *begin_change(struct node *n, const struct bucket *b, struct str name, const struct obj_cond *cond, struct flow_cloud_change **ret)
+static struct err *begin_change(struct node *n, const struct bucket *b, struct str name,
+                                const struct obj_cond *cond, struct flow_cloud_change **ret)
 {
         TRY(backend_check_writable(&b->bck));
         TRY(flow__check_owner(n, b, name));
@@ -305,7 +333,8 @@ static struct err *begin_change(struct node *n, const struct bucket *b, struct s
         if (c == NULL)
                 return err_static(ERR_NO_MEMORY);
         c->node = n;
-        struct err *e = flow__claim(n, b->bid | BID_CLOUD, name, clock_mono_ns() + CLAIM_WAIT_NS, &c->claim);
+        struct err *e = flow__claim(n, b->bid | BID_CLOUD, name, clock_mono_ns() + CLAIM_WAIT_NS,
+                                    &c->claim);
         if (e != NULL) {
                 free(c);
                 return e;
@@ -317,7 +346,8 @@ static struct err *begin_change(struct node *n, const struct bucket *b, struct s
         return NULL;
 }
 
-struct err *flow_cloud_change_begin(struct node *n, const struct bucket *b, struct str name, struct flow_cloud_change **ret)
+struct err *flow_cloud_change_begin(struct node *n, const struct bucket *b, struct str name,
+                                    struct flow_cloud_change **ret)
 {
         flow__index_forget(n, b, name);
         return flow__object_err(begin_change(n, b, name, NULL, ret), b, name);
@@ -328,7 +358,8 @@ struct err *flow_cloud_change_end(struct flow_cloud_change *c, struct err *e)
         return end_change(c, leave_gate(c->node, c->pass, e));
 }
 
-struct err *flow__cloud_delete(struct node *n, const struct bucket *b, struct str name, const struct obj_cond *cond)
+struct err *flow__cloud_delete(struct node *n, const struct bucket *b, struct str name,
+                               const struct obj_cond *cond)
 {
         struct flow_cloud_change *c;
         TRY(flow_note_cloud_delete(n, b));
@@ -339,32 +370,41 @@ struct err *flow__cloud_delete(struct node *n, const struct bucket *b, struct st
 /* ---- metadata alone ---- */
 
 /* Opens the cached copy, if it is one of what the cloud has, and not too long to be written again. */
-static bool open_copy(struct node *n, const struct bucket *b, struct str name, const struct backend_object *there, struct arena *a,
-                      struct flow_object *ret)
+static bool open_copy(struct node *n, const struct bucket *b, struct str name,
+                      const struct backend_object *there, struct arena *a, struct flow_object *ret)
 {
         if (there->size > WRITTEN_AGAIN_MAX)
                 return false;
         AUTO_ERR struct err *e = flow_head_present(n, b, name, a, &ret->meta);
         if (e == NULL)
-                e = ret->meta.layout != 0 ? flow__sliced_version_open(n, b, name, ret)
-                                          : store_open_object(n->store, &(struct obj_key){ b->bid, name }, &ret->content);
-        return e == NULL && flow__is_copy_of(ret->content != NULL ? content_meta(ret->content) : &ret->meta, there);
+                e = ret->meta.layout != 0
+                            ? flow__sliced_version_open(n, b, name, ret)
+                            : store_open_object(n->store, &(struct obj_key){ b->bid, name },
+                                                &ret->content);
+        return e == NULL &&
+               flow__is_copy_of(ret->content != NULL ? content_meta(ret->content) : &ret->meta,
+                                there);
 }
 
 /* As if it had just come from there, and compared with the cloud's checksum: somebody else may have written meanwhile.
  * If that can not be done the next reader brings it. */
-static void write_again(struct node *n, const struct bucket *b, struct str name, struct flow_object *copy, struct arena *a)
+static void write_again(struct node *n, const struct bucket *b, struct str name,
+                        struct flow_object *copy, struct arena *a)
 {
         struct backend_object o;
         struct err *e = backend_head(n->backends, b, name, a, &o);
         if (e == NULL && o.size == copy->meta.size && o.cksum.n > 0)
-                e = flow__fill_from((struct cache_fill){ n, b, name, .of = { .custom = o.custom, .cksum_type = o.cksum_type, .cksum = o.cksum } },
+                e = flow__fill_from((struct cache_fill){ n, b, name,
+                                                         .of = { .custom = o.custom,
+                                                                 .cksum_type = o.cksum_type,
+                                                                 .cksum = o.cksum } },
                                     flow__source_of(copy));
         err_free(e);
 }
 
 /* The copy here goes before, as with all changes. */
-static struct err *set_both(struct node *n, const struct bucket *b, struct str name, struct str custom, bool replace, struct arena *a)
+static struct err *set_both(struct node *n, const struct bucket *b, struct str name,
+                            struct str custom, bool replace, struct arena *a)
 {
         struct flow_object copy = { .content = NULL };
         struct backend_object now;
@@ -373,14 +413,16 @@ static struct err *set_both(struct node *n, const struct bucket *b, struct str n
         bool cached = open_copy(n, b, name, &now, a, &copy);
         struct err *e = enter_uncached(n, b, name, &pass, NULL);
         if (e == NULL)
-                e = leave_gate(n, pass, backend_set_custom(n->backends, b, name, &now, custom, !replace));
+                e = leave_gate(n, pass,
+                               backend_set_custom(n->backends, b, name, &now, custom, !replace));
         if (e == NULL && cached)
                 write_again(n, b, name, &copy, a);
         flow_object_close(&copy);
         return e;
 }
 
-static struct err *set_cloud_custom(struct node *n, const struct bucket *b, struct str name, struct str custom, bool replace)
+static struct err *set_cloud_custom(struct node *n, const struct bucket *b, struct str name,
+                                    struct str custom, bool replace)
 {
         AUTO_ARENA struct arena a = { .chunks = NULL };
         struct flow_claim claim;
@@ -389,7 +431,8 @@ static struct err *set_cloud_custom(struct node *n, const struct bucket *b, stru
         TRY(flow__claim(n, b->bid | BID_CLOUD, name, clock_mono_ns() + CLAIM_WAIT_NS, &claim));
         arena_init(&a, 4096, 0);
         struct err *e = set_both(n, b, name, custom, replace, &a);
-        for (unsigned i = 1; err_code(e) == ERR_PRECONDITION && i < TRIES; i++) { /* somebody else writes there */
+        for (unsigned i = 1; err_code(e) == ERR_PRECONDITION && i < TRIES;
+             i++) { /* somebody else writes there */
                 err_free(e);
                 e = set_both(n, b, name, custom, replace, &a);
         }
@@ -410,7 +453,8 @@ static struct err *set_cached_custom(struct node *n, const struct bucket *b, str
         return flow__protocol(s, b)->set_custom(n, b, name, only, custom, replace);
 }
 
-static struct err *set_cloud_tags(struct node *n, const struct bucket *b, struct str name, struct str tags)
+static struct err *set_cloud_tags(struct node *n, const struct bucket *b, struct str name,
+                                  struct str tags)
 {
         for (int64_t deadline = clock_mono_ns() + FLOW_WAIT_NS;;) {
                 AUTO_OWN struct flow_ownership own = { NULL, 0, false };
@@ -425,7 +469,8 @@ static struct err *set_cloud_tags(struct node *n, const struct bucket *b, struct
 }
 
 /* Replaces the tags in the cloud, and their number in the cached copy. */
-static struct err *set_tags(struct node *n, const struct bucket *b, struct str name, struct str tags)
+static struct err *set_tags(struct node *n, const struct bucket *b, struct str name,
+                            struct str tags)
 {
         AUTO_BUF struct buf pair = BUF_INIT;
         char count[BACKEND_TAG_COUNT_MAX];
@@ -444,13 +489,14 @@ static struct err *set_tags(struct node *n, const struct bucket *b, struct str n
 }
 
 /* A stamp identifies the cached copy, not the cloud's object, so a change of that record stays in the cluster. */
-struct err *flow__cloud_set_custom(struct node *n, const struct bucket *b, struct str name, const struct stamp *only,
-                                   struct str custom, bool replace)
+struct err *flow__cloud_set_custom(struct node *n, const struct bucket *b, struct str name,
+                                   const struct stamp *only, struct str custom, bool replace)
 {
         struct str tags = store_custom_get(custom, STR(S3_PAIR_TAGS));
         if (tags.p != NULL)
                 return set_tags(n, b, name, tags);
-        return only != NULL ? set_cached_custom(n, b, name, only, custom, replace) : set_cloud_custom(n, b, name, custom, replace);
+        return only != NULL ? set_cached_custom(n, b, name, only, custom, replace)
+                            : set_cloud_custom(n, b, name, custom, replace);
 }
 
 /* ---- copies that are bad ---- */
@@ -461,11 +507,14 @@ struct err *flow__mend(void *node, const struct obj_key *key)
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         const struct bucket *b = snapshot_bucket_by_id(s, key->bid);
         struct flow_claim claim;
-        struct err *e = key->bid != FLOW_SHARD_BID ? flow__protocol_repair(n, s, key) : err_static(ERR_UNSUPPORTED);
-        if (e == NULL || (key->bid & BID_SLICES) || b == NULL || !bck_is_remote(&b->bck) || n->backends == NULL)
+        struct err *e = key->bid != FLOW_SHARD_BID ? flow__protocol_repair(n, s, key)
+                                                   : err_static(ERR_UNSUPPORTED);
+        if (e == NULL || (key->bid & BID_SLICES) || b == NULL || !bck_is_remote(&b->bck) ||
+            n->backends == NULL)
                 return e;
         err_free(e);
-        TRY(flow__claim(n, key->bid | BID_MENDS, key->name, clock_mono_ns() + CLAIM_WAIT_NS, &claim));
+        TRY(flow__claim(n, key->bid | BID_MENDS, key->name, clock_mono_ns() + CLAIM_WAIT_NS,
+                        &claim));
         e = store_check(n->store, key);
         if (flow__is_damage(e)) {
                 err_free(e);
@@ -479,7 +528,8 @@ struct err *flow__mend(void *node, const struct obj_key *key)
 
 struct err *flow_drop_copy(struct node *n, const struct bucket *b, struct str name)
 {
-        return bck_is_hub(&b->bck) ? flow__aliases(n)->drop(n, b, name) : flow__drop_unaliased(n, b, name);
+        return bck_is_hub(&b->bck) ? flow__aliases(n)->drop(n, b, name)
+                                   : flow__drop_unaliased(n, b, name);
 }
 
 struct err *flow__drop_unaliased(struct node *n, const struct bucket *b, struct str name)
@@ -489,7 +539,8 @@ struct err *flow__drop_unaliased(struct node *n, const struct bucket *b, struct 
         return flow__object_err(e, b, name);
 }
 
-struct err *flow_compare(struct node *n, const struct bucket *b, struct str name, enum flow_there *ret)
+struct err *flow_compare(struct node *n, const struct bucket *b, struct str name,
+                         enum flow_there *ret)
 {
         AUTO_ARENA struct arena a = { .chunks = NULL };
         struct backend_object there;
@@ -497,13 +548,16 @@ struct err *flow_compare(struct node *n, const struct bucket *b, struct str name
         arena_init(&a, 4096, 0);
         if (bck_is_hub(&b->bck)) /* a file that has changed is another stored object */
                 TRY(flow__aliases(n)->head(n, b, name, ALIAS_PRESENT, &a, &here));
-        if (bck_is_hub(&b->bck) || !bck_is_remote(&b->bck)) { /* elsewhere than in a cloud, the object is the original */
+        if (bck_is_hub(&b->bck) ||
+            !bck_is_remote(&b->bck)) { /* elsewhere than in a cloud, the object is the original */
                 *ret = FLOW_THERE_SAME;
                 return NULL;
         }
         TRY(flow__cache_head(n, b, name, &a, &here));
         struct err *e = backend_head(n->backends, b, name, &a, &there);
-        *ret = e != NULL ? FLOW_THERE_GONE : flow__is_copy_of(&here, &there) ? FLOW_THERE_SAME : FLOW_THERE_CHANGED;
+        *ret = e != NULL                         ? FLOW_THERE_GONE
+               : flow__is_copy_of(&here, &there) ? FLOW_THERE_SAME
+                                                 : FLOW_THERE_CHANGED;
         if (err_code(e) != ERR_NOT_FOUND)
                 return e;
         err_free(e);
@@ -515,9 +569,11 @@ static void count_changed(struct node *n, const struct bucket *b, struct str nam
         AUTO_ARENA struct arena a;
         struct obj_meta old;
         arena_init(&a, 1024, 0);
-        AUTO_ERR struct err *gone = store_head(n->store, &(struct obj_key){ b->bid, name }, &a, &old);
+        AUTO_ERR struct err *gone =
+                store_head(n->store, &(struct obj_key){ b->bid, name }, &a, &old);
         if (gone == NULL)
-                stat_add_of(&n->stats, stat_series(&n->stats, b->bid, NULL), STAT_VER_CHANGE_SIZE, (int64_t)old.size);
+                stat_add_of(&n->stats, stat_series(&n->stats, b->bid, NULL), STAT_VER_CHANGE_SIZE,
+                            (int64_t)old.size);
 }
 
 struct err *flow_refresh(struct node *n, const struct bucket *b, struct str name)
@@ -531,7 +587,8 @@ struct err *flow_refresh(struct node *n, const struct bucket *b, struct str name
         err_free(e);
         if (there == FLOW_THERE_SAME)
                 return NULL;
-        stat_add_of(&n->stats, stat_series(&n->stats, b->bid, NULL), there == FLOW_THERE_GONE ? STAT_REMOTE_DELETED_N : STAT_VER_CHANGE_N, 1);
+        stat_add_of(&n->stats, stat_series(&n->stats, b->bid, NULL),
+                    there == FLOW_THERE_GONE ? STAT_REMOTE_DELETED_N : STAT_VER_CHANGE_N, 1);
         if (there == FLOW_THERE_CHANGED)
                 count_changed(n, b, name);
         return flow_drop_copy(n, b, name);

@@ -85,7 +85,7 @@ struct err *flow__write_anywhere(struct node *n, const struct bucket *b, struct 
                 bool away = e != NULL;
                 err_free(e);
                 e = away ? write_away(n, b, name, o, source, ret) :
-                           flow__write_here(n, b, name, o, source, ret);
+                           flow__again_if_unstored(flow__write_here(n, b, name, o, source, ret));
                 if (!flow__ask_again(&deadline, &e))
                         return e;
         }

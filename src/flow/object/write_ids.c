@@ -18,7 +18,6 @@
 #include "flow/work.h"
 #include "os/clock.h"
 #include "os/random.h"
-#include "store/unstored.h"
 
 #define UNPINNED_NS (30 * NS_PER_SEC) /* a new id stays open this long without a pin */
 #define CUSTOM_BYTES_MAX ((size_t)1 << 20)
@@ -279,9 +278,7 @@ static struct err *do_commit(struct rpc_req *rq)
         TRY(read_report(rq, &r));
         TRY(flow__peer_read_cause(rq, &cause));
         CAUSE_SCOPE(cause);
-        struct err *e = commit_id(rq->ctx, &r, rq->http->arena);
-        TRY(store_is_unstored(e) ? err_recode(e, ERR_NOT_OWNER, "the owner needs the data again")
-                                 : e);
+        TRY(flow__again_if_unstored(commit_id(rq->ctx, &r, rq->http->arena)));
         if (r.meta.size == 0) /* a part */
                 return rpc_reply_bytes(rq, STR(""));
         buf_addc(&response, r.same ? '\1' : '\0');

@@ -23,6 +23,7 @@
 #include "meta/evictable.h"
 #include "os/backoff.h"
 #include "os/clock.h"
+#include "store/unstored.h"
 
 #define NEWS_WAIT_NS (5 * NS_PER_SEC)
 #define RECORD_WAIT_NS (5 * NS_PER_SEC)
@@ -130,6 +131,11 @@ static struct err *expect_failover(struct node *n, const struct bucket *b, struc
                 return e;
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         return flow__is_replicated(s, b) || bucket_is_cache(b) || bck_is_hub(&b->bck) ? err_recode(e, ERR_NOT_OWNER, "no other target has taken over yet") : e;
+}
+
+struct err *flow__again_if_unstored(struct err *e)
+{
+        return store_is_unstored(e) ? err_recode(e, ERR_NOT_OWNER, "the owner needs the data again") : e;
 }
 
 bool flow__ask_again(int64_t *deadline, struct err **e)

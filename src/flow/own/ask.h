@@ -36,6 +36,8 @@ MUST_CHECK struct err *flow__peer_head(struct node *n, const struct cluster_memb
  * not respond and has changed nothing. This then frees *e, pauses and returns true, so that the caller tries again.
  * After ten seconds *e becomes UNAVAILABLE instead. *deadline is 0 at first. */
 bool flow__ask_again(int64_t *deadline, struct err **e);
+/* Takes e. A write that a failing disk has not stored becomes NOT_OWNER, so that its sender repeats it. */
+MUST_CHECK struct err *flow__again_if_unstored(struct err *e);
 /* As flow_head, by the owner. */
 MUST_CHECK struct err *flow__peer_stat(struct node *n, const struct cluster_member *m,
                                        const struct bucket *b, struct str name, struct arena *a,

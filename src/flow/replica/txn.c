@@ -12,6 +12,7 @@
 #include "flow/replica/calls.h"
 #include "flow/replica/name_limit.h"
 #include "flow/replica/sync.h"
+#include "meta/evictable.h"
 #include "store/faults.h"
 #include "store/unstored.h"
 
@@ -323,7 +324,7 @@ struct err *flow__confirm_read(struct node *n, const struct flow_ownership *o, c
                 return e;
         b = flow__bucket_now(o->snap, b);
         if (!flow__is_replicated(o->snap, b))
-                return e;
+                return bucket_refetches(b) ? flow__await_disk(n, e) : e;
         if (e != NULL && e->code != ERR_NOT_FOUND)
                 return flow__await_disk(n, e);
         int64_t deadline = clock_mono_ns() + FLOW_WAIT_NS;

@@ -24,6 +24,7 @@
 #include "flow/work.h"
 #include "os/backoff.h"
 #include "os/clock.h"
+#include "store/faults.h"
 
 #define ATTEMPTS 3 /* of asking one target */
 /* A target reads the time off its own clock for as long as its last lease runs, and may be a tenth too fast: after so much
@@ -56,7 +57,7 @@ bool flow__others_pending(const struct snapshot *s, uint64_t bid, uint64_t diges
 
 static struct err *look_here(struct settling *s)
 {
-        struct err *e = store_record_head(s->node->store, &s->key, &s->arena, &s->local);
+        struct err *e = store_record_to_compare(s->node->store, &s->key, &s->arena, &s->local);
         s->here = e == NULL;
         if (err_code(e) != ERR_NOT_FOUND)
                 return e;

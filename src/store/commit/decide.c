@@ -29,7 +29,7 @@ static uint64_t epoch_of(const struct committer *c)
 struct err *decide_cond(const struct entry *en, const struct mp_set *set, const struct obj_cond *cond)
 {
         bool here = entry_alive(en), holds = true;
-        if (cond->kind != COND_NONE && !en->present && set && !store__knows_all(set, en->key.bid))
+        if (cond->kind != COND_NONE && !en->present && set && !store__trusts_absence(set, en->key.bid))
                 return store__not_found(set, &en->key); /* not known */
         if (cond->since != 0 && en->present && record_born(&en->record) > cond->since)
                 return err_static(ERR_PRECONDITION);
@@ -198,7 +198,7 @@ static bool may_be_on_lost_disk(const struct committer *c, const struct commit_o
 {
         bool conditional = op->cond && (op->cond->kind != COND_NONE || op->cond->since != 0);
         return op->set && op->set->tombstones && !conditional && !(op->key.bid & (BID_SLICES | BID_LAYOUTS)) &&
-               store__knows_all(op->set, op->key.bid) && !store__is_replicated(c->mp->store, op->key.bid);
+               store__trusts_absence(op->set, op->key.bid) && !store__is_replicated(c->mp->store, op->key.bid);
 }
 
 static struct err *decide_delete(struct committer *c, struct commit_op *op)
