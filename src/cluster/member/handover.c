@@ -108,8 +108,9 @@ static bool has_keys_to_hand_over(struct cluster *c)
         if (!cluster_has_lease(c, clock_mono_ns()))
                 return false;
         LOCK_SCOPE(&c->publish);
-        return c->state.feature_level >= FEATURE_LEVEL_8 && c->state.buckets.replicated > 0 &&
-               c->state.epochs.current.n > 1 &&
+        /* The other buckets are replicated, or in a cloud. */
+        return c->state.feature_level >= FEATURE_LEVEL_8 &&
+               c->state.buckets.n > c->state.buckets.single_copy && c->state.epochs.current.n > 1 &&
                cluster__epochs_owns(&c->state.epochs, c->id.target);
 }
 
