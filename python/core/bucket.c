@@ -606,6 +606,20 @@ static PyObject *bucket_copy(PyObject *self, PyObject *args)
         return none_or(code, &e);
 }
 
+/* same(bucket) -> bool */
+static PyObject *bucket_same(PyObject *self, PyObject *args)
+{
+        struct core_bucket *b = (struct core_bucket *)self;
+        struct orlop_error e;
+        enum orlop_code code;
+        PyObject *other;
+        bool same = false;
+        if (!PyArg_ParseTuple(args, "O!:same", Py_TYPE(self), &other))
+                return NULL;
+        WAITING(code = orlop_bucket_same(b->h, &b->b, &((struct core_bucket *)other)->b, &same, &e));
+        return code ? core__raise(&e) : PyBool_FromLong(same);
+}
+
 /* create(properties) */
 static PyObject *bucket_create(PyObject *self, PyObject *args)
 {
@@ -697,6 +711,7 @@ static PyMethodDef methods[] = {
         { "send", bucket_send, METH_VARARGS, "send(path, query, read, rewind, length)" },
         { "put_if", bucket_put_if, METH_VARARGS, "put_if(object, etag, read, rewind, length)" },
         { "remove_if", bucket_remove_if, METH_VARARGS, "remove_if(object, etag)" },
+        { "same", bucket_same, METH_VARARGS, "same(bucket) -> bool" },
         { "remove", bucket_remove, METH_VARARGS, "remove(object)" },
         { "rename", bucket_rename, METH_VARARGS, "rename(object, to)" },
         { "copy", bucket_copy, METH_VARARGS, "copy(object, bucket, to)" },

@@ -145,6 +145,25 @@ def _list_etags(bucket: Bucket, names: Sequence[str]) -> dict[str, str]:
     return found
 
 
+def _is_in_cloud(bucket: Bucket, name: str) -> bool:
+    try:
+        return "source" in bucket.info(name).metadata
+    except Error as e:
+        if e.status not in (403, 404):
+            raise
+        return False
+
+
+def may_share(a: Bucket, b: Bucket, names: Iterable[str]) -> bool:
+    """Whether one of these objects can be the same in both buckets, as with `backend_bck`."""
+    try:
+        return a._core.same(b._core)
+    except Error as e:
+        if e.status != 403:
+            raise
+    return any(each(lambda name: _is_in_cloud(a, name) and _is_in_cloud(b, name), names))
+
+
 class Versions:
     """The present versions of the sources of a move."""
 

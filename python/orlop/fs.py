@@ -507,6 +507,7 @@ class OrlopFileSystem(AbstractFileSystem):
                 raise Invalid(f"cannot move {source} to {to}: that would overwrite another file of this move")
             taken.add(to)
         files = {source for source in sources - plan.marked if plan.kind(source) == "file"}
+        self._check_other_names(files, taken)
         renamed = each(lambda pair: pair[0] in files and self._rename(*pair), pairs)
         pairs = [pair for pair, done in zip(pairs, renamed, strict=True) if not done]
         leaving = [source for source, _ in pairs if source not in taken]
@@ -516,6 +517,15 @@ class OrlopFileSystem(AbstractFileSystem):
         if changed:
             raise Changed(f"another client has written these sources during the move, so they remain: {', '.join(changed)}")
         self._remove_folders(plan, leaving)
+
+    def _check_other_names(self, sources: set[str], destinations: set[str]) -> None:
+        """Refuses a move onto one of its sources under another name of the bucket."""
+        old, new = set(map(self._split, sources)), set(map(self._split, destinations))
+        for a in {bucket for bucket, _ in old}:
+            for b in {bucket for bucket, _ in new} - {a}:
+                names = [name for bucket, name in new if bucket == b and (a, name) in old]
+                if names and _fs_bulk.may_share(self._bucket(a), self._bucket(b), names):
+                    raise Invalid(f"cannot move onto {b}/{min(names)}: {a} and {b} can be names of the same bucket")
 
     def _rename(self, source: str, to: str) -> bool:
         """False: a rename cannot be used."""

@@ -26,6 +26,7 @@ from fsspec.tests.abstract import (
 
 import orlop
 import orlop.torch
+from lib import prefix_key
 from lib.interleave import relayed
 from lib.orlop import BINARY, ROOT, Node, free_port
 from orlop.fs import OrlopFileSystem
@@ -350,6 +351,26 @@ def test_a_move_spares_a_later_write(any_node: Node, count: int) -> None:
         fs.mv("two/d", "one/e", recursive=True)
         assert (wire.names("two"), len(fs.find("one/e")), len(events)) == ([], count, count > 1)
         events.clear()
+
+
+@pytest.mark.parametrize("restricted", [False, True])
+def test_a_move_between_two_names_of_a_bucket(node: Node, fs: OrlopFileSystem, restricted: bool) -> None:
+    stored = {"fs/twice/x": b"outer", "fs/twice/twice/x": b"inner"}
+    fs.pipe(stored)
+    cloud = {"AWS_ENDPOINT_URL": f"{node.url}/s3", "AWS_ACCESS_KEY_ID": "k", "AWS_SECRET_ACCESS_KEY": "s"}
+    with Node(env=cloud) as front:
+        for words in 'config set backend={"aws":{}}', "bucket create ais://one ais://two -p backend_bck=s3://fs":
+            subprocess.run([ROOT / "build/release/orlop", "--endpoint", front.url, *words.split()], check=True)
+        token = str(prefix_key.restrict(front.url, "one/twice/", "two/twice/")) if restricted else None
+        through = OrlopFileSystem(endpoint=front.url, token_file=token)
+        chain = ["one/twice/twice/x", "one/twice/x"], ["two/twice/x", "two/twice/y"]
+        for source, to in ("one/twice/x", "two/twice/x"), chain:
+            with pytest.raises(orlop.Invalid, match="same bucket"):
+                through.mv(source, to)
+            assert fs.cat("fs/twice", recursive=True) == stored
+        through.mv("one/twice/x", "two/twice/y")
+    assert fs.find("fs/twice") == ["fs/twice/twice/x", "fs/twice/y"]
+    fs.rm("fs/twice", recursive=True)
 
 
 def test_a_late_writer_is_not_erased(any_node: Node) -> None:

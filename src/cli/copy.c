@@ -538,6 +538,7 @@ struct remote {
         struct cli_uri to;
         struct cli_put_how how;
         bool edits; /* cp with new metadata: an object can be its own destination */
+        bool unsure; /* mv: the two buckets may be one */
         size_t cut;
 };
 
@@ -610,6 +611,28 @@ static int remote_item(struct cli_work *w, struct cli_item *item)
         return code;
 }
 
+static bool is_in_cloud(struct orlop *h, const struct orlop_bucket *b, const char *object)
+{
+        struct orlop_info info;
+        enum orlop_code code = orlop_head(h, b, object, &info, NULL);
+        if (code)
+                return code != ORLOP_NOT_FOUND && code != ORLOP_DENIED;
+        const char *pair = info.custom;
+        for (unsigned i = 0; i < info.ncustom; i++, pair += strlen(pair) + 1)
+                if (str_starts(str_of(pair), STR("source=")))
+                        return true;
+        return false;
+}
+
+/* Whether a destination can be a source under its other name. */
+static bool may_be_source(const struct remote *r, const char *to)
+{
+        const struct download *d = &r->from;
+        return r->unsure && cli__is_source(d->t.args, &d->from.bucket, to) &&
+               is_in_cloud(d->cli->h, &d->from.bucket, to) &&
+               is_in_cloud(d->cli->h, &r->to.bucket, to);
+}
+
 /* A destination can be among the sources: "a/a/x" becomes "a/x" when "a/" moves up. */
 static bool remote_queue(struct remote *r, const struct cli_item *item)
 {
@@ -620,6 +643,12 @@ static bool remote_queue(struct remote *r, const struct cli_item *item)
         orlop_uri_text(&r->to.bucket, item->to, to, sizeof(to));
         if (json_object_get(d->t.claims, from)) /* this command has written it */
                 return true;
+        if (may_be_source(r, item->to)) {
+                cli__error("%s skipped: %s exists, and can be a source under another name; "
+                           "comparing the buckets requires HEAD-BUCKET on both", from, to);
+                cli__work_refused(&d->work);
+                return true;
+        }
         bool same = strcmp(from, to) == 0, among = cli__is_source(d->t.args, &r->to.bucket, item->to);
         bool marker = item->size == 0 && !cli__basename(item->to)[0];
         if (same ? !r->edits : (among && orlop_head(d->cli->h, &r->to.bucket, item->to, &info, NULL) != ORLOP_NOT_FOUND)) {
@@ -665,6 +694,20 @@ static bool feeds_itself(const struct remote *r)
         return cli__same_bucket(&r->from.from.bucket, &r->to.bucket) && str_starts(str_of(r->to.object), str_of(r->from.from.object));
 }
 
+/* The checks that protect the sources of a move compare names, so a bucket must have only one. */
+static void unify_buckets(struct remote *r)
+{
+        const struct cli_uri *from = &r->from.from;
+        struct str a = str_of(from->object), b = str_of(r->to.object);
+        bool same = false;
+        if (cli__same_bucket(&from->bucket, &r->to.bucket) ||
+            !(r->from.t.several || str_starts(a, b) || str_starts(b, a)))
+                return;
+        r->unsure = orlop_bucket_same(r->from.cli->h, &from->bucket, &r->to.bucket, &same, NULL) != ORLOP_OK;
+        if (same && !r->unsure)
+                r->to.bucket = from->bucket;
+}
+
 static int remote(struct cli *c, const struct transfer *t, const char *from, const char *to)
 {
         const struct cli_args *a = t->args;
@@ -681,6 +724,8 @@ static int remote(struct cli *c, const struct transfer *t, const char *from, con
                 code = cli__check_dry_bucket(c, &r->to.bucket);
         if (code)
                 return code;
+        if (t->remove)
+                unify_buckets(r);
         AUTO_ARENA struct arena arena;
         arena_init(&arena, 2048, 0);
         struct err *e = cli__jobs(a, &jobs);

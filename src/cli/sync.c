@@ -537,10 +537,15 @@ static int side_of(const char *text, struct side *s)
 }
 
 /* One holds the other: what is copied would be a source of its own. */
-static bool overlap(const struct side *a, const struct side *b)
+static bool overlap(struct orlop *h, const struct side *a, const struct side *b)
 {
-        return !a->local && !b->local && cli__same_bucket(&a->at.bucket, &b->at.bucket) &&
-               (str_starts(str_of(a->at.object), str_of(b->at.object)) || str_starts(str_of(b->at.object), str_of(a->at.object)));
+        struct str x = str_of(a->at.object), y = str_of(b->at.object);
+        if (a->local || b->local || !(str_starts(x, y) || str_starts(y, x)))
+                return false;
+        bool same = cli__same_bucket(&a->at.bucket, &b->at.bucket);
+        if (same || x.n == y.n) /* with equal folders, two names of a bucket differ in nothing */
+                return same;
+        return !orlop_bucket_same(h, &a->at.bucket, &b->at.bucket, &same, NULL) && same;
 }
 
 static bool names_object(const struct cli *c, const char *text)
@@ -608,7 +613,7 @@ int cli__run_sync(struct cli *c, const struct cli_args *a)
                 code = side_of(a->pos[1], &s->to);
         if (!code && s->from.local && s->to.local)
                 code = cli__usage(a, err_new(ERR_INVALID, "sync: one side must be a URI with a scheme, like ais://bucket/dir"));
-        if (!code && overlap(&s->from, &s->to))
+        if (!code && overlap(c->h, &s->from, &s->to))
                 code = cli__usage(a, err_new(ERR_INVALID, "sync: one side is inside the other"));
         if (!code)
                 code = sync_sides(s, a, jobs);

@@ -1,6 +1,8 @@
 /* client/bucket.c: buckets as wholes: life, properties, lists, counting. */
 #include <stdio.h>
+#include <string.h>
 
+#include "base/json.h"
 #include "client/priv.h"
 #include "os/backoff.h"
 #include "os/clock.h"
@@ -92,6 +94,64 @@ enum orlop_code orlop_bucket_props(struct orlop *h, const struct orlop_bucket *b
                 return client__error(ret_error, ORLOP_NO_MEMORY, "out of memory");
         *ret_json = copy;
         return ORLOP_OK;
+}
+
+/* The bucket that has the objects of a name. */
+struct home {
+        struct orlop_bucket bucket;
+        uint64_t bid; /* 0: not known */
+};
+
+static enum orlop_code find_home(struct orlop *h, struct home *x, struct orlop_error *ret_error)
+{
+        AUTO_FREE char *text = NULL;
+        AUTO_JSON json_t *props = NULL;
+        enum orlop_code code = orlop_bucket_props(h, &x->bucket, &text, ret_error);
+        if (code)
+                return code;
+        AUTO_ERR struct err *e = json_parse(str_of(text), SIZE_MAX, &props);
+        if (e)
+                return client__error(ret_error, ORLOP_FAILED, "the bucket properties are invalid");
+        const json_t *backend = json_object_get(props, "backend_bck");
+        const json_t *ns = json_object_get(backend, "namespace");
+        struct str name = json_str(json_object_get(backend, "name"));
+        struct str cluster = json_str(json_object_get(ns, "uuid"));
+        struct str space = json_str(json_object_get(ns, "name"));
+        if (name.n == 0) {
+                (void)str_u64(json_str(json_object_get(props, "bid")), &x->bid);
+                return ORLOP_OK;
+        }
+        struct orlop_bucket *b = &x->bucket;
+        *b = (struct orlop_bucket){ .name = "" };
+        str_copy(b->name, sizeof(b->name), name);
+        str_copy(b->provider, sizeof(b->provider), json_str(json_object_get(backend, "provider")));
+        if (cluster.n > 0 || space.n > 0)
+                snprintf(b->namespace_, sizeof(b->namespace_), "@" STR_FMT "#" STR_FMT,
+                         STR_ARG(cluster), STR_ARG(space));
+        return ORLOP_OK;
+}
+
+enum orlop_code orlop_bucket_same(struct orlop *h, const struct orlop_bucket *a,
+                                  const struct orlop_bucket *b, bool *ret,
+                                  struct orlop_error *ret_error)
+{
+        struct home x = { *a, 0 }, y = { *b, 0 };
+        enum orlop_code code = find_home(h, &x, ret_error);
+        if (!code)
+                code = find_home(h, &y, ret_error);
+        if (code)
+                return code;
+        *ret = strcmp(x.bucket.name, y.bucket.name) == 0 &&
+               strcmp(x.bucket.provider, y.bucket.provider) == 0;
+        if (!*ret || strcmp(x.bucket.namespace_, y.bucket.namespace_) == 0)
+                return ORLOP_OK;
+        /* A namespace has the alias or the ID of an attached cluster. */
+        if (!x.bid)
+                code = find_home(h, &x, ret_error);
+        if (!code && !y.bid)
+                code = find_home(h, &y, ret_error);
+        *ret = x.bid == y.bid;
+        return code;
 }
 
 enum orlop_code orlop_bucket_props_set(struct orlop *h, const struct orlop_bucket *b, const char *props_json, char ret_job[static 64],

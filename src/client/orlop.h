@@ -170,6 +170,10 @@ enum orlop_code orlop_bucket_copy(struct orlop *h, const struct orlop_bucket *fr
                                   const char *prepend, char ret_job[ORLOP_ROOM(64)], struct orlop_error *ret_error);
 /* Its properties as JSON text; free() it. */
 enum orlop_code orlop_bucket_props(struct orlop *h, const struct orlop_bucket *b, char **ret_json, struct orlop_error *ret_error);
+/* Whether both names lead to the same objects, by backend_bck or by an attached cluster's alias. Requires HEAD-BUCKET. */
+enum orlop_code orlop_bucket_same(struct orlop *h, const struct orlop_bucket *a,
+                                  const struct orlop_bucket *b, bool *ret,
+                                  struct orlop_error *ret_error);
 /* Changes properties by a partial JSON object; ret_job "" when no job was started. */
 enum orlop_code orlop_bucket_props_set(struct orlop *h, const struct orlop_bucket *b, const char *props_json, char ret_job[ORLOP_ROOM(64)],
                                        struct orlop_error *ret_error);

@@ -301,7 +301,15 @@ int mount_write(struct mount_handle *h, const void *p, size_t n, uint64_t offset
 {
         AUTO_CLAIM struct claim c;
         int error = claim_to_change(h, &c);
-        return error ? error : mount__draft_write(h, c.path.text, p, n, offset);
+        if (!error)
+                error = mount__draft_write(h, c.path.text, p, n, offset);
+        /* A shell ignores the result of close(), so `>>` has to learn of a refusal here. */
+        if (!error && h->flags & O_APPEND && h->file->m->doubts_appends &&
+            h->file->draft.intent == DRAFT_APPENDS) {
+                error = mount__store(h->file, c.path.text);
+                h->file->m->doubts_appends = error != 0;
+        }
+        return error;
 }
 
 int mount_resize(struct mount_handle *h, uint64_t size)

@@ -55,6 +55,7 @@ enum orlop_code mount_new(const struct mount_options *o, struct mount **ret,
         if (!code && is_cached(&o->bucket, props))
                 code = orlop_open(&server, &m->latest, ret_error);
         if (m->latest) {
+                m->doubts_appends = true;
                 orlop_set_retry(m->latest, 0, ORLOP_RETRY_DISCOVER);
                 orlop_set_latest(m->latest, true);
         }

@@ -132,6 +132,7 @@ struct mount {
         struct pool *pool;
         uint64_t id;
         atomic_bool can_edit, told_of_names, ending;
+        atomic_bool doubts_appends; /* the store may refuse them: see mount_write() */
         _Atomic uint64_t tick;
         struct mutex lock;
         struct cond changed, ended;

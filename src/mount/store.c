@@ -267,6 +267,8 @@ int mount__store(struct file *f, const char *path)
                 mount__draft_reset(f);
                 return 0;
         }
+        if (error == ENOTSUP)
+                f->m->doubts_appends = true;
         mount__save_failed(f, path, s.why.message[0] ? s.why.message : strerror(error));
         LOCK_SCOPE(&f->m->lock);
         mount__step_locked(f, EVENT_STORE_FAILED);

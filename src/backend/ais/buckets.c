@@ -319,10 +319,38 @@ static struct err *look(struct backend_put *p, const struct http_reply *written,
         return describe(written, a, ret);
 }
 
+/* Only an edit creates a folder marker. A write without a condition leaves an existing marker as it is. */
+static struct err *put_marker(struct backend_put *p, struct arena *a, struct backend_object *ret)
+{
+        AUTO_REPLY struct http_reply *r = NULL;
+        struct cloud_condition absent = { .wanted.kind = BACKEND_IF_ABSENT };
+        struct ais_call c = call_of(p, "PUT");
+        char text[192];
+        TRY(ignores(p->be, p->bucket, p->name, CLOUD_PUT, &absent));
+        if (absent.ignored)
+                return err_new(ERR_NOT_IMPLEMENTED,
+                               "%s: the remote cluster cannot store folder markers",
+                               bck_text(&p->bucket->bck, text));
+        c.head = p->lines;
+        c.query = STR("&append_type=edit&edit-keep=0&edit-size=0");
+        TRY(add_edit_if(&c, p, ""));
+        if (c.condition == NULL) {
+                c.condition = &absent;
+                c.query = STR("&append_type=edit&edit-keep=0&edit-size=0&edit-if=" EDIT_ABSENT);
+        }
+        struct err *e = ais_send(&c, &p->arena, &r);
+        if (err_code(e) != ERR_PRECONDITION || c.condition != &absent)
+                return e != NULL ? e : look(p, r, a, ret);
+        err_free(e);
+        return head(p->be, p->bucket, p->name, a, ret);
+}
+
 static struct err *whole(struct backend_put *p, struct arena *a, struct backend_object *ret)
 {
         AUTO_REPLY struct http_reply *r = NULL;
         struct ais_call c = call_of(p, "PUT");
+        if (p->source->size == 0 && str_ends(p->name, STR("/")))
+                return put_marker(p, a, ret);
         c.head = p->lines;
         c.source = p->source;
         c.length = p->source->size;
