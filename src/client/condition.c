@@ -1,6 +1,7 @@
 /* client/condition.c: writes, deletes and renames that depend on an object's ETag (docs/design/mount.md#whole-objects).
  *
- * Earlier releases refuse the native requests, but their S3 API has the same conditions, with other ETags. */
+ * Earlier releases refuse the native requests, but their S3 API has the same conditions, with other ETags.
+ * If S3 is closed to this client too, it compares the ETag itself just before the change. */
 #include <string.h>
 
 #include "client/edit.h"
@@ -184,6 +185,30 @@ static enum orlop_code put_by_s3(struct target *t, const struct orlop_source *bo
         return ORLOP_OK;
 }
 
+/* ---- without a condition ---- */
+
+static bool is_older(const struct target *t)
+{
+        return client_edit_probe(t->h, t->bucket) == ORLOP_UNSUPPORTED;
+}
+
+/* This is not atomic with the change that follows. The read replaces a stale cached copy. */
+static enum orlop_code compare(const struct target *t)
+{
+        AUTO_REQUEST struct client_request rq;
+        struct orlop_info now;
+        native_request(&rq, "GET", t);
+        client__query_add(&rq, "latest-ver", "true");
+        client__header_add(&rq, "Range", "bytes=0-0");
+        rq.idempotent = true;
+        enum orlop_code code = t->etag ? client__do(t->h, &rq, NULL, NULL, t->error) : ORLOP_OK;
+        if (!code || code == ORLOP_RANGE)
+                code = orlop_head(t->h, t->bucket, t->object, &now, t->error);
+        if (code)
+                return code == ORLOP_NOT_FOUND && !t->etag ? ORLOP_OK : code;
+        return t->etag && strcmp(now.etag, t->etag) == 0 ? ORLOP_OK : changed(t);
+}
+
 /* ---- the operations ---- */
 
 static enum orlop_code put_natively(const struct target *t, const struct orlop_source *body,
@@ -210,12 +235,14 @@ static enum orlop_code put_below_level_8(struct target *t, const struct orlop_so
         enum orlop_code code = put_by_s3(t, body, custom, ret);
         if (!is_refusal(code) || !body->rewind || !body->rewind(body->arg))
                 return code;
-        const struct orlop_error s3 = *t->error;
         code = put_natively(t, body, custom, ret);
-        if (code != ORLOP_INVALID)
+        if (code != ORLOP_INVALID || !is_older(t) || !body->rewind(body->arg))
                 return code;
-        *t->error = s3;
-        return explain_refusal(t->error);
+        const struct orlop_put_options o = { .custom = custom };
+        code = compare(t);
+        if (code)
+                return code == ORLOP_NOT_FOUND ? changed(t) : code;
+        return orlop_put(t->h, t->bucket, t->object, body, &o, ret, t->error);
 }
 
 enum orlop_code orlop_put_if(struct orlop *h, const struct orlop_bucket *b, const char *object,
@@ -243,7 +270,12 @@ static enum orlop_code remove_by_s3(struct target *t)
         enum orlop_code code = add_s3_condition(&rq, t, &old);
         if (!code)
                 code = client__do(t->h, &rq, NULL, NULL, t->error);
-        return is_refusal(code) ? explain_refusal(t->error) : code;
+        if (!is_refusal(code))
+                return code;
+        if (!is_older(t))
+                return explain_refusal(t->error);
+        code = compare(t);
+        return code ? code : orlop_remove(t->h, t->bucket, t->object, t->error);
 }
 
 enum orlop_code orlop_remove_if(struct orlop *h, const struct orlop_bucket *b, const char *object,
@@ -294,12 +326,11 @@ enum orlop_code client_rename_below_level_8(struct orlop *h, const struct orlop_
                 return code;
         if (t.etag)
                 return explain_refusal(ret_error);
-        const struct orlop_error s3 = *ret_error;
         client__envelope(&body, "rename-new", to, NULL);
         rq.body = buf_str(&body);
         code = client__do(h, &rq, NULL, NULL, ret_error);
         if (code != ORLOP_INVALID)
                 return code;
-        *ret_error = s3;
-        return explain_refusal(ret_error);
+        code = compare(&t);
+        return code ? code : orlop_rename(h, b, from, to, ret_error);
 }
