@@ -415,7 +415,7 @@ int cli__run_user_switch(struct cli *c, const struct cli_args *a)
                         code = cli__fail_err(
                                 err_new(ERR_UNSUPPORTED,
                                         "the primary's release cannot disable users: upgrade it"));
-                if (!code && strstr(text, "\"unseen\"") != NULL && !cli_has(a, "unseen")) {
+                if (!code && str_find_str(str_of(text), STR("\"unseen\"")) >= 0 && !cli_has(a, "unseen")) {
                         cli__error("nobody called %s has signed in: see \"orlop user ls\"%s",
                                    a->pos[i],
                                    disable ? ". Only a person with exactly this ID is now refused; "

@@ -359,6 +359,145 @@ def test_a_renamed_person_stays_disabled(issuer, tmp_path, verb):
         assert accepted() == [True, True, True]
 
 
+def admits(site, *bearers):
+    return [explain(site, bearer)["accepted"] for bearer in bearers]
+
+
+def allow_issuers(site, ca, *providers):
+    site.orlop("config", "set", f"auth.oidc.allowed_iss={json.dumps([p.url for p in providers])}", f"auth.oidc.issuer_ca_bundle={ca}")
+
+
+@pytest.fixture
+def other(issuer, tmp_path):
+    (tmp_path / "other").mkdir()
+    with contextlib.closing(Issuer(tmp_path / "other", *issuer.pair)) as made:
+        made.add_key("k")
+        made.cert = issuer.cert
+        yield made
+
+
+@pytest.fixture
+def alone(tmp_path):
+    with Node() as node:
+        yield Site(node.port, folder=tmp_path).close()
+
+
+@pytest.mark.parametrize("claim, then, eva_id", [("sub", "email", "657661"), ("email", "sub", "eva@Corp.example")])
+def test_a_disabled_person_stays_out_with_any_name_claim(alone, issuer, claim, then, eva_id):
+    leo, eva, mia = (id_token(issuer, name) for name in ("leo", "eva", "mia"))
+    add(alone, "corp", issuer, "--name-claim", claim)
+    login(alone, leo)
+    alone.orlop("user", "disable", "corp:leo")
+    alone.orlop("user", "disable", f"corp:{eva_id}", "--unseen")
+    assert admits(alone, id_token(issuer, "leo", email="new@Corp.example")) == [False]
+    alone.orlop("issuer", "set", "corp", "--name-claim", then)
+    assert admits(alone, leo, eva, mia) == [False, False, True]
+    for old, new, its_claim in ("corp", "second", claim), ("second", "third", then):
+        alone.orlop("issuer", "rm", old)
+        add(alone, new, issuer, "--name-claim", its_claim)
+        assert admits(alone, leo, eva, mia) == [False, False, True]
+    alone.orlop("issuer", "rm", "third")
+    allow_issuers(alone, issuer.cert, issuer)
+    assert admits(alone, leo, eva, mia) == [False, False, True]
+    add(alone, "corp", issuer, "--name-claim", "sub")
+    alone.orlop("user", "enable", "corp:6c656f", f"corp:{eva_id}")
+    assert admits(alone, leo, eva) == [True, True]
+
+
+def test_jobs_that_share_a_subject_are_disabled_singly(alone, issuer):
+    leo, mia = (issuer.token("k", aud="orlop", sub="repo:main", actor=name) for name in ("ci\\leo", "ci\\mia"))
+    add(alone, "corp", issuer, "--name-claim", "actor")
+    login(alone, leo)
+    alone.orlop("user", "disable", "corp:ci\\leo")
+    alone.orlop("issuer", "rm", "corp")
+    add(alone, "renamed", issuer)
+    assert admits(alone, leo, mia) == [False, True]
+
+
+def add_with_key(site, name, provider, key):
+    site.orlop("issuer", "add", name, provider.url, "--audience", "orlop", "--keys-file", site.file({"keys": [provider.keys[key]["jwk"]]}))
+
+
+def test_a_disabled_person_of_a_shared_url_stays_out(alone, other):
+    for name in "east", "west", "north":
+        other.add_key(name)
+    east, west, north = (other.token(name, aud="orlop", sub="pod") for name in ("east", "west", "north"))
+    add_with_key(alone, "east", other, "east")
+    alone.orlop("user", "disable", "east:pod", "--unseen")
+    add_with_key(alone, "west", other, "west")
+    assert admits(alone, east, west) == [False, True]
+    for old, new in ("east", "zone"), ("zone", "east"):
+        alone.orlop("issuer", "rm", old)
+        add_with_key(alone, new, other, "east")
+        assert admits(alone, east, west) == [False, True]
+    add_with_key(alone, "north", other, "north")
+    alone.orlop("user", "enable", "north:pod")
+    assert admits(alone, east, west, north) == [False, True, True]
+
+
+def test_a_disabled_person_stays_out_where_the_issuer_was_renamed_first(alone, issuer, tmp_path):
+    """A failback merges the same documents."""
+    add(alone, "corp", issuer)
+    alone.bucket("data")
+    alone.orlop("backup", "--all", "--secrets", tmp_path / "early")
+    alone.orlop("user", "disable", "corp:6c656f", "--unseen")
+    alone.orlop("backup", "--all", "--secrets", tmp_path / "late")
+    with Node() as node:
+        site = Site(node.port, folder=tmp_path).close()
+        site.orlop("restore", tmp_path / "early", "--state", check=False)
+        site.orlop("issuer", "rm", "corp")
+        add(site, "renamed", issuer)
+        site.orlop("restore", tmp_path / "late", "--state", check=False)
+        assert admits(site, id_token(issuer, "leo"), id_token(issuer, "mia")) == [False, True]
+
+
+def test_enabling_a_namesake_leaves_a_person_disabled(alone, issuer, other):
+    leo, eva, mia = (id_token(issuer, name, sub=name) for name in ("leo", "eva", "mia"))
+    allow_issuers(alone, issuer.cert, issuer)
+    for name, bearer, verb in ("leo", leo, "rm"), ("eva", eva, "enable"):
+        login(alone, bearer)
+        for words in ["disable", name], ["release", name], ["add", name], [verb, name]:
+            alone.orlop("user", *words)
+    alone.orlop("user", "disable", "ann", "--unseen")
+    allow_issuers(alone, issuer.cert, other)
+    assert explain(alone, id_token(other, "ann", sub="ann"))["user"] == f"{other.url}#ann"
+    add(alone, "corp", issuer)
+    alone.orlop("user", "disable", "corp:mia", "--unseen")
+    alone.orlop("issuer", "rm", "corp")
+    add(alone, "corp", other)
+    alone.orlop("user", "enable", "corp:mia")
+    add(alone, "back", issuer)
+    assert admits(alone, leo, eva, mia, id_token(other, "mia", sub="mia")) == [False, False, False, True]
+
+
+@pytest.mark.parametrize("name", ["corp:ann", "ann"])
+@pytest.mark.parametrize("variable", [False, True])
+def test_a_policy_that_is_older_than_the_issuer_reserves_names(alone, issuer, other, name, variable):
+    alone.bucket("data", "o")
+    rule = says("Allow", "s3:GetObject", "data/${aws:username}/*" if variable else "data/*", Principal="*" if variable else {"AWS": name})
+    alone.owner.put_bucket_policy(Bucket="data", Policy=json.dumps(policy(rule)))
+    if name == "ann":
+        allow_issuers(alone, issuer.cert, issuer)
+        login(alone, id_token(issuer, "ann", sub="ann"))
+        allow_issuers(alone, issuer.cert, other)
+        assert explain(alone, id_token(other, "ann", sub="ann"))["user"] == f"{other.url}#ann"
+    else:
+        add(alone, "corp", issuer)
+        login(alone, id_token(issuer, "mia"))
+        alone.orlop("issuer", "rm", "corp")
+        assert "orlop user release 'corp:'" in add(alone, "corp", other, check=False).stderr
+
+
+def test_an_issuer_with_new_keys_gets_its_name_back(alone, other):
+    other.add_key("next")
+    add_with_key(alone, "corp", other, "k")
+    alone.bucket("data")
+    alone.owner.put_bucket_policy(Bucket="data", Policy=json.dumps(policy(says("Allow", "s3:GetObject", "data/*", Principal={"AWS": "corp:ann"}))))
+    alone.orlop("issuer", "set", "corp", "--keys-file", alone.file({"keys": [other.keys["next"]["jwk"]]}))
+    alone.orlop("issuer", "rm", "corp")
+    add_with_key(alone, "corp", other, "next")
+
+
 def test_restart_while_the_issuer_is_down(issuer, tmp_path):
     def accepted_after_restart():
         assert node.stop() == 0

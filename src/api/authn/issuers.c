@@ -3,6 +3,7 @@
 #include "api/request/policies.h"
 #include "api/request/reply.h"
 #include "api/request/tokens.h"
+#include "api/users/disabled.h"
 #include "api/users/external.h"
 #include "cluster/document.h"
 #include "flow/site/holders.h"
@@ -141,6 +142,7 @@ struct err *authn_issuer_set(struct api_req *r)
                                "an issuer's URL cannot be changed: add another issuer");
         if (json_object_get(r->env.doc, "keys") != NULL)
                 TRY(check_distinct(r->node->cluster, r->items[2], doc));
+        TRY(disabled_retain(r->node->cluster, r->items[2], false));
         TRY(users_swap(r->node->cluster, USERS_ISSUER, r->items[2], old, doc));
         api_reply_empty(r, 200);
         return NULL;
@@ -184,7 +186,8 @@ struct err *authn_issuer_remove(struct api_req *r)
         TRY(users_check_own(c, USERS_ISSUER, r->items[2]));
         TRY(authn_check_own_where(c, USERS_ROLE, "groups", str_starts, prefix));
         TRY(authn_check_own_where(c, USERS_S3KEY, "user", str_starts, prefix));
-        TRY(external_retain_disabled(c, r->items[2]));
+        TRY(disabled_retain(c, r->items[2], true));
+        TRY(flow_holders_update_keys(c, old));
         TRY(delete_of_users(c, USERS_S3KEY, prefix));
         TRY(delete_of_users(c, USERS_GROUPS, prefix));
         TRY(users_put(c, USERS_ISSUER_KEYS, r->items[2], NULL));

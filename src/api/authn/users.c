@@ -5,6 +5,7 @@
 #include "api/request/effects.h"
 #include "api/request/policies.h"
 #include "api/request/reply.h"
+#include "api/users/disabled.h"
 #include "api/users/external.h"
 #include "api/users/last_use.h"
 #include "api/users/people.h"
@@ -333,7 +334,7 @@ static struct err *set_disabled(struct api_req *r, const json_t *disabled)
         if (json_is_true(disabled))
                 TRY(check_left(r, NULL));
         bool former = false;
-        TRY(json_is_true(disabled) ? external_disable(c, id) : external_enable(c, id, &former));
+        TRY(json_is_true(disabled) ? disabled_add(c, id) : disabled_remove(c, id, &former));
         if (marked &&
             !str_eq(id, r->items[2])) /* it was taken for an ID before the first sign-in */
                 TRY(users_put(c, USERS_DISABLED, r->items[2], NULL));
@@ -395,7 +396,7 @@ static struct err *remove_person(struct api_req *r, struct str id)
         TRY(policies_need_level_8(r, "removals of an issuer's users"));
         TRY_WRAP(authn_check_own_where(c, USERS_S3KEY, "user", str_eq, id),
                  "only `orlop user disable` works here");
-        TRY(external_disable(c, id));
+        TRY(disabled_add(c, id));
         TRY(people_end_credentials(c, id));
         TRY_WRAP(users_drop_s3_keys(c, id), "the user is disabled here, but still has keys");
         api_reply_empty(r, 200);
@@ -428,7 +429,7 @@ struct err *authn_user_remove(struct api_req *r)
         TRY(note_removal(r, r->items[2]));
         TRY(users_drop_s3_keys(r->node->cluster, r->items[2]));
         TRY(users_swap(r->node->cluster, USERS_USER, r->items[2], user, NULL));
-        TRY(users_put(r->node->cluster, USERS_DISABLED, r->items[2], NULL));
+        TRY(disabled_remove_local(r->node->cluster, r->items[2]));
         api_reply_empty(r, 200);
         return NULL;
 }

@@ -10,6 +10,7 @@
 
 #include "api/state.h"
 #include "api/users/credentials.h"
+#include "api/users/disabled.h"
 #include "api/users/external.h"
 #include "api/users/issuer_keys.h"
 #include "api/users/people.h"
@@ -401,7 +402,7 @@ static enum auth_fault check_parts(struct issuers *s, const struct api *api,
                 return AUTH_CLAIMS;
         if ((e = credentials_check_enabled(c, json_str(json_object_get(description, "sub")))) !=
                     NULL ||
-            (e = external_check_former_names(c, p->claims)) != NULL)
+            (e = disabled_check(c, description)) != NULL)
                 return AUTH_DISABLED;
         log_err(LOG_WARN, LOG_FOLDER, people_record(c, description, PEOPLE_REQUEST),
                 "cannot record the claims of an issuer's user");

@@ -1,6 +1,7 @@
 /* api/users/credentials.c: see credentials.h. */
 #include "api/users/credentials.h"
 
+#include "api/users/disabled.h"
 #include "api/users/external.h"
 #include "api/users/people.h"
 #include "auth/token.h"
@@ -184,10 +185,12 @@ static struct err *expand(struct cluster *c, const json_t *description, json_t *
         if (user != NULL || external)
                 TRY(credentials_check_enabled(c, json_str(json_object_get(description, "sub"))));
         json_array_extend(roles, json_object_get(user, "roles"));
-        if (external)
+        if (external) {
                 TRY(external_add_roles(c, description, roles));
-        else
+                TRY(disabled_check(c, description));
+        } else {
                 json_array_extend(roles, json_object_get(description, AUTH_CLAIM_ROLES));
+        }
         if (user != NULL)
                 users_add_policy(claims, "user", json_str(json_object_get(description, "sub")), json_object_get(user, "policy"));
         else if (json_object_get(description, CLAIM_USER) != NULL)

@@ -10,7 +10,7 @@
 static const char *const prefixes[USERS_KINDS] = {
         [USERS_USER] = "authn/user:",       [USERS_ROLE] = "authn/role:",   [USERS_CLUSTER] = "authn/cluster:",
         [USERS_KEY] = "authn/token-key:", [USERS_S3KEY] = USERS_S3KEY_DOC,   [USERS_OPTIONS] = "authn/options:",
-        [USERS_REMOVED] = "authn/removed:", [USERS_ISSUER] = "authn/issuer:", [USERS_DISABLED] = "authn/disabled:",
+        [USERS_REMOVED] = "authn/removed:", [USERS_ISSUER] = "authn/issuer:", [USERS_DISABLED] = USERS_DISABLED_DOC,
         [USERS_GROUPS] = "authn/groups:", [USERS_ISSUER_KEYS] = "authn/issuer-keys:",
 };
 

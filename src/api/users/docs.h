@@ -8,6 +8,7 @@
 
 #define REVOKED_DOC "revoked/" /* of tokens; the body is when the revocation ends, in Unix seconds */
 #define USERS_S3KEY_DOC "authn/s3key:"
+#define USERS_DISABLED_DOC "authn/disabled:"
 
 enum users_kind {
         USERS_USER,    /* {password, since, roles: [NAME…], policy} */
@@ -18,7 +19,7 @@ enum users_kind {
         USERS_OPTIONS, /* "all": {expiration_time} */
         USERS_REMOVED, /* {keys: [ACCESS KEY…]}: a removed user had these keys in a file of --s3-keys */
         USERS_ISSUER,   /* external.h */
-        USERS_DISABLED, /* {}: the user of this name, of the cluster or of an issuer, is disabled */
+        USERS_DISABLED, /* disabled.h */
         USERS_GROUPS,   /* people.h */
         USERS_ISSUER_KEYS, /* issuer_keys.h */
         USERS_KINDS,

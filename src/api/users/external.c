@@ -119,8 +119,12 @@ static struct str name_in(const json_t *issuer, const json_t *claims)
 
 static struct err *is_reserved(struct cluster *c, const json_t *issuer, struct str name, bool *ret)
 {
+        AUTO_JSON json_t *mark = NULL;
         struct str rest = name, prefix = str_cut(&rest, ':');
-        TRY(flow_holder_excludes(c, HELD_USER, name, issuer, ret));
+        TRY(users_get(c, USERS_DISABLED, name, &mark));
+        *ret = text(mark, "url").n > 0 && !str_eq(text(mark, "url"), text(issuer, "url"));
+        if (!*ret)
+                TRY(flow_holder_excludes(c, HELD_USER, name, issuer, ret));
         if (!*ret)
                 TRY(flow_holder_excludes(c, HELD_USERS, STR(""), issuer, ret));
         return *ret || prefix.n == name.n
@@ -151,110 +155,18 @@ static struct err *may_omit_prefix(struct cluster *c, const json_t *issuers, con
         return NULL;
 }
 
-struct err *external_disable(struct cluster *c, struct str id)
+struct err *external_issuer_of_id(struct cluster *c, const json_t *issuers, struct str id,
+                                  const json_t **ret)
 {
-        AUTO_JSON json_t *issuers = NULL, *mark = NULL;
-        bool seen;
-        TRY(users_get(c, USERS_DISABLED, id, &mark));
-        if (json_object_get(mark, "url") != NULL)
-                return NULL;
-        if (mark == NULL)
-                mark = json_object();
-        TRY(external_issuers(c, &issuers));
-        TRY(users_has(c, USERS_GROUPS, id, &seen));
-        for (size_t i = 0; i < json_array_size(issuers); i++) {
+        *ret = NULL;
+        for (size_t i = 0; *ret == NULL && i < json_array_size(issuers); i++) {
                 const json_t *issuer = json_array_get(issuers, i);
                 bool plain;
                 TRY(may_omit_prefix(c, issuers, issuer, id, &plain));
-                if (plain && json_object_set(mark, "url", json_object_get(issuer, "url")) != 0)
-                        return err_static(ERR_NO_MEMORY);
-                if (plain && seen) /* enabling a local user of this name would enable the person */
-                        TRY(flow_holder_put(c, HELD_USER, id, mark, STR_NONE));
+                if (plain || str_starts(id, text(issuer, "prefix")))
+                        *ret = issuer;
         }
-        return users_put(c, USERS_DISABLED, id, mark);
-}
-
-/* The part of a person's ID that is the claim `sub`; STR_NONE for anybody else. */
-static struct str subject_in(const json_t *issuer, struct str id)
-{
-        struct str prefix = text(issuer, "prefix");
-        return str_starts(id, prefix) && strcmp(external_name_claim(issuer), "sub") == 0
-                       ? str_skip(id, prefix.n)
-                       : STR_NONE;
-}
-
-static struct err *mark_by_url(struct cluster *c, const json_t *issuer, struct str subject,
-                               const json_t *mark)
-{
-        AUTO_BUF struct buf name = BUF_INIT;
-        buf_printf(&name, STR_FMT "#" STR_FMT, STR_ARG(text(issuer, "url")), STR_ARG(subject));
-        TRY(buf_err(&name));
-        return users_put(c, USERS_DISABLED, buf_str(&name), mark);
-}
-
-struct err *external_enable(struct cluster *c, struct str id, bool *ret_former)
-{
-        AUTO_JSON json_t *issuers = NULL;
-        *ret_former = false;
-        TRY(external_issuers(c, &issuers));
-        for (size_t i = 0; i < json_array_size(issuers); i++) {
-                AUTO_JSON json_t *mark = NULL;
-                const json_t *issuer = json_array_get(issuers, i);
-                bool plain;
-                TRY(may_omit_prefix(c, issuers, issuer, id, &plain));
-                struct str subject = plain ? id : subject_in(issuer, id);
-                if (subject.n == 0)
-                        continue;
-                AUTO_JSON json_t *claims =
-                        json_pack("{s:O, s:s%}", "iss", json_object_get(issuer, "url"), "sub",
-                                  subject.p, subject.n);
-                AUTO_ERR struct err *refused = external_check_former_names(c, claims);
-                *ret_former = *ret_former || refused != NULL;
-                TRY(mark_by_url(c, issuer, subject, NULL));
-                TRY(users_get(c, USERS_DISABLED, subject, &mark));
-                if (json_equal(json_object_get(mark, "url"), json_object_get(issuer, "url")))
-                        TRY(users_put(c, USERS_DISABLED, subject, NULL));
-        }
-        return users_put(c, USERS_DISABLED, id, NULL);
-}
-
-struct err *external_retain_disabled(struct cluster *c, struct str name)
-{
-        AUTO_JSON json_t *issuers = NULL, *disabled = NULL;
-        const json_t *issuer = NULL, *one;
-        const char *id;
-        json_t *mark;
-        size_t i;
-        TRY(external_issuers(c, &issuers));
-        json_array_foreach (issuers, i, one)
-                if (str_eq(text(one, "name"), name))
-                        issuer = one;
-        json_array_foreach (issuers, i, one) /* the URL would not tell their people apart */
-                if (one != issuer && str_eq(text(one, "url"), text(issuer, "url")))
-                        return NULL;
-        TRY(users_all(c, USERS_DISABLED, &disabled));
-        json_object_foreach (issuer != NULL ? disabled : NULL, id, mark)
-                if (subject_in(issuer, str_of(id)).n > 0)
-                        TRY(mark_by_url(c, issuer, subject_in(issuer, str_of(id)), mark));
         return NULL;
-}
-
-struct err *external_check_former_names(struct cluster *c, const json_t *claims)
-{
-        AUTO_ARENA struct arena a;
-        AUTO_JSON json_t *mark = NULL;
-        struct str url = text(claims, "iss"), name = text(claims, "sub");
-        bool disabled;
-        arena_init(&a, 512, 0);
-        struct str whole = str_printf(&a, STR_FMT "#" STR_FMT, STR_ARG(url), STR_ARG(name));
-        if (whole.p == NULL)
-                return err_static(ERR_NO_MEMORY);
-        TRY(users_has(c, USERS_DISABLED, whole, &disabled));
-        TRY(users_get(c, USERS_DISABLED, name, &mark));
-        if (!disabled && (mark == NULL || !str_eq(text(mark, "url"), url)))
-                return NULL;
-        return err_new(ERR_UNAUTHORIZED, "the user is disabled as " STR_FMT,
-                       STR_ARG(disabled ? whole : name));
 }
 
 /* Other applications have a claim `admin` too. */
@@ -418,7 +330,6 @@ struct err *external_add_roles(struct cluster *c, const json_t *description, jso
                 TRY(may_omit_prefix(c, issuers, issuer, name, &valid));
         if (!valid)
                 return err_new(ERR_UNAUTHORIZED, "the user has another name now: sign in again");
-        TRY(external_check_former_names(c, claims));
         return add_roles(c, issuers, issuer, claims, roles);
 }
 

@@ -25,15 +25,9 @@ bool external_is_qualified(const json_t *issuers, struct str name);
 /* The claim that names an issuer's users. */
 const char *external_name_claim(const json_t *issuer);
 
-/* Disables a user. If that is a person with a name without a prefix, it notes their issuer. */
-MUST_CHECK struct err *external_disable(struct cluster *c, struct str id);
-/* Enables a user, also under their former names. *ret_former: one of those was disabled. */
-MUST_CHECK struct err *external_enable(struct cluster *c, struct str id, bool *ret_former);
-/* Before this issuer is removed: its disabled people stay so if it returns under another name. */
-MUST_CHECK struct err *external_retain_disabled(struct cluster *c, struct str name);
-/* UNAUTHORIZED: the person is disabled as URL#SUB, or under a name without a prefix. People get
- * other names when auth.oidc.allowed_iss or the issuers change. */
-MUST_CHECK struct err *external_check_former_names(struct cluster *c, const json_t *claims);
+/* The issuer whose person would have this ID now, or null. Borrowed from `issuers`. */
+MUST_CHECK struct err *external_issuer_of_id(struct cluster *c, const json_t *issuers,
+                                             struct str id, const json_t **ret);
 
 /* What only this node knows. */
 struct external_node {

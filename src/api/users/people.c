@@ -4,6 +4,7 @@
 #include "api/users/external.h"
 #include "cluster/document.h"
 #include "flow/own/teams.h"
+#include "flow/site/names.h"
 #include "os/clock.h"
 #include "os/date.h"
 
@@ -136,7 +137,8 @@ static struct err *swap_record(struct cluster *c, const json_t *description,
         AUTO_JSON json_t *record = old != NULL ? json_copy(old) : json_object();
         if (json_object_set(record, client_of(claims), next) != 0)
                 return err_static(ERR_NO_MEMORY);
-        return users_swap(c, USERS_GROUPS, text(description, "sub"), old, record);
+        TRY(users_swap(c, USERS_GROUPS, text(description, "sub"), old, record));
+        return old == NULL ? flow_names_hold_person(c, text(description, "sub")) : NULL;
 }
 
 struct err *people_record(struct cluster *c, const json_t *description,
@@ -189,6 +191,21 @@ struct err *people_end_credentials(struct cluster *c, struct str id)
                     json_pack("{s:f}", "iat", MAX((double)now_s, issued(newest(old))))) != 0)
                 return err_static(ERR_NO_MEMORY);
         return users_swap(c, USERS_GROUPS, id, old, record);
+}
+
+struct err *people_subjects(struct cluster *c, struct str id, json_t **ret)
+{
+        AUTO_JSON json_t *record = NULL, *subjects = json_array();
+        const char *client;
+        json_t *entry;
+        TRY(users_get(c, USERS_GROUPS, id, &record));
+        json_object_foreach (record, client, entry)
+                if (json_array_size(json_object_get(entry, NAMES)) > 0 &&
+                    text(entry, "sub").n > 0 &&
+                    json_array_append(subjects, json_object_get(entry, "sub")) != 0)
+                        return err_static(ERR_NO_MEMORY);
+        *ret = json_incref(subjects);
+        return NULL;
 }
 
 /* ---- names ---- */

@@ -16,6 +16,9 @@ MUST_CHECK struct err *people_record(struct cluster *c, const json_t *descriptio
 MUST_CHECK struct err *people_update(struct cluster *c, json_t *description);
 /* Ends all credentials that the person has now. */
 MUST_CHECK struct err *people_end_credentials(struct cluster *c, struct str id);
+/* The list of a person's values of the claim `sub`. It is empty without a login name, because CI
+ * jobs with different IDs can share a `sub`. The caller json_decref()s. */
+MUST_CHECK struct err *people_subjects(struct cluster *c, struct str id, json_t **ret);
 
 /* Replaces a login name or email address with the person's ID, in the arena. Any other name stays.
  * INVALID: several people have the name. */

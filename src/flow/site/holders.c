@@ -113,6 +113,32 @@ struct err *flow_holder_put(struct cluster *c, const char *kind, struct str name
         return e;
 }
 
+static struct err *update_keys(struct cluster *c, const char *key, const json_t *issuer)
+{
+        AUTO_RECORD struct record r;
+        TRY(load(c, HOLDER_DOC, key, STR(""), &r));
+        json_t *holder = json_object_get(r.doc, "holder"), *keys = json_object_get(issuer, "keys");
+        if (json_equal(json_object_get(holder, "keys"), keys) ||
+            json_object_set(holder, "keys", keys) != 0)
+                return NULL;
+        AUTO_FREE char *text = json_dumps(r.doc, JSON_COMPACT);
+        return text != NULL ? cluster_doc_swap(c, r.key, r.body, str_of(text))
+                            : err_static(ERR_NO_MEMORY);
+}
+
+struct err *flow_holders_update_keys(struct cluster *c, const json_t *issuer)
+{
+        AUTO_JSON json_t *all = NULL;
+        const char *key;
+        json_t *holder;
+        TRY(flow_holders_get(c, STR_NONE, &all));
+        json_object_foreach (all, key, holder)
+                if (json_equal(json_object_get(holder, "created"),
+                               json_object_get(issuer, "created")))
+                        TRY(update_keys(c, key, issuer));
+        return NULL;
+}
+
 struct err *flow_holder_is_fixed(struct cluster *c, struct str user, bool *ret)
 {
         AUTO_RECORD struct record r;

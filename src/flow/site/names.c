@@ -2,9 +2,11 @@
 #include "flow/site/names.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "cluster/document.h"
 #include "cluster/replication.h"
+#include "cluster/encryption.h"
 #include "flow/own/teams.h"
 #include "flow/site/config.h"
 #include "flow/site/holders.h"
@@ -415,6 +417,64 @@ struct err *flow_names_hold(struct cluster *c, json_t *theirs, struct str from, 
                         return flow_holder_put(c, HELD_GROUPS, STR(""),
                                                holder_of(theirs, HELD_GROUPS), from);
         return NULL;
+}
+
+struct newcomer {
+        struct cluster *cluster;
+        struct str name;  /* a name without a prefix, or "ISSUER:" for all of its people */
+        bool named, read; /* a policy has the name; a policy reads names */
+};
+
+static struct err *find_newcomer(void *arg, struct str key, struct str body)
+{
+        struct newcomer *p = arg;
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(p->cluster);
+        AUTO_JSON json_t *doc = NULL, *policy = NULL;
+        const char *kind;
+        json_t *list;
+        char bid[17];
+        str_copy(bid, sizeof(bid), str_skip(key, strlen(BUCKET_CONFIG_DOC)));
+        if (p->named || str_find_str(body, STR("\"policy\"")) < 0 ||
+            snapshot_is_replica(s, strtoull(bid, NULL, 16))) /* its source reserves the names */
+                return NULL;
+        TRY(json_parse(body, SIZE_MAX, &doc));
+        err_free(json_parse(site_text(doc, "policy"), SIZE_MAX, &policy));
+        json_t *statements = json_object_get(policy, "Statement");
+        bool gives = false, all = str_ends(p->name, STR(":"));
+        for (size_t i = 0; item(statements, i) != NULL; i++) {
+                gives = gives || allows(item(statements, i));
+                json_object_foreach (favored_by(item(statements, i)), kind, list)
+                        for (size_t k = 0; !p->named && item(list, k) != NULL; k++) {
+                                struct str user = user_in(json_str(item(list, k)));
+                                p->named = all ? str_starts(user, p->name) : str_eq(user, p->name);
+                        }
+        }
+        p->read = p->read || (gives && reads_names(site_text(doc, "policy")));
+        return NULL;
+}
+
+struct err *flow_names_hold_person(struct cluster *c, struct str id)
+{
+        AUTO_JSON json_t *own = NULL;
+        struct str rest = id, name = str_cut(&rest, ':');
+        bool prefixed = name.n < id.n, fixed;
+        struct newcomer p = { c, { id.p, name.n + prefixed }, false, false };
+        TRY(flow_holder_is_fixed(c, id, &fixed));
+        if (fixed || has_url(id))
+                return NULL;
+        TRY(cluster_doc_each(c, STR(BUCKET_CONFIG_DOC), find_newcomer, &p));
+        if (!p.named && !p.read)
+                return NULL;
+        TRY(flow_names_of(c, false, &own));
+        const json_t *holder = issuer_of(own, id);
+        const char *kind = HELD_ISSUER;
+        if (holder == NULL) {
+                holder = json_object_get(own, "plain");
+                kind = p.named ? HELD_USER : HELD_USERS;
+                name = p.named ? id : STR("");
+        }
+        return held(own, kind, name) == NULL ? flow_holder_put(c, kind, name, holder, STR_NONE)
+                                             : NULL;
 }
 
 struct err *flow__names_follow(struct cluster *c, json_t *theirs, struct str from)

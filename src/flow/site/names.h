@@ -30,6 +30,8 @@ MUST_CHECK struct err *flow_names_hold(struct cluster *c, json_t *theirs, struct
 /* The same for an ACL. */
 MUST_CHECK struct err *flow_names_hold_acl(struct cluster *c, json_t *theirs, struct str from,
                                            struct str acl);
+/* At a person's first sign-in: reserves their name if an older bucket policy gives it rights. */
+MUST_CHECK struct err *flow_names_hold_person(struct cluster *c, struct str id);
 /* Gives the names that only this source has reserved the meaning that they now have there. */
 MUST_CHECK struct err *flow__names_follow(struct cluster *c, json_t *theirs, struct str from);
 /* The UUID of a replica's source cluster; empty if it has none. */
