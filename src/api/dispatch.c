@@ -265,7 +265,8 @@ struct err *api__dispatch(struct api_req *r)
         }
         if (done)
                 return NULL;
-        r->cause = (struct change_cause){ .user = api__asker(r), .address = api__asker_address(r), .request = r->rq->id };
+        r->cause = (struct change_cause){ .user = api__asker(r), .address = api__asker_address(r), .request = r->rq->id,
+                                          .client = row->needs & NEED_OBJECT ? r->rq : NULL, .map = r->map };
         CAUSE_SCOPE(r->cause);
         struct err *e = api__core_outcome(r, row->fn(r));
         if (err_code(e) == ERR_NOT_PRIMARY && (row->needs & NEED_PRIMARY))

@@ -197,7 +197,8 @@ static bool hot_route(struct api *a, struct http_req *rq, struct http_resp *rs, 
                 return true;
         uint64_t digest = snapshot_digest(b, object);
         api__route(a, s, rq, digest, NULL, &w);
-        if (route_is_ahead(&w, s))
+        bool is_late = access != ACCESS_GET && w.smap_version != 0 && w.smap_version < s->smap_version; /* flow_check_awaited() */
+        if (route_is_ahead(&w, s) || is_late)
                 return false;
         api__route_hot(a, s, rq, digest, &w);
         if (w.kind == ROUTE_AWAY && redirect_away(a, rq, rs, b, &w, access))

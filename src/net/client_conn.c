@@ -47,8 +47,11 @@ static struct err *wait_for(int fd, short events, const struct client_patience *
                 err_free(e);
                 if (w->interrupted && w->interrupted(w->interrupted_arg))
                         return err_static(ERR_CANCELLED);
-                if (w->times_out && w->times_out(w->times_out_arg, clock_mono_ns() - began))
+                if (w->times_out && w->times_out(w->times_out_arg, clock_mono_ns() - began)) {
+                        /* The close discards what is unsent, or the peer could get a request that has been repeated since. */
+                        (void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &(struct linger){ .l_onoff = 1 }, sizeof(struct linger));
                         return err_static(ERR_TIMEOUT);
+                }
         }
 }
 

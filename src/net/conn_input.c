@@ -23,6 +23,7 @@ static void set_request(struct conn *c)
         rq->id = ++c->lp->next_id;
         rq->peer = c->peer;
         rq->listener = c->listener;
+        rq->connected = true;
         rq->secure = rq->tls = c->tls != NULL;
         if (UNLIKELY(c->proxy))
                 net__take_forwarded(c);

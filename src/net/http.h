@@ -35,6 +35,7 @@ struct http_req {
         const char *peer;           /* "ip:port" of the client; behind a trusted proxy the port is 0 */
         const char *peer_id, *peer_org; /* internal listeners: CN and O of its verified certificate; "" when it showed none */
         unsigned listener;          /* index of the listener that accepted it */
+        bool connected;             /* it has a connection of its own */
         bool tls;                   /* of this connection */
         bool secure;                /* the client uses TLS: to this server, or to a trusted proxy */
         const struct tls_client *client; /* who he says that he is by a certificate (os/tls.h); null: he has shown none */
@@ -59,6 +60,8 @@ bool http_req_add_header(struct http_req *rq, struct str name, struct str value)
 MUST_CHECK struct err *http_req_read(struct http_req *rq, void *p, size_t n, size_t *ret_n);
 /* Only if the body is in body_mem: the next read begins at its start again. */
 void http_req_rewind(struct http_req *rq);
+/* Whether the client has closed the connection, or at least its sending side. */
+bool http_req_is_abandoned(const struct http_req *rq);
 /* The whole body into the arena; longer than max: TOO_LARGE. */
 MUST_CHECK struct err *http_req_read_all(struct http_req *rq, size_t max, struct str *ret);
 

@@ -40,6 +40,14 @@ void http_req_receive(struct http_req *rq, const struct http_sink *sink, void *a
         x->sink_arg = arg;
 }
 
+bool http_req_is_abandoned(const struct http_req *rq)
+{
+        if (!rq->connected)
+                return false;
+        struct pollfd p = { .fd = CONTAINER_OF(rq, struct exchange, rq)->conn->w.fd, .events = POLLRDHUP };
+        return poll(&p, 1, 0) > 0;
+}
+
 /* So many bytes at least are still to come. */
 static size_t certain(const struct conn *c)
 {

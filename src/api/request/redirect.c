@@ -415,6 +415,7 @@ void api__route_sender(struct api_req *r)
         struct sign_claims c = { .hops = 0 };
         if (await_key(r, &c) != SIGN_GOOD)
                 return; /* judged with the object, when it is known */
+        r->map = MIN(r->map, c.smap_version);
         struct route w = { .smap_version = c.smap_version, .index = c.index };
         if (route_is_ahead(&w, r->snap))
                 catch_up(r, &w);

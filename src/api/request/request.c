@@ -16,6 +16,7 @@
 #include "api/state.h"
 #include "auth/authorize.h"
 #include "meta/validation.h"
+#include "os/clock.h"
 #include "os/trace.h"
 
 #define BODY_STEP ((size_t)256 * 1024)
@@ -33,6 +34,8 @@ struct api_req *api__request_new(struct api *a, struct http_req *rq, struct http
         r->rq = rq;
         r->rs = rs;
         r->snap = snap;
+        /* Without a lease the node may have been paused, so the request can be of any age. */
+        r->map = cluster_has_lease(a->node->cluster, clock_mono_ns()) ? snap->smap_version : 0;
         r->arena = rq->arena;
         r->caller = "";
         r->role_target = snap->proxy == NULL;

@@ -76,6 +76,7 @@ struct api_req {
         struct str key, did;
         uint64_t token;
         const char *why, *why_not;
+        uint64_t map;                /* the version of the cluster map in which it was sent here */
         struct change_cause cause;   /* of what its handler changes */
         unsigned retry_s;            /* of a refusal: come again after so long; 0: a second */
         bool judged;                 /* nothing was against it before its handler was called */

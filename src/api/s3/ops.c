@@ -84,7 +84,7 @@ const struct s3_op_row s3_ops[S3_OP_COUNT] = {
 
 struct change_cause s3_cause_of(const struct s3_req *q)
 {
-        struct change_cause cause = { .user = q->user, .address = s3_asker(q) };
+        struct change_cause cause = { .user = q->user, .address = s3_asker(q), .client = q->r->rq, .map = q->r->map };
         (void)str_hex64(str_of(q->id), &cause.request);
         if (q->passed_on)
                 (void)str_u64(http_req_header(q->r->rq, STR("Orlop-S3-Epoch")), &cause.sent);

@@ -26,6 +26,7 @@
 #include "api/state.h"
 #include "base/log.h"
 #include "flow/object/writer.h"
+#include "flow/own/gate.h"
 #include "net/rpc.h"
 #include "os/clock.h"
 #include "s3/read.h"
@@ -302,6 +303,7 @@ static struct err *attempt(void *arg, bool *ret_again)
         bool at_leader = s3_ops[q->t.op].where == S3_AT_LEADER, answered = true;
         uint64_t index = 0;
         struct err *e = err_static(at_leader ? ERR_NOT_PRIMARY : ERR_NOT_OWNER);
+        TRY(flow_check_awaited(q->r->snap, is_read(q) ? NULL : q->r->rq, q->r->map));
         TRY(place(q, &m));
         bool own = m != NULL && strcmp(m->id, q->r->snap->member_id) == 0;
         if (at_leader ? cluster_is_leader(q->r->node->cluster) : own)

@@ -4,6 +4,7 @@
 
 #include "base/str.h"
 
+struct http_req;
 enum change_via {
         VIA_PLAIN,
         VIA_FORM,
@@ -20,6 +21,8 @@ struct change_cause {
         uint64_t request;
         uint64_t fence; /* if not 0, changes are refused unless this is snapshot_owners_epoch() */
         uint64_t sent;  /* if not 0, the epoch in which another node has sent the request here */
+        const struct http_req *client; /* null, or the request that waits for the change */
+        uint64_t map;   /* with `client`: the version of the cluster map in which it was sent here */
         uint64_t since; /* obj_cond.since for the writes of a job that repeats its work */
 };
 /* This thread's. */

@@ -3,6 +3,7 @@
 
 #include "flow/own/cause.h"
 #include "flow/own/owner.h"
+#include "net/http.h"
 #include "os/clock.h"
 
 #define LEASE_WAIT_NS (2 * NS_PER_SEC) /* covers an election or a late heartbeat */
@@ -47,12 +48,20 @@ static bool was_down_since(const struct snapshot *s, uint64_t epoch)
         return epoch < s->since_epoch || (me != NULL && !me->up);
 }
 
+struct err *flow_check_awaited(const struct snapshot *s, const struct http_req *client, uint64_t map)
+{
+        if (client == NULL || s->smap_version <= map || !http_req_is_abandoned(client))
+                return NULL;
+        return err_new(ERR_UNAVAILABLE, "the client has closed its connection, and the cluster map has changed since its request");
+}
+
 struct err *flow__check_fence(struct node *n, const struct snapshot *s)
 {
         const struct change_cause cause = flow_cause();
         uint64_t fence = cause.fence;
         if (cause.sent != 0 && was_down_since(s, cause.sent))
                 return err_new(ERR_NOT_OWNER, "this target has been down since the request was sent");
+        TRY(flow_check_awaited(s, cause.client, cause.map));
         if (fence == 0)
                 return NULL;
         if (!cluster_has_lease(n->cluster, clock_mono_ns()))

@@ -4,6 +4,7 @@
 #define ORLOP_FLOW_OWN_GATE_H
 
 #include "flow/flow.h"
+#include "flow/own/cause.h"
 
 /* Waits a short time for a missing lease. False if it does not return, or if this node is stopping. */
 bool flow__await_lease(struct node *n, int64_t deadline_mono_ns);
@@ -13,8 +14,12 @@ MUST_CHECK struct err *flow__enter_epoch(struct node *n, uint64_t epoch, struct 
 bool flow__is_newest_epoch(struct node *n, uint64_t epoch);
 /* CONFLICT unless this node still has its lease and knows of no later epoch. If so, no later epoch has opened yet. */
 MUST_CHECK struct err *flow__check_epoch(struct node *n, uint64_t epoch);
+/* UNAVAILABLE if the client has left and the map has changed since it sent the request. It may have got its write done
+ * elsewhere, and written again. */
+MUST_CHECK struct err *flow_check_awaited(const struct snapshot *s, const struct http_req *client, uint64_t map);
 /* UNAVAILABLE if this thread has a fence (cause.h), and the owners have changed since or may have.
- * NOT_OWNER if the request was sent here before this node was declared down: its client may have written again. */
+ * NOT_OWNER if the request was sent here before this node was declared down: its client may have written again.
+ * Also as flow_check_awaited(). */
 MUST_CHECK struct err *flow__check_fence(struct node *n, const struct snapshot *s);
 /* Leaves the gate after a commit that ended with e (taken), and returns the operation's outcome. It may wait for
  * the lease. */
