@@ -8,6 +8,7 @@
 
 #include "api/request/reply.h"
 #include "api/request/request.h"
+#include "backend/backend.h"
 #include "base/log.h"
 
 static const struct api_error_row error_rows[ERR_CODE_COUNT] = {
@@ -110,8 +111,16 @@ const struct cluster_node *api_self(const struct api_req *r)
         return target ? s->target : s->proxy;
 }
 
+struct err *api_explain_cancel(const struct api_req *r, struct err *e)
+{
+        if (e->code != ERR_CANCELLED || r->node == NULL || r->node->backends == NULL || !backends_are_ending(r->node->backends))
+                return e;
+        return err_recode(e, ERR_UNAVAILABLE, "the node is stopping, and a change may or may not take effect");
+}
+
 void api_reply_err(struct api_req *r, struct err *e)
 {
+        e = api_explain_cancel(r, e);
         const struct api_error_row *row = api_error_row(e->code);
         char message[2048];
         err_text(e, message, sizeof(message));

@@ -20,6 +20,8 @@ void api_reply_text(struct api_req *r, int status, struct str text);
 MUST_CHECK struct err *api_reply_buf(struct api_req *r, const char *content_type, struct buf *b);
 /* Whether Accept names application/msgpack. */
 bool api_accepts_msgpack(const struct api_req *r);
+/* Takes e. Work that was cancelled because this node is stopping becomes UNAVAILABLE, so that the client repeats it. */
+MUST_CHECK struct err *api_explain_cancel(const struct api_req *r, struct err *e);
 /* Fills rs with the wire's error (body, or Hdr-Error for HEAD) and frees e. */
 void api_reply_err(struct api_req *r, struct err *e);
 /* The header Retry-After. */

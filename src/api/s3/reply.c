@@ -101,6 +101,7 @@ void s3_reply_err(struct s3_req *q, struct err *e)
 {
         struct http_resp *rs = q->r->rs;
         AUTO_BUF struct buf b = BUF_INIT;
+        e = api_explain_cancel(q->r, e);
         enum err_code cause = e->code;
         fault_of(q, e);
         err_free(e);
