@@ -54,6 +54,7 @@ struct cluster_member {
         char host[256];       /* of its cluster port; "" when it has none (a cluster of one) */
         uint16_t port;
         bool up;              /* else down: not in the map, but what it stores counts */
+        bool handed_over;     /* down after a handover: the next owners have observed all its timestamps */
         bool voter;           /* wanted as a voter (the cluster chooses) */
         unsigned proxy_flags, target_flags; /* NODE_MAINTENANCE … */
         int64_t joined_ns, down_ns;         /* wall clock; down_ns 0: up */

@@ -216,6 +216,7 @@ static struct err *take_over(struct many *m)
         s->term = st.role.term;
         if (!me->m.up) {
                 me->m.up = true;
+                me->m.handed_over = false;
                 me->m.down_ns = 0;
                 TRY(cluster__state_place(s, true));
                 me->since = s->epochs.current.epoch;
@@ -274,10 +275,23 @@ static struct err *note_clean(struct many *m, const struct agenda *a)
         return cluster__change_commit(&ch);
 }
 
+/* Call it before x is marked as down. An epoch that opened while x was up and left out has its confirmation, and every
+ * node observes the timestamps of the confirmations before it acts in that epoch. */
+static bool has_handed_over(struct many *m, const struct state *s, const struct member *x)
+{
+        return member_is_stopping(&x->m) && !cluster__epochs_owns(&s->epochs, x->m.target) &&
+               cluster_open_epoch(m->c) >= s->epochs.current.epoch;
+}
+
 static struct err *declare_down(struct many *m, const struct batch *b)
 {
         AUTO_CHANGE struct change ch = { .c = NULL };
         TRY(cluster__change_begin(m->c, &ch));
+        for (unsigned i = 0; i < b->n; i++) {
+                struct member *x = cluster__state_member(&ch.next, str_of(b->ids[i]));
+                if (x != NULL && x->m.up)
+                        x->m.handed_over = has_handed_over(m, &ch.next, x);
+        }
         TRY(cluster__members_down(&ch.next, b, cluster__clock_now(m)));
         for (unsigned i = 0; i < b->n; i++)
                 log_warn("node %s is down: it has stopped or sends no heartbeats", b->ids[i]);
@@ -369,6 +383,7 @@ static struct err *give_up_target(struct many *m, bool down)
         struct member *me = cluster__state_member(&ch.next, str_of(m->c->id.member));
         if (!me)
                 return NULL;
+        me->m.handed_over = down && has_handed_over(m, &ch.next, me);
         me->m.up = false;
         TRY(cluster__state_place(&ch.next, true));
         me = cluster__state_member(&ch.next, str_of(m->c->id.member));

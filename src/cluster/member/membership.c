@@ -34,6 +34,7 @@ struct err *cluster__members_back(struct state *s, const struct batch *b, bool f
                 struct member *x = cluster__state_member(s, str_of(b->ids[i]));
                 if (x && !x->m.up) {
                         x->m.up = true;
+                        x->m.handed_over = false;
                         x->m.down_ns = 0;
                         x->since = UINT64_MAX; /* until the epoch is known */
                 }

@@ -106,6 +106,8 @@ struct err *cluster__encode_member(const struct member *m, struct buf *b)
                 jw_u64s(&w, "weight", m->m.weight);
                 jw_u64s(&w, "fitted", m->fitted);
         }
+        if (m->m.handed_over) /* from level 8 on */
+                jw_bool(&w, "handed_over", true);
         if (m->size) /* none is set below level 8 */
                 jw_u64s(&w, "size", m->size);
         if (m->m.label[0]) /* none is set below LEVEL_LABELS */
@@ -322,7 +324,7 @@ static struct err *decode_addr(const json_t *j, struct cluster_addr *ret)
 struct member_doc {
         struct str proxy, target, host, label;
         int64_t port, proxy_flags, target_flags, joined, down;
-        bool up, electable;
+        bool up, electable, handed_over;
         uint64_t incarnation, voter, since, feature_level, crash, weight, fitted, size;
         const json_t *addr[CLUSTER_NETS];
 };
@@ -343,6 +345,7 @@ struct err *cluster__decode_member(struct str id, const json_t *j, struct member
                 JSON_FIELD(struct member_doc, "host", JSON_F_STR, host),
                 JSON_FIELD(struct member_doc, "port", JSON_F_INT, port),
                 JSON_FIELD(struct member_doc, "up", JSON_F_BOOL, up),
+                JSON_FIELD(struct member_doc, "handed_over", JSON_F_BOOL, handed_over),
                 JSON_FIELD(struct member_doc, "electable", JSON_F_BOOL, electable),
                 JSON_FIELD(struct member_doc, "proxy_flags", JSON_F_INT, proxy_flags),
                 JSON_FIELD(struct member_doc, "target_flags", JSON_F_INT, target_flags),
@@ -377,6 +380,7 @@ struct err *cluster__decode_member(struct str id, const json_t *j, struct member
                 return err_new(ERR_MALFORMED, "its label");
         m.m.port = (uint16_t)d.port;
         m.m.up = d.up;
+        m.m.handed_over = d.handed_over;
         m.m.voter = d.electable;
         m.m.proxy_flags = (unsigned)d.proxy_flags;
         m.m.target_flags = (unsigned)d.target_flags;

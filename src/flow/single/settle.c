@@ -68,19 +68,29 @@ static struct err *look_here(struct settling *s)
 static struct err *ask(struct settling *s, const struct cluster_member *m, struct parcel *ret)
 {
         struct backoff retry = { .first_ns = 30 * NS_PER_MS, .max_ns = 90 * NS_PER_MS, .attempts = ATTEMPTS, .deadline_ns = s->deadline };
+        struct rpc_peer peer = cluster_peer_of(m);
         for (;;) {
                 struct err *e = flow__peer_record(s->node, m, s->key.bid, s->key.name, s->epoch, s->deadline,
                                                   &s->arena, ret);
                 if (e == NULL)
                         return NULL;
-                if (!backoff_retry(&retry, &e))
+                if (flow__peer_is_down(s->node, &peer) || !backoff_retry(&retry, &e))
                         return err_recode(e, ERR_UNAVAILABLE, "target %s may hold a newer version", m->target);
         }
 }
 
+/* Takes the result of a call to a previous owner. A cloud bucket waits until that target responds or is declared down. */
+static struct err *await_failover(const struct settling *s, struct err *e)
+{
+        if (!s->cloud || err_code(e) != ERR_UNAVAILABLE || clock_mono_ns() + 2 * PAST_POLL_NS >= s->deadline)
+                return e;
+        clock_sleep_ns(PAST_POLL_NS);
+        return err_recode(e, ERR_CONFLICT, "a previous owner has not been declared down yet");
+}
+
 struct err *flow__settle_without(struct settling *s, const struct cluster_member *m)
 {
-        int64_t wait_ns = m->down_ns + PAST_NS - cluster_time_ns(s->node->cluster);
+        int64_t wait_ns = m->handed_over ? -1 : m->down_ns + PAST_NS - cluster_time_ns(s->node->cluster);
         /* A cloud bucket tolerates the failure, so its requests wait instead of failing. */
         if (s->cloud && wait_ns >= 0 && wait_ns + PAST_POLL_NS < s->deadline - clock_mono_ns()) {
                 clock_sleep_ns(PAST_POLL_NS);
@@ -108,7 +118,7 @@ static struct err *ask_one(struct settling *s, const struct cluster_member *m)
         }
         if (!m->up)
                 return flow__settle_without(s, m);
-        TRY(ask(s, m, &p));
+        TRY(await_failover(s, ask(s, m, &p)));
         if (p.absent || p.meta.moved) /* what was moved is at its later owner, who is asked too, or is this node */
                 return NULL;
         if (s->from == NULL || stamp_cmp(p.meta.stamp, s->newest.meta.stamp) > 0) {
@@ -180,7 +190,7 @@ static struct err *settle_key(struct settling *s, const struct cluster_member **
         if (s->from == NULL || !flow__settle_is_newer(s, s->newest.meta.stamp))
                 return confirm(s);
         if (s->use != FLOW_READS || s->partial || s->newest.meta.tombstone || s->newest.meta.size <= FLOW_FETCH_MAX)
-                return fetch(s);
+                return await_failover(s, fetch(s));
         *ret_source = s->from;
         return NULL;
 }
