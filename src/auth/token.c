@@ -14,7 +14,8 @@ static const char *const texts[] = {
         [AUTH_KID] =
                 "the token names a key that its issuer does not have, or the issuer is unreachable",
         [AUTH_CLAIMS] = "the token's claims are incomplete or malformed",
-        [AUTH_ENDED] = "the token's user was removed or has a new password: log in again",
+        [AUTH_ENDED] = ("the token's user was removed or has a new password, or their issuer was "
+                        "removed or changed: log in again"),
         [AUTH_DISABLED] = "the token's user is disabled",
         [AUTH_AMBIGUOUS] = ("the token fits two issuers, which have the same URL and key: remove "
                             "one, or replace its keys (see `orlop issuer ls`)"),

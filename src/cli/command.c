@@ -216,7 +216,7 @@ static const struct cli_option user_set_options[] = {
         OPT_POLICY
 #define OPT_SEES { 0, "sees", "own|all", "which buckets the members see in lists (default on a new cluster: own)", CLI_NOTHING }
 static const struct cli_option user_disable_options[] = {
-        { 0, "unseen", NULL, "accept the ID of a person who has never signed in", CLI_NOTHING },
+        { 0, "unseen", NULL, "accept the name of a person who has never signed in", CLI_NOTHING },
         { 0 },
 };
 static const struct cli_option role_options[] = { OPT_ROLE, OPT_SEES, { 0 } };
@@ -1014,7 +1014,7 @@ static const struct cli_command commands[] = {
           .run = cli__run_user_ls },
         { .name = "user disable", .synopsis = "NAME...", .summary = "refuse all credentials of users without deleting them",
           .details = "NAME is a user of the cluster, or ISSUER:NAME with a person's login name, email address or ID.\n"
-                     "Their running jobs are stopped. The command fails if nobody of that name has signed in.",
+                     "Their running jobs are stopped. If nobody of that name has signed in, the command blocks the name but fails.",
           .examples = "  orlop user disable alice corp:leo",
           .options = user_disable_options, .min_args = 1, .max_args = 1000, .run = cli__run_user_switch },
         { .name = "user enable", .synopsis = "NAME...", .summary = "accept the credentials of disabled users again",

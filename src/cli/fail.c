@@ -77,7 +77,7 @@ static const char *advice(const struct orlop_error *e)
                         return "\"orlop replication show\" lists the replicas; a token does not make one writable";
                 if (strstr(e->message, "invalid credentials"))
                         return "check the user name and the password";
-                if (strstr(e->message, "user is disabled"))
+                if (strstr(e->message, "user ") && strstr(e->message, " is disabled"))
                         return "ask an administrator to run \"orlop user enable\"";
                 if (strstr(e->message, "has no permission for"))
                         return "\"orlop whoami\" shows your permissions; an administrator can see the deciding rule with \"orlop can\"";

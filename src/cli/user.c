@@ -376,7 +376,7 @@ static void print_person(const char *id, const json_t *user)
         if (cli__number(user, "last_used") != 0)
                 printf("  last used %s", cli__when((int64_t)cli__number(user, "last_used"), when));
         if (strchr(id, ':') != NULL && !cli__field(user, "login")[0])
-                printf("  (nobody with this ID has signed in)");
+                printf("  (no sign-in on record)");
 }
 
 int cli__run_user_ls(struct cli *c, const struct cli_args *a)
@@ -418,7 +418,8 @@ int cli__run_user_switch(struct cli *c, const struct cli_args *a)
                 if (!code && str_find_str(str_of(text), STR("\"unseen\"")) >= 0 && !cli_has(a, "unseen")) {
                         cli__error("nobody called %s has signed in: see \"orlop user ls\"%s",
                                    a->pos[i],
-                                   disable ? ". Only a person with exactly this ID is now refused; "
+                                   disable ? ". Whoever has this ID, login name or email address "
+                                             "is now refused; "
                                              "--unseen confirms that, and \"orlop user enable\" "
                                              "undoes it"
                                            : "");

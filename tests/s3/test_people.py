@@ -7,6 +7,7 @@ import time
 import urllib.parse
 
 import pytest
+from botocore.exceptions import ClientError
 
 from blackbox.issuer import Issuer
 from conftest import refusal
@@ -613,3 +614,105 @@ def test_a_recorded_removal_takes_the_issuers_groups(tmp_path, issuer):
         new.orlop("role", "add", "own", "--bucket", "data=ro", "--group", "corp:team")
         new.orlop("restore", tmp_path / "late", "--state", check=False)
         assert "corp" not in new.orlop("issuer", "ls").stdout + new.orlop("--json", "role", "ls").stdout
+
+
+def put_policy(site, *rules):
+    site.owner.put_bucket_policy(Bucket="data", Policy=json.dumps(policy(*rules)))
+
+
+def denial(*names):
+    return says("Deny", "s3:GetObject", "data/*", Principal={"AWS": list(names)})
+
+
+@pytest.mark.parametrize("how", ["principal", "arn", "condition", "exception", "role"])
+def test_another_issuer_name_lifts_no_denial(alone, issuer, other, how):
+    def restrict(*names):
+        def unless(effect, operator, **more):
+            return says(effect, "s3:GetObject", "data/*", Condition={operator: {"aws:username": list(names)}}, **more)
+
+        if how == "role":
+            alone.orlop("role", "set", "limits", "--policy", alone.file(policy(unless("Deny", "StringEquals"))))
+        else:
+            put_policy(alone, {"principal": denial(*names), "arn": denial(*(f"arn:aws:iam::1:user/staff/{n}" for n in names)),
+                               "condition": unless("Deny", "StringLike", Principal="*"),
+                               "exception": unless("Allow", "StringNotEquals", Principal={"AWS": "root"})}[how])
+
+    alone.bucket("data", "o")
+    alone.orlop("role", "add", "limits")
+    add(alone, "acme", issuer)
+    restrict("acme:6c656f")
+    for _ in range(2):
+        alone.orlop("issuer", "rm", "acme")
+        said = add(alone, "corp", issuer, check=False).stderr
+        assert all(word in said for word in ("role limits" if how == "role" else "ais://data", "corp:6c656f", "orlop user release acme:")), said
+        add(alone, "acme", issuer)
+    alone.orlop("issuer", "rm", "acme")
+    add(alone, "unrelated", other)
+    restrict("acme:6c656f", "corp:6c656f")
+    add(alone, "corp", issuer)
+    alone.orlop("issuer", "rm", "corp")
+    assert add(alone, "third", issuer, check=False).returncode != 0
+    alone.orlop("user", "release", issuer.url)
+    add(alone, "third", issuer)
+
+
+def test_taking_over_a_configured_issuer_lifts_no_denial(alone, issuer):
+    alone.bucket("data", "o")
+    allow_issuers(alone, issuer.cert, issuer)
+    for name in "leo", f"{issuer.url}#leo":
+        put_policy(alone, denial(name))
+        assert "corp:leo" in add(alone, "corp", issuer, check=False).stderr
+    put_policy(alone, denial("leo"))
+    login(alone, id_token(issuer, "leo", sub="leo"))
+    allow_issuers(alone, issuer.cert)
+    assert "corp:leo" in add(alone, "corp", issuer, check=False).stderr
+    allow_issuers(alone, issuer.cert, issuer)
+    alone.user("local")
+    put_policy(alone, denial("leo", "corp:leo", "local"), says("Allow", "s3:GetObject", "data/*", Principal={"AWS": "mia"}))
+    limits = alone.file(policy(says("Deny", "s3:PutObject", "data/*")))
+    alone.orlop("role", "add", "limits", "--policy", limits, "--group", f"{issuer.url}#ml")
+    assert "corp:ml" in add(alone, "corp", issuer, check=False).stderr
+    alone.orlop("role", "set", "limits", "--group", f"{issuer.url}#ml", "--group", "corp:ml", "--group", "staff")
+    add(alone, "corp", issuer)
+
+
+def test_a_new_policy_cannot_use_a_login_name(alone, issuer, tmp_path):
+    alone.bucket("data", "o")
+    add(alone, "corp", issuer)
+    put_policy(alone, denial("corp:leo"))
+    login(alone, id_token(issuer, "leo"))
+    put_policy(alone, denial("corp:leo"))  # provisioning sends it again at each start
+    alone.orlop("backup", "--all", "--secrets", tmp_path / "saved")
+    by_condition = says("Deny", "s3:*", "data/*", Principal="*", Condition={"StringEquals": {"aws:username": "corp:leo"}})
+    for rule in denial("root", "corp:leo"), denial("arn:aws:iam::1:user/corp:leo@corp.example"), by_condition:
+        with pytest.raises(ClientError, match=r"MalformedPolicy.*corp:6c656f"):
+            put_policy(alone, rule)
+    put_policy(alone, denial("corp:6c656f", "corp:future"))
+    alone.owner.delete_bucket_policy(Bucket="data")
+    alone.orlop("restore", tmp_path / "saved", "--settings")
+    assert "corp:leo" in alone.owner.get_bucket_policy(Bucket="data")["Policy"]
+
+
+def test_a_login_name_is_disabled_in_advance(alone, issuer):
+    zed, eva, mia = (id_token(issuer, name) for name in ("zed", "eva", "mia"))
+    add(alone, "corp", issuer)
+    assert "--unseen" in alone.orlop("user", "rm", "corp:zed", check=False).stderr
+    assert alone.orlop("user", "disable", "corp:zed", check=False).returncode == 3
+    alone.orlop("user", "disable", "corp:EVA@corp.example", "--unseen")
+    assert admits(alone, zed, eva, mia) == [False, False, True]
+    assert alone.orlop("user", "ls").stdout.count("corp:zed") == 1
+    alone.orlop("user", "enable", "corp:zed")
+    login(alone, id_token(issuer, "first", sub="ida"))
+    alone.orlop("user", "disable", "corp:ida")
+    assert admits(alone, zed, id_token(issuer, "ida")) == [True, True]
+
+
+def test_messages_fit_what_ended_the_access(alone, issuer):
+    add(alone, "corp", issuer)
+    leo, mia = (login(alone, id_token(issuer, name)) for name in ("leo", "mia"))
+    key = ":".join(own_key(alone, leo))
+    alone.orlop("user", "disable", "corp:leo")
+    assert "orlop user enable" in alone.orlop("ls", token=key, check=False).stderr
+    alone.orlop("issuer", "rm", "corp")
+    assert "issuer was removed" in alone.orlop("ls", token=mia, check=False).stderr
+    assert "nobody" not in alone.orlop("user", "ls").stdout

@@ -6,6 +6,7 @@
 #include "api/users/disabled.h"
 #include "api/users/external.h"
 #include "cluster/document.h"
+#include "flow/site/denials.h"
 #include "flow/site/holders.h"
 #include "flow/site/issuers.h"
 #include "flow/site/names.h"
@@ -116,6 +117,7 @@ struct err *authn_issuer_add(struct api_req *r)
         TRY(flow_holder_excludes(c, HELD_GROUPS, STR(""), doc, &reserved));
         json_object_set_new(doc, "default", json_boolean(first && !reserved));
         TRY(flow_holders_check_issuer(c, name, doc));
+        TRY(flow_denials_check_issuer(c, name, doc));
         if (!users_any(c, USERS_KEY)) /* auth.client_auth_required needs one */
                 TRY(authn_make_key(r->api->token_keys, c));
         TRY(users_swap(c, USERS_ISSUER, name, NULL, doc));
@@ -187,6 +189,7 @@ struct err *authn_issuer_remove(struct api_req *r)
         TRY(authn_check_own_where(c, USERS_ROLE, "groups", str_starts, prefix));
         TRY(authn_check_own_where(c, USERS_S3KEY, "user", str_starts, prefix));
         TRY(disabled_retain(c, r->items[2], true));
+        TRY(flow_denials_hold_issuer(c, r->items[2]));
         TRY(flow_holders_update_keys(c, old));
         TRY(delete_of_users(c, USERS_S3KEY, prefix));
         TRY(delete_of_users(c, USERS_GROUPS, prefix));

@@ -11,6 +11,7 @@
 #include "api/users/people.h"
 #include "api/users/s3_keys.h"
 #include "flow/site/holders.h"
+#include "flow/site/names.h"
 #include "os/clock.h"
 #include "os/date.h"
 #include "os/password.h"
@@ -406,7 +407,10 @@ static struct err *remove_person(struct api_req *r, struct str id)
 struct err *authn_name_release(struct api_req *r)
 {
         TRY(authn_body(r));
-        TRY(flow_holders_release(r->node->cluster, json_str(json_object_get(r->env.doc, "name"))));
+        struct str name = json_str(json_object_get(r->env.doc, "name"));
+        if (str_ends(name, STR(":")))
+                TRY(flow_names_check_release(r->node, (struct str){ name.p, name.n - 1 }));
+        TRY(flow_holders_release(r->node->cluster, name));
         api_reply_empty(r, 200);
         return NULL;
 }
@@ -421,6 +425,11 @@ struct err *authn_user_remove(struct api_req *r)
         TRY(users_has(r->node->cluster, USERS_USER, id, &local));
         if (person && !local)
                 return remove_person(r, id);
+        if (!local && str_find(id, ':') >= 0)
+                return err_new(ERR_NOT_FOUND,
+                               "no sign-in of " STR_FMT " is on record: see `orlop user ls`, or "
+                               "block the name with `orlop user disable --unseen`",
+                               STR_ARG(id));
         TRY(find(r, &user));
         TRY(users_check_own(r->node->cluster, USERS_USER, id));
         TRY(users_check_own(r->node->cluster, USERS_DISABLED, id));

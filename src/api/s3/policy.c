@@ -4,6 +4,7 @@
 #include "api/s3/ops.h"
 #include "api/s3/request.h"
 #include "api/s3/rules.h"
+#include "api/users/people.h"
 #include "s3/grants.h"
 #include "s3/policy.h"
 #include "s3/write.h"
@@ -19,6 +20,18 @@ struct err *s3__get_policy(struct s3_req *q)
         http_resp_head_raw(q->r->rs, STR("Content-Type: application/json\r\n"));
         http_resp_mem(q->r->rs, text, NULL, NULL);
         return NULL;
+}
+
+static struct err *check_people(struct s3_req *q, struct str policy)
+{
+        char text[sizeof(q->fault.text)];
+        struct err *e = people_check_policy(q->r->node->cluster, policy);
+        if (err_code(e) != ERR_INVALID)
+                return e;
+        struct err *refusal =
+                s3_refuse(q, S3_MALFORMED_POLICY, "%s", err_text(e, text, sizeof(text)));
+        err_free(e);
+        return refusal;
 }
 
 struct err *s3__put_policy(struct s3_req *q)
@@ -43,6 +56,8 @@ struct err *s3__put_policy(struct s3_req *q)
         TRY(s3_rules_load(q, &r));
         if ((r.blocks & S3_BLOCK_POLICY) != 0 && checked != NULL && s3_policy_is_public(checked))
                 return s3_refuse(q, S3_ACCESS_DENIED, NULL);
+        if (checked != NULL && !str_eq(judged, r.policy)) /* provisioning repeats a stored policy */
+                TRY(check_people(q, judged));
         r.policy = judged;
         r.policy_sent = judged.p != text.p ? text : STR_NONE;
         return s3_rules_lay_down(q, &r, 204);

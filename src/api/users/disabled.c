@@ -72,6 +72,7 @@ static bool has_subject(const struct meant *m, const json_t *mark, const json_t 
 /* ---- checking a token ---- */
 
 struct search {
+        struct cluster *cluster;
         const json_t *issuers, *issuer, *claims;
         struct str dump; /* the claims as JSON; empty if that has escapes */
 };
@@ -81,10 +82,31 @@ static bool may_match(const struct search *s, struct str id, struct str body)
 {
         struct str subject = text(s->claims, "sub");
         size_t start = id.n;
+        for (size_t i = 0; i < id.n; i++)
+                if ((i == 0 || id.p[i - 1] == ':' || id.p[i - 1] == '#') &&
+                    people_claims_have_login(s->claims, str_skip(id, i)))
+                        return true;
         while (start > 0 && id.p[start - 1] != ':' && id.p[start - 1] != '#')
                 start--;
         return s->dump.n == 0 || start == id.n || str_find_str(s->dump, str_skip(id, start)) >= 0 ||
                (subject.n > 0 && str_find_str(body, subject) >= 0);
+}
+
+/* A name that was disabled before anybody had it as their ID may be a login name. */
+static struct err *means_login(const struct search *s, struct str id, const json_t *mark, bool *ret)
+{
+        const struct meant m = meant_by(id, mark);
+        struct str prefix = text(s->issuer, "prefix");
+        bool own = m.url.n == 0 && str_starts(id, prefix); /* an earlier release wrote it */
+        bool seen;
+        *ret = false;
+        if (s->issuer == NULL || json_object_get(mark, "subjects") != NULL ||
+            !(own || covers(s->issuers, s->issuer, &m, mark)) ||
+            !people_claims_have_login(s->claims, own ? str_skip(id, prefix.n) : m.name))
+                return NULL;
+        TRY(users_has(s->cluster, USERS_GROUPS, id, &seen));
+        *ret = !seen;
+        return NULL;
 }
 
 static struct err *check_mark(void *arg, struct str key, struct str body)
@@ -96,9 +118,11 @@ static struct err *check_mark(void *arg, struct str key, struct str body)
                 return NULL;
         TRY(json_parse(body, SIZE_MAX, &mark));
         const struct meant m = meant_by(id, mark);
-        if (covers(s->issuers, s->issuer, &m, mark) &&
-            (has_subject(&m, mark, json_object_get(s->claims, "sub")) ||
-             str_eq(m.name, json_str(s3_claim(s->claims, m.claim)))))
+        bool by_login;
+        TRY(means_login(s, id, mark, &by_login));
+        if (by_login || (covers(s->issuers, s->issuer, &m, mark) &&
+                         (has_subject(&m, mark, json_object_get(s->claims, "sub")) ||
+                          str_eq(m.name, json_str(s3_claim(s->claims, m.claim))))))
                 return err_new(ERR_UNAUTHORIZED, "the user is disabled as " STR_FMT, STR_ARG(id));
         return NULL;
 }
@@ -109,7 +133,8 @@ struct err *disabled_check(struct cluster *c, const json_t *description)
         const json_t *claims = json_object_get(description, AUTH_CLAIM_JWT);
         TRY(external_issuers(c, &issuers));
         AUTO_FREE char *dump = json_dumps(claims, JSON_COMPACT);
-        struct search s = { issuers, external_issuer_of(issuers, description), claims, STR_NONE };
+        struct search s = { c, issuers, external_issuer_of(issuers, description), claims,
+                            STR_NONE };
         if (dump != NULL && strchr(dump, '\\') == NULL)
                 s.dump = str_of(dump);
         return cluster_doc_each(c, STR(USERS_DISABLED_DOC), check_mark, &s);

@@ -4,6 +4,7 @@
 #include "api/users/external.h"
 #include "cluster/document.h"
 #include "flow/own/teams.h"
+#include "flow/site/denials.h"
 #include "flow/site/names.h"
 #include "os/clock.h"
 #include "os/date.h"
@@ -82,9 +83,10 @@ static bool is_printable(struct str name)
         return name.n > 0 && name.n <= AUTH_USER_MAX;
 }
 
+static const char *const naming[] = { "preferred_username", "upn", "email" };
+
 static json_t *new_entry(const json_t *issuers, const json_t *description)
 {
-        static const char *const naming[] = { "preferred_username", "upn", "email" };
         json_t *claims = json_object_get(description, AUTH_CLAIM_JWT), *value;
         const json_t *issuer = external_issuer_of(issuers, description);
         AUTO_JSON json_t *groups = external_groups(issuer, claims);
@@ -242,6 +244,34 @@ struct err *people_resolve(struct cluster *c, struct arena *a, struct str *name)
         if (found != NULL)
                 *name = str_arena(a, str_of(found));
         return name->p != NULL ? NULL : err_static(ERR_NO_MEMORY);
+}
+
+bool people_claims_have_login(const json_t *claims, struct str name)
+{
+        for (size_t i = 0; name.n > 0 && i < ARRAY_LEN(naming); i++)
+                if (str_eq_nocase(text(claims, naming[i]), name))
+                        return true;
+        return false;
+}
+
+static struct err *check_is_id(void *cluster, const struct policy_name *n)
+{
+        AUTO_ARENA struct arena a;
+        struct str id = n->name;
+        arena_init(&a, 0, 0);
+        TRY(people_resolve(cluster, &a, &id));
+        return str_eq(id, n->name) ? NULL
+                                   : err_new(ERR_INVALID,
+                                             "Policies name people by their ID: write " STR_FMT
+                                             " in place of " STR_FMT,
+                                             STR_ARG(id), STR_ARG(n->name));
+}
+
+struct err *people_check_policy(struct cluster *c, struct str policy)
+{
+        AUTO_JSON json_t *doc = NULL;
+        TRY(json_parse(policy, SIZE_MAX, &doc));
+        return flow_policy_each_name(doc, check_is_id, c);
 }
 
 /* An ID that does not come from the claim sub is a name that the administrator has chosen. */

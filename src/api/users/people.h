@@ -23,6 +23,10 @@ MUST_CHECK struct err *people_subjects(struct cluster *c, struct str id, json_t 
 /* Replaces a login name or email address with the person's ID, in the arena. Any other name stays.
  * INVALID: several people have the name. */
 MUST_CHECK struct err *people_resolve(struct cluster *c, struct arena *a, struct str *name);
+/* Whether a token's claims have this login name or email address, which has no prefix. */
+bool people_claims_have_login(const json_t *claims, struct str name);
+/* INVALID: the policy has a person's login name or email address where only their ID would match. */
+MUST_CHECK struct err *people_check_policy(struct cluster *c, struct str policy);
 /* The name to show for any user: "corp:leo" for a person's ID, and otherwise the ID. In the arena. */
 const char *people_name(struct cluster *c, struct arena *a, struct str id);
 /* A description with the record's newest claims, or null. The caller json_decref()s. */

@@ -107,6 +107,16 @@ static const json_t *user_of(const json_t *names, struct str name)
                       either(held(names, HELD_USER, name), plain_users_of(names)));
 }
 
+const json_t *flow_names_provider(const json_t *names, struct str name)
+{
+        return provider_of(names, name);
+}
+
+const json_t *flow_names_user(const json_t *names, struct str name)
+{
+        return user_of(names, name);
+}
+
 /* The same for what a cluster has sent. It lists no local users if nobody else has such names. */
 static const json_t *sent_user_of(const json_t *names, struct str name)
 {
@@ -244,6 +254,11 @@ static struct str user_in(struct str principal)
                 return str_skip(rest, (size_t)user + strlen(":user/"));
         return str_ends(rest, STR(":root")) ? (struct str){ rest.p, rest.n - strlen(":root") }
                                             : STR_NONE;
+}
+
+struct str flow_names_user_in(struct str principal)
+{
+        return user_in(principal);
 }
 
 static bool allows(const json_t *statement)
@@ -528,26 +543,49 @@ struct err *flow__names_check_version(struct node *n, uint64_t bid, struct str p
         return theirs != NULL ? flow_names_hold_acl(n->cluster, theirs, str_of(from), acl) : NULL;
 }
 
-struct err *flow_names_check_issuer(struct node *n, struct str name, const json_t *doc)
+/* ret: a replica whose source gives the issuer's name to somebody other than `holder`; or empty. */
+static struct err *find_other_source(struct node *n, struct str name, const json_t *holder,
+                                     char ret[static 192])
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         char key[128], text[192];
         snprintf(key, sizeof(key), ISSUER_DOC STR_FMT, STR_ARG(name));
-        for (size_t i = 0; i < s->bucket_count; i++) {
+        ret[0] = '\0';
+        for (size_t i = 0; i < s->bucket_count && ret[0] == '\0'; i++) {
                 AUTO_JSON json_t *history = NULL;
                 const struct bucket *b = snapshot_bucket_at(s, i);
                 if (bck_is_removed(&b->bck) || !snapshot_is_replica(s, b->bid))
                         continue;
                 TRY(flow__site_history(n, b->bid, &history));
                 const json_t *there = json_object_get(json_object_get(history, "names"), "issuers");
-                if (flow_holders_differ(doc, json_object_get(there, key)))
-                        return err_new(ERR_EXISTS,
-                                       "issuer " STR_FMT " is another provider at the source of "
-                                       "%s, so rights would pass to the wrong people: choose "
-                                       "another name",
-                                       STR_ARG(name), bck_text(&b->bck, text));
+                if (flow_holders_differ(holder, json_object_get(there, key)))
+                        snprintf(ret, 192, "%s", bck_text(&b->bck, text));
         }
         return NULL;
+}
+
+struct err *flow_names_check_issuer(struct node *n, struct str name, const json_t *doc)
+{
+        char replica[192];
+        TRY(find_other_source(n, name, doc, replica));
+        if (replica[0] == '\0')
+                return NULL;
+        return err_new(ERR_EXISTS,
+                       "issuer " STR_FMT " is another provider at the source of %s, so rights "
+                       "would pass to the wrong people: choose another name",
+                       STR_ARG(name), replica);
+}
+
+struct err *flow_names_check_release(struct node *n, struct str name)
+{
+        char replica[192];
+        TRY(find_other_source(n, name, json_true(), replica));
+        if (replica[0] == '\0')
+                return NULL;
+        return err_new(ERR_EXISTS,
+                       "the source of %s has an issuer " STR_FMT ", so the name stays reserved: "
+                       "remove the issuer there, or promote the replica",
+                       replica, STR_ARG(name));
 }
 
 static struct err *withhold_groups(const struct sites *s, json_t *groups)

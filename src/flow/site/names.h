@@ -11,6 +11,12 @@
 MUST_CHECK struct err *flow_names_of(struct cluster *c, bool sent, json_t **ret);
 /* Makes the users among these accounts count as local users. */
 void flow_names_add_users(json_t *own, json_t *accounts);
+/* The provider of "ISSUER:NAME", also after the issuer's removal if its name is reserved; or null. */
+const json_t *flow_names_provider(const json_t *names, struct str name);
+/* Who has a user's name: a holder (holders.h), or null. */
+const json_t *flow_names_user(const json_t *names, struct str name);
+/* The user that a policy's principal names. Empty for a role or everybody. */
+struct str flow_names_user_in(struct str principal);
 
 /* `theirs` is what the other cluster has sent. If it is null, no name differs. */
 
@@ -39,5 +45,7 @@ MUST_CHECK struct err *flow__names_source(struct node *n, uint64_t bid, char ret
 
 /* EXISTS: a replica's source gives this issuer's name to another provider, whose rights may have arrived already. */
 MUST_CHECK struct err *flow_names_check_issuer(struct node *n, struct str name, const json_t *doc);
+/* EXISTS: a replica's source has an issuer of this name, so the name cannot be released. */
+MUST_CHECK struct err *flow_names_check_release(struct node *n, struct str name);
 
 #endif

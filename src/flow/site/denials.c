@@ -1,0 +1,242 @@
+/* flow/site/denials.c: see denials.h. */
+#include "flow/site/denials.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "cluster/document.h"
+#include "cluster/encryption.h"
+#include "flow/own/teams.h"
+#include "flow/site/config.h"
+#include "flow/site/holders.h"
+#include "flow/site/names.h"
+
+/* ---- the names in a policy ---- */
+
+/* A policy may have one value in place of a list. */
+static json_t *item(json_t *list, size_t i)
+{
+        return json_is_array(list) ? json_array_get(list, i) : i == 0 ? list : NULL;
+}
+
+static bool denies(const json_t *statement)
+{
+        return str_eq(site_text(statement, "Effect"), STR("Deny"));
+}
+
+static bool has_names(struct str key)
+{
+        return str_eq_nocase(key, STR("AWS")) || str_eq_nocase(key, STR("CanonicalUser")) ||
+               str_eq_nocase(key, STR("aws:username")) || str_eq_nocase(key, STR("aws:userid")) ||
+               str_eq_nocase(key, STR("aws:PrincipalArn"));
+}
+
+/* lists: a principal, or the keys of one operator of a condition. */
+static struct err *each_in(json_t *lists, bool restricts, policy_name_fn *fn, void *arg)
+{
+        const char *key;
+        json_t *list;
+        json_object_foreach (lists, key, list)
+                for (size_t i = 0; has_names(str_of(key)) && item(list, i) != NULL; i++) {
+                        struct str name = flow_names_user_in(json_str(item(list, i)));
+                        if (name.n > 0)
+                                TRY(fn(arg, &(struct policy_name){ name, list, restricts }));
+                }
+        return NULL;
+}
+
+struct err *flow_policy_each_name(const json_t *policy, policy_name_fn *fn, void *arg)
+{
+        json_t *statements = json_object_get(policy, "Statement"), *one, *keys;
+        const char *test;
+        for (size_t i = 0; (one = item(statements, i)) != NULL; i++) {
+                TRY(each_in(json_object_get(one, "Principal"), denies(one), fn, arg));
+                TRY(each_in(json_object_get(one, "NotPrincipal"), !denies(one), fn, arg));
+                json_object_foreach (json_object_get(one, "Condition"), test, keys)
+                        if (!str_ends(str_of(test), STR("Null")))
+                                TRY(each_in(keys, denies(one) == (strstr(test, "Not") == NULL), fn,
+                                            arg));
+        }
+        return NULL;
+}
+
+/* ---- all policies ---- */
+
+struct search {
+        struct cluster *cluster;
+        json_t *names;        /* flow_names_of() */
+        struct str prefix;    /* "ISSUER:" */
+        const json_t *issuer; /* the new issuer */
+        policy_name_fn *fn;
+        char where[224]; /* whose policy is being read */
+        bool groups;     /* fn gets groups instead of users */
+};
+
+static struct err *search_bucket(void *arg, struct str key, struct str body)
+{
+        struct search *s = arg;
+        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(s->cluster);
+        AUTO_JSON json_t *doc = NULL, *policy = NULL;
+        char bid[17], text[192];
+        str_copy(bid, sizeof(bid), str_skip(key, strlen(BUCKET_CONFIG_DOC)));
+        const struct bucket *b = snapshot_bucket_by_id(snap, strtoull(bid, NULL, 16));
+        if (b == NULL || str_find_str(body, STR("\"policy\"")) < 0)
+                return NULL;
+        TRY(json_parse(body, SIZE_MAX, &doc));
+        err_free(json_parse(site_text(doc, "policy"), SIZE_MAX, &policy));
+        if (bck_is_removed(&b->bck)) /* it can be restored */
+                snprintf(s->where, sizeof(s->where), "the deleted bucket %s", b->bck.name);
+        else
+                snprintf(s->where, sizeof(s->where), "%s", bck_text(&b->bck, text));
+        return flow_policy_each_name(policy, s->fn, s);
+}
+
+static struct err *search_account(void *arg, struct str key, struct str body)
+{
+        struct search *s = arg;
+        AUTO_JSON json_t *doc = NULL;
+        struct str kind = str_skip(str_cut(&key, ':'), strlen("authn/"));
+        bool restricts = false;
+        TRY(json_parse(body, SIZE_MAX, &doc));
+        json_t *policy = json_object_get(doc, "policy"), *groups = json_object_get(doc, "groups");
+        json_t *statements = json_object_get(policy, "Statement");
+        snprintf(s->where, sizeof(s->where), STR_FMT " " STR_FMT, STR_ARG(kind), STR_ARG(key));
+        for (size_t i = 0; item(statements, i) != NULL; i++)
+                restricts = restricts || denies(item(statements, i));
+        s->groups = true;
+        for (size_t i = 0; i < json_array_size(groups); i++)
+                TRY(s->fn(s,
+                          &(struct policy_name){ json_str(item(groups, i)), groups, restricts }));
+        s->groups = false;
+        return flow_policy_each_name(policy, s->fn, s);
+}
+
+static struct err *search(struct cluster *c, struct str name, const json_t *issuer,
+                          policy_name_fn *fn)
+{
+        AUTO_JSON json_t *names = NULL;
+        char prefix[128];
+        snprintf(prefix, sizeof(prefix), STR_FMT ":", STR_ARG(name));
+        TRY(flow_names_of(c, false, &names));
+        struct search s = {
+                .cluster = c, .names = names, .prefix = str_of(prefix), .issuer = issuer, .fn = fn
+        };
+        TRY(cluster_doc_each(c, STR(BUCKET_CONFIG_DOC), search_bucket, &s));
+        TRY(cluster_doc_each(c, STR(USER_DOC), search_account, &s));
+        return cluster_doc_each(c, STR(ROLE_DOC), search_account, &s);
+}
+
+/* A Deny ignores the path before a user's name. */
+static struct str without_path(struct str name)
+{
+        struct str rest = name, head = str_cut(&rest, ':');
+        if (str_find_str(name, STR("https://")) >= 0 && str_ends(head, STR("https")))
+                return str_skip(name, head.n - strlen("https"));
+        while (head.n > 0 && head.p[head.n - 1] != '/')
+                head.n--;
+        return str_skip(name, head.n);
+}
+
+/* ---- removing an issuer ---- */
+
+/* The removal takes the issuer's groups out of the roles. */
+static struct err *hold(void *arg, const struct policy_name *n)
+{
+        const struct search *s = arg;
+        if (!n->restricts || s->groups || !str_starts(without_path(n->name), s->prefix))
+                return NULL;
+        return flow_holder_put(s->cluster, HELD_ISSUER,
+                               (struct str){ s->prefix.p, s->prefix.n - 1 },
+                               flow_names_provider(s->names, s->prefix), STR_NONE);
+}
+
+struct err *flow_denials_hold_issuer(struct cluster *c, struct str name)
+{
+        return search(c, name, NULL, hold);
+}
+
+/* ---- adding an issuer ---- */
+
+static bool is_issuer(const struct search *s, const json_t *holder)
+{
+        return json_is_object(holder) && !flow_holders_differ(holder, s->issuer);
+}
+
+/* Whether somebody has signed in at the new issuer's URL with this ID. */
+static struct err *has_signed_in(const struct search *s, const char *prefix, struct str name,
+                                 bool *ret)
+{
+        AUTO_ARENA struct arena a;
+        AUTO_JSON json_t *record = NULL;
+        const char *client;
+        json_t *claims;
+        struct str body;
+        arena_init(&a, 512, 0);
+        struct str key = str_printf(&a, PERSON_DOC "%s%s" STR_FMT, prefix,
+                                    prefix[0] != '\0' ? "#" : "", STR_ARG(name));
+        if (key.p == NULL)
+                return err_static(ERR_NO_MEMORY);
+        TRY(cluster_doc_get(s->cluster, key, &a, &body));
+        if (body.p != NULL)
+                TRY(json_parse(body, SIZE_MAX, &record));
+        json_object_foreach (record, client, claims)
+                *ret = *ret || str_eq(site_text(claims, "iss"), site_text(s->issuer, "url"));
+        return NULL;
+}
+
+/* Whether a name without a prefix means a person of the new issuer, through auth.oidc.allowed_iss. */
+static struct err *is_plain_person(const struct search *s, struct str name, bool *ret)
+{
+        const json_t *holder = flow_names_user(s->names, name);
+        *ret = false;
+        if (s->groups || json_is_true(holder) || str_starts(name, STR("*")) ||
+            str_starts(name, STR("${")))
+                return NULL;
+        *ret = str_find(name, ':') < 0 && is_issuer(s, holder);
+        TRY(has_signed_in(s, "", name, ret));
+        return has_signed_in(s, site_text(s->issuer, "url").p, name, ret);
+}
+
+static bool lists_new_name(const struct search *s, json_t *list, struct str rest)
+{
+        for (size_t i = 0; item(list, i) != NULL; i++) {
+                struct str name = without_path(flow_names_user_in(json_str(item(list, i))));
+                if (str_starts(name, s->prefix) && str_eq(str_skip(name, s->prefix.n), rest))
+                        return true;
+        }
+        return false;
+}
+
+static struct err *check(void *arg, const struct policy_name *n)
+{
+        const struct search *s = arg;
+        struct str name = without_path(n->name), rest = name;
+        const json_t *provider = flow_names_provider(s->names, name);
+        char release[192] = "";
+        bool same;
+        if (!n->restricts || name.n == 0 || str_starts(name, s->prefix))
+                return NULL;
+        if (provider != NULL) {
+                struct str former = str_cut(&rest, ':');
+                same = is_issuer(s, provider);
+                snprintf(release, sizeof(release),
+                         ", use the former name, or drop the restriction with `orlop user "
+                         "release " STR_FMT ":`",
+                         STR_ARG(former));
+        } else if (str_starts(name, STR("https://"))) {
+                same = str_eq(str_cut(&rest, '#'), site_text(s->issuer, "url"));
+        } else {
+                TRY(is_plain_person(s, name, &same));
+        }
+        if (!same || lists_new_name(s, n->list, rest))
+                return NULL;
+        return err_new(ERR_EXISTS,
+                       "the policy of %s restricts " STR_FMT ", and would no longer apply: first "
+                       "add " STR_FMT STR_FMT " beside that name%s",
+                       s->where, STR_ARG(name), STR_ARG(s->prefix), STR_ARG(rest), release);
+}
+
+struct err *flow_denials_check_issuer(struct cluster *c, struct str name, const json_t *issuer)
+{
+        return search(c, name, issuer, check);
+}
