@@ -656,6 +656,32 @@ def test_another_issuer_name_lifts_no_denial(alone, issuer, other, how):
     add(alone, "third", issuer)
 
 
+def test_another_name_claim_lifts_no_denial(alone, issuer):
+    alone.bucket("data", "o")
+    add(alone, "corp", issuer)
+    put_policy(alone, denial("corp:6c656f"))
+    alone.orlop("issuer", "set", "corp", "--name-claim", "sub")
+    said = alone.orlop("issuer", "set", "corp", "--name-claim", "email", check=False).stderr
+    assert "ais://data" in said and "corp:6c656f" in said, said
+    alone.orlop("issuer", "rm", "corp")
+    assert "corp:6c656f" in add(alone, "corp", issuer, "--name-claim", "email", check=False).stderr
+    add(alone, "corp", issuer)
+    put_policy(alone, says("Deny", "s3:*", "data/*", Principal="*", Condition={"StringLike": {"aws:username": "corp:*"}}))
+    alone.orlop("issuer", "set", "corp", "--name-claim", "email")
+
+
+def test_a_returning_issuer_lifts_no_denial_of_a_group(alone, issuer):
+    add(alone, "corp", issuer)
+    alone.orlop("role", "add", "limits", "--policy", alone.file(policy(says("Deny", "s3:PutObject", "data/*"))), "--group", "corp:ml")
+    alone.orlop("issuer", "rm", "corp")
+    said = add(alone, "corp", issuer, check=False).stderr
+    assert "role limits" in said and "corp:ml" in said, said
+    alone.orlop("role", "set", "limits", "--group", f"{issuer.url}#ml", "--group", "corp:ml")
+    add(alone, "corp", issuer)
+    alone.orlop("issuer", "rm", "corp")
+    assert add(alone, "corp", issuer, check=False).returncode != 0
+
+
 def test_taking_over_a_configured_issuer_lifts_no_denial(alone, issuer):
     alone.bucket("data", "o")
     allow_issuers(alone, issuer.cert, issuer)

@@ -6,6 +6,7 @@
 #include "api/request/tokens.h"
 #include "api/users/external.h"
 #include "api/users/people.h"
+#include "flow/site/issuers.h"
 #include "os/date.h"
 
 struct explanation {
@@ -103,7 +104,7 @@ static struct err *explain_claims(struct explanation *x, const json_t *claims)
         else if (is_fault(x, AUTH_CLAIMS))
                 hint(x, json_sprintf("a token requires exp, and a name in the claim %s; an email "
                                      "address that is marked as unverified does not count",
-                                     external_name_claim(issuer)));
+                                     flow_issuer_name_claim(issuer)));
         else if (issuer != NULL && is_fault(x, AUTH_KID))
                 explain_keys(x, issuer);
         else if (issuer != NULL && x->grant != NULL)

@@ -144,6 +144,8 @@ struct err *authn_issuer_set(struct api_req *r)
                                "an issuer's URL cannot be changed: add another issuer");
         if (json_object_get(r->env.doc, "keys") != NULL)
                 TRY(check_distinct(r->node->cluster, r->items[2], doc));
+        if (strcmp(flow_issuer_name_claim(doc), flow_issuer_name_claim(old)) != 0)
+                TRY(flow_denials_check_renaming(r->node->cluster, r->items[2]));
         TRY(disabled_retain(r->node->cluster, r->items[2], false));
         TRY(users_swap(r->node->cluster, USERS_ISSUER, r->items[2], old, doc));
         api_reply_empty(r, 200);
@@ -162,6 +164,31 @@ static struct err *delete_of_users(struct cluster *c, enum users_kind kind, stru
                         kind == USERS_S3KEY ? json_str(json_object_get(doc, "user")) : str_of(name);
                 if (str_starts(user, prefix))
                         TRY(users_put(c, kind, str_of(name), NULL));
+        }
+        return NULL;
+}
+
+/* Gives each role that has a Deny the issuer's groups as URL#GROUP, so that the provider cannot return without it. */
+static struct err *retain_denied_groups(struct cluster *c, struct str prefix, const json_t *issuer)
+{
+        AUTO_JSON json_t *roles = NULL;
+        const char *name, *url = json_string_value(json_object_get(issuer, "url"));
+        json_t *role;
+        TRY(users_all(c, USERS_ROLE, &roles));
+        json_object_foreach (roles, name, role) {
+                if (!flow_policy_denies(json_object_get(role, "policy")))
+                        continue;
+                AUTO_JSON json_t *old = json_deep_copy(role);
+                json_t *groups = json_object_get(role, "groups");
+                for (size_t i = 0; i < json_array_size(groups); i++) {
+                        struct str group = json_str(json_array_get(groups, i));
+                        if (str_starts(group, prefix) &&
+                            json_array_set_new(groups, i,
+                                               json_sprintf("%s#%s", url, group.p + prefix.n)) != 0)
+                                return err_static(ERR_NO_MEMORY);
+                }
+                if (!json_equal(old, role))
+                        TRY(users_swap(c, USERS_ROLE, str_of(name), old, role));
         }
         return NULL;
 }
@@ -194,6 +221,7 @@ struct err *authn_issuer_remove(struct api_req *r)
         TRY(delete_of_users(c, USERS_S3KEY, prefix));
         TRY(delete_of_users(c, USERS_GROUPS, prefix));
         TRY(users_put(c, USERS_ISSUER_KEYS, r->items[2], NULL));
+        TRY(retain_denied_groups(c, prefix, old));
         /* Without its issuer, "NAME:GROUP" would be a group of the default issuer. */
         TRY(users_remove_items(c, USERS_ROLE, "groups", str_starts, prefix));
         TRY(users_swap(c, USERS_ISSUER, r->items[2], old, NULL));

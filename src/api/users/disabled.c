@@ -5,6 +5,7 @@
 #include "api/users/people.h"
 #include "cluster/document.h"
 #include "flow/site/holders.h"
+#include "flow/site/issuers.h"
 #include "s3/policy.h"
 
 static struct str text(const json_t *object, const char *member)
@@ -147,9 +148,10 @@ static struct err *describe(struct cluster *c, const json_t *issuer, struct str 
         AUTO_JSON json_t *subjects = NULL;
         TRY(people_subjects(c, id, &subjects));
         bool named = json_object_get(issuer, "name") != NULL;
-        json_t *members = json_pack("{s:O, s:s*, s:O*}", "url", json_object_get(issuer, "url"),
-                                    "claim", named ? external_name_claim(issuer) : NULL, "subjects",
-                                    named && json_array_size(subjects) > 0 ? subjects : NULL);
+        json_t *members =
+                json_pack("{s:O, s:s*, s:O*}", "url", json_object_get(issuer, "url"), "claim",
+                          named ? flow_issuer_name_claim(issuer) : NULL, "subjects",
+                          named && json_array_size(subjects) > 0 ? subjects : NULL);
         return json_object_update_new(mark, members) == 0 ? NULL : err_static(ERR_NO_MEMORY);
 }
 
@@ -230,7 +232,7 @@ static bool means(const struct meant *m, const json_t *mark, const json_t *issue
         for (size_t i = 0; i < json_array_size(subjects); i++)
                 if (has_subject(m, mark, json_array_get(subjects, i)))
                         return true;
-        return str_eq(m->claim, str_of(external_name_claim(issuer))) && str_eq(m->name, name);
+        return str_eq(m->claim, str_of(flow_issuer_name_claim(issuer))) && str_eq(m->name, name);
 }
 
 static struct err *remove_former(struct cluster *c, const json_t *issuers, const json_t *issuer,
@@ -242,7 +244,7 @@ static struct err *remove_former(struct cluster *c, const json_t *issuers, const
         const char *former;
         json_t *mark;
         TRY(people_subjects(c, id, &subjects));
-        if (strcmp(external_name_claim(issuer), "sub") == 0)
+        if (strcmp(flow_issuer_name_claim(issuer), "sub") == 0)
                 json_array_append_new(subjects, json_stringn(name.p, name.n));
         TRY(users_all(c, USERS_DISABLED, &all));
         json_object_foreach (all, former, mark) {

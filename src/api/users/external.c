@@ -5,6 +5,7 @@
 
 #include "cluster/document.h"
 #include "flow/site/holders.h"
+#include "flow/site/issuers.h"
 #include "s3/policy.h"
 
 static struct str text(const json_t *object, const char *member)
@@ -102,14 +103,9 @@ bool external_is_qualified(const json_t *issuers, struct str name)
 
 /* ---- names ---- */
 
-const char *external_name_claim(const json_t *issuer)
-{
-        return text(issuer, "name_claim").n > 0 ? text(issuer, "name_claim").p : "sub";
-}
-
 static struct str name_in(const json_t *issuer, const json_t *claims)
 {
-        const char *claim = external_name_claim(issuer);
+        const char *claim = flow_issuer_name_claim(issuer);
         const json_t *verified = json_object_get(claims, "email_verified");
         if (strcmp(claim, "email") == 0 &&
             (json_is_false(verified) || contains(verified, STR("false"))))

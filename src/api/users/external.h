@@ -22,8 +22,6 @@ const json_t *external_issuer(const json_t *issuers, struct str url);
 const json_t *external_issuer_of(const json_t *issuers, const json_t *description);
 /* Whether the name of a user or group starts with an issuer's prefix. */
 bool external_is_qualified(const json_t *issuers, struct str name);
-/* The claim that names an issuer's users. */
-const char *external_name_claim(const json_t *issuer);
 
 /* The issuer whose person would have this ID now, or null. Borrowed from `issuers`. */
 MUST_CHECK struct err *external_issuer_of_id(struct cluster *c, const json_t *issuers,

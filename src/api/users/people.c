@@ -5,6 +5,7 @@
 #include "cluster/document.h"
 #include "flow/own/teams.h"
 #include "flow/site/denials.h"
+#include "flow/site/issuers.h"
 #include "flow/site/names.h"
 #include "os/clock.h"
 #include "os/date.h"
@@ -54,7 +55,7 @@ static bool is_among(const char *claim, const char *words)
 
 static bool identifies(const json_t *issuer, const char *claim)
 {
-        struct str path = str_of(external_name_claim(issuer));
+        struct str path = str_of(flow_issuer_name_claim(issuer));
         size_t n = strlen(claim);
         return is_among(claim, "iss sub aud azp iat") ||
                (str_starts(path, str_of(claim)) && (path.n == n || path.p[n] == '.'));

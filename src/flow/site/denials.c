@@ -9,6 +9,7 @@
 #include "flow/own/teams.h"
 #include "flow/site/config.h"
 #include "flow/site/holders.h"
+#include "flow/site/issuers.h"
 #include "flow/site/names.h"
 
 /* ---- the names in a policy ---- */
@@ -29,6 +30,15 @@ static bool has_names(struct str key)
         return str_eq_nocase(key, STR("AWS")) || str_eq_nocase(key, STR("CanonicalUser")) ||
                str_eq_nocase(key, STR("aws:username")) || str_eq_nocase(key, STR("aws:userid")) ||
                str_eq_nocase(key, STR("aws:PrincipalArn"));
+}
+
+bool flow_policy_denies(const json_t *policy)
+{
+        json_t *statements = json_object_get(policy, "Statement");
+        for (size_t i = 0; item(statements, i) != NULL; i++)
+                if (denies(item(statements, i)))
+                        return true;
+        return false;
 }
 
 /* lists: a principal, or the keys of one operator of a condition. */
@@ -96,13 +106,10 @@ static struct err *search_account(void *arg, struct str key, struct str body)
         struct search *s = arg;
         AUTO_JSON json_t *doc = NULL;
         struct str kind = str_skip(str_cut(&key, ':'), strlen("authn/"));
-        bool restricts = false;
         TRY(json_parse(body, SIZE_MAX, &doc));
         json_t *policy = json_object_get(doc, "policy"), *groups = json_object_get(doc, "groups");
-        json_t *statements = json_object_get(policy, "Statement");
+        bool restricts = flow_policy_denies(policy);
         snprintf(s->where, sizeof(s->where), STR_FMT " " STR_FMT, STR_ARG(kind), STR_ARG(key));
-        for (size_t i = 0; item(statements, i) != NULL; i++)
-                restricts = restricts || denies(item(statements, i));
         s->groups = true;
         for (size_t i = 0; i < json_array_size(groups); i++)
                 TRY(s->fn(s,
@@ -153,6 +160,27 @@ static struct err *hold(void *arg, const struct policy_name *n)
 struct err *flow_denials_hold_issuer(struct cluster *c, struct str name)
 {
         return search(c, name, NULL, hold);
+}
+
+/* ---- changing the claim that gives the IDs ---- */
+
+static struct err *check_renaming(void *arg, const struct policy_name *n)
+{
+        const struct search *s = arg;
+        struct str name = without_path(n->name);
+        if (!n->restricts || s->groups || !str_starts(name, s->prefix) ||
+            str_eq(str_skip(name, s->prefix.n), STR("*")))
+                return NULL;
+        return err_new(ERR_EXISTS,
+                       "the policy of %s restricts " STR_FMT ", and another name claim would lift "
+                       "that: disable the person and take the name out of the policy; after the "
+                       "change, add their new ID and enable them",
+                       s->where, STR_ARG(name));
+}
+
+struct err *flow_denials_check_renaming(struct cluster *c, struct str name)
+{
+        return search(c, name, NULL, check_renaming);
 }
 
 /* ---- adding an issuer ---- */
@@ -214,8 +242,13 @@ static struct err *check(void *arg, const struct policy_name *n)
         const json_t *provider = flow_names_provider(s->names, name);
         char release[192] = "";
         bool same;
-        if (!n->restricts || name.n == 0 || str_starts(name, s->prefix))
+        if (!n->restricts || name.n == 0)
                 return NULL;
+        if (str_starts(name, s->prefix)) {
+                struct str claim = site_text(provider, "name_claim");
+                same = claim.n == 0 || str_eq(claim, str_of(flow_issuer_name_claim(s->issuer)));
+                return same ? NULL : check_renaming(arg, n);
+        }
         if (provider != NULL) {
                 struct str former = str_cut(&rest, ':');
                 same = is_issuer(s, provider);

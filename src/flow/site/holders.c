@@ -117,10 +117,9 @@ static struct err *update_keys(struct cluster *c, const char *key, const json_t 
 {
         AUTO_RECORD struct record r;
         TRY(load(c, HOLDER_DOC, key, STR(""), &r));
-        json_t *holder = json_object_get(r.doc, "holder"), *keys = json_object_get(issuer, "keys");
-        if (json_equal(json_object_get(holder, "keys"), keys) ||
-            json_object_set(holder, "keys", keys) != 0)
-                return NULL;
+        json_t *holder = json_object_get(r.doc, "holder");
+        json_object_set(holder, "keys", json_object_get(issuer, "keys"));
+        json_object_set_new(holder, "name_claim", json_string(flow_issuer_name_claim(issuer)));
         AUTO_FREE char *text = json_dumps(r.doc, JSON_COMPACT);
         return text != NULL ? cluster_doc_swap(c, r.key, r.body, str_of(text))
                             : err_static(ERR_NO_MEMORY);

@@ -23,7 +23,7 @@ MUST_CHECK struct err *flow_holders_get(struct cluster *c, struct str from, json
  * STR_NONE. A source can change a record for as long as nobody else has given rights to the name. */
 MUST_CHECK struct err *flow_holder_put(struct cluster *c, const char *kind, struct str name,
                                        const json_t *holder, struct str from);
-/* Before an issuer is removed: gives its records its present keys, by which it is known if it returns. */
+/* Before an issuer is removed: gives its records its present keys, by which it is known if it returns, and its name claim. */
 MUST_CHECK struct err *flow_holders_update_keys(struct cluster *c, const json_t *issuer);
 /* Whether a user's name or its issuer has a record that no source can change. */
 MUST_CHECK struct err *flow_holder_is_fixed(struct cluster *c, struct str user, bool *ret);

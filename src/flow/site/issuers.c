@@ -109,6 +109,12 @@ struct err *flow_issuers_of(struct cluster *c, json_t *accounts, json_t **ret)
         return NULL;
 }
 
+const char *flow_issuer_name_claim(const json_t *issuer)
+{
+        const json_t *claim = json_object_get(issuer, "name_claim");
+        return json_string_length(claim) > 0 ? json_string_value(claim) : "sub";
+}
+
 json_t *flow_issuers_outline(json_t *accounts)
 {
         static const char *const members[] = { "url", "keys", "created", "default" };

@@ -20,6 +20,8 @@ MUST_CHECK struct err *flow_issuers_check(json_t *own, json_t *incoming, const c
 /* The issuers among this cluster's accounts, and the roles that have groups. The caller json_decref()s *ret, also after an
  * error. */
 MUST_CHECK struct err *flow_issuers_of(struct cluster *c, json_t *accounts, json_t **ret);
+/* The claim that names an issuer's users. */
+const char *flow_issuer_name_claim(const json_t *issuer);
 /* The issuers among these accounts, with only the members that identify a provider. The caller json_decref()s. */
 json_t *flow_issuers_outline(json_t *accounts);
 /* Whether both are the same provider with the same settings, as when two sites have each added it. */
