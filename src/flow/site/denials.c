@@ -78,7 +78,7 @@ struct search {
         struct str prefix;    /* "ISSUER:" */
         const json_t *issuer; /* the new issuer */
         policy_name_fn *fn;
-        char where[224]; /* whose policy is being read */
+        char where[224]; /* the owner of the policy that is being read */
         bool groups;     /* fn gets groups instead of users */
 };
 

@@ -13,7 +13,7 @@ MUST_CHECK struct err *flow_names_of(struct cluster *c, bool sent, json_t **ret)
 void flow_names_add_users(json_t *own, json_t *accounts);
 /* The provider of "ISSUER:NAME", also after the issuer's removal if its name is reserved; or null. */
 const json_t *flow_names_provider(const json_t *names, struct str name);
-/* Who has a user's name: a holder (holders.h), or null. */
+/* Returns the holder (holders.h) of a user's name, or null. */
 const json_t *flow_names_user(const json_t *names, struct str name);
 /* The user that a policy's principal names. Empty for a role or everybody. */
 struct str flow_names_user_in(struct str principal);
