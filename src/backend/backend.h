@@ -78,8 +78,9 @@ MUST_CHECK struct err *backends_new(const struct backend_options *o, struct back
 void backends_end(struct backends *be);
 /* Whether that was said: who reads something long stops, too. */
 bool backends_are_ending(struct backends *be);
-/* Asked before each attempt of a request that changes a cloud, and before the end of its body. Its error ends the request. */
-typedef struct err *backend_fence_fn(void *arg);
+/* Asked before each attempt of a request that changes a cloud, and before the end of its body. Its error ends the request.
+ * It is also asked while the cloud has not received all bytes. It must not wait then, and its error ends only that attempt. */
+typedef struct err *backend_fence_fn(void *arg, bool may_wait);
 /* Sets that function for this thread. Null removes it. */
 void backend_set_fence(backend_fence_fn *check, void *arg);
 /* When no call is under way. Null is fine. */

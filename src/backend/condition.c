@@ -1,5 +1,5 @@
 /* backend/condition.c: deletes, and what becomes of a condition at a store that wants another form of it, or cannot enforce it. */
-#include "backend/common/common.h"
+#include "backend/common/traits.h"
 
 /* The caller's own check is atomic only if all writes go through this cluster. */
 static struct err *check_dispensable(const struct bucket *b)
@@ -14,22 +14,31 @@ static struct err *check_dispensable(const struct bucket *b)
                        bck_text(&b->bck, text));
 }
 
+static void drop_guard(struct cloud_condition *x)
+{
+        x->dropped = x->wanted;
+        x->wanted = (struct backend_condition){ .kind = BACKEND_IF_ANY };
+}
+
 struct err *backend__admit_condition(struct backends *be, const struct bucket *b, struct str name,
-                                     enum cloud_step step, struct cloud_condition *x)
+                                     struct cloud_condition *x)
 {
         backend_ignores_fn *ignores = backend__ops_of(&b->bck)->ignores;
         if (x->wanted.kind == BACKEND_IF_ANY || ignores == NULL)
                 return NULL;
-        TRY(ignores(be, b, name, step, x));
-        return x->ignored ? check_dispensable(b) : NULL;
+        (void)cloud_recall(be, b, x, CLOUD_UNQUOTED, &x->unquoted);
+        TRY(ignores(be, b, name, x));
+        if (x->ignored && x->wanted.guard)
+                drop_guard(x);
+        return x->ignored && !x->dropped.guard ? check_dispensable(b) : NULL;
 }
 
 struct err *backend_check_delete_if(struct backends *be, const struct bucket *b, struct str name)
 {
-        struct cloud_condition x = { .wanted.kind = BACKEND_IF_SAME };
+        struct cloud_condition x = { .wanted.kind = BACKEND_IF_SAME, .step = CLOUD_DELETE };
         if (!b->props.extra.direct_writes)
                 return NULL;
-        return backend__admit_condition(be, b, name, CLOUD_DELETE, &x);
+        return backend__admit_condition(be, b, name, &x);
 }
 
 struct err *backend__check_condition(struct backends *be, const struct bucket *b, struct str name,
@@ -50,22 +59,70 @@ struct err *backend__check_condition(struct backends *be, const struct bucket *b
         return holds ? NULL : err_static(ERR_PRECONDITION);
 }
 
+/* Whether the guard can be the cause of this error. At Amazon, If-Match requires the permission to read. */
+static bool rejects_guard(const struct bucket *b, const struct cloud_condition *x,
+                          const struct err *e)
+{
+        if (!x->wanted.guard || backend__ops_of(&b->bck)->ignores == NULL)
+                return false;
+        return x->unsupported || e->code == ERR_NOT_IMPLEMENTED || e->code == ERR_INVALID ||
+               (e->code == ERR_FORBIDDEN && x->wanted.kind == BACKEND_IF_SAME);
+}
+
+/* After a change has succeeded: the next ones skip the attempts that have failed. */
+static void learn(struct backends *be, const struct bucket *b, const struct cloud_condition *x)
+{
+        const struct cloud_condition rejected = { .wanted = x->dropped, .step = x->step };
+        if (x->dropped.guard)
+                cloud_remember(be, b, &rejected, CLOUD_NO_GUARD, true);
+        else if (x->requoted && x->wanted.kind == BACKEND_IF_SAME)
+                cloud_remember(be, b, x, CLOUD_UNQUOTED, x->unquoted);
+}
+
 bool backend__adapt_condition(struct backends *be, const struct bucket *b, struct str name,
                               struct cloud_condition *x, struct err **e)
 {
+        if (*e == NULL) {
+                learn(be, b, x);
+                return false;
+        }
+        if (rejects_guard(b, x, *e)) {
+                drop_guard(x);
+                err_free(*e);
+                *e = NULL;
+                return true;
+        }
         /* Ceph and DigitalOcean compare the quotes too. Other stores require them. */
-        bool unquote = err_code(*e) == ERR_PRECONDITION && b->bck.provider == PROVIDER_AWS &&
-                       x->wanted.kind == BACKEND_IF_SAME && !x->unquoted;
-        if (*e == NULL || x->wanted.kind == BACKEND_IF_ANY || !(unquote || x->unsupported))
+        bool requote = (*e)->code == ERR_PRECONDITION && b->bck.provider == PROVIDER_AWS &&
+                       x->wanted.kind == BACKEND_IF_SAME && !x->requoted;
+        if (x->wanted.kind == BACKEND_IF_ANY || !(requote || x->unsupported))
                 return false;
         err_free(*e);
         *e = x->unsupported ? check_dispensable(b) : NULL;
         if (*e == NULL)
                 *e = backend__check_condition(be, b, name, x);
-        x->unquoted = true;
+        if (x->wanted.guard && *e != NULL && (*e)->code != ERR_UNAVAILABLE)
+                *e = err_recode(*e, ERR_PRECONDITION,
+                                "the object has changed"); /* or cannot be read */
+        x->unquoted = !x->unquoted;
+        x->requoted = true;
         if (*e == NULL && x->unsupported)
                 x->wanted.kind = BACKEND_IF_ANY;
         return *e == NULL;
+}
+
+/* A delete of an absent object is not sent, because it could only hit a later write. The HEAD that has found nothing
+ * does not say whether the bucket exists. */
+static struct err *check_bucket(struct backends *be, const struct bucket *b)
+{
+        AUTO_ARENA struct arena a = { .chunks = NULL };
+        struct str region;
+        arena_init(&a, 1024, 0);
+        struct err *e = backend_bucket_head(be, b, &a, &region);
+        if (err_code(e) == ERR_REMOTE_BUCKET_NOT_FOUND || err_code(e) == ERR_UNAVAILABLE)
+                return e;
+        err_free(e);
+        return NULL;
 }
 
 struct err *backend_delete(struct backends *be, const struct bucket *b, struct str name)
@@ -77,10 +134,12 @@ struct err *backend_delete(struct backends *be, const struct bucket *b, struct s
 struct err *backend_delete_if(struct backends *be, const struct bucket *b, struct str name,
                               const struct backend_condition *condition)
 {
-        struct cloud_condition x = { .wanted = *condition };
+        struct cloud_condition x = { .wanted = *condition, .step = CLOUD_DELETE };
         struct err *e;
         TRY(backend_check_writable(&b->bck));
-        TRY(backend__admit_condition(be, b, name, CLOUD_DELETE, &x));
+        if (condition->guard && condition->kind == BACKEND_IF_ABSENT)
+                return check_bucket(be, b);
+        TRY(backend__admit_condition(be, b, name, &x));
         do
                 e = backend__remove(be, b, name, &x);
         while (backend__adapt_condition(be, b, name, &x, &e));

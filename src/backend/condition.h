@@ -3,7 +3,7 @@
  * AIStore, older Orlop clusters and some S3-compatible stores cannot enforce conditions. There the object is only
  * compared shortly before the change. Threads and errors are those of backend.h.
  * PRECONDITION: the condition does not hold, and nothing was changed.
- * NOT_IMPLEMENTED: the bucket validates its reads, so other programs write to it, and the store is one of those. */
+ * NOT_IMPLEMENTED: the bucket has extra.direct_writes, and the store is one of those. */
 #ifndef ORLOP_BACKEND_CONDITION_H
 #define ORLOP_BACKEND_CONDITION_H
 
@@ -12,6 +12,7 @@
 struct backend_condition {
         enum { BACKEND_IF_ANY, BACKEND_IF_ABSENT, BACKEND_IF_SAME } kind;
         struct backend_object object; /* of BACKEND_IF_SAME */
+        bool guard; /* the client did not ask for it, so it is dropped where it cannot be enforced (guard.h) */
 };
 
 /* As backend_put_begin(). The caller has just checked the condition with backend_head(). The commit can fail too. */

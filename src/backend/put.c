@@ -11,6 +11,11 @@
 #define MIB ((uint64_t)1 << 20)
 #define UPLOAD_THREADS 4u
 
+enum cloud_step backend__put_step(uint64_t size)
+{
+        return size > ONE_REQUEST ? CLOUD_COMPLETE : CLOUD_PUT;
+}
+
 static uint64_t part_size(const struct backend_put *p)
 {
         uint64_t wanted = p->bucket->props.extra.aws_multipart_size, least = (p->source->size / PARTS_MAX / MIB + 1) * MIB;
@@ -69,8 +74,8 @@ struct err *backend_put_begin_if(struct backends *be, const struct bucket *b, st
         p->about = about;
         p->condition.wanted = *condition;
         arena_init(&p->arena, 4096, 0);
-        enum cloud_step step = source->size > ONE_REQUEST ? CLOUD_COMPLETE : CLOUD_PUT;
-        struct err *e = backend__admit_condition(be, b, name, step, &p->condition);
+        p->condition.step = backend__put_step(source->size);
+        struct err *e = backend__admit_condition(be, b, name, &p->condition);
         if (e == NULL)
                 e = p->ops->describe(p);
         if (e == NULL && source->size > ONE_REQUEST)
@@ -108,7 +113,7 @@ struct err *backend_put_commit(struct backend_put *p, struct arena *a, struct ba
         while (backend__adapt_condition(p->be, p->bucket, p->name, &p->condition, &e));
         if (err_code(e) == ERR_NOT_FOUND && p->condition.wanted.kind != BACKEND_IF_ANY)
                 e = err_recode(e, ERR_PRECONDITION, "the object was deleted in the cloud");
-        if (err_code(e) == ERR_PRECONDITION && p->condition.unanswered) {
+        if (err_code(e) == ERR_PRECONDITION && p->condition.unanswered && !p->condition.wanted.guard) {
                 err_free(e);
                 e = find_outcome(p, a, &o);
         }

@@ -49,9 +49,12 @@ static struct err *wait_for(int fd, short events, const struct client_patience *
                         return err_static(ERR_CANCELLED);
                 if (w->times_out && w->times_out(w->times_out_arg, clock_mono_ns() - began)) {
                         /* The close discards what is unsent, or the peer could get a request that has been repeated since. */
-                        (void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &(struct linger){ .l_onoff = 1 }, sizeof(struct linger));
+                        sock_reset_on_close(fd, true);
                         return err_static(ERR_TIMEOUT);
                 }
+                e = w->fence && sock_has_undelivered(fd) ? w->fence(false) : NULL;
+                if (e)
+                        return err_recode(e, ERR_IO, "the request was withdrawn");
         }
 }
 

@@ -439,6 +439,13 @@ static struct err *reply_new(struct http_client *c, const struct http_client_req
         return NULL;
 }
 
+static void set_fence(struct http_reply *r, struct err *(*fence)(bool may_wait))
+{
+        if (fence != r->patience.fence)
+                sock_reset_on_close(r->conn->fd, fence != NULL);
+        r->patience.fence = fence;
+}
+
 /* One attempt on one connection, which it owns from now on. *ret_again: the connection was closed before any answer. */
 static struct err *attempt(struct http_client *c, const struct http_client_request *rq, const char *upgrade,
                            struct client_conn *conn, int64_t total_deadline_ns, bool *ret_again,
@@ -449,7 +456,8 @@ static struct err *attempt(struct http_client *c, const struct http_client_reque
 
         TRY(reply_new(c, rq, conn, total_deadline_ns, &r));
         r->upgrades = upgrade != NULL;
-        e = rq->before_send ? rq->before_send() : NULL;
+        set_fence(r, rq->fence);
+        e = rq->fence ? rq->fence(true) : NULL;
         if (!e)
                 e = send_request(r, rq, upgrade);
         if (!e || err_code(e) == ERR_CLOSED) {
@@ -457,6 +465,7 @@ static struct err *attempt(struct http_client *c, const struct http_client_reque
 
                 if (!later) {
                         err_free(e);
+                        set_fence(r, NULL);
                         if (conn->tls && rq->clear)
                                 tls_take_clear(conn->tls, true);
                         *ret = r;

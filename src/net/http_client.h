@@ -91,7 +91,11 @@ struct http_client_request {
         int64_t ask_after_idle_ns;      /* then: http_client_send() does not ask if its connection was idle for less time */
         bool replay_any;                /* see above */
         bool at_most_once;              /* between nodes: see above; the header Orlop-Once tells the peer */
-        struct err *(*before_send)(void); /* null, or called on the open connection before each attempt; its error is returned */
+        /* Null, or for a request that must not arrive late. It is called on the open connection before each attempt, where
+         * it may wait; its error is returned. While the peer has not received all bytes, it is called again and must not
+         * wait; an error then ends the attempt with IO. An attempt that ends without a response, also with the process,
+         * resets the connection, so the kernel does not go on sending it. */
+        struct err *(*fence)(bool may_wait);
         bool own_agent;                 /* `head` says who asks */
         bool clear;                     /* between nodes: the answer's body may come in clear (tls_take_clear()) */
         int64_t total_timeout_ns;       /* 0: the client's */

@@ -39,6 +39,7 @@ struct client_patience {
         void *interrupted_arg;
         bool (*times_out)(void *arg, int64_t waited_ns); /* of http_client_request */
         void *times_out_arg;
+        struct err *(*fence)(bool may_wait); /* of http_client_request, until the response begins */
 };
 
 /* Connects as the options say, with TLS when tls is not null, which a proxy passes on unread. */

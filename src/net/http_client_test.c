@@ -392,6 +392,62 @@ static void serve_silence(int fd, unsigned nth)
         }
 }
 
+/* A peer that reads only after the client has given up. To the client's kernel, that is like dropped packets. */
+static struct {
+        _Atomic bool given_up, counted;
+        _Atomic size_t received;
+} late;
+
+static void serve_late(int fd, unsigned nth)
+{
+        char piece[4096];
+
+        (void)nth;
+        while (!atomic_load(&late.given_up))
+                clock_sleep_ns(NS_PER_MS);
+        for (ssize_t n; (n = read(fd, piece, sizeof(piece))) > 0;)
+                atomic_fetch_add(&late.received, (size_t)n);
+        atomic_store(&late.counted, true);
+}
+
+static struct err *fence_holds(bool may_wait)
+{
+        (void)may_wait;
+        return NULL;
+}
+
+static struct err *fence_fails_later(bool may_wait)
+{
+        return may_wait ? NULL : err_static(ERR_UNAVAILABLE);
+}
+
+static void test_fenced_request_does_not_arrive_late(void **state)
+{
+        static const char body[32 * 1024]; /* more than the peer's buffer, and less than ours */
+
+        (void)state;
+        for (int fails = 0; fails < 2; fails++) {
+                struct http_reply *r = NULL;
+
+                late.given_up = late.counted = false;
+                late.received = 0;
+                start(serve_late, &(struct http_client_options){
+                                          .idle_timeout_ns = fails ? 0 : 200 * NS_PER_MS });
+                assert_int_equal(setsockopt(srv.listener, SOL_SOCKET, SO_RCVBUF, &(int){ 4096 },
+                                            sizeof(int)),
+                                 0);
+                struct http_client_request rq = request("PUT", "/");
+                rq.body = (struct str){ body, sizeof(body) };
+                rq.fence = fails ? fence_fails_later : fence_holds;
+                assert_err(http_client_send(srv.client, &rq, &r), fails ? ERR_IO : ERR_TIMEOUT);
+                atomic_store(&late.given_up, true);
+                while (!atomic_load(&late.counted))
+                        clock_sleep_ns(NS_PER_MS);
+                assert_true(atomic_load(&late.received) < sizeof(body));
+                stop();
+        }
+}
+
 static void test_patience(void **state)
 {
         struct http_client_options o = { .idle_timeout_ns = NS_PER_SEC };
@@ -857,6 +913,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_asks_unless_the_peer_has_just_responded),
+                cmocka_unit_test(test_fenced_request_does_not_arrive_late),
                 cmocka_unit_test(test_kinds),    cmocka_unit_test(test_uploads),   cmocka_unit_test(test_refusals),
                 cmocka_unit_test(test_patience), cmocka_unit_test(test_replay),
                 cmocka_unit_test(test_unknown_outcome_stays_unknown),    cmocka_unit_test(test_broken),

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <ifaddrs.h>
+#include <linux/sockios.h>
 #include <net/if.h>
 #include <netdb.h>
 #include <netinet/in.h>
@@ -200,6 +201,20 @@ struct err *sock_connect_from(const char *from, struct str host, uint16_t port, 
         *ret_fd = fd;
         fd = -1;
         return NULL;
+}
+
+void sock_reset_on_close(int fd, bool on)
+{
+        const struct linger linger = { .l_onoff = on };
+
+        (void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &linger, sizeof(linger));
+}
+
+bool sock_has_undelivered(int fd)
+{
+        int bytes = 0;
+
+        return ioctl(fd, SIOCOUTQ, &bytes) == 0 && bytes > 0;
 }
 
 void sock_ack(int fd)

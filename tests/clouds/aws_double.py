@@ -129,6 +129,10 @@ class Aws(Request):
         mode = self.cloud.modes.get("conditions")
         if mode == "refused":
             raise Refused(501, "NotImplemented")
+        if mode == "invalid":
+            raise Refused(400, "InvalidArgument")
+        if mode == "forbidden" and "If-Match" in self.headers:
+            raise Refused(403, "AccessDenied")
         if mode != "ignored" and (mode, self.command) != ("writes only", "DELETE"):
             if old is None and "If-Match" in self.headers:
                 raise Refused(404, "NoSuchKey")

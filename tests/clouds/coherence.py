@@ -12,7 +12,7 @@ import tarfile
 import time
 from urllib.parse import quote
 
-from double import Blob, Refused
+from double import Blob, Delayed, Refused
 from lib.orlop import BINARY, scratch, until
 from lib.wire import JSON
 from place import Place
@@ -168,6 +168,70 @@ def direct_writes(s: Place) -> None:
     s.cloud.lose.append(small)
     status = s.wire.request("PUT", "/s3/race/o", b"mine", condition)[0]
     assert (status, there["o"].data) == (503 if s.provider == "aws" else 200, b"mine"), status  # that double has no checksums
+
+
+def delayed_requests(s: Place) -> None:
+    """The first attempt of a change without a condition reaches the cloud after a later write."""
+    there = known(s, "race")
+    small, path = COMMITS[s.provider][0], s.at("race", "o")
+    for before in "absent", "cached", "evicted", "stale":
+        for method, request in ("PUT", small), ("DELETE", "DELETE "):
+            s.wire.expect(s.wire.request("DELETE", path) if before == "absent" else s.wire.request("PUT", path, b"old"))
+            if before == "evicted":
+                s.evict("race")
+            if before == "stale":
+                s.cloud.put("race", "o", Blob(b"theirs"))
+            s.cloud.delayed.append(late := Delayed(request))
+            s.wire.expect(s.wire.request(method, path, b"early" if method == "PUT" else None))
+            assert (there["o"].data if "o" in there else None) == (b"early" if method == "PUT" else None), (before, method)
+            s.wire.expect(s.wire.request("PUT", path, b"later"))
+            if (before, method) == ("absent", "DELETE"):  # it is not sent
+                s.cloud.delayed.remove(late)
+            else:
+                late.arrive()
+            assert "o" in there and there["o"].data == b"later", (before, method)
+
+
+def guards(s: Place) -> None:
+    """The condition that the node adds never fails a change, and the usual changes need no further request."""
+    there = known(s, "race")
+    small, large = COMMITS[s.provider]
+    path = s.at("race", "o")
+    s.evict("race")
+    for method, body in ("PUT", b"new"), ("PUT", b"cached"), ("DELETE", None):
+        before = s.cloud.requests
+        s.wire.expect(s.wire.request(method, path, body))
+        assert s.cloud.requests == before + 1, (method, body)
+    for request, size in (small, 4), (large, LARGE):
+        overtake(s, request)
+        s.wire.expect(s.wire.request("PUT", path, bytes(size)))
+        assert len(there["o"].data) == size
+    overtake(s, "DELETE ")
+    s.wire.expect(s.wire.request("DELETE", path))
+    assert "o" not in there
+
+    for method in "PUT", "DELETE":  # as without the permission to read
+        s.cloud.put("race", "o", Blob(b"theirs"))
+        s.evict("race")
+        s.cloud.once.append(("(HEAD|GET) .*/o(\\?|$)", Refused(403, "AccessDenied")))
+        s.wire.expect(s.wire.request(method, path, b"mine" if method == "PUT" else None))
+        assert (there["o"].data if "o" in there else None) == (b"mine" if method == "PUT" else None)
+    del s.cloud.buckets["race"]
+    assert s.wire.request("DELETE", path)[0] == 404
+
+
+def odd_guards(s: Place) -> None:
+    """A store that rejects the added condition gets the change in another form. The next change needs one request."""
+    for mode in "unquoted", "refused", "invalid", "ignored", "forbidden":
+        there = known(s, mode)
+        s.wire.expect(s.wire.action("PATCH", s.of(mode), "set-bprops", {"extra": {"direct_writes": True}}))
+        s.cloud.modes["conditions"] = mode
+        for learned in False, True:
+            for method, body in ("PUT", b"new"), ("PUT", b"cached"), ("DELETE", None):
+                before = s.cloud.requests
+                s.wire.expect(s.wire.request(method, s.at(mode, "o"), body))
+                assert (there["o"].data if "o" in there else None) == body, (mode, method)
+                assert not learned or s.cloud.requests == before + 1, (mode, method)
 
 
 def odd_conditions(s: Place) -> None:
@@ -335,4 +399,4 @@ def synced(s: Place) -> None:
     shutil.rmtree(folder)
 
 
-ALL = (etags, modified, conditions, direct_writes, validated, validation_allowed, synchronized, refusals, tags, synced)
+ALL = (etags, modified, conditions, direct_writes, delayed_requests, guards, validated, validation_allowed, synchronized, refusals, tags, synced)

@@ -7,6 +7,7 @@ import base64
 import hashlib
 import random
 import re
+import socket
 import ssl
 import sys
 import threading
@@ -48,6 +49,19 @@ class Refused(Exception):
         self.status, self.code, self.headers = status, code, headers or {}
 
 
+class Delayed:
+    """A request that the cloud carries out only at `arrive`. `breaks`: its connection is closed at once."""
+
+    def __init__(self, pattern: str, breaks: bool = True) -> None:
+        self.pattern, self.breaks = pattern, breaks
+        self.held, self.go, self.done = threading.Event(), threading.Event(), threading.Event()
+
+    def arrive(self) -> None:
+        assert self.held.is_set(), self.pattern
+        self.go.set()
+        assert self.done.wait(60)
+
+
 class Server(ThreadingHTTPServer):
     daemon_threads = True
     request_queue_size = 128
@@ -63,7 +77,7 @@ class Double:
     stop after `pause` bytes until `go_on` is set, and break off after `cut` bytes. `foreign`: something else answers, as a
     proxy that wants to be spoken to first. `once`: refusals for the next request whose method and path match a pattern;
     `lose`: patterns of requests that are carried out, but whose response is lost; `meanwhile`: what other programs do
-    just before such a request. `modes`: behaviours of the real service
+    just before such a request; `delayed`: requests that arrive late. `modes`: behaviours of the real service
     that a test has switched on, which each double describes."""
 
     def __init__(self, port: int, handler: type["Request"], seed: int, host: str = "127.0.0.1", context: ssl.SSLContext | None = None) -> None:
@@ -81,6 +95,7 @@ class Double:
         self.once: list[tuple[str, Refused]] = []
         self.lose: list[str] = []
         self.meanwhile: list[tuple[str, Callable[[], object]]] = []
+        self.delayed: list[Delayed] = []
         self.modes: dict[str, Any] = {}
         self.sent = 0  # bytes of object data
         self.lock = threading.RLock()
@@ -167,6 +182,25 @@ class Request(BaseHTTPRequestHandler):
             self.wfile.write(data[c.pause: c.cut])
         self.close_connection = len(data) > c.cut
 
+    def take_delayed(self) -> Delayed | None:
+        with self.cloud.lock:
+            late = next((d for d in self.cloud.delayed if re.search(d.pattern, f"{self.command} {self.path}")), None)
+            if late:
+                self.cloud.delayed.remove(late)
+            return late
+
+    def serve_late(self, late: Delayed) -> None:
+        self.close_connection = True
+        late.held.set()
+        if late.breaks:
+            self.connection.shutdown(socket.SHUT_RDWR)
+        late.go.wait()
+        try:
+            with self.cloud.lock:
+                self.serve()
+        finally:
+            late.done.set()
+
     def handle_one(self) -> None:
         url = urlsplit(self.path)
         self.query = dict(parse_qsl(url.query, keep_blank_values=True))
@@ -186,6 +220,9 @@ class Request(BaseHTTPRequestHandler):
             if c.rng.random() < c.faults:
                 raise Refused(503, "ServerBusy", {"Retry-After": "0"})
             self.check()
+            if late := self.take_delayed():
+                self.serve_late(late)
+                return
             with c.lock:
                 if fault := next((f for f in c.once if re.search(f[0], f"{self.command} {self.path}")), None):
                     c.once.remove(fault)

@@ -402,7 +402,7 @@ def command_line(s: Place) -> None:
     assert "no usable credentials for azure" in orlop("ls", "az://line", code=3)
 
 
-TESTS = {"aws": (*coherence.ALL, coherence.odd_conditions, adapts, disabled, counted, idle_copy, downloads, options, blob_by_get, requester_pays, empty_pages, unordered, odd_names, error_in_200, other_region, transcoded),
+TESTS = {"aws": (*coherence.ALL, coherence.odd_conditions, coherence.odd_guards, adapts, disabled, counted, idle_copy, downloads, options, blob_by_get, requester_pays, empty_pages, unordered, odd_names, error_in_200, other_region, transcoded),
          "azure": (*coherence.ALL, coherence.versions, evicted_checksum, foreign_blocks, skipping, lake, container_sas),
          "gcp": (*coherence.ALL, coherence.versions, busy_token_service, resumed, reasons, object_roles, requester_pays, command_line),
          "oci": coherence.ALL}

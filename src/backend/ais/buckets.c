@@ -164,13 +164,12 @@ static struct err *get(struct backends *be, const struct bucket *b, struct str n
 
 /* Only an Orlop at feature level 8 gives this response. It is not cached, because the URL may lead to another cluster later. */
 static struct err *ignores(struct backends *be, const struct bucket *b, struct str name,
-                           enum cloud_step step, struct cloud_condition *x)
+                           struct cloud_condition *x)
 {
         AUTO_REPLY struct http_reply *r = NULL;
         AUTO_ARENA struct arena a;
         const struct ais_call c = { .be = be, .bucket = b, .method = "HEAD", .head = STR(EDIT_HEAD) };
         (void)name;
-        (void)step;
         arena_init(&a, 1024, 0);
         struct err *e = ais_send(&c, &a, &r);
         x->ignored = e != NULL || http_reply_header(r, STR("Orlop-Edit")).n == 0;
@@ -326,7 +325,7 @@ static struct err *put_marker(struct backend_put *p, struct arena *a, struct bac
         struct cloud_condition absent = { .wanted.kind = BACKEND_IF_ABSENT };
         struct ais_call c = call_of(p, "PUT");
         char text[192];
-        TRY(ignores(p->be, p->bucket, p->name, CLOUD_PUT, &absent));
+        TRY(ignores(p->be, p->bucket, p->name, &absent));
         if (absent.ignored)
                 return err_new(ERR_NOT_IMPLEMENTED,
                                "%s: the remote cluster cannot store folder markers",

@@ -4,43 +4,11 @@
  * on a condition that does not hold, and deletes it. Each step and kind of condition has its own result. */
 #include "backend/aws/aws.h"
 
-#include "base/hash.h"
-#include "os/clock.h"
+#include "backend/common/traits.h"
 #include "os/random.h"
 
 #define PROBE_NAME ".orlop-condition-check-"
 #define WRONG_ETAG "00000000000000000000000000000000"
-#define IGNORED_NS (3600 * NS_PER_SEC) /* the store may be upgraded */
-
-static uint64_t key_of(const struct bucket *b, enum cloud_step step,
-                       const struct cloud_condition *x)
-{
-        const char *endpoint = b->props.extra.aws_endpoint, *profile = b->props.extra.aws_profile;
-        const uint64_t parts[] = { b->bid, step, x->wanted.kind,
-                                   hash_xxh64(endpoint, strlen(endpoint), 0),
-                                   hash_xxh64(profile, strlen(profile), 0) };
-        return hash_xxh64(parts, sizeof(parts), 0);
-}
-
-static bool recall(struct backends *be, uint64_t key, bool *ret_ignored)
-{
-        int64_t now = clock_mono_ns();
-        LOCK_SCOPE(&be->probes_lock);
-        for (size_t i = 0; i < ARRAY_LEN(be->probes); i++)
-                if (be->probes[i].key == key && now < be->probes[i].until_ns) {
-                        *ret_ignored = be->probes[i].ignored;
-                        return true;
-                }
-        return false;
-}
-
-static void remember(struct backends *be, uint64_t key, bool ignored)
-{
-        int64_t until = ignored ? clock_mono_ns() + IGNORED_NS : INT64_MAX;
-        LOCK_SCOPE(&be->probes_lock);
-        be->probes[be->probes_made++ % ARRAY_LEN(be->probes)] =
-                (struct cloud_probe){ key, until, ignored };
-}
 
 static struct err *read_zeros(void *arg, uint64_t offset, void *p, size_t n)
 {
@@ -110,23 +78,23 @@ static struct err *probe(struct backends *be, const struct bucket *b, struct str
 }
 
 struct err *aws_ignores(struct backends *be, const struct bucket *b, struct str name,
-                        enum cloud_step step, struct cloud_condition *x)
+                        struct cloud_condition *x)
 {
-        uint64_t key = key_of(b, step, x);
         bool amazon;
-        if (!b->props.extra.direct_writes || recall(be, key, &x->ignored))
+        if (x->wanted.guard || !b->props.extra.direct_writes ||
+            cloud_recall(be, b, x, CLOUD_IGNORES, &x->ignored))
                 return NULL;
         TRY(aws_is_amazon(be, b, &amazon));
         if (amazon)
                 return NULL;
-        struct err *e = probe(be, b, STR(""), step, x);
+        struct err *e = probe(be, b, STR(""), x->step, x);
         const char *slash = memrchr(name.p, '/', name.n);
         if (err_code(e) == ERR_FORBIDDEN &&
             slash != NULL) { /* the keys may be limited to a prefix */
                 err_free(e);
-                e = probe(be, b, (struct str){ name.p, (size_t)(slash - name.p) + 1 }, step, x);
+                e = probe(be, b, (struct str){ name.p, (size_t)(slash - name.p) + 1 }, x->step, x);
         }
         TRY_WRAP(e, "check whether the store enforces conditions, with the object " PROBE_NAME "*");
-        remember(be, key, x->ignored);
+        cloud_remember(be, b, x, CLOUD_IGNORES, x->ignored);
         return NULL;
 }

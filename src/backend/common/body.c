@@ -13,9 +13,9 @@ void backend_set_fence(backend_fence_fn *check, void *arg)
         fence.arg = arg;
 }
 
-static struct err *check_fence(void)
+static struct err *check_fence(bool may_wait)
 {
-        return fence.check != NULL ? fence.check(fence.arg) : NULL;
+        return fence.check != NULL ? fence.check(fence.arg, may_wait) : NULL;
 }
 
 static struct err *read_body(void *arg, void *p, size_t n, size_t *ret_n)
@@ -26,7 +26,7 @@ static struct err *read_body(void *arg, void *p, size_t n, size_t *ret_n)
         if (n > 0)
                 TRY(b->source->read(b->source->arg, b->offset, p, n));
         if (n > 0 && n == b->left)
-                TRY(check_fence());
+                TRY(check_fence(true));
         b->failed = false;
         b->offset += n;
         b->left -= n;
@@ -45,7 +45,7 @@ static struct err *rewind_body(void *arg)
 void backend__body(struct backend_body *b, const struct backend_source *source, uint64_t offset, uint64_t length, struct http_client_request *rq)
 {
         *b = (struct backend_body){ source, offset, length, offset, length, false };
-        rq->before_send = cloud_is_read(rq->method) ? NULL : check_fence;
+        rq->fence = cloud_is_read(rq->method) ? NULL : check_fence;
         if (source == NULL)
                 return;
         rq->body_read = read_body;

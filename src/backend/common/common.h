@@ -55,27 +55,32 @@ struct backends {
         struct cloud_outage outages[256];
         struct mutex probes_lock; /* RANK_LEAF */
         struct cloud_probe {
-                uint64_t key; /* of a bucket, its endpoint and a kind of condition */
+                uint64_t key; /* of a bucket, its endpoint and a trait (traits.h) */
                 int64_t until_ns;
-                bool ignored;
+                bool has;
         } probes[1024];
-        unsigned probes_made;
+        size_t probes_made;
         backend_throttled_fn *on_throttled; /* may be null */
         void *on_throttled_arg;
 };
 
 /* ---- what each kind of place is asked for ---- */
 
+/* The request that carries a condition. */
+enum cloud_step { CLOUD_PUT, CLOUD_COMPLETE, CLOUD_DELETE };
 /* The condition of a change, and what its attempts have shown. */
 struct cloud_condition {
         struct backend_condition wanted;
+        enum cloud_step step;
+        struct backend_condition dropped; /* a guard that the store has rejected */
         bool unanswered;  /* an attempt may have taken effect */
         bool unsupported; /* the store says so */
         bool unquoted;    /* the ETag is sent without quotes */
+        bool requoted;    /* the store has rejected the other form */
         bool ignored;     /* the store is known not to enforce it */
 };
-/* The request that carries it. */
-enum cloud_step { CLOUD_PUT, CLOUD_COMPLETE, CLOUD_DELETE };
+/* The step that makes a write of this size visible. */
+enum cloud_step backend__put_step(uint64_t size);
 
 /* A write under way. */
 struct backend_put {
@@ -124,7 +129,7 @@ typedef struct err *backend_delete_fn(struct backends *be, const struct bucket *
                                       struct cloud_condition *condition);
 /* Finds out whether the store would enforce this condition, and sets x->ignored. */
 typedef struct err *backend_ignores_fn(struct backends *be, const struct bucket *b, struct str name,
-                                       enum cloud_step step, struct cloud_condition *x);
+                                       struct cloud_condition *x);
 /* now: what the object is. */
 typedef struct err *backend_set_custom_fn(struct backends *be, const struct bucket *b,
                                           struct str name, const struct backend_object *now,
@@ -171,11 +176,10 @@ MUST_CHECK struct err *backend__remove(struct backends *be, const struct bucket 
                                        struct cloud_condition *x);
 /* Precedes a conditional change. NOT_IMPLEMENTED, as in condition.h. */
 MUST_CHECK struct err *backend__admit_condition(struct backends *be, const struct bucket *b,
-                                                struct str name, enum cloud_step step,
-                                                struct cloud_condition *x);
+                                                struct str name, struct cloud_condition *x);
 /* Compares the condition with the object as it is now. PRECONDITION. */
 MUST_CHECK struct err *backend__check_condition(struct backends *be, const struct bucket *b, struct str name, const struct cloud_condition *x);
-/* Whether to repeat a change, because the store has refused only the form of its condition. It can replace *e. True at most twice. */
+/* Whether to repeat a change, because the store has refused only the form of its condition. It can replace *e. True at most three times. */
 bool backend__adapt_condition(struct backends *be, const struct bucket *b, struct str name, struct cloud_condition *x, struct err **e);
 
 /* ---- call.c: requests ---- */

@@ -7,7 +7,7 @@
  * old is left to be served, and the next reader asks the cloud. The step is made inside the gate of the epoch, so that the next owner does not ask too early. */
 #include "flow/cloud/object.h"
 
-#include "backend/condition.h"
+#include "backend/guard.h"
 #include "base/log.h"
 #include "flow/cloud/arrival.h"
 #include "flow/cloud/cache.h"
@@ -132,9 +132,9 @@ static struct err *check_cloud_if_cached(struct node *n, const struct bucket *b,
 }
 
 /* Inside the gate, a lease proves that no other target has owned the key (flow__end()). */
-static struct err *check_lease(void *node)
+static struct err *check_lease(void *node, bool may_wait)
 {
-        if (flow__await_lease(node, INT64_MAX))
+        if (flow__await_lease(node, may_wait ? INT64_MAX : 0))
                 return NULL;
         return err_new(ERR_UNAVAILABLE, "this target lost contact with the cluster's majority: the "
                                         "change may or may not have taken effect");
@@ -214,21 +214,49 @@ static struct err *judge(struct node *n, const struct bucket *b, struct str name
                 return e;
         if (cond->kind != COND_PRESENT)
                 *ret = (struct backend_condition){ e == NULL ? BACKEND_IF_SAME : BACKEND_IF_ABSENT,
-                                                   there };
+                                                   .object = there };
         err_free(e);
         return holds ? NULL : err_static(ERR_PRECONDITION);
 }
 
-/* Ends w->put. Once the cloud has the object, the write has succeeded even if it cannot be cached. */
-static struct err *commit_both(struct node *n, const struct bucket *b, struct str name,
-                               struct backend_put *there, struct flow_write *w, struct arena *a)
+/* Gives a change that has no condition for the cloud a guard. */
+static struct err *guard(struct node *n, struct backend_change *c)
 {
-        struct backend_object o;
+        struct obj_meta here;
+        if (c->condition.kind != BACKEND_IF_ANY)
+                return NULL;
+        AUTO_ERR struct err *uncached = flow__cache_head(n, c->bucket, c->name, c->arena, &here);
+        return backend_guard(c, uncached == NULL ? here.custom : STR(""));
+}
+
+/* One attempt of a write. *ret_seen_in is the owners' epoch of its commit. */
+static struct err *write_to_cloud(struct node *n, const struct backend_change *c, struct put *put,
+                                  const struct backend_about *about, struct backend_object *ret,
+                                  uint64_t *ret_seen_in)
+{
+        struct backend_source source = { c->size, read_put, put };
+        struct backend_put *there;
         struct gate_pass pass;
-        uint64_t seen_in = 0;
-        struct err *e = enter_uncached(n, b, name, &pass, &seen_in);
+        TRY(backend_put_begin_if(c->be, c->bucket, c->name, &source, about, &c->condition, &there));
+        struct err *e = enter_uncached(n, c->bucket, c->name, &pass, ret_seen_in);
         if (e == NULL)
-                e = leave_gate(n, pass, backend_put_commit(there, a, &o));
+                e = leave_gate(n, pass, backend_put_commit(there, c->arena, ret));
+        backend_put_end(there);
+        return e;
+}
+
+/* Ends w->put. Once the cloud has the object, the write has succeeded even if it cannot be cached. */
+static struct err *commit_both(struct node *n, struct backend_change *c,
+                               const struct backend_about *about, struct flow_write *w)
+{
+        const struct bucket *b = c->bucket;
+        struct str name = c->name;
+        struct backend_object o = { .size = 0 };
+        uint64_t seen_in = 0;
+        struct err *e;
+        do
+                e = write_to_cloud(n, c, w->put, about, &o, &seen_in);
+        while (backend_guard_again(c, &e));
         if (e != NULL) {
                 store_put_abort(w->put);
                 return e;
@@ -257,10 +285,8 @@ struct err *flow__cloud_commit(struct node *n, const struct bucket *b, struct st
 {
         struct put *put = w->put;
         struct put_attrs *attrs = &w->attrs;
-        struct backend_source source = { store_put_size(put), read_put, put };
         struct backend_about about = { attrs->custom, attrs->cksum_type, attrs->cksum };
-        struct backend_put *there = NULL;
-        struct backend_condition condition;
+        struct backend_change c = { n->backends, b, name, .size = store_put_size(put), .arena = a };
         int64_t begun = clock_mono_ns();
         struct flow_claim claim;
         struct err *e =
@@ -269,7 +295,7 @@ struct err *flow__cloud_commit(struct node *n, const struct bucket *b, struct st
                 store_put_abort(put);
                 return e;
         }
-        e = judge(n, b, name, &attrs->cond, a, &condition);
+        e = judge(n, b, name, &attrs->cond, a, &c.condition);
         if (e == NULL)
                 e = flow_resolve_tags(n, b, name, a, &about.custom, NULL);
         if (e == NULL)
@@ -279,16 +305,14 @@ struct err *flow__cloud_commit(struct node *n, const struct bucket *b, struct st
         if (e == NULL)
                 e = flow__check_cloud_since(n, b, name, &attrs->cond, &w->data, a);
         if (e == NULL)
-                e = backend_put_begin_if(n->backends, b, name, &source, &about, &condition, &there);
+                e = guard(n, &c);
         if (e == NULL)
-                e = commit_both(n, b, name, there, w, a);
+                e = commit_both(n, &c, &about, w);
         else
                 store_put_abort(put);
-        backend_put_end(there);
         flow__unclaim(n, &claim);
         if (e == NULL)
-                stat_remote(&n->stats, b->bid, STAT_REMOTE_PUT_N, source.size,
-                            clock_mono_ns() - begun);
+                stat_remote(&n->stats, b->bid, STAT_REMOTE_PUT_N, c.size, clock_mono_ns() - begun);
         return e;
 }
 
@@ -299,7 +323,7 @@ struct flow_cloud_change {
         struct flow_claim claim;
         struct gate_pass pass;
         struct arena arena;
-        struct backend_condition condition;
+        struct backend_change delete;
 };
 
 static struct err *open_gate(struct flow_cloud_change *c, const struct bucket *b,
@@ -309,8 +333,11 @@ static struct err *open_gate(struct flow_cloud_change *c, const struct bucket *b
         struct str name = c->claim.name;
         arena_init(&c->arena, 4096, 0);
         if (cond != NULL) {
-                TRY(judge(n, b, name, cond, &c->arena, &c->condition));
+                c->delete = (struct backend_change){ n->backends, b, name, .deletes = true,
+                                                     .arena = &c->arena };
+                TRY(judge(n, b, name, cond, &c->arena, &c->delete.condition));
                 TRY(flow__check_cloud_since(n, b, name, cond, NULL, &c->arena));
+                TRY(guard(n, &c->delete));
         }
         return enter_uncached(n, b, name, &c->pass, NULL);
 }
@@ -363,8 +390,13 @@ struct err *flow__cloud_delete(struct node *n, const struct bucket *b, struct st
 {
         struct flow_cloud_change *c;
         TRY(flow_note_cloud_delete(n, b));
-        TRY(begin_change(n, b, name, cond, &c));
-        return flow_cloud_change_end(c, backend_delete_if(n->backends, b, name, &c->condition));
+        TRY(begin_change(n, b, name, cond != NULL ? cond : &(struct obj_cond){ .kind = COND_NONE },
+                         &c));
+        struct err *e;
+        do
+                e = backend_delete_if(n->backends, b, name, &c->delete.condition);
+        while (backend_guard_again(&c->delete, &e));
+        return flow_cloud_change_end(c, e);
 }
 
 /* ---- metadata alone ---- */

@@ -1,0 +1,81 @@
+/* backend/guard.c: see guard.h. */
+#include "backend/guard.h"
+
+#include "backend/common/traits.h"
+
+#define CHECKS_MAX                                                                                 \
+        2u /* an object that other programs keep changing is then written without a guard */
+
+static struct cloud_condition attempt_of(const struct backend_change *c)
+{
+        return (struct cloud_condition){ .wanted = c->condition,
+                                         .step = c->deletes ? CLOUD_DELETE
+                                                            : backend__put_step(c->size) };
+}
+
+/* Reads the guard from the cloud. There is none if the node cannot read the object. */
+static struct err *check(struct backend_change *c)
+{
+        struct backend_object now = { .size = 0 };
+        struct err *e = backend_head(c->be, c->bucket, c->name, c->arena, &now);
+        c->checks++;
+        c->condition = (struct backend_condition){ .kind = BACKEND_IF_ANY };
+        if (e == NULL || e->code == ERR_NOT_FOUND)
+                c->condition =
+                        (struct backend_condition){ e == NULL ? BACKEND_IF_SAME : BACKEND_IF_ABSENT,
+                                                    now, .guard = true };
+        else if (e->code == ERR_UNAVAILABLE)
+                return e;
+        err_free(e);
+        return NULL;
+}
+
+static bool is_usable(const struct bucket *b, struct str cached)
+{
+        uint64_t generation;
+        return pairs_get(cached, STR("ETag")).n > 0 &&
+               (b->bck.provider != PROVIDER_GCP ||
+                str_u64(pairs_get(cached, STR("version")), &generation));
+}
+
+struct err *backend_guard(struct backend_change *c, struct str cached)
+{
+        bool useless = false;
+        ASSERT(c->condition.kind == BACKEND_IF_ANY && c->checks == 0);
+        TRY(backend_check_writable(&c->bucket->bck));
+        struct cloud_condition x = attempt_of(c);
+        bool known = is_usable(c->bucket, cached);
+        /* A wrong guess costs one more request, but for an upload in parts it would cost all of them. */
+        bool guesses = x.step == CLOUD_PUT || (x.step == CLOUD_DELETE && known);
+        x.wanted = (struct backend_condition){
+                .kind = known || c->deletes ? BACKEND_IF_SAME : BACKEND_IF_ABSENT,
+                .object = { .etag = pairs_get(cached, STR("ETag")), .custom = cached },
+                .guard = true
+        };
+        if (cloud_recall(c->be, c->bucket, &x, CLOUD_NO_GUARD, &useless) && useless)
+                return NULL;
+        if (!guesses)
+                return check(c);
+        c->condition = x.wanted;
+        return NULL;
+}
+
+static bool is_same(const struct backend_condition *x, const struct backend_condition *y)
+{
+        return x->kind == y->kind && (x->kind != BACKEND_IF_SAME ||
+                                      (str_eq(x->object.etag, y->object.etag) &&
+                                       str_eq(pairs_get(x->object.custom, STR("version")),
+                                              pairs_get(y->object.custom, STR("version")))));
+}
+
+bool backend_guard_again(struct backend_change *c, struct err **e)
+{
+        if (!c->condition.guard || err_code(*e) != ERR_PRECONDITION)
+                return false;
+        struct backend_condition failed = c->condition;
+        err_free(*e);
+        *e = c->checks < CHECKS_MAX ? check(c) : NULL;
+        if (is_same(&c->condition, &failed)) /* the store rejects a condition that holds */
+                c->condition = (struct backend_condition){ .kind = BACKEND_IF_ANY };
+        return *e == NULL;
+}
