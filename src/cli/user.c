@@ -77,6 +77,11 @@ int cli__authn_call(struct cli *c, const char *method, const char *place, const 
                 return cli__fail_err(err_static(ERR_NO_MEMORY));
         if (orlop_call(c->h, &rq, &r, &e))
                 return cli__fail(&e, "%s", name != NULL ? name : "users");
+        AUTO_JSON json_t *reply = NULL;
+        if (strcmp(method, "POST") == 0)
+                err_free(json_parse(str_of(orlop_reply_body(r, NULL)), SIZE_MAX, &reply));
+        if (cli__field(reply, "warning")[0] != '\0')
+                cli__error("warning: %s", cli__field(reply, "warning"));
         if (ret_text != NULL)
                 *ret_text = strdup(orlop_reply_body(r, NULL));
         orlop_reply_free(r);
@@ -312,6 +317,7 @@ int cli__run_user_add(struct cli *c, const struct cli_args *a)
         jw_init(&w, &body, false);
         jw_object(&w, NULL);
         jw_cstr(&w, "id", a->pos[0]);
+        jw_bool(&w, "warn", true);
         jw_str(&w, "pass", given ? text_value(buf_str(&password)) : str_of(made));
         write_roles(a, &w);
         struct err *e = cli__write_policy(a, &w);
@@ -397,7 +403,9 @@ int cli__run_user_ls(struct cli *c, const struct cli_args *a)
                         printf("%s%s", i ? ", " : "", cli__field(json_array_get(roles, i), "name"));
                 print_person(name, user);
                 printf("%s%s\n", json_object_get(user, "policy") != NULL ? "  (has a policy)" : "",
-                       json_object_get(user, "disabled") != NULL ? "  (disabled)" : "");
+                       json_object_get(user, "unseen") != NULL     ? "  (disabled by name only)"
+                       : json_object_get(user, "disabled") != NULL ? "  (disabled)"
+                                                                   : "");
         }
         return code;
 }
@@ -415,15 +423,21 @@ int cli__run_user_switch(struct cli *c, const struct cli_args *a)
                         code = cli__fail_err(
                                 err_new(ERR_UNSUPPORTED,
                                         "the primary's release cannot disable users: upgrade it"));
-                if (!code && str_find_str(str_of(text), STR("\"unseen\"")) >= 0 && !cli_has(a, "unseen")) {
+                bool unseen = !code && str_find_str(str_of(text), STR("\"unseen\"")) >= 0;
+                if (unseen && !cli_has(a, "unseen")) {
                         cli__error("nobody called %s has signed in: see \"orlop user ls\"%s",
                                    a->pos[i],
                                    disable ? ". Whoever has this ID, login name or email address "
-                                             "is now refused; "
+                                             "is now refused, unless they change it before they try; "
                                              "--unseen confirms that, and \"orlop user enable\" "
                                              "undoes it"
                                            : "");
                         unknown = CLI_NOT_FOUND;
+                } else if (unseen && disable) {
+                        cli__done_as(c, a->pos[i], "blocked",
+                                     "disabled by name only. A person who changes their login name "
+                                     "or email address before they try to sign in is not refused: "
+                                     "give their ID, or remove them at the provider");
                 } else if (!code) {
                         cli__done(c, a->pos[i], disable ? "disabled" : "enabled");
                 }

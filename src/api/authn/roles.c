@@ -4,6 +4,7 @@
 #include "api/request/reply.h"
 #include "api/request/tokens.h"
 #include "api/users/external.h"
+#include "api/users/people.h"
 #include "auth/role.h"
 #include "flow/own/limits.h"
 #include "flow/own/teams.h"
@@ -69,7 +70,7 @@ static struct err *check_groups(struct api_req *r, const json_t *groups)
 }
 
 /* The document of the message: rules, description, and, which are Orlop's, a policy and groups of other issuers. */
-static struct err *read_role(struct api_req *r, json_t **ret)
+static struct err *read_role(struct api_req *r, const json_t *old, json_t **ret)
 {
         json_t *desc = json_get_nocase(r->env.doc, "desc"), *groups = json_object_get(r->env.doc, "groups"), *group;
         size_t i;
@@ -80,6 +81,7 @@ static struct err *read_role(struct api_req *r, json_t **ret)
         json_t *policy = json_get_nocase(r->env.doc, "policy");
         if (policy != NULL)
                 TRY(policies_check_identity(r, policy));
+        TRY(people_check_own_policy(r->node->cluster, policy, json_object_get(old, "policy")));
         TRY(auth_role_read(r->env.doc, ret));
         if (policy != NULL)
                 json_object_set(*ret, "policy", policy);
@@ -124,7 +126,7 @@ struct err *authn_role_add(struct api_req *r)
         TRY(users_get(r->node->cluster, USERS_ROLE, name, &known));
         if (known != NULL)
                 return err_new(ERR_EXISTS, "role " STR_FMT " already exists", STR_ARG(name));
-        TRY(read_role(r, &role));
+        TRY(read_role(r, NULL, &role));
         TRY(choose_listing(r, NULL, role));
         TRY(users_swap(r->node->cluster, USERS_ROLE, name, NULL, role));
         api_reply_empty(r, 200);
@@ -142,7 +144,7 @@ struct err *authn_role_set(struct api_req *r)
         if (role == NULL)
                 return unknown(r->items[2]);
         AUTO_JSON json_t *old = json_deep_copy(role);
-        TRY(read_role(r, &more));
+        TRY(read_role(r, old, &more));
         bool whole = json_is_true(json_object_get(r->env.doc, "replace"));
         json_t *desc = json_object_get(more, "desc");
         if (json_string_length(desc) > 0)

@@ -133,11 +133,12 @@ static struct err *describe(struct api_req *r, const char *name, const json_t *u
                 if (whole != NULL)
                         json_array_append_new(roles, whole);
         }
-        bool disabled;
-        TRY(users_has(r->node->cluster, USERS_DISABLED, str_of(name), &disabled));
-        *ret = json_pack("{s:s, s:O, s:O*, s:o*}", "id", name, "roles", roles, "policy",
+        AUTO_JSON json_t *mark = NULL;
+        TRY(users_get(r->node->cluster, USERS_DISABLED, str_of(name), &mark));
+        *ret = json_pack("{s:s, s:O, s:O*, s:o*, s:O*}", "id", name, "roles", roles, "policy",
                          json_object_get(user, "policy"), "disabled",
-                         disabled ? json_true() : NULL);
+                         mark != NULL ? json_true() : NULL, "unseen",
+                         json_object_get(mark, "unseen"));
         return *ret != NULL ? NULL : err_static(ERR_NO_MEMORY);
 }
 
@@ -267,6 +268,17 @@ struct err *authn_make_user(struct token_keys *k, struct cluster *c, struct str 
         return make_user(k, c, name, password, roles, NULL);
 }
 
+static struct err *warn_of_rights(struct api_req *r, struct str name)
+{
+        AUTO_BUF struct buf buckets = BUF_INIT;
+        TRY(flow_names_buckets_of(r->node->cluster, name, &buckets));
+        struct str text = str_printf(r->arena,
+                                     "a removed user had this name, and the new user gets their "
+                                     "rights in " STR_FMT "%sany object ACLs",
+                                     STR_ARG(buf_str(&buckets)), buckets.n > 0 ? "and in " : "");
+        return authn_reply(r, json_pack("{s:s}", "warning", text.p));
+}
+
 struct err *authn_user_add(struct api_req *r)
 {
         json_t *roles;
@@ -277,8 +289,13 @@ struct err *authn_user_add(struct api_req *r)
         json_t *policy = json_get_nocase(r->env.doc, "policy");
         if (policy != NULL)
                 TRY(policies_check_identity(r, policy));
+        TRY(people_check_own_policy(r->node->cluster, policy, NULL));
         TRY(read_roles(r, &roles));
         TRY(make_user(r->api->token_keys, r->node->cluster, name, password, roles, policy));
+        bool again;
+        TRY(users_has(r->node->cluster, USERS_REMOVED, name, &again));
+        if (again && json_is_true(json_object_get(r->env.doc, "warn"))) /* AIStore sends no body */
+                return warn_of_rights(r, name);
         api_reply_empty(r, 200);
         return NULL;
 }
@@ -373,6 +390,8 @@ struct err *authn_user_set(struct api_req *r)
                 json_object_del(user, "policy");
         } else if (policy != NULL) {
                 TRY(policies_check_identity(r, policy));
+                TRY(people_check_own_policy(r->node->cluster, policy,
+                                            json_object_get(old, "policy")));
                 json_object_set(user, "policy", policy);
         }
         TRY(users_swap(r->node->cluster, USERS_USER, r->items[2], old, user));

@@ -1,8 +1,12 @@
 /* api/users/disabled.c: see disabled.h. */
 #include "api/users/disabled.h"
 
+#include <ctype.h>
+
 #include "api/users/external.h"
+#include "api/users/index.h"
 #include "api/users/people.h"
+#include "base/log.h"
 #include "cluster/document.h"
 #include "flow/site/holders.h"
 #include "flow/site/issuers.h"
@@ -67,7 +71,20 @@ static bool covers(const json_t *issuers, const json_t *issuer, const struct mea
 static bool has_subject(const struct meant *m, const json_t *mark, const json_t *subject)
 {
         return contains(json_object_get(mark, "subjects"), subject) ||
+               contains(json_object_get(mark, "refused"), subject) ||
                (str_eq(m->claim, STR("sub")) && str_eq(m->name, json_str(subject)));
+}
+
+static struct err *describe(struct cluster *c, const json_t *issuer, struct str id, json_t *mark)
+{
+        AUTO_JSON json_t *subjects = NULL;
+        TRY(people_subjects(c, id, &subjects));
+        bool named = json_object_get(issuer, "name") != NULL;
+        json_t *members =
+                json_pack("{s:O, s:s*, s:O*}", "url", json_object_get(issuer, "url"), "claim",
+                          named ? flow_issuer_name_claim(issuer) : NULL, "subjects",
+                          named && json_array_size(subjects) > 0 ? subjects : NULL);
+        return json_object_update_new(mark, members) == 0 ? NULL : err_static(ERR_NO_MEMORY);
 }
 
 /* ---- checking a token ---- */
@@ -75,22 +92,45 @@ static bool has_subject(const struct meant *m, const json_t *mark, const json_t 
 struct search {
         struct cluster *cluster;
         const json_t *issuers, *issuer, *claims;
-        struct str dump; /* the claims as JSON; empty if that has escapes */
+        json_t *index; /* the IDs of the marks, by each value that a claim of their person may have */
 };
 
-/* Saves parsing the marks of everybody else. */
-static bool may_match(const struct search *s, struct str id, struct str body)
+#define WORD_MAX 256
+
+static struct str folded(struct str value, char buf[static WORD_MAX])
 {
-        struct str subject = text(s->claims, "sub");
-        size_t start = id.n;
+        size_t n = MIN(value.n, (size_t)WORD_MAX);
+        for (size_t i = 0; i < n; i++)
+                buf[i] = (char)tolower((unsigned char)value.p[i]);
+        return (struct str){ buf, n };
+}
+
+static struct err *add_word(json_t *index, struct str value, struct str id)
+{
+        char buf[WORD_MAX];
+        struct str word = folded(value, buf);
+        if (json_object_getn(index, word.p, word.n) == NULL)
+                json_object_setn_new_nocheck(index, word.p, word.n, json_array());
+        return json_array_append_new(json_object_getn(index, word.p, word.n),
+                                     json_stringn_nocheck(id.p, id.n)) == 0
+                       ? NULL
+                       : err_static(ERR_NO_MEMORY);
+}
+
+static struct err *add_mark(json_t *index, struct str id, struct str body)
+{
+        static const char *const lists[] = { "subjects", "refused" };
+        AUTO_JSON json_t *mark = NULL;
+        const json_t *subject;
+        size_t k;
+        TRY(json_parse(body, SIZE_MAX, &mark));
         for (size_t i = 0; i < id.n; i++)
-                if ((i == 0 || id.p[i - 1] == ':' || id.p[i - 1] == '#') &&
-                    people_claims_have_login(s->claims, str_skip(id, i)))
-                        return true;
-        while (start > 0 && id.p[start - 1] != ':' && id.p[start - 1] != '#')
-                start--;
-        return s->dump.n == 0 || start == id.n || str_find_str(s->dump, str_skip(id, start)) >= 0 ||
-               (subject.n > 0 && str_find_str(body, subject) >= 0);
+                if (i == 0 || id.p[i - 1] == ':' || id.p[i - 1] == '#')
+                        TRY(add_word(index, str_skip(id, i), id));
+        for (size_t i = 0; i < ARRAY_LEN(lists); i++)
+                json_array_foreach (json_object_get(mark, lists[i]), k, subject)
+                        TRY(add_word(index, json_str(subject), id));
+        return NULL;
 }
 
 /* A name that was disabled before anybody had it as their ID may be a login name. */
@@ -110,17 +150,35 @@ static struct err *means_login(const struct search *s, struct str id, const json
         return NULL;
 }
 
-static struct err *check_mark(void *arg, struct str key, struct str body)
+/* Another login name must not let the person in. */
+static struct err *bind_subject(const struct search *s, struct str id, const json_t *mark)
 {
-        const struct search *s = arg;
-        AUTO_JSON json_t *mark = NULL;
-        struct str id = str_skip(key, strlen(USERS_DISABLED_DOC));
-        if (!may_match(s, id, body))
+        AUTO_JSON json_t *next = json_deep_copy(mark);
+        json_t *subject = json_object_get(s->claims, "sub");
+        if (json_object_get(next, "refused") == NULL)
+                json_object_set_new(next, "refused", json_array());
+        json_t *refused = json_object_get(next, "refused");
+        if (!json_is_string(subject) || contains(refused, subject))
                 return NULL;
-        TRY(json_parse(body, SIZE_MAX, &mark));
-        const struct meant m = meant_by(id, mark);
+        if (json_object_get(next, "url") == NULL) /* an earlier release wrote it */
+                TRY(describe(s->cluster, s->issuer, id, next));
+        if (json_array_append(refused, subject) != 0)
+                return err_static(ERR_NO_MEMORY);
+        return users_swap(s->cluster, USERS_DISABLED, id, mark, next);
+}
+
+static struct err *check_mark(const struct search *s, struct str id)
+{
+        AUTO_JSON json_t *mark = NULL;
         bool by_login;
+        TRY(users_get(s->cluster, USERS_DISABLED, id, &mark));
+        if (mark == NULL)
+                return NULL;
+        const struct meant m = meant_by(id, mark);
         TRY(means_login(s, id, mark, &by_login));
+        if (by_login)
+                log_err(LOG_WARN, LOG_FOLDER, bind_subject(s, id, mark),
+                        "cannot record who has a blocked login name");
         if (by_login || (covers(s->issuers, s->issuer, &m, mark) &&
                          (has_subject(&m, mark, json_object_get(s->claims, "sub")) ||
                           str_eq(m.name, json_str(s3_claim(s->claims, m.claim))))))
@@ -128,32 +186,33 @@ static struct err *check_mark(void *arg, struct str key, struct str body)
         return NULL;
 }
 
+static struct err *check_claim(const struct search *s, json_t *claim)
+{
+        char buf[WORD_MAX];
+        struct str word = folded(json_str(claim), buf);
+        const char *member;
+        json_t *one;
+        size_t i;
+        json_object_foreach (claim, member, one)
+                TRY(check_claim(s, one));
+        json_array_foreach (json_object_getn(s->index, word.p, word.n), i, one)
+                TRY(check_mark(s, json_str(one)));
+        return NULL;
+}
+
 struct err *disabled_check(struct cluster *c, const json_t *description)
 {
-        AUTO_JSON json_t *issuers = NULL;
-        const json_t *claims = json_object_get(description, AUTH_CLAIM_JWT);
+        static struct users_index marks = { .prefix = USERS_DISABLED_DOC, .add = add_mark };
+        AUTO_JSON json_t *issuers = NULL, *index = NULL;
+        json_t *claims = json_object_get(description, AUTH_CLAIM_JWT);
         TRY(external_issuers(c, &issuers));
-        AUTO_FREE char *dump = json_dumps(claims, JSON_COMPACT);
-        struct search s = { c, issuers, external_issuer_of(issuers, description), claims,
-                            STR_NONE };
-        if (dump != NULL && strchr(dump, '\\') == NULL)
-                s.dump = str_of(dump);
-        return cluster_doc_each(c, STR(USERS_DISABLED_DOC), check_mark, &s);
+        TRY(users_index_get(c, &marks, &index));
+        const struct search s = { c, issuers, external_issuer_of(issuers, description), claims,
+                                  index };
+        return check_claim(&s, claims);
 }
 
 /* ---- disabling ---- */
-
-static struct err *describe(struct cluster *c, const json_t *issuer, struct str id, json_t *mark)
-{
-        AUTO_JSON json_t *subjects = NULL;
-        TRY(people_subjects(c, id, &subjects));
-        bool named = json_object_get(issuer, "name") != NULL;
-        json_t *members =
-                json_pack("{s:O, s:s*, s:O*}", "url", json_object_get(issuer, "url"), "claim",
-                          named ? flow_issuer_name_claim(issuer) : NULL, "subjects",
-                          named && json_array_size(subjects) > 0 ? subjects : NULL);
-        return json_object_update_new(mark, members) == 0 ? NULL : err_static(ERR_NO_MEMORY);
-}
 
 /* If the ID has passed from a disabled person to this issuer's, marks the former as URL#NAME.
  * issuer null: it has passed to a local user. */
@@ -185,6 +244,8 @@ struct err *disabled_add(struct cluster *c, struct str id)
         TRY(retain_former_holder(c, issuer, id));
         TRY(describe(c, issuer, id, mark));
         TRY(users_has(c, USERS_GROUPS, id, &seen));
+        if (!seen)
+                json_object_set(mark, "unseen", json_true());
         if (seen && !str_starts(id, text(issuer, "prefix"))) /* a local user would share the mark */
                 TRY(flow_holder_put(c, HELD_USER, id, mark, STR_NONE));
         return users_put(c, USERS_DISABLED, id, mark);

@@ -260,6 +260,8 @@ static struct err *check_is_id(void *cluster, const struct policy_name *n)
         AUTO_ARENA struct arena a;
         struct str id = n->name;
         arena_init(&a, 0, 0);
+        if (id.n == 0)
+                return NULL;
         TRY(people_resolve(cluster, &a, &id));
         return str_eq(id, n->name) ? NULL
                                    : err_new(ERR_INVALID,
@@ -273,6 +275,11 @@ struct err *people_check_policy(struct cluster *c, struct str policy)
         AUTO_JSON json_t *doc = NULL;
         TRY(json_parse(policy, SIZE_MAX, &doc));
         return flow_policy_each_name(doc, check_is_id, c);
+}
+
+struct err *people_check_own_policy(struct cluster *c, const json_t *policy, const json_t *stored)
+{
+        return json_equal(policy, stored) ? NULL : flow_policy_each_name(policy, check_is_id, c);
 }
 
 /* An ID that does not come from the claim sub is a name that the administrator has chosen. */

@@ -27,6 +27,9 @@ MUST_CHECK struct err *people_resolve(struct cluster *c, struct arena *a, struct
 bool people_claims_have_login(const json_t *claims, struct str name);
 /* INVALID: the policy has a person's login name or email address where only their ID would match. */
 MUST_CHECK struct err *people_check_policy(struct cluster *c, struct str policy);
+/* The same for the policy of a role or user, unless it equals `stored`. */
+MUST_CHECK struct err *people_check_own_policy(struct cluster *c, const json_t *policy,
+                                               const json_t *stored);
 /* The name to show for any user: "corp:leo" for a person's ID, and otherwise the ID. In the arena. */
 const char *people_name(struct cluster *c, struct arena *a, struct str id);
 /* A description with the record's newest claims, or null. The caller json_decref()s. */

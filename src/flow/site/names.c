@@ -492,6 +492,46 @@ struct err *flow_names_hold_person(struct cluster *c, struct str id)
                                              : NULL;
 }
 
+struct heir {
+        struct cluster *cluster;
+        struct str name;
+        struct buf *buckets;
+};
+
+static struct err *list_rights(void *arg, struct str key, struct str body)
+{
+        const struct heir *h = arg;
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(h->cluster);
+        AUTO_JSON json_t *doc = NULL, *policy = NULL;
+        const char *kind;
+        json_t *list;
+        char bid[17], text[192];
+        str_copy(bid, sizeof(bid), str_skip(key, strlen(BUCKET_CONFIG_DOC)));
+        const struct bucket *b = snapshot_bucket_by_id(s, strtoull(bid, NULL, 16));
+        if (b == NULL || bck_is_removed(&b->bck))
+                return NULL;
+        TRY(json_parse(body, SIZE_MAX, &doc));
+        err_free(json_parse(site_text(doc, "policy"), SIZE_MAX, &policy));
+        bool named = str_eq(site_text(doc, "owner"), h->name);
+        struct str rest = s3_acl_of_text(site_text(doc, "grants")).grants;
+        for (struct s3_grant g; rest.n > 0 && s3_grants_next(&rest, &g);)
+                named = named || (g.to == S3_TO_USER && str_eq(g.user, h->name));
+        json_t *statements = json_object_get(policy, "Statement");
+        for (size_t i = 0; item(statements, i) != NULL; i++)
+                json_object_foreach (favored_by(item(statements, i)), kind, list)
+                        for (size_t k = 0; item(list, k) != NULL; k++)
+                                named = named || str_eq(user_in(json_str(item(list, k))), h->name);
+        if (named)
+                buf_printf(h->buckets, "%s, ", bck_text(&b->bck, text));
+        return buf_err(h->buckets);
+}
+
+struct err *flow_names_buckets_of(struct cluster *c, struct str user, struct buf *out)
+{
+        return cluster_doc_each(c, STR(BUCKET_CONFIG_DOC), list_rights,
+                                &(struct heir){ c, user, out });
+}
+
 struct err *flow__names_follow(struct cluster *c, json_t *theirs, struct str from)
 {
         AUTO_JSON json_t *all = NULL;

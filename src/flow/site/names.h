@@ -38,6 +38,8 @@ MUST_CHECK struct err *flow_names_hold_acl(struct cluster *c, json_t *theirs, st
                                            struct str acl);
 /* At a person's first sign-in: reserves their name if an older bucket policy gives it rights. */
 MUST_CHECK struct err *flow_names_hold_person(struct cluster *c, struct str id);
+/* Appends "BUCKET, " for each bucket whose owner, ACL or policy gives rights to this user. */
+MUST_CHECK struct err *flow_names_buckets_of(struct cluster *c, struct str user, struct buf *out);
 /* Gives the names that only this source has reserved the meaning that they now have there. */
 MUST_CHECK struct err *flow__names_follow(struct cluster *c, json_t *theirs, struct str from);
 /* The UUID of a replica's source cluster; empty if it has none. */
