@@ -644,7 +644,7 @@ def test_another_issuer_name_lifts_no_denial(alone, issuer, other, how):
     for _ in range(2):
         alone.orlop("issuer", "rm", "acme")
         said = add(alone, "corp", issuer, check=False).stderr
-        assert all(word in said for word in ("role limits" if how == "role" else "ais://data", "corp:6c656f", "orlop user release acme:")), said
+        assert all(word in said for word in ("role limits" if how == "role" else "ais://data", "corp:6c656f")), said
         add(alone, "acme", issuer)
     alone.orlop("issuer", "rm", "acme")
     add(alone, "unrelated", other)
@@ -742,3 +742,163 @@ def test_messages_fit_what_ended_the_access(alone, issuer):
     alone.orlop("issuer", "rm", "corp")
     assert "issuer was removed" in alone.orlop("ls", token=mia, check=False).stderr
     assert "nobody" not in alone.orlop("user", "ls").stdout
+
+
+def status(site, bearer, method="GET"):
+    return site.ask(bearer, method, "/v1/objects/data/o", b"new" if method == "PUT" else None)[0]
+
+
+def unless_called(*names):
+    return says("Deny", "s3:GetObject", "data/*", Condition={"StringLike": {"aws:username": list(names)}})
+
+
+def restrict_leo(site, how, user, group, readers="ml"):
+    """Leo is in the group "temps", and Mia is not. Both are readers."""
+    if how == "principal":
+        put_policy(site, denial(user))
+    elif how == "condition":
+        put_policy(site, {**unless_called(user[:-1] + "*"), "Principal": "*"})
+    elif how == "role condition":
+        site.orlop("role", "add", "limits", "--policy", site.file(policy(unless_called(user))), "--group", readers)
+    elif how == "group":
+        site.orlop("role", "add", "limits", "--policy", site.file(policy(says("Deny", "s3:GetObject", "data/*"))), "--group", group)
+    else:
+        site.orlop("role", "add", "limits", "--group", group)
+        put_policy(site, denial("arn:aws:iam::1:role/limits"))
+
+
+RESTRICTIONS = ["principal", "condition", "role condition", "group", "role principal"]
+
+
+def leo_and_mia(site, provider):
+    leo, mia = id_token(provider, "leo", sub="leo", groups=["ml", "temps"]), id_token(provider, "mia", sub="mia")
+    return [status(site, leo), status(site, mia)]
+
+
+@pytest.mark.parametrize("how", RESTRICTIONS)
+def test_the_order_of_configured_issuers_lifts_no_denial(alone, issuer, other, how):
+    alone.bucket("data", "o")
+    alone.orlop("role", "add", "readers", "--bucket", "data=ro", "--group", f"{issuer.url}#ml")
+    allow_issuers(alone, issuer.cert, issuer)
+    restrict_leo(alone, how, "leo", "temps", f"{issuer.url}#ml")
+    allow_issuers(alone, issuer.cert, other, issuer)
+    assert leo_and_mia(alone, issuer) == [403, 200]
+
+
+@pytest.mark.parametrize("how", RESTRICTIONS)
+@pytest.mark.parametrize("removal", ["command", "restore"])
+def test_an_issuer_that_returns_in_the_configuration_lifts_no_denial(alone, issuer, tmp_path, how, removal):
+    with Node() as node:
+        first = Site(node.port).close()
+        add(first, "corp", issuer)
+        first.orlop("backup", "--all", "--secrets", tmp_path / "early")
+        first.orlop("issuer", "rm", "corp")
+        first.orlop("backup", "--all", "--secrets", tmp_path / "late")
+    alone.orlop("restore", tmp_path / "early", "--state", check=False)
+    alone.bucket("data", "o")
+    alone.orlop("role", "add", "readers", "--bucket", "data=ro", "--group", "ml")
+    restrict_leo(alone, how, "corp:leo", "corp:temps")
+    alone.orlop(*(("issuer", "rm", "corp") if removal == "command" else ("restore", tmp_path / "late", "--state")), check=False)
+    allow_issuers(alone, issuer.cert, issuer)
+    assert leo_and_mia(alone, issuer) == [403, 200]
+
+
+@pytest.mark.parametrize("how", RESTRICTIONS)
+def test_a_restored_issuer_lifts_no_denial(alone, issuer, tmp_path, how):
+    """The name "acme" was never reserved."""
+    with Node() as node:
+        first = Site(node.port).close()
+        add(first, "corp", issuer)
+        first.orlop("backup", "--all", "--secrets", tmp_path / "saved")
+    alone.bucket("data", "o")
+    alone.orlop("role", "add", "readers", "--bucket", "data=ro", "--group", "corp:ml")
+    restrict_leo(alone, how, "acme:leo", f"{issuer.url}#temps", "corp:ml")
+    alone.orlop("restore", tmp_path / "saved", "--state", check=False)
+    assert leo_and_mia(alone, issuer) == [403, 200]
+
+
+def test_a_former_default_issuer_keeps_its_denials(alone, issuer, other):
+    alone.bucket("data", "o")
+    add(alone, "corp", issuer)
+    restrict_leo(alone, "group", None, "temps")
+    alone.orlop("issuer", "rm", "corp")
+    add(alone, "corp", issuer)
+    alone.orlop("issuer", "rm", "corp")
+    add(alone, "partner", other)
+    assert "corp:temps" in add(alone, "corp", issuer, check=False).stderr
+
+
+def test_a_denial_reaches_no_other_provider_bucket_or_action(alone, issuer, other):
+    add(alone, "corp", issuer)
+    add(alone, "partner", other)
+    alone.bucket("data", "o")
+    alone.bucket("free", "o")
+    alone.orlop("role", "add", "readers", "--bucket", "data=rw", "--bucket", "free=ro", "--group", "corp:ml", "--group", "partner:ml")
+    restrict_leo(alone, "group", None, "temps")
+    put_policy(alone, denial("corp:leo", "corp:eva"))
+    assert leo_and_mia(alone, other) == [200, 200]
+    eva = id_token(issuer, "eva")  # the policy has her login name, and is older than her first sign-in
+    assert [status(alone, eva), status(alone, eva, "PUT"), alone.ask(eva, "GET", "/v1/objects/free/o")[0]] == [403, 200, 200]
+    assert not reads(alone, assume(alone, eva, "readers"))
+
+
+def test_a_role_cannot_use_a_login_name(alone, issuer):
+    add(alone, "corp", issuer)
+    rules = alone.file(policy(unless_called("corp:leo")))
+    alone.orlop("role", "add", "early", "--policy", rules)
+    login(alone, id_token(issuer, "leo"))
+    alone.orlop("role", "set", "early", "--policy", rules)  # provisioning sends it again at each start
+    alone.user("ann")
+    for words in ("role", "add", "late"), ("user", "set", "ann"), ("user", "add", "bob"):
+        assert "corp:6c656f" in alone.orlop(*words, "--policy", rules, check=False).stderr, words
+
+
+def test_a_blocked_login_name_is_bound_at_the_first_attempt(alone, issuer):
+    add(alone, "corp", issuer)
+    said = alone.orlop("user", "disable", "corp:zed", "--unseen")
+    assert "by name only" in said.stdout + said.stderr and "by name only" in alone.orlop("user", "ls").stdout
+    renamed = id_token(issuer, "other", sub="7a6564")
+    assert admits(alone, id_token(issuer, "zed"), renamed, id_token(issuer, "zed", sub="second")) == [False, False, False]
+    alone.orlop("user", "enable", "corp:zed")
+    assert admits(alone, renamed) == [True]
+
+
+def test_a_new_user_is_told_what_the_name_has(alone):
+    alone.bucket("data", "o")
+    alone.user("ann")
+    put_policy(alone, says("Allow", "s3:GetObject", "data/*", Principal={"AWS": "ann"}))
+    alone.orlop("user", "rm", "ann")
+    said = alone.orlop("user", "add", "ann").stderr
+    assert "ais://data" in said and "object ACLs" in said, said
+    assert alone.orlop("user", "add", "bob").stderr == ""
+
+
+def test_a_first_issuer_says_that_it_is_not_the_default(alone, issuer, other, tmp_path):
+    with Node() as node:
+        first = Site(node.port).close()
+        allow_issuers(first, issuer.cert, issuer)
+        first.orlop("role", "add", "readers", "--group", "ml")
+        first.orlop("backup", "--all", "--secrets", tmp_path / "saved")
+    alone.orlop("restore", tmp_path / "saved", "--state", check=False)
+    assert "not the default" in add(alone, "partner", other).stderr
+
+
+def test_an_issuer_from_before_level_8_keeps_its_name(alone, issuer, other):
+    """An object's ACL may name one of its people."""
+    earlier = {"authn/issuer:corp": {"url": issuer.url, "audience": ["orlop"], "created": 1, "default": True}}
+    assert alone.ask(alone.root, "POST", "/v1/orlop", {"action": "restore-state", "value": {"documents": earlier}})[0] == 200
+    alone.orlop("issuer", "rm", "corp")
+    assert "orlop user release" in add(alone, "corp", other, check=False).stderr
+    add(alone, "corp", issuer)
+
+
+def test_a_restored_denial_cannot_change_its_provider(alone, issuer, other, tmp_path):
+    add(alone, "corp", issuer)
+    alone.bucket("data", "o")
+    put_policy(alone, denial("corp:leo"))
+    alone.orlop("backup", "--all", tmp_path / "saved")
+    with Node() as node:
+        site = Site(node.port).close()
+        add(site, "corp", other)
+        add(site, "acme", issuer)
+        assert "restriction of corp:leo" in site.orlop("restore", tmp_path / "saved", check=False).stderr

@@ -1,4 +1,6 @@
 /* api/authn/issuers.c: adds, changes, lists and removes OpenID Connect issuers. */
+#include <stdio.h>
+
 #include "api/authn/authn.h"
 #include "api/request/policies.h"
 #include "api/request/reply.h"
@@ -116,11 +118,20 @@ struct err *authn_issuer_add(struct api_req *r)
         bool reserved;
         TRY(flow_holder_excludes(c, HELD_GROUPS, STR(""), doc, &reserved));
         json_object_set_new(doc, "default", json_boolean(first && !reserved));
+        if (r->snap->feature_level >= FEATURE_LEVEL_8)
+                json_object_set(doc, ISSUER_RESERVES, json_true());
         TRY(flow_holders_check_issuer(c, name, doc));
         TRY(flow_denials_check_issuer(c, name, doc));
         if (!users_any(c, USERS_KEY)) /* auth.client_auth_required needs one */
                 TRY(authn_make_key(r->api->token_keys, c));
         TRY(users_swap(c, USERS_ISSUER, name, NULL, doc));
+        if (first && reserved)
+                return authn_reply(r, json_pack("{s:s}", "warning",
+                                                "the issuer is not the default, because the groups "
+                                                "without a prefix are reserved for another "
+                                                "provider: write its groups as ISSUER:GROUP, or "
+                                                "remove it, run `orlop user release '*'` and add "
+                                                "it again"));
         api_reply_empty(r, 200);
         return NULL;
 }
@@ -168,26 +179,23 @@ static struct err *delete_of_users(struct cluster *c, enum users_kind kind, stru
         return NULL;
 }
 
-/* Gives each role that has a Deny the issuer's groups as URL#GROUP, so that the provider cannot return without it. */
-static struct err *retain_denied_groups(struct cluster *c, struct str prefix, const json_t *issuer)
+static struct err *release_groups(struct cluster *c, struct str issuer_name, json_t *issuer)
 {
-        AUTO_JSON json_t *roles = NULL;
-        const char *name, *url = json_string_value(json_object_get(issuer, "url"));
+        AUTO_JSON json_t *roles = NULL, *ended = json_pack("{s+%:O}", ISSUER_DOC, issuer_name.p,
+                                                           issuer_name.n, issuer);
+        const char *name;
         json_t *role;
+        if (ended == NULL)
+                return err_static(ERR_NO_MEMORY);
         TRY(users_all(c, USERS_ROLE, &roles));
         json_object_foreach (roles, name, role) {
-                if (!flow_policy_denies(json_object_get(role, "policy")))
-                        continue;
                 AUTO_JSON json_t *old = json_deep_copy(role);
-                json_t *groups = json_object_get(role, "groups");
-                for (size_t i = 0; i < json_array_size(groups); i++) {
-                        struct str group = json_str(json_array_get(groups, i));
-                        if (str_starts(group, prefix) &&
-                            json_array_set_new(groups, i,
-                                               json_sprintf("%s#%s", url, group.p + prefix.n)) != 0)
-                                return err_static(ERR_NO_MEMORY);
-                }
-                if (!json_equal(old, role))
+                AUTO_ERR struct err *received = users_check_own(c, USERS_ROLE, str_of(name));
+                char key[256];
+                bool changed;
+                snprintf(key, sizeof(key), ROLE_DOC "%s", name);
+                TRY(flow_denials_release_groups(c, ended, key, role, &changed));
+                if (changed && received == NULL)
                         TRY(users_swap(c, USERS_ROLE, str_of(name), old, role));
         }
         return NULL;
@@ -216,14 +224,12 @@ struct err *authn_issuer_remove(struct api_req *r)
         TRY(authn_check_own_where(c, USERS_ROLE, "groups", str_starts, prefix));
         TRY(authn_check_own_where(c, USERS_S3KEY, "user", str_starts, prefix));
         TRY(disabled_retain(c, r->items[2], true));
-        TRY(flow_denials_hold_issuer(c, r->items[2]));
+        TRY(flow_denials_hold_issuer(c, r->items[2], old));
         TRY(flow_holders_update_keys(c, old));
         TRY(delete_of_users(c, USERS_S3KEY, prefix));
         TRY(delete_of_users(c, USERS_GROUPS, prefix));
         TRY(users_put(c, USERS_ISSUER_KEYS, r->items[2], NULL));
-        TRY(retain_denied_groups(c, prefix, old));
-        /* Without its issuer, "NAME:GROUP" would be a group of the default issuer. */
-        TRY(users_remove_items(c, USERS_ROLE, "groups", str_starts, prefix));
+        TRY(release_groups(c, r->items[2], old));
         TRY(users_swap(c, USERS_ISSUER, r->items[2], old, NULL));
         api_reply_empty(r, 200);
         return NULL;

@@ -6,6 +6,7 @@
 #include "api/users/credentials.h"
 #include "api/users/external.h"
 #include "flow/site/accounts.h"
+#include "flow/site/denials.h"
 #include "flow/site/issuers.h"
 #include "flow/site/removals.h"
 #include "os/random.h"
@@ -119,7 +120,7 @@ struct err *backup_accounts_choose(struct cluster *c, json_t *saved, json_t *hav
         json_object_foreach (withheld, key, doc)
                 json_object_del(saved, key);
         json_object_foreach (saved, key, doc) /* as the removal of their issuer has done */
-                (void)flow_issuers_remove_groups(withheld, doc);
+                TRY(flow_denials_release_groups(c, withheld, key, doc, &(bool){ false }));
         return check_issuers(c, saved, have);
 }
 

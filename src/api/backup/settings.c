@@ -5,6 +5,7 @@
 #include "api/backup/backup.h"
 #include "api/request/reply.h"
 #include "flow/crypt/data_key.h"
+#include "flow/site/denials.h"
 #include "flow/site/names.h"
 
 struct err *api__backup_check_key(struct node *n, struct str custom)
@@ -114,8 +115,12 @@ struct err *api__backup_settings(struct api_req *r)
                 if (json_equal(now, value))
                         continue;
                 struct err *e = flow_setting_check(r->node, name, value);
-                if (e == NULL && (b == NULL || is_listed(in.apply, name)))
+                bool applies = b == NULL || is_listed(in.apply, name);
+                if (e == NULL && applies)
                         e = flow_names_withhold(own, names, name, value);
+                if (e == NULL && applies)
+                        e = flow_denials_check_restored(own, names,
+                                                        json_str(json_object_get(value, "policy")));
                 if (e != NULL)
                         return err_recode(e, ERR_INVALID, "the saved setting %s", name);
                 if (b != NULL && exact && is_listed(in.apply, name))

@@ -3,6 +3,7 @@
 
 #include "api/users/disabled.h"
 #include "api/users/external.h"
+#include "api/users/former.h"
 #include "api/users/people.h"
 #include "auth/token.h"
 #include "base/digest.h"
@@ -199,6 +200,8 @@ static struct err *expand(struct cluster *c, const json_t *description, json_t *
                 for (size_t i = 0; i < ARRAY_LEN(own); i++)
                         copy_claim(claims, description, own[i]);
         TRY(users_add_roles(c, roles, claims));
+        if (external)
+                TRY(former_add_denials(c, description, claims));
         if (only == NULL)
                 return NULL;
         AUTO_JSON json_t *holder = json_pack("{s:O}", "roles", roles);

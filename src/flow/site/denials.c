@@ -32,7 +32,7 @@ static bool has_names(struct str key)
                str_eq_nocase(key, STR("aws:PrincipalArn"));
 }
 
-bool flow_policy_denies(const json_t *policy)
+static bool has_denial(const json_t *policy)
 {
         json_t *statements = json_object_get(policy, "Statement");
         for (size_t i = 0; item(statements, i) != NULL; i++)
@@ -41,16 +41,29 @@ bool flow_policy_denies(const json_t *policy)
         return false;
 }
 
+static struct str role_in(struct str principal)
+{
+        struct str name = principal;
+        if (!str_starts(principal, STR("arn:")) || !str_ends(str_cut(&name, '/'), STR(":role")))
+                return STR_NONE;
+        while (str_find(name, '/') >= 0)
+                (void)str_cut(&name, '/');
+        return name;
+}
+
 /* lists: a principal, or the keys of one operator of a condition. */
-static struct err *each_in(json_t *lists, bool restricts, policy_name_fn *fn, void *arg)
+static struct err *each_in(const json_t *statement, json_t *lists, bool restricts,
+                           policy_name_fn *fn, void *arg)
 {
         const char *key;
         json_t *list;
         json_object_foreach (lists, key, list)
                 for (size_t i = 0; has_names(str_of(key)) && item(list, i) != NULL; i++) {
-                        struct str name = flow_names_user_in(json_str(item(list, i)));
-                        if (name.n > 0)
-                                TRY(fn(arg, &(struct policy_name){ name, list, restricts }));
+                        struct str text = json_str(item(list, i));
+                        const struct policy_name n = { flow_names_user_in(text), list, restricts,
+                                                       role_in(text), statement };
+                        if (n.name.n > 0 || n.role.n > 0)
+                                TRY(fn(arg, &n));
                 }
         return NULL;
 }
@@ -60,12 +73,12 @@ struct err *flow_policy_each_name(const json_t *policy, policy_name_fn *fn, void
         json_t *statements = json_object_get(policy, "Statement"), *one, *keys;
         const char *test;
         for (size_t i = 0; (one = item(statements, i)) != NULL; i++) {
-                TRY(each_in(json_object_get(one, "Principal"), denies(one), fn, arg));
-                TRY(each_in(json_object_get(one, "NotPrincipal"), !denies(one), fn, arg));
+                TRY(each_in(one, json_object_get(one, "Principal"), denies(one), fn, arg));
+                TRY(each_in(one, json_object_get(one, "NotPrincipal"), !denies(one), fn, arg));
                 json_object_foreach (json_object_get(one, "Condition"), test, keys)
                         if (!str_ends(str_of(test), STR("Null")))
-                                TRY(each_in(keys, denies(one) == (strstr(test, "Not") == NULL), fn,
-                                            arg));
+                                TRY(each_in(one, keys, denies(one) == (strstr(test, "Not") == NULL),
+                                            fn, arg));
         }
         return NULL;
 }
@@ -108,12 +121,13 @@ static struct err *search_account(void *arg, struct str key, struct str body)
         struct str kind = str_skip(str_cut(&key, ':'), strlen("authn/"));
         TRY(json_parse(body, SIZE_MAX, &doc));
         json_t *policy = json_object_get(doc, "policy"), *groups = json_object_get(doc, "groups");
-        bool restricts = flow_policy_denies(policy);
+        bool restricts = has_denial(policy);
         snprintf(s->where, sizeof(s->where), STR_FMT " " STR_FMT, STR_ARG(kind), STR_ARG(key));
         s->groups = true;
         for (size_t i = 0; i < json_array_size(groups); i++)
-                TRY(s->fn(s,
-                          &(struct policy_name){ json_str(item(groups, i)), groups, restricts }));
+                TRY(s->fn(s, &(struct policy_name){ .name = json_str(item(groups, i)),
+                                                    .list = groups,
+                                                    .restricts = restricts }));
         s->groups = false;
         return flow_policy_each_name(policy, s->fn, s);
 }
@@ -133,8 +147,7 @@ static struct err *search(struct cluster *c, struct str name, const json_t *issu
         return cluster_doc_each(c, STR(ROLE_DOC), search_account, &s);
 }
 
-/* A Deny ignores the path before a user's name. */
-static struct str without_path(struct str name)
+struct str flow_denials_without_path(struct str name)
 {
         struct str rest = name, head = str_cut(&rest, ':');
         if (str_find_str(name, STR("https://")) >= 0 && str_ends(head, STR("https")))
@@ -146,20 +159,129 @@ static struct str without_path(struct str name)
 
 /* ---- removing an issuer ---- */
 
+static struct err *find_role(void *arg, const struct policy_name *n)
+{
+        const struct search *s = arg;
+        return n->restricts && str_eq(n->role, s->prefix) ? err_static(ERR_EXISTS) : NULL;
+}
+
+/* Whether the role has a Deny, or a policy restricts its members. */
+static struct err *restricts_members(struct cluster *c, const char *key, const json_t *role,
+                                     bool *ret)
+{
+        struct search s = { .cluster = c,
+                            .prefix = str_of(key + strlen(ROLE_DOC)),
+                            .fn = find_role };
+        struct err *e = cluster_doc_each(c, STR(BUCKET_CONFIG_DOC), search_bucket, &s);
+        if (e == NULL)
+                e = cluster_doc_each(c, STR(ROLE_DOC), search_account, &s);
+        *ret = err_code(e) == ERR_EXISTS || has_denial(json_object_get(role, "policy"));
+        if (err_code(e) != ERR_EXISTS)
+                return e;
+        err_free(e);
+        return NULL;
+}
+
+/* Collects URL#GROUP for each of the issuer's groups. */
+static void qualify(const json_t *groups, struct str name, const json_t *issuer,
+                    const json_t *names, json_t *into)
+{
+        const json_t *group;
+        size_t i;
+        json_array_foreach (groups, i, group) {
+                struct str text = json_str(group), rest = text;
+                bool own = str_eq(str_cut(&rest, ':'), name) && rest.n > 0;
+                if (own || (site_flag(issuer, "default") && !str_starts(text, STR("https://")) &&
+                            flow_names_provider(names, text) == NULL))
+                        json_array_append_new(into,
+                                              json_sprintf("%s#%s", site_text(issuer, "url").p,
+                                                           own ? rest.p : text.p));
+        }
+}
+
+struct err *flow_denials_release_groups(struct cluster *c, json_t *ended, const char *key,
+                                        json_t *doc, bool *ret_changed)
+{
+        AUTO_JSON json_t *names = NULL, *retained = json_array();
+        json_t *groups = json_object_get(doc, "groups"), *one;
+        const char *issuer;
+        bool restricts = false;
+        size_t i;
+        *ret_changed = false;
+        if (!str_starts(str_of(key), STR(ROLE_DOC)) || json_array_size(groups) == 0 ||
+            json_object_size(ended) == 0)
+                return NULL;
+        TRY(flow_names_of(c, true, &names));
+        json_object_foreach (ended, issuer, one)
+                if (flow_is_issuer(issuer))
+                        qualify(groups, str_of(issuer + strlen(ISSUER_DOC)), one, names, retained);
+        if (json_array_size(retained) > 0)
+                TRY(restricts_members(c, key, doc, &restricts));
+        *ret_changed = flow_issuers_remove_groups(ended, doc);
+        json_array_foreach (restricts ? retained : NULL, i, one) {
+                size_t k = 0;
+                while (item(groups, k) != NULL && !json_equal(item(groups, k), one))
+                        k++;
+                if (item(groups, k) != NULL)
+                        continue;
+                *ret_changed = true;
+                if (json_array_append(groups, one) != 0)
+                        return err_static(ERR_NO_MEMORY);
+        }
+        return NULL;
+}
+
 /* The removal takes the issuer's groups out of the roles. */
 static struct err *hold(void *arg, const struct policy_name *n)
 {
         const struct search *s = arg;
-        if (!n->restricts || s->groups || !str_starts(without_path(n->name), s->prefix))
+        if (!n->restricts || s->groups ||
+            !str_starts(flow_denials_without_path(n->name), s->prefix))
                 return NULL;
         return flow_holder_put(s->cluster, HELD_ISSUER,
                                (struct str){ s->prefix.p, s->prefix.n - 1 },
                                flow_names_provider(s->names, s->prefix), STR_NONE);
 }
 
-struct err *flow_denials_hold_issuer(struct cluster *c, struct str name)
+struct err *flow_denials_hold_issuer(struct cluster *c, struct str name, const json_t *issuer)
 {
-        return search(c, name, NULL, hold);
+        AUTO_JSON json_t *names = NULL;
+        char prefix[128];
+        if (json_object_get(issuer, ISSUER_RESERVES) != NULL)
+                return search(c, name, NULL, hold);
+        snprintf(prefix, sizeof(prefix), STR_FMT ":", STR_ARG(name));
+        TRY(flow_names_of(c, false, &names));
+        return flow_holder_put(c, HELD_ISSUER, name, flow_names_provider(names, str_of(prefix)),
+                               STR_NONE);
+}
+
+/* ---- restoring a policy ---- */
+
+struct restored {
+        const json_t *own, *saved;
+};
+
+static struct err *check_restored(void *arg, const struct policy_name *n)
+{
+        const struct restored *r = arg;
+        struct str name = flow_denials_without_path(n->name);
+        if (!n->restricts || !flow_holders_differ(flow_names_provider(r->own, name),
+                                                  flow_names_provider(r->saved, name)))
+                return NULL;
+        return err_new(ERR_EXISTS,
+                       "its restriction of " STR_FMT " would apply to the wrong people, because "
+                       "the clusters give that name to different providers: give them the same "
+                       "issuers",
+                       STR_ARG(name));
+}
+
+struct err *flow_denials_check_restored(const json_t *own, const json_t *saved, struct str policy)
+{
+        AUTO_JSON json_t *doc = NULL;
+        if (policy.n == 0)
+                return NULL;
+        TRY(json_parse(policy, SIZE_MAX, &doc));
+        return flow_policy_each_name(doc, check_restored, &(struct restored){ own, saved });
 }
 
 /* ---- changing the claim that gives the IDs ---- */
@@ -167,7 +289,7 @@ struct err *flow_denials_hold_issuer(struct cluster *c, struct str name)
 static struct err *check_renaming(void *arg, const struct policy_name *n)
 {
         const struct search *s = arg;
-        struct str name = without_path(n->name);
+        struct str name = flow_denials_without_path(n->name);
         if (!n->restricts || s->groups || !str_starts(name, s->prefix) ||
             str_eq(str_skip(name, s->prefix.n), STR("*")))
                 return NULL;
@@ -228,8 +350,11 @@ static struct err *is_plain_person(const struct search *s, struct str name, bool
 static bool lists_new_name(const struct search *s, json_t *list, struct str rest)
 {
         for (size_t i = 0; item(list, i) != NULL; i++) {
-                struct str name = without_path(flow_names_user_in(json_str(item(list, i))));
+                struct str name =
+                        flow_denials_without_path(flow_names_user_in(json_str(item(list, i))));
                 if (str_starts(name, s->prefix) && str_eq(str_skip(name, s->prefix.n), rest))
+                        return true;
+                if (s->groups && site_flag(s->issuer, "default") && str_eq(name, rest))
                         return true;
         }
         return false;
@@ -238,9 +363,8 @@ static bool lists_new_name(const struct search *s, json_t *list, struct str rest
 static struct err *check(void *arg, const struct policy_name *n)
 {
         const struct search *s = arg;
-        struct str name = without_path(n->name), rest = name;
+        struct str name = flow_denials_without_path(n->name), rest = name;
         const json_t *provider = flow_names_provider(s->names, name);
-        char release[192] = "";
         bool same;
         if (!n->restricts || name.n == 0)
                 return NULL;
@@ -250,12 +374,8 @@ static struct err *check(void *arg, const struct policy_name *n)
                 return same ? NULL : check_renaming(arg, n);
         }
         if (provider != NULL) {
-                struct str former = str_cut(&rest, ':');
+                (void)str_cut(&rest, ':');
                 same = is_issuer(s, provider);
-                snprintf(release, sizeof(release),
-                         ", use the former name, or drop the restriction with `orlop user "
-                         "release " STR_FMT ":`",
-                         STR_ARG(former));
         } else if (str_starts(name, STR("https://"))) {
                 same = str_eq(str_cut(&rest, '#'), site_text(s->issuer, "url"));
         } else {
@@ -264,9 +384,10 @@ static struct err *check(void *arg, const struct policy_name *n)
         if (!same || lists_new_name(s, n->list, rest))
                 return NULL;
         return err_new(ERR_EXISTS,
-                       "the policy of %s restricts " STR_FMT ", and would no longer apply: first "
-                       "add " STR_FMT STR_FMT " beside that name%s",
-                       s->where, STR_ARG(name), STR_ARG(s->prefix), STR_ARG(rest), release);
+                       "the policy of %s restricts " STR_FMT
+                       ", and this issuer would rename it: first "
+                       "add " STR_FMT STR_FMT " beside that name",
+                       s->where, STR_ARG(name), STR_ARG(s->prefix), STR_ARG(rest));
 }
 
 struct err *flow_denials_check_issuer(struct cluster *c, struct str name, const json_t *issuer)

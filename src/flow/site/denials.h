@@ -7,18 +7,29 @@
 #include "cluster/control.h"
 
 struct policy_name {
-        struct str name;
-        json_t *list;   /* the values among which it stands */
-        bool restricts; /* the user would have more rights if the name did not match */
+        struct str name; /* empty for a role */
+        json_t *list;    /* the values among which it stands */
+        bool restricts;  /* the user would have more rights if the name did not match */
+        struct str role;
+        const json_t *statement;
 };
 typedef struct err *policy_name_fn(void *arg, const struct policy_name *n);
-/* Calls fn for each user that a policy names as a principal or in a condition. */
+/* Calls fn for each user or role that a policy names as a principal or in a condition. */
 MUST_CHECK struct err *flow_policy_each_name(const json_t *policy, policy_name_fn *fn, void *arg);
-/* Whether a policy has a Deny. */
-bool flow_policy_denies(const json_t *policy);
+/* A Deny ignores the path before a user's name. */
+struct str flow_denials_without_path(struct str name);
 
-/* Before an issuer is removed: reserves its name (holders.h) if a policy restricts one of its people. */
-MUST_CHECK struct err *flow_denials_hold_issuer(struct cluster *c, struct str name);
+/* Takes the groups of the `ended` issuers (a set of accounts) out of a role, because "NAME:GROUP" would become a group of the
+ * default issuer. A role that restricts its members gets them as URL#GROUP instead. Other documents stay as they are. */
+MUST_CHECK struct err *flow_denials_release_groups(struct cluster *c, json_t *ended,
+                                                   const char *key, json_t *doc, bool *ret_changed);
+/* Before an issuer is removed: reserves its name (holders.h) if a policy restricts one of its people, or if an ACL
+ * from before feature level 8 may name one. */
+MUST_CHECK struct err *flow_denials_hold_issuer(struct cluster *c, struct str name,
+                                                const json_t *issuer);
+/* EXISTS: a saved policy restricts a name that means another provider here. `own` and `saved` are as flow_names_of() gives them. */
+MUST_CHECK struct err *flow_denials_check_restored(const json_t *own, const json_t *saved,
+                                                   struct str policy);
 /* EXISTS: a policy restricts people or groups of this new issuer only under a former name. */
 MUST_CHECK struct err *flow_denials_check_issuer(struct cluster *c, struct str name,
                                                  const json_t *issuer);

@@ -44,7 +44,7 @@ static bool is_same_provider(const json_t *issuer, const json_t *other)
 bool flow_issuers_agree(const json_t *issuer, const json_t *other)
 {
         AUTO_JSON json_t *a = json_deep_copy(issuer), *b = json_deep_copy(other);
-        static const char *const history[] = { "created", "revived", "default" };
+        static const char *const history[] = { "created", "revived", "default", ISSUER_RESERVES };
         for (size_t i = 0; i < ARRAY_LEN(history); i++) {
                 json_object_del(a, history[i]);
                 json_object_del(b, history[i]);

@@ -7,6 +7,7 @@
 #include "flow/flow.h"
 
 #define ISSUER_DOC "authn/issuer:"
+#define ISSUER_RESERVES "reserves" /* every right of its people has reserved its name */
 #define ISSUER_CONFIGURED                                                                          \
         "allowed_iss" /* in flow_issuers_of(): the configuration's default issuer */
 

@@ -6,6 +6,8 @@
 #include "base/hash.h"
 #include "flow/own/teams.h"
 #include "flow/site/accounts.h"
+#include "flow/site/denials.h"
+#include "flow/site/holders.h"
 #include "flow/site/issuers.h"
 
 #define REMOVAL_DOC "authn/gone:"
@@ -70,18 +72,23 @@ bool flow_removals_forbid(const json_t *removals, const char *key, const json_t 
         return !str_starts(str_of(key), STR(ROLE_DOC)) && flow_removals_have(removals, key, doc);
 }
 
-/* As `orlop issuer rm` does. Without their issuer, these would be groups of the default issuer. */
-static struct err *release_groups(struct node *n, json_t *accounts, const char *issuer)
+/* As `orlop issuer rm` does. */
+static struct err *end_issuer(struct node *n, json_t *accounts, const char *issuer)
 {
         AUTO_JSON json_t *ended = json_pack("{s:O}", issuer, json_object_get(accounts, issuer));
         const char *key;
         json_t *doc;
         if (ended == NULL)
                 return err_static(ERR_NO_MEMORY);
-        json_object_foreach (accounts, key, doc)
-                if (str_starts(str_of(key), STR(ROLE_DOC)) &&
-                    flow_issuers_remove_groups(ended, doc))
+        TRY(flow_denials_hold_issuer(n->cluster, str_of(issuer + strlen(ISSUER_DOC)),
+                                     json_object_get(accounts, issuer)));
+        TRY(flow_holders_update_keys(n->cluster, json_object_get(accounts, issuer)));
+        json_object_foreach (accounts, key, doc) {
+                bool changed;
+                TRY(flow_denials_release_groups(n->cluster, ended, key, doc, &changed));
+                if (changed)
                         TRY(flow_account_put(n, key, doc));
+        }
         return NULL;
 }
 
@@ -110,7 +117,7 @@ struct err *flow_removals_apply(struct node *n, json_t *removals)
                 if (!orphan && !flow_removals_forbid(fresh, key, doc))
                         continue;
                 if (flow_is_issuer(key))
-                        TRY(release_groups(n, accounts, key));
+                        TRY(end_issuer(n, accounts, key));
                 json_object_set(users, key, doc);
                 TRY(flow_account_put(n, key, json_null()));
         }

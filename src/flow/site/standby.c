@@ -6,6 +6,7 @@
 #include "flow/own/teams.h"
 #include "flow/site/accounts.h"
 #include "flow/site/config.h"
+#include "flow/site/denials.h"
 #include "flow/site/followed.h"
 #include "flow/site/issuers.h"
 #include "flow/site/names.h"
@@ -192,12 +193,14 @@ static struct err *release_groups(struct node *n, json_t *have, const json_t *wa
                 if (flow_is_issuer(key) && flow_issuer_ends(json_object_get(have, key), value) &&
                     json_object_set(ended, key, json_object_get(have, key)) != 0)
                         return err_static(ERR_NO_MEMORY);
-        json_object_foreach (json_object_size(ended) > 0 ? have : NULL, key, value)
-                if (str_starts(str_of(key), STR(ROLE_DOC)) &&
-                    !json_equal(value, json_object_get(want, key)) &&
-                    digest(value) != site_number(base, key) &&
-                    flow_issuers_remove_groups(ended, value))
+        json_object_foreach (json_object_size(ended) > 0 ? have : NULL, key, value) {
+                bool changed = false;
+                if (!json_equal(value, json_object_get(want, key)) &&
+                    digest(value) != site_number(base, key))
+                        TRY(flow_denials_release_groups(n->cluster, ended, key, value, &changed));
+                if (changed)
                         TRY(flow_account_put(n, key, value));
+        }
         return NULL;
 }
 

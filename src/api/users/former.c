@@ -1,0 +1,322 @@
+/* api/users/former.c: see former.h. */
+#include "api/users/former.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "api/users/external.h"
+#include "api/users/index.h"
+#include "cluster/document.h"
+#include "cluster/encryption.h"
+#include "flow/site/config.h"
+#include "flow/site/denials.h"
+#include "flow/site/followed.h"
+#include "flow/site/holders.h"
+#include "flow/site/issuers.h"
+#include "flow/site/names.h"
+
+struct person {
+        struct cluster *cluster;
+        const json_t *issuers, *issuer;
+        json_t *token;
+        struct str id;
+        json_t *claims;
+        json_t *roles;               /* keys: the roles that only a former group has */
+        const struct bucket *bucket; /* whose policy is being read; null: a role's */
+        const char *role;
+};
+
+static bool is_named(const struct person *p)
+{
+        return json_object_get(p->issuer, "name") != NULL;
+}
+
+static bool is_pattern(struct str name)
+{
+        return str_find(name, '*') >= 0 || str_find(name, '?') >= 0;
+}
+
+/* ---- who a name may mean ---- */
+
+static bool has_value(json_t *claim, struct str name)
+{
+        const char *member;
+        json_t *inner;
+        json_object_foreach (claim, member, inner)
+                if (has_value(inner, name))
+                        return true;
+        return json_is_string(claim) && str_eq_nocase(json_str(claim), name);
+}
+
+/* Any claim may have been the issuer's name claim. */
+static bool fits(const struct person *p, struct str name)
+{
+        static const char *const usual[] = { "sub", "preferred_username", "upn", "email" };
+        for (size_t i = 0; is_pattern(name) && i < ARRAY_LEN(usual); i++)
+                if (json_object_get(p->token, usual[i]) != NULL &&
+                    str_glob(name, site_text(p->token, usual[i])))
+                        return true;
+        return name.n > 0 && has_value(p->token, name);
+}
+
+enum seen { SEEN_NOBODY, SEEN_OTHER, SEEN_PERSON };
+
+/* Who has signed in with this ID. */
+static struct err *who_had(const struct person *p, struct str id, enum seen *ret)
+{
+        AUTO_JSON json_t *record = NULL;
+        const char *client;
+        json_t *entry;
+        *ret = SEEN_NOBODY;
+        TRY(users_get(p->cluster, USERS_GROUPS, id, &record));
+        json_object_foreach (record, client, entry)
+                if (*ret != SEEN_PERSON && site_text(entry, "iss").n > 0)
+                        *ret = str_eq(site_text(entry, "iss"), site_text(p->token, "iss")) &&
+                                               str_eq(site_text(entry, "sub"),
+                                                      site_text(p->token, "sub"))
+                                       ? SEEN_PERSON
+                                       : SEEN_OTHER;
+        return NULL;
+}
+
+/* Each issuer of auth.oidc.allowed_iss may have been the first, whose people have no prefix. */
+static struct err *means_plain(const struct person *p, struct str name, bool *ret)
+{
+        struct str subject = site_text(p->token, "sub");
+        enum seen seen;
+        bool user, removed;
+        *ret = false;
+        if (!(is_pattern(name) ? str_glob(name, subject) : str_eq(name, subject)))
+                return NULL;
+        TRY(who_had(p, subject, &seen));
+        TRY(users_has(p->cluster, USERS_USER, subject, &user));
+        TRY(users_has(p->cluster, USERS_REMOVED, subject, &removed));
+        *ret = !is_named(p) || seen == SEEN_PERSON ||
+               (seen == SEEN_NOBODY && !user && !removed && !is_pattern(name));
+        return NULL;
+}
+
+/* A replica's policy has the names of its source. *meant stays as it is if the source lacks that issuer. */
+static struct err *follow_source(const struct person *p, struct str name, bool *meant)
+{
+        AUTO_ARENA struct arena a;
+        AUTO_JSON json_t *history = NULL;
+        struct str body;
+        char key[128];
+        arena_init(&a, 1024, 0);
+        snprintf(key, sizeof(key), HISTORY_DOC "%016llx", (unsigned long long)p->bucket->bid);
+        TRY(cluster_doc_get(p->cluster, str_of(key), &a, &body));
+        if (body.p != NULL)
+                TRY(json_parse(body, SIZE_MAX, &history));
+        const json_t *there = flow_names_provider(json_object_get(history, "names"), name);
+        if (there != NULL)
+                *meant = !flow_holders_differ(there, p->issuer);
+        return NULL;
+}
+
+/* `name` is "ISSUER:NAME". It may be the person's unless it is known to be somebody else's. */
+static struct err *means_prefixed(const struct person *p, struct str name, bool *ret)
+{
+        struct str rest = name, issuer = str_cut(&rest, ':');
+        enum seen seen;
+        bool foreign = external_is_qualified(p->issuers, name);
+        *ret = false;
+        if (!fits(p, rest))
+                return NULL;
+        if (str_starts(name, site_text(p->issuer, "prefix"))) {
+                TRY(who_had(p, name, &seen));
+                *ret = seen != SEEN_OTHER;
+                return NULL;
+        }
+        if (!foreign)
+                TRY(flow_holder_excludes(p->cluster, HELD_ISSUER, issuer, p->issuer, &foreign));
+        *ret = !foreign;
+        return p->bucket != NULL ? follow_source(p, name, ret) : NULL;
+}
+
+static struct err *means(const struct person *p, struct str name, bool *ret)
+{
+        struct str rest = name, url = str_cut(&rest, '#');
+        if (str_starts(name, STR("https://")) && url.n < name.n) {
+                *ret = str_eq(url, site_text(p->issuer, "url")) && fits(p, rest);
+                return NULL;
+        }
+        TRY(means_plain(p, name, ret));
+        return !*ret && str_find(name, ':') >= 0 ? means_prefixed(p, name, ret) : NULL;
+}
+
+/* ---- policies ---- */
+
+/* A policy may have one value in place of a list. */
+static json_t *item(json_t *list, size_t i)
+{
+        return json_is_array(list) ? json_array_get(list, i) : i == 0 ? list : NULL;
+}
+
+/* Whether the statement matches the person as it stands (s3/policy.c). */
+static bool lists_id(const struct person *p, const struct policy_name *n)
+{
+        bool principal =
+                n->list == json_object_get(json_object_get(n->statement, "Principal"), "AWS");
+        struct str bare = p->id;
+        bool has_url = str_starts(str_cut(&bare, '#'), STR("https://"));
+        for (size_t i = 0; item(n->list, i) != NULL; i++) {
+                struct str name = flow_names_user_in(json_str(item(n->list, i)));
+                if (str_eq(name, p->id) || (is_pattern(name) && str_glob(name, p->id)) ||
+                    str_eq(json_str(item(n->list, i)), STR("*")) ||
+                    (principal && (str_eq(flow_denials_without_path(name), p->id) ||
+                                   (has_url && str_eq(name, bare)))))
+                        return true;
+        }
+        return false;
+}
+
+/* The owner of a bucket must not restrict anything else, nor keep an administrator from repairing the policy. */
+static json_t *denial_of(const struct person *p, const json_t *statement)
+{
+        json_t *denial = json_deep_copy(statement);
+        json_object_set_new(denial, "Effect", json_string("Deny"));
+        json_object_del(denial, "Condition");
+        if (p->bucket == NULL)
+                return denial;
+        static const char *const others[] = { "Sid", "Principal", "NotPrincipal", "NotResource" };
+        for (size_t i = 0; i < ARRAY_LEN(others); i++)
+                json_object_del(denial, others[i]);
+        json_object_set_new(denial, "Resource",
+                            json_pack("[s+, s++]", "arn:aws:s3:::", p->bucket->bck.name,
+                                      "arn:aws:s3:::", p->bucket->bck.name, "/*"));
+        if (json_is_true(json_object_get(p->claims, "admin"))) {
+                json_object_del(denial, "Action");
+                json_object_set_new(denial, "NotAction", json_string("s3:*BucketPolicy"));
+        }
+        return denial;
+}
+
+static struct err *deny(const struct person *p, struct str name, json_t *statement)
+{
+        char source[AUTH_USER_MAX];
+        AUTO_JSON json_t *policy =
+                json_pack("{s:s, s:o}", "Version", "2012-10-17", "Statement", statement);
+        if (policy == NULL)
+                return err_static(ERR_NO_MEMORY);
+        /* The number keeps the sources apart. */
+        snprintf(source, sizeof(source), "%zu, from %s %s for the former name " STR_FMT,
+                 json_object_size(json_object_get(p->claims, AUTH_CLAIM_POLICIES)) + 1,
+                 p->bucket != NULL ? "bucket" : "role",
+                 p->bucket != NULL ? p->bucket->bck.name : p->role, STR_ARG(name));
+        for (char *at = source; *at != '\0'; at++) /* the end may have cut a character */
+                if ((unsigned char)*at >= 0x80)
+                        *at = '?';
+        users_add_policy(p->claims, "restriction", str_of(source), policy);
+        return NULL;
+}
+
+static struct err *check_name(void *arg, const struct policy_name *n)
+{
+        const struct person *p = arg;
+        struct str name = flow_denials_without_path(n->name);
+        bool meant = n->role.n > 0 && json_object_getn(p->roles, n->role.p, n->role.n) != NULL;
+        if (!n->restricts)
+                return NULL;
+        if (n->name.n > 0)
+                TRY(means(p, n->name, &meant));
+        if (!meant && name.n < n->name.n)
+                TRY(means(p, name, &meant));
+        return meant && !lists_id(p, n)
+                       ? deny(p, n->role.n > 0 ? n->role : name, denial_of(p, n->statement))
+                       : NULL;
+}
+
+/* ---- roles ---- */
+
+/* The group that the person had under another prefix, or STR_NONE. plain: their issuer may have been the default. */
+static struct str former_group(const struct person *p, const json_t *own, const json_t *role,
+                               bool plain)
+{
+        const json_t *group;
+        size_t i;
+        json_array_foreach (json_object_get(role, "groups"), i, group) {
+                struct str name = json_str(group), rest = name;
+                if (str_eq(str_cut(&rest, '#'), site_text(p->issuer, "url")))
+                        name = rest;
+                else if (!plain || external_is_qualified(p->issuers, name))
+                        continue;
+                if (name.n > 0 && json_object_getn(own, name.p, name.n) != NULL)
+                        return json_str(group);
+        }
+        return STR_NONE;
+}
+
+static struct err *check_roles(struct person *p)
+{
+        AUTO_JSON json_t *all = NULL, *own = external_groups(p->issuer, p->token),
+                         *has = json_pack("{s:O}", "roles",
+                                          json_object_get(p->claims, AUTH_CLAIM_ROLES));
+        json_t *role;
+        enum seen seen;
+        TRY(who_had(p, site_text(p->token, "sub"), &seen));
+        TRY(users_all(p->cluster, USERS_ROLE, &all));
+        json_object_foreach (all, p->role, role) {
+                struct str group = former_group(p, own, role, !is_named(p) || seen == SEEN_PERSON);
+                if (group.n == 0 || users_has_role(has, str_of(p->role)))
+                        continue;
+                if (json_object_set(p->roles, p->role, json_true()) != 0)
+                        return err_static(ERR_NO_MEMORY);
+                json_t *list = json_object_get(json_object_get(role, "policy"), "Statement");
+                for (size_t i = 0; item(list, i) != NULL; i++)
+                        if (str_eq(site_text(item(list, i), "Effect"), STR("Deny")))
+                                TRY(deny(p, group, json_incref(item(list, i))));
+        }
+        json_object_foreach (all, p->role, role)
+                if (users_has_role(has, str_of(p->role)) ||
+                    json_object_get(p->roles, p->role) != NULL)
+                        TRY(flow_policy_each_name(json_object_get(role, "policy"), check_name, p));
+        return NULL;
+}
+
+/* ---- buckets ---- */
+
+static struct err *note_restriction(void *any, const struct policy_name *n)
+{
+        *(bool *)any = *(bool *)any || n->restricts;
+        return NULL;
+}
+
+/* The index has the policies that restrict a name, by the bucket's ID. */
+static struct err *add_bucket(json_t *index, struct str bid, struct str body)
+{
+        AUTO_JSON json_t *doc = NULL, *policy = NULL;
+        bool any = false;
+        if (str_find_str(body, STR("\"policy\"")) < 0)
+                return NULL;
+        TRY(json_parse(body, SIZE_MAX, &doc));
+        err_free(json_parse(site_text(doc, "policy"), SIZE_MAX, &policy));
+        TRY(flow_policy_each_name(policy, note_restriction, &any));
+        return any && json_object_setn(index, bid.p, bid.n, policy) != 0 ? err_static(ERR_NO_MEMORY)
+                                                                         : NULL;
+}
+
+struct err *former_add_denials(struct cluster *c, const json_t *description, json_t *claims)
+{
+        static struct users_index buckets = { .prefix = BUCKET_CONFIG_DOC, .add = add_bucket };
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
+        AUTO_JSON json_t *issuers = NULL, *policies = NULL, *roles = json_object();
+        const char *bid;
+        json_t *policy;
+        TRY(external_issuers(c, &issuers));
+        struct person p = { .cluster = c,
+                            .issuers = issuers,
+                            .issuer = external_issuer_of(issuers, description),
+                            .token = json_object_get(description, AUTH_CLAIM_JWT),
+                            .id = site_text(description, "sub"),
+                            .claims = claims,
+                            .roles = roles };
+        TRY(check_roles(&p));
+        TRY(users_index_get(c, &buckets, &policies));
+        json_object_foreach (policies, bid, policy) {
+                p.bucket = snapshot_bucket_by_id(s, strtoull(bid, NULL, 16));
+                if (p.bucket != NULL && !bck_is_removed(&p.bucket->bck))
+                        TRY(flow_policy_each_name(policy, check_name, &p));
+        }
+        return NULL;
+}
