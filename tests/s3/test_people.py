@@ -842,6 +842,18 @@ def test_a_denial_reaches_no_other_provider_bucket_or_action(alone, issuer, othe
     assert not reads(alone, assume(alone, eva, "readers"))
 
 
+def test_an_administrator_can_repair_a_denial_of_a_former_name(alone, issuer):
+    alone.bucket("data", "o")
+    add(alone, "corp", issuer, "--admin-group", "ml")
+    put_policy(alone, says("Deny", "s3:*", "data", Principal={"AWS": "acme:leo"}))
+    leo = login(alone, id_token(issuer, "leo"))
+    assert status(alone, leo) == 403
+    said = alone.orlop("can", "corp:leo", "s3:GetObject", "ais://data/o", check=False)
+    assert "former name acme:leo" in said.stdout, said
+    alone.s3(own_key(alone, leo)).delete_bucket_policy(Bucket="data")
+    assert status(alone, leo) == 200
+
+
 def test_a_role_cannot_use_a_login_name(alone, issuer):
     add(alone, "corp", issuer)
     rules = alone.file(policy(unless_called("corp:leo")))

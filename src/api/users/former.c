@@ -14,6 +14,7 @@
 #include "flow/site/holders.h"
 #include "flow/site/issuers.h"
 #include "flow/site/names.h"
+#include "s3/policy.h"
 
 struct person {
         struct cluster *cluster;
@@ -24,6 +25,7 @@ struct person {
         json_t *roles;               /* keys: the roles that only a former group has */
         const struct bucket *bucket; /* whose policy is being read; null: a role's */
         const char *role;
+        const json_t *denied; /* the last statement that was applied */
 };
 
 static bool is_named(const struct person *p)
@@ -188,6 +190,9 @@ static json_t *denial_of(const struct person *p, const json_t *statement)
         if (json_is_true(json_object_get(p->claims, "admin"))) {
                 json_object_del(denial, "Action");
                 json_object_set_new(denial, "NotAction", json_string("s3:*BucketPolicy"));
+        } else if (json_dumpb(denial, NULL, 0, JSON_COMPACT) > S3_POLICY_MAX / 2) {
+                json_object_del(denial, "NotAction"); /* too long a policy would void the grant */
+                json_object_set_new(denial, "Action", json_string("s3:*"));
         }
         return denial;
 }
@@ -213,18 +218,19 @@ static struct err *deny(const struct person *p, struct str name, json_t *stateme
 
 static struct err *check_name(void *arg, const struct policy_name *n)
 {
-        const struct person *p = arg;
+        struct person *p = arg;
         struct str name = flow_denials_without_path(n->name);
         bool meant = n->role.n > 0 && json_object_getn(p->roles, n->role.p, n->role.n) != NULL;
-        if (!n->restricts)
+        if (!n->restricts || n->statement == p->denied)
                 return NULL;
         if (n->name.n > 0)
                 TRY(means(p, n->name, &meant));
         if (!meant && name.n < n->name.n)
                 TRY(means(p, name, &meant));
-        return meant && !lists_id(p, n)
-                       ? deny(p, n->role.n > 0 ? n->role : name, denial_of(p, n->statement))
-                       : NULL;
+        if (!meant || lists_id(p, n))
+                return NULL;
+        p->denied = n->statement;
+        return deny(p, n->role.n > 0 ? n->role : name, denial_of(p, n->statement));
 }
 
 /* ---- roles ---- */
