@@ -120,6 +120,18 @@ struct put *store_put_hold(struct put *p)
         return p;
 }
 
+void store_put_buffer(struct put *p, uint64_t limit)
+{
+        ASSERT(p->kind == PUT_OBJECT && p->size == 0);
+        if (p->size_hint > 0 && (uint64_t)p->size_hint <= limit)
+                p->small_max = MAX(p->small_max, (size_t)p->size_hint);
+}
+
+bool store_put_is_complete(const struct put *p)
+{
+        return !p->lost;
+}
+
 void store__put_free(struct put *p)
 {
         if (atomic_fetch_sub(&p->holds, 1) > 0)
@@ -196,6 +208,19 @@ static struct err *write_all(struct put *p, const void *data, size_t n)
         return e;
 }
 
+static struct err *begin_file(struct put *p, int64_t size_hint)
+{
+        TRY(create_file(p, size_hint));
+        TRY(put_copies_new(p, size_hint, &p->copies));
+        return p->small.n ? write_all(p, p->small.p, p->small.n) : NULL;
+}
+
+/* Whether store_put_buffer() has kept data in memory that is too large for a record. */
+static bool is_buffered(const struct put *p)
+{
+        return !p->writer && p->small.n > p->store->o.small_max;
+}
+
 static struct err *write_chunks(struct put *p, const void *data, size_t n)
 {
         if (!p->chunks) {
@@ -219,11 +244,7 @@ static struct err *write_data(struct put *p, const void *data, size_t n)
         if (p->small.n + n > p->promised)
                 TRY(promise(p, p->small.n + n - p->promised));
         if (!p->writer && p->size + n > p->small_max) {
-                int64_t hint = p->size_hint >= 0 ? MAX(p->size_hint, (int64_t)(p->size + n)) : -1;
-                TRY(create_file(p, hint));
-                TRY(put_copies_new(p, hint, &p->copies));
-                if (p->small.n)
-                        TRY(write_all(p, p->small.p, p->small.n));
+                TRY(begin_file(p, p->size_hint >= 0 ? MAX(p->size_hint, (int64_t)(p->size + n)) : -1));
                 buf_fini(&p->small);
         }
         if (p->writer)
@@ -238,7 +259,9 @@ static struct err *write_data(struct put *p, const void *data, size_t n)
 
 struct err *store_put_write(struct put *p, const void *data, size_t n)
 {
-        return before_commit(p->mp, &p->key, write_data(p, data, n));
+        struct err *e = before_commit(p->mp, &p->key, write_data(p, data, n));
+        p->lost |= store_is_unstored(e);
+        return e;
 }
 
 static struct err *read_content(void *content, uint64_t offset, void *p, size_t n)
@@ -304,9 +327,12 @@ uint64_t store_put_size(const struct put *p)
 struct err *store_put_read(struct put *p, uint64_t offset, void *buf, size_t n)
 {
         ASSERT(n <= p->size && offset <= p->size - n);
-        if (p->chunks)
+        bool in_files = p->small.n < p->size;
+        if (in_files && p->lost)
+                return store_unstored(err_new(ERR_IO, "mountpath %s has lost the data of a write", p->mp->path));
+        if (in_files && p->chunks)
                 return chunk_writer_read(p->chunks, offset, buf, n);
-        if (p->writer)
+        if (in_files && p->writer)
                 return content_writer_read(p->writer, offset, buf, n);
         if (n)
                 memcpy(buf, p->small.p + offset, n);
@@ -423,7 +449,7 @@ static struct err *commit_in(struct put *p, struct mp_set *set, const struct put
                 op.id = *id;
         } else {
                 op.where = p->size && !a->layout ? RECORD_SMALL : RECORD_EMPTY;
-                op.small = buf_str(&p->small);
+                op.small = is_buffered(p) ? STR_NONE : buf_str(&p->small);
         }
         TRY(put_copies_commit(p->copies, set, &op));
         *ret = op.result;
@@ -506,7 +532,7 @@ static struct err *commit_put(struct put *p, const struct put_attrs *a, struct p
         struct content_id id = { 0 };
         struct mountpath *mp = p->mp;
         struct put_result result = { .noop = false };
-        bool file = p->writer && !a->layout;
+        bool file = (p->writer || is_buffered(p)) && !a->layout;
         TRY(check_attrs(a));
         if (store_put_disk_has_left(p)) /* its client has probably timed out, and may have written the key since */
                 return err_new(ERR_UNAVAILABLE, "disk %s hung during the upload", mp->path);
@@ -516,6 +542,9 @@ static struct err *commit_put(struct put *p, const struct put_attrs *a, struct p
                 return commit_joined(p, a, ret);
         if (p->kind == PUT_ADOPTION && !a->layout)
                 return upload_commit_adoption(p, a, ret);
+        p->under_lock = true;
+        if (file && is_buffered(p))
+                TRY(begin_file(p, (int64_t)p->size));
         if (file)
                 TRY(finish_file(p, a, &self, &id));
         struct mp_set *set = store__set_enter(p->store);
@@ -536,6 +565,7 @@ struct err *store_put_commit(struct put *p, const struct put_attrs *a, struct pu
         ASSERT_MAY_BLOCK();
         ASSERT(p->kind == PUT_OBJECT || p->kind == PUT_ADOPTION);
         struct err *e = commit_put(p, a, ret);
+        p->lost |= p->small.n < p->size;
         store__put_free(p);
         return e;
 }
@@ -563,7 +593,7 @@ static struct err *stage(struct put *p, const struct obj_meta *m, bool to_file, 
         TRY(check_attrs(&a));
         if (p->chunks || p->joined.n > 0)
                 return stage_joined(p, d);
-        if (!p->writer && !to_file) {
+        if (!p->writer && !to_file && !is_buffered(p)) {
                 d->small = p->small;
                 p->small = (struct buf)BUF_INIT;
                 return NULL;

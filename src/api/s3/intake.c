@@ -5,6 +5,7 @@
 #include "api/s3/sums.h"
 #include "api/state.h"
 #include "os/clock.h"
+#include "store/put_hold.h"
 
 #define COMPANY 4u /* concurrent uploads on this node that justify computing their MD5s together */
 #define COMPANY_NS (2 * NS_PER_SEC)
@@ -34,12 +35,27 @@ void s3_intake_begin(struct s3_intake *in, struct api *a, const struct s3_body_r
         in->arg = arg;
 }
 
+/* The write continues without the copy from which the MD5 was to be computed. That copy has the bytes before `p`. */
+static struct err *sum_from_now_on(struct s3_intake *in, const void *p, size_t n)
+{
+        char piece[4096];
+        for (uint64_t at = 0, size = store_put_size(in->put); at < size; at += sizeof(piece)) {
+                size_t step = (size_t)MIN(size - at, (uint64_t)sizeof(piece));
+                TRY(store_put_read(in->put, at, piece, step));
+                digest_update(&in->md5, piece, step);
+        }
+        digest_update(&in->md5, p, n);
+        in->sums = NULL;
+        return NULL;
+}
+
 struct err *s3_intake_write(void *intake, const void *p, size_t n)
 {
         struct s3_intake *in = intake;
         if (in->promised == NULL && in->sums == NULL)
                 digest_update(&in->md5, p, n);
-        return in->sink(in->arg, p, n);
+        TRY(in->sink(in->arg, p, n));
+        return in->sums != NULL && !store_put_is_complete(in->put) ? sum_from_now_on(in, p, n) : NULL;
 }
 
 static struct err *read_put(void *put, uint64_t offset, void *p, size_t n)

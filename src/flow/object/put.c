@@ -153,7 +153,10 @@ static struct err *begin_data(struct flow_put *p, bool streams)
         }
         if (p->o.size > 0 && !p->o.moves) /* else a client sends much for nothing */
                 TRY(flow__room_check(p->node, b, key.name, (uint64_t)p->o.size));
-        return flow__object_err(flow__store_put_begin(p->node, &key, p->o.size, &p->put), b, key.name);
+        TRY(flow__object_err(flow__store_put_begin(p->node, &key, p->o.size, &p->put), b, key.name));
+        if (may_stream(&p->o))
+                flow__keep_for_resend(p->node, b, p->put);
+        return NULL;
 }
 
 struct err *flow_put_begin(struct node *n, const struct bucket *b, struct str name, const struct flow_put_options *o,
@@ -391,7 +394,7 @@ static struct err *commit_put(struct flow_put *p, struct arena *a, struct obj_me
         v.data.origin = p->origin;
         if (may_stream(&p->o))
                 p->kept = store_put_hold(p->put);
-        struct err *e = commit_at_owner(p, &v, a);
+        struct err *e = flow__resend_if_unstored(p->node, p->bucket, p->kept, commit_at_owner(p, &v, a));
         if (err_code(e) == ERR_NOT_OWNER && p->kept != NULL) {
                 err_free(e);
                 if (flow_can_resend(p->node, p->bucket, v.data.size))

@@ -177,6 +177,8 @@ struct err *flow_upload_part_begin(struct node *n, const struct bucket *b, struc
                 TRY(flow__room_check(n, b, name, (uint64_t)size_hint));
         TRY(u.replicated ? flow__upload_part_new(&u.record, part, size_hint, &p)
                          : store_upload_part_begin(n->store, &u.key, u.id, part, size_hint, &p.put));
+        if (u.replicated)
+                flow__keep_for_resend(n, b, p.put);
         p.counted.node = n;
         p.counted.bid = b->bid;
         struct err *e = flow__part_encrypt(&p, data_key);
@@ -215,16 +217,22 @@ static struct err *commit_stream(struct flow_part *p, enum cksum_type type, stru
         return e;
 }
 
-static struct err *resend_part(const struct flow_part *p, const struct flow_source *data, struct write_report *r)
+/* Takes e, the result of the commit here. */
+static struct err *resend_part(const struct flow_part *p, struct put *kept, struct write_report *r, struct err *e)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(p->node->cluster);
         AUTO_ARENA struct arena a;
         const struct obj_key key = { p->bid, str_of(p->name) };
-        const struct write_plan plan = { snapshot_bucket_by_id(s, p->counted.bid), key.name, key, data->size };
+        const struct flow_source data = flow__put_source(kept);
+        const struct write_plan plan = { snapshot_bucket_by_id(s, p->counted.bid), key.name, key, data.size };
         arena_init(&a, 512, 0);
-        if (plan.bucket == NULL || !flow_can_resend(p->node, plan.bucket, data->size))
-                return err_static(ERR_NOT_OWNER);
-        return flow__writer_resend(p->node, &plan, data, r, &a);
+        if (plan.bucket == NULL || !flow_can_resend(p->node, plan.bucket, data.size))
+                return e;
+        e = flow__resend_if_unstored(p->node, plan.bucket, kept, e);
+        if (e->code != ERR_NOT_OWNER)
+                return e;
+        err_free(e);
+        return flow__writer_resend(p->node, &plan, &data, r, &a);
 }
 
 static struct err *commit_replicated(struct flow_part *p, enum cksum_type type, struct str cksum)
@@ -232,10 +240,8 @@ static struct err *commit_replicated(struct flow_part *p, enum cksum_type type, 
         struct put *kept = store_put_hold(p->put);
         const struct flow_source data = flow__put_source(kept);
         struct err *e = flow__upload_part_commit(p, &data, type, cksum);
-        if (err_code(e) == ERR_NOT_OWNER) {
-                err_free(e);
-                e = resend_part(p, &data, &(struct write_report){ .cksum_type = type, .cksum = cksum });
-        }
+        if (e != NULL)
+                e = resend_part(p, kept, &(struct write_report){ .cksum_type = type, .cksum = cksum }, e);
         store_put_abort(kept);
         return e;
 }

@@ -1,6 +1,7 @@
 /* flow/object/writer.c: see writer.h. docs/format/layout.md lists the calls. */
 #include "flow/object/writer.h"
 
+#include "base/log.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/layout/later.h"
 #include "flow/layout/read.h"
@@ -13,7 +14,7 @@
 #include "flow/own/damage.h"
 #include "flow/own/pins.h"
 #include "flow/replica/chain.h"
-#include "flow/replica/stage.h"
+#include "flow/replica/ranges.h"
 #include "flow/work.h"
 #include "os/backoff.h"
 #include "os/clock.h"
@@ -35,19 +36,30 @@ struct flow_stream {
         struct layout_ref ref;       /* the key's name, and the id */
         struct slice_stream *slices; /* null: the data is stored as copies */
         struct chain chain;
-        struct buf holders;    /* the chain's targets */
-        struct put *kept;      /* for a new owner: the chain's put, or null */
-        struct held_body held; /* instead, if this node is not a holder */
+        struct buf holders;        /* the chain's targets */
+        struct put *kept;          /* for a new owner: the chain's put, or null */
+        struct held_body held;     /* instead, if this node is not a holder */
+        struct staged_data staged; /* at other targets, of a stream that will not be committed */
         bool has_slot;
         bool resent;    /* the caller has the data, and can send it once more */
         bool abandoned; /* the data has ended, and its commit will never be requested */
         char names[];
 };
 
+static uint64_t unstreamed_max(const struct node *n)
+{
+        return 8 * (uint64_t)store_small_max(n->store);
+}
+
+void flow__keep_for_resend(struct node *n, const struct bucket *b, struct put *put)
+{
+        if (b->props.redundancy > 1 && flow__commits_in_place(n, b))
+                store_put_buffer(put, unstreamed_max(n));
+}
+
 bool flow_can_stream(struct node *n, const struct bucket *b, int64_t size)
 {
-        if (b->props.redundancy < 2 || n->store == NULL ||
-            size <= 8 * (int64_t)store_small_max(n->store))
+        if (b->props.redundancy < 2 || n->store == NULL || size <= (int64_t)unstreamed_max(n))
                 return false;
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         return s->feature_level >= FEATURE_LEVEL_7 && s->placement.n > 1 && s->target != NULL &&
@@ -59,9 +71,14 @@ static bool is_owner(const struct flow_stream *x)
         return flow__is_self(x->snap, x->owner->target);
 }
 
+static bool has_lost_copy(const struct flow_stream *x)
+{
+        return x->kept != NULL && !store_put_is_complete(x->kept);
+}
+
 static bool keeps_data(const struct flow_stream *x)
 {
-        return x->kept != NULL || flow_held_body_exists(&x->held);
+        return x->kept != NULL ? !has_lost_copy(x) : flow_held_body_exists(&x->held);
 }
 
 static struct err *call_owner(const struct flow_stream *x, struct buf *target,
@@ -227,6 +244,13 @@ struct err *flow__writer_write(void *stream, const void *p, size_t n)
                                           : flow__chain_write(&x->chain, p, n);
         if (flow__is_damage(e))
                 return store_unstored(e);
+        if (e != NULL && has_lost_copy(x) && x->chain.call != NULL &&
+            x->snap->feature_level >= FEATURE_LEVEL_8) {
+                log_err(LOG_INFO, "flow", e, "a write continues at its other holders");
+                store_put_abort(x->chain.put);
+                x->chain.put = NULL;
+                return NULL;
+        }
         return e != NULL ? e : check_owner_has_copy(x);
 }
 
@@ -286,8 +310,10 @@ static struct err *commit_remotely(struct flow_stream *x, struct write_report *r
 
 static struct err *report(struct flow_stream *x, struct write_report *r, struct arena *a)
 {
-        return is_owner(x) ? x->node->work->write_ids->commit(x->node, r, a)
-                           : commit_remotely(x, r, a);
+        if (!is_owner(x))
+                return commit_remotely(x, r, a);
+        struct err *e = x->node->work->write_ids->commit(x->node, r, a);
+        return x->snap->feature_level >= FEATURE_LEVEL_8 ? flow__again_if_unstored(e) : e;
 }
 
 static bool has_lost_owner(const struct flow_stream *x)
@@ -299,6 +325,12 @@ static bool has_lost_owner(const struct flow_stream *x)
                 return true;
         return !is_owner(x) && (x->slices != NULL ? flow__slice_stream_missed(x->slices, x->owner)
                                                   : x->chain.broken != NULL);
+}
+
+static void unstage(struct flow_stream *x)
+{
+        flow__unstage(x->node, &x->staged.staging);
+        x->staged.staging.n = 0;
 }
 
 /* NOT_OWNER: this stream was not committed, and never will be. */
@@ -314,13 +346,14 @@ static struct err *end_and_commit(struct flow_stream *x, struct write_report *r,
         /* A failure is reported too, as no slices, so that the owner releases those that exist. */
         if (e != NULL)
                 return x->slices != NULL ? err_first(e, report(x, r, a)) : e;
-        x->abandoned = has_lost_owner(x);
-        if (!x->abandoned)
-                return report(x, r, a);
-        const struct staging staged = flow__staging_of(x->node, r->id, r->staged);
-        flow__unstage(x->node, &staged);
-        store_put_abort(flow__staged_take(x->node, r->id));
-        return err_static(ERR_NOT_OWNER);
+        x->abandoned = has_lost_owner(x) || (is_owner(x) && has_lost_copy(x));
+        e = x->abandoned ? err_static(ERR_NOT_OWNER) : report(x, r, a);
+        if (err_code(e) == ERR_NOT_OWNER) {
+                x->staged = (struct staged_data){ x->node,
+                                                  flow__staging_of(x->node, r->id, r->staged) };
+                store_put_abort(flow__staged_take(x->node, r->id));
+        }
+        return e;
 }
 
 /* ---- a new owner ---- */
@@ -342,6 +375,14 @@ bool flow_can_resend(struct node *n, const struct bucket *b, uint64_t size)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         return size > 0 && s->feature_level >= FEATURE_LEVEL_8 && flow__commits_in_place(n, b);
+}
+
+struct err *flow__resend_if_unstored(struct node *n, const struct bucket *b, const struct put *kept,
+                                     struct err *e)
+{
+        bool can = kept != NULL && store_put_is_complete(kept) &&
+                   flow_can_resend(n, b, store_put_size(kept));
+        return can ? flow__again_if_unstored(e) : e;
 }
 
 struct err *flow__writer_resend(struct node *n, const struct write_plan *plan,
@@ -376,6 +417,23 @@ static struct err *resend_slices(struct flow_stream *x, struct write_report *r, 
         return e;
 }
 
+/* This node's disk has lost its copy. */
+static struct err *resend_staged(struct flow_stream *x, struct write_report *r, struct arena *a)
+{
+        const struct flow_source data = flow__staged_source(&x->staged, x->size);
+        store_put_abort(x->kept); /* the disk can then leave service */
+        x->kept = NULL;
+        return flow__writer_resend(x->node, &x->plan, &data, r, a);
+}
+
+static struct err *resend_kept(struct flow_stream *x, struct write_report *r, struct arena *a)
+{
+        const struct flow_source data =
+                x->kept != NULL ? flow__put_source(x->kept) : flow_held_body_source(&x->held);
+        unstage(x);
+        return flow__writer_resend(x->node, &x->plan, &data, r, a);
+}
+
 static struct err *check_awaited(struct node *n)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
@@ -389,16 +447,14 @@ struct err *flow__writer_commit(struct flow_stream *x, struct write_report *r, s
                 return err_new(ERR_INVALID, "the data is shorter than announced");
         TRY(check_awaited(x->node));
         struct err *e = end_and_commit(x, r, a);
-        if (err_code(e) == ERR_IO)
-                return store_unstored(e);
-        if (err_code(e) != ERR_NOT_OWNER || (x->slices == NULL && !keeps_data(x)))
-                return e;
-        err_free(e);
-        if (x->slices != NULL)
-                return resend_slices(x, r, a);
-        const struct flow_source data =
-                x->kept != NULL ? flow__put_source(x->kept) : flow_held_body_source(&x->held);
-        return flow__writer_resend(x->node, &x->plan, &data, r, a);
+        if (err_code(e) == ERR_NOT_OWNER &&
+            (x->slices != NULL || keeps_data(x) || has_lost_copy(x))) {
+                err_free(e);
+                e = (x->slices != NULL ? resend_slices
+                     : keeps_data(x)   ? resend_kept
+                                       : resend_staged)(x, r, a);
+        }
+        return err_code(e) == ERR_IO ? store_unstored(e) : e;
 }
 
 void flow__writer_free(struct flow_stream *x)
@@ -407,6 +463,8 @@ void flow__writer_free(struct flow_stream *x)
                 return;
         if (x->abandoned && x->slices != NULL)
                 flow__release_later(x->node, x->plan.key.bid, &x->ref);
+        if (x->staged.staging.n > 0)
+                unstage(x);
         flow__slice_stream_free(x->slices);
         store_put_abort(x->kept);
         flow_held_body_fini(&x->held);

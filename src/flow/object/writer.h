@@ -20,7 +20,7 @@ struct put *flow__writer_copy(const struct flow_stream *x);
 /* A sink_fn over a stream. After an error the caller frees the stream. */
 MUST_CHECK struct err *flow__writer_write(void *stream, const void *p, size_t n);
 /* Ends the data, sets the first three members of the report, and has the owner commit it. The result is in the arena.
- * If the owner has changed or failed before that, the data is sent again.
+ * If the owner has changed or failed before that, or a failing disk has stored nothing, the data is sent again.
  * UNAVAILABLE: the write may or may not have taken effect. */
 MUST_CHECK struct err *flow__writer_commit(struct flow_stream *x, struct write_report *r,
                                            struct arena *a);
@@ -32,5 +32,10 @@ MUST_CHECK struct err *flow__writer_resend(struct node *n, const struct write_pl
                                            struct arena *a);
 /* Frees it. Data that has reached its end stays until the owner releases it. Null is fine. */
 void flow__writer_free(struct flow_stream *x);
+/* Keeps a new put that is too short for a stream in memory, so that it can be resent if its disk fails. */
+void flow__keep_for_resend(struct node *n, const struct bucket *b, struct put *put);
+/* Takes the result of the commit of `kept`, which may be null. NOT_OWNER: nothing was stored, and it can be resent. */
+MUST_CHECK struct err *flow__resend_if_unstored(struct node *n, const struct bucket *b,
+                                                const struct put *kept, struct err *e);
 
 #endif

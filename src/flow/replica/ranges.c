@@ -17,21 +17,15 @@ struct range {
         size_t n;
 };
 
-static struct err *fetch_from(void *arg, const struct cluster_member *at,
-                              const struct parcel *there)
+/* `target` names the data. */
+static struct err *fetch(const struct range *r, const struct cluster_member *at, struct buf *target)
 {
-        const struct range *r = arg;
-        AUTO_BUF struct buf target = BUF_INIT, body = BUF_INIT;
-        AUTO_ARENA struct arena a;
+        AUTO_BUF struct buf body = BUF_INIT;
         struct rpc_peer peer = cluster_peer_of(at);
-        arena_init(&a, 1024, 0);
-        flow__peer_target(&target, "/data/replica/range", there->bid, there->name, &a);
-        buf_printf(&target, "&hlc=%lu&node=%u&offset=%lu&length=%zu",
-                   (unsigned long)there->meta.stamp.hlc, there->meta.stamp.node,
-                   (unsigned long)r->offset, r->n);
-        buf_addc(&target, '\0');
-        TRY(buf_err(&target));
-        TRY(rpc_call(cluster_rpc(r->node->cluster), &peer, "GET", target.p, STR_NONE,
+        buf_printf(target, "&offset=%lu&length=%zu", (unsigned long)r->offset, r->n);
+        buf_addc(target, '\0');
+        TRY(buf_err(target));
+        TRY(rpc_call(cluster_rpc(r->node->cluster), &peer, "GET", target->p, STR_NONE,
                      clock_mono_ns() + RANGE_WAIT_NS, r->n + sizeof(uint32_t), &body));
         struct buf_reader in = buf_reader_of(buf_str(&body));
         struct str data = buf_get_bytes(&in, r->n);
@@ -41,6 +35,18 @@ static struct err *fetch_from(void *arg, const struct cluster_member *at,
         memcpy(r->p, data.p, r->n);
         stat_came(&r->node->stats, r->n);
         return NULL;
+}
+
+static struct err *fetch_from(void *range, const struct cluster_member *at,
+                              const struct parcel *there)
+{
+        AUTO_BUF struct buf target = BUF_INIT;
+        AUTO_ARENA struct arena a;
+        arena_init(&a, 1024, 0);
+        flow__peer_target(&target, "/data/replica/range", there->bid, there->name, &a);
+        buf_printf(&target, "&hlc=%lu&node=%u", (unsigned long)there->meta.stamp.hlc,
+                   there->meta.stamp.node);
+        return fetch(range, at, &target);
 }
 
 struct err *flow__fetch_range(void *node, const struct obj_key *key, const struct obj_meta *m,
@@ -59,15 +65,56 @@ struct err *flow__fetch_range(void *node, const struct obj_key *key, const struc
         return NULL;
 }
 
+static struct err *fetch_staged(void *data, uint64_t offset, void *p, size_t n, size_t *ret_n)
+{
+        const struct staged_data *d = data;
+        const struct range r = { d->node, offset, p, MIN(n, RANGE_MAX) };
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(d->node->cluster);
+        *ret_n = r.n;
+        for (unsigned i = 0; i < d->staging.n; i++) {
+                AUTO_BUF struct buf target = BUF_INIT;
+                const struct cluster_member *m = snapshot_member(s, str_of(d->staging.at[i]));
+                if (m == NULL || !m->up)
+                        continue;
+                buf_printf(&target, "/data/replica/range?ticket=%lu",
+                           (unsigned long)d->staging.ticket);
+                AUTO_ERR struct err *e = fetch(&r, m, &target);
+                if (e == NULL)
+                        return NULL;
+        }
+        return err_new(ERR_IO, "no other target has the data of the write");
+}
+
+struct flow_source flow__staged_source(struct staged_data *d, uint64_t size)
+{
+        static const struct flow_reader_ops ops = { .next = fetch_staged };
+        return (struct flow_source){ .size = size, .reader = { &ops, d } };
+}
+
+/* Only the writer reads staged data, and only if it will not be committed. Each read delays its expiry. */
+static struct err *read_staged(struct node *n, uint64_t ticket, uint64_t offset, void *p,
+                               size_t length)
+{
+        struct put *put = flow__staged_take(n, ticket);
+        if (put == NULL)
+                return err_static(ERR_NOT_FOUND);
+        uint64_t size = store_put_size(put);
+        struct err *e = length <= size && offset <= size - length
+                                ? store_put_read(put, offset, p, length)
+                                : err_static(ERR_RANGE);
+        return err_first(e, flow__staged_keep(n, ticket, put));
+}
+
 static struct err *do_range(struct rpc_req *rq)
 {
         struct node *n = rq->ctx;
         struct obj_key key = { .name = rpc_query(rq, "name") };
         AUTO_BUF struct buf body = BUF_INIT;
-        uint64_t hlc, node, offset, length;
+        uint64_t ticket, hlc, node, offset, length;
         if (n->store == NULL)
                 return err_static(ERR_NOT_OWNER);
         TRY(rpc_query_u64(rq, "bid", 0, &key.bid));
+        TRY(rpc_query_u64(rq, "ticket", 0, &ticket));
         TRY(rpc_query_u64(rq, "hlc", 0, &hlc));
         TRY(rpc_query_u64(rq, "node", 0, &node));
         TRY(rpc_query_u64(rq, "offset", 0, &offset));
@@ -77,8 +124,9 @@ static struct err *do_range(struct rpc_req *rq)
                                RANGE_MAX);
         char *p = buf_reserve(&body, length + sizeof(uint32_t));
         TRY(buf_err(&body));
-        TRY(store_read_own(n->store, &key, (struct stamp){ hlc, (uint32_t)node }, offset, p,
-                           length));
+        TRY(ticket != 0 ? read_staged(n, ticket, offset, p, length)
+                        : store_read_own(n->store, &key, (struct stamp){ hlc, (uint32_t)node },
+                                         offset, p, length));
         body.n = length;
         buf_add_u32(&body, hash_crc32c(0, p, length));
         stat_sent(&n->stats, length);

@@ -6,12 +6,22 @@
 #define ORLOP_FLOW_REPLICA_RANGES_H
 
 #include "flow/replica/calls.h"
+#include "flow/replica/stage.h"
 #include "net/rpc.h"
 
 /* See chunk_hooks.fetch. */
 MUST_CHECK struct err *flow__fetch_range(void *node, const struct obj_key *key,
                                          const struct obj_meta *m, uint64_t offset, void *p,
                                          size_t n);
+
+/* The data of a write that is staged at other targets. */
+struct staged_data {
+        struct node *node;
+        struct staging staging;
+};
+/* The source that reads it from any of them. It borrows `d`, and requires feature level 8. */
+struct flow_source flow__staged_source(struct staged_data *d, uint64_t size);
+
 extern const struct rpc_route flow__range_routes[];
 
 #endif

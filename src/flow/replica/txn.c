@@ -157,6 +157,7 @@ struct err *flow__txn_begin(struct node *n, const struct bucket *b, struct str k
                                   .adds_data = data != NULL, .writes_head = data != NULL && !object_is_older(key) };
         if (data != NULL && data->staged != NULL) {
                 ret->staging = *data->staged;
+                ret->staged_by_writer = true;
                 data->staged->n = 0;
         }
         for (;;) {
@@ -276,7 +277,8 @@ struct err *flow__txn_end(struct flow_txn *t, struct err *e)
                 if (locked)
                         flow__unclaim(t->node, &t->claim);
         }
-        if (e != NULL || !t->change.revised || flow__txn_layout(t) != 0 || t->left_out != 0)
+        bool repeated = t->staged_by_writer && store_is_unstored(e); /* the writer may need a holder's data for that */
+        if (!repeated && (e != NULL || !t->change.revised || flow__txn_layout(t) != 0 || t->left_out != 0))
                 flow__unstage(t->node, &t->staging);
         if (t->change.revised)
                 flow__layout_keep(t->node, t->listed);

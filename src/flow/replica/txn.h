@@ -25,6 +25,7 @@ struct flow_txn {
         struct layout_write slices;
         struct layout_write *listed; /* by the record: `slices`, or those that came with the data */
         unsigned left_out; /* holders that have only a placeholder (struct sync_request) */
+        bool staged_by_writer; /* the data was at the holders before the transaction began */
         bool had_versions;
         bool adds_data;
         bool writes_head; /* it stores data under the name, and not under the key of an older version */
