@@ -22,7 +22,7 @@
 #include "store/read_ahead.h"
 #include "store/readers.h"
 #include "store/upload/upload.h"
-#include "store/vanished.h"
+#include "store/unstored.h"
 
 #include <stdio.h>
 

@@ -2,7 +2,7 @@
 #ifndef ORLOP_FLOW_OWN_DAMAGE_H
 #define ORLOP_FLOW_OWN_DAMAGE_H
 
-#include "store/vanished.h"
+#include "store/unstored.h"
 
 /* Whether stored data is damaged or its disk has failed. `e` may be null. */
 static inline bool flow__is_damage(const struct err *e)

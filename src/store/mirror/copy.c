@@ -12,7 +12,7 @@
 #include "store/cache.h"
 #include "store/disks/background.h"
 #include "store/mirror/move.h"
-#include "store/vanished.h"
+#include "store/unstored.h"
 
 #define PIECE CONTENT_BLOCK /* what one copy lacks another may have: block by block */
 
