@@ -137,14 +137,11 @@ static struct err *do_fetch(struct rpc_req *rq)
 
 static struct err *open_stamp(struct node *n, const struct obj_key *key, struct stamp stamp, struct content **ret)
 {
-        struct err *e = store_open_object(n->store, key, ret);
-        if (e == NULL ? stamp_cmp(content_meta(*ret)->stamp, stamp) == 0 : e->code != ERR_NOT_FOUND)
+        struct err *e = flow__open_stamp(n->store, key, stamp, ret);
+        if (err_code(e) != ERR_CONFLICT || (*ret = flow__pins_retained(n, stamp)) == NULL)
                 return e;
-        if (e == NULL)
-                content_unref(*ret);
         err_free(e);
-        *ret = flow__pins_retained(n, stamp);
-        return *ret != NULL ? NULL : err_new(ERR_CONFLICT, "the object has been replaced, or is no longer on this target");
+        return NULL;
 }
 
 static struct err *do_object(struct rpc_req *rq)

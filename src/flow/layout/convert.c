@@ -39,12 +39,9 @@ static struct err *open_source(struct converting *c, const struct name_row *row,
         struct content *content;
         if (row->meta.layout != 0)
                 return flow__slices_source(c->node, c->bucket->bid, &(struct layout_ref){ c->name, row->meta.layout }, row->meta.size, ret);
-        struct err *e = store_open_object(c->node->store, &(struct obj_key){ c->bucket->bid, row->key }, &content);
-        if (e == NULL)
-                *ret = flow__content_source(content);
-        if (err_code(e) == ERR_NOT_FOUND || (e == NULL && stamp_cmp(content_meta(content)->stamp, row->meta.stamp) != 0))
-                return err_first(err_new(ERR_CONFLICT, "the object changed during its conversion"), e);
-        return e;
+        TRY(flow__open_stamp(c->node->store, &(struct obj_key){ c->bucket->bid, row->key }, row->meta.stamp, &content));
+        *ret = flow__content_source(content);
+        return NULL;
 }
 
 /* The other holders copy it from here after the switch. */

@@ -145,7 +145,7 @@ static struct err *fetch(struct block_reader *r, struct fetch f)
                         return NULL;
                 if (b == NULL)
                         return err_new(ERR_BUCKET_NOT_FOUND, "the bucket was removed");
-                TRY(flow__read_anywhere(r->node, b, r->key.name, &r->source));
+                TRY(flow__read_from(r->node, NULL, b, r->key.name, &r->source));
         }
         TRY(flow_object_select(&r->source, f.from, f.to - f.from));
         return fill(r, &f, r->source.reader);

@@ -31,6 +31,8 @@ static void disconnect(struct peer_reader *r)
 
 static struct err *request(struct peer_reader *r, bool first)
 {
+        if (r->failed[0] != '\0' && strcmp(r->peer.id, r->failed) == 0)
+                return err_static(ERR_UNAVAILABLE);
         return flow__peer_open(r->node, &r->peer, r->row.bid, r->row.name, r->row.meta.stamp, r->at,
                                first, &r->reply);
 }
@@ -48,33 +50,19 @@ static struct err *use_target(void *reader, const struct cluster_member *at,
         return request(r, true);
 }
 
-static bool use_local(struct peer_reader *r)
+static bool use_local(struct peer_reader *r, const struct parcel *row)
 {
-        struct content *c;
-        if (r->node->store == NULL)
-                return false;
         AUTO_ERR struct err *e =
-                store_open_object(r->node->store, &(struct obj_key){ r->row.bid, r->row.name }, &c);
-        if (e == NULL && stamp_cmp(content_meta(c)->stamp, r->row.meta.stamp) == 0)
-                r->local = c;
-        else if (e == NULL)
-                content_unref(c);
-        return r->local != NULL;
-}
-
-static struct err *use_other_target(void *reader, const struct cluster_member *at,
-                                    const struct parcel *there)
-{
-        const struct peer_reader *r = reader;
-        return strcmp(at->id, r->failed) == 0 ? err_static(ERR_UNAVAILABLE)
-                                              : use_target(reader, at, there);
+                flow__open_stamp(r->node->store, &(struct obj_key){ row->bid, row->name },
+                                 row->meta.stamp, &r->local);
+        return e == NULL;
 }
 
 static struct err *change_source(struct peer_reader *r)
 {
         const struct parcel wanted = r->row;
-        if (!use_local(r))
-                TRY(flow__try_sources(r->node, &wanted, use_other_target, r));
+        if (!use_local(r, &wanted))
+                TRY(flow__try_sources(r->node, &wanted, use_target, r));
         stat_add(&r->node->stats, STAT_READ_CONTINUED, 1);
         return NULL;
 }
@@ -108,23 +96,18 @@ static struct err *read_peer(void *reader, uint64_t offset, void *p, size_t n)
         ASSERT(offset <= r->row.meta.size && n <= r->row.meta.size - offset);
         if (n == 0)
                 return NULL;
-        TRY(seek(r, offset));
-        AUTO_ERR struct err *e = receive(r, offset, p, n);
-        if (e == NULL)
-                return NULL;
-        disconnect(r);
-        TRY(seek(r, offset));
-        struct err *again = receive(r, offset, p, n);
-        if (again == NULL || r->local != NULL)
-                return again;
-        disconnect(r);
-        r->at = offset;
-        memcpy(r->failed, r->peer.id, sizeof(r->failed));
-        AUTO_ERR struct err *nowhere = change_source(r);
-        if (nowhere != NULL)
-                return again;
-        err_free(again);
-        return receive(r, offset, p, n);
+        for (unsigned failures = 0;; failures++) { /* the same target gets a second connection */
+                TRY(seek(r, offset));
+                struct err *e = receive(r, offset, p, n);
+                if (e == NULL)
+                        return NULL;
+                disconnect(r);
+                if (r->local != NULL || failures == 2)
+                        return e;
+                err_free(e);
+                if (failures == 1)
+                        memcpy(r->failed, r->peer.id, sizeof(r->failed));
+        }
 }
 
 static void close_peer(void *reader)
@@ -148,26 +131,18 @@ struct err *flow__read_from(struct node *n, const struct cluster_member *from,
         if (r == NULL)
                 return err_static(ERR_NO_MEMORY);
         r->node = n;
+        r->row.meta.size = o->meta.size;
         struct err *e = from != NULL ? use_target(r, from, &row)
                                      : flow__try_sources(n, &row, use_target, r);
+        if (e != NULL && from == NULL && use_local(r, &row)) { /* it has just moved here */
+                err_free(e);
+                e = NULL;
+        }
         if (e != NULL)
                 close_peer(r);
         else
                 o->reader = (struct flow_reader){ &ops, r };
         return e;
-}
-
-struct err *flow__read_anywhere(struct node *n, const struct bucket *b, struct str key,
-                                struct flow_object *o)
-{
-        struct peer_reader r = { .node = n,
-                                 .row = { .bid = b->bid, .name = key, .meta = o->meta } };
-        struct err *e = flow__read_from(n, NULL, b, key, o);
-        if (e == NULL || !use_local(&r))
-                return e;
-        err_free(e);
-        o->reader = flow_content_reader(r.local);
-        return NULL;
 }
 
 struct err *flow_reopen(struct node *n, uint64_t bid, struct str name, struct flow_object *o)
@@ -177,7 +152,7 @@ struct err *flow_reopen(struct node *n, uint64_t bid, struct str name, struct fl
         ASSERT(o->content == NULL && o->reader.ops == NULL);
         if (b == NULL)
                 return err_new(ERR_BUCKET_NOT_FOUND, "the bucket was removed");
-        struct err *e = flow__read_anywhere(n, b, name, o);
+        struct err *e = flow__read_from(n, NULL, b, name, o);
         if (e != NULL && bucket_refetches(b)) {
                 err_free(e);
                 e = flow__cold_range_open(n, b, name, &o->meta, o);

@@ -5,14 +5,11 @@
 #include "flow/flow.h"
 
 /* Gives `o` a reader for the version o->meta. The data comes from its slices if it has any. Otherwise it comes
- * from the target `from`, or from any other target if `from` is null.
+ * from the target `from`, or from any target if `from` is null. This node is tried last.
  * CONFLICT: `from` does not have it. UNAVAILABLE. */
 MUST_CHECK struct err *flow__read_from(struct node *n, const struct cluster_member *from,
                                        const struct bucket *b, struct str key,
                                        struct flow_object *o);
-/* The same from any target, which may also be this one by now. */
-MUST_CHECK struct err *flow__read_anywhere(struct node *n, const struct bucket *b, struct str key,
-                                           struct flow_object *o);
 
 /* Sets o->reader for the stored version in o->meta, whose transfer from its owner has broken. */
 MUST_CHECK struct err *flow_reopen(struct node *n, uint64_t bid, struct str name,

@@ -25,7 +25,7 @@
 #define NEARLY_FULL (UINT64_C(256) << 20) /* the room is a sample, and can be gone when a repair needs it */
 
 /* A full node may be unable to repair a file in the middle of a response, so it verifies the file while the read
- * can still go to another copy. */
+ * can still go to another copy. The store can fetch ranges from other holders only at feature level 8. */
 static struct err *verify_if_full(struct node *n, struct content *c)
 {
         const struct obj_meta *m = content_meta(c);
@@ -161,19 +161,14 @@ static bool open_described(struct node *n, const struct bucket *b, struct str na
                           struct flow_object *ret)
 {
         struct flow_object o = { .meta = *current };
-        if (current->layout == 0 && n->store == NULL)
-                return false;
         AUTO_ERR struct err *e = current->layout != 0 ? flow__read_from(n, NULL, b, name, &o)
-                                                      : store_open_object(n->store, &(struct obj_key){ b->bid, name }, &o.content);
-        if (e == NULL && o.content != NULL)
-                e = verify_if_full(n, o.content);
-        if (o.content != NULL && (e != NULL || content_meta(o.content)->layout != 0 ||
-                                  stamp_cmp(content_meta(o.content)->stamp, current->stamp) != 0)) {
-                content_unref(o.content);
-                return false;
-        }
+                                                      : flow__open_stamp(n->store, &(struct obj_key){ b->bid, name }, current->stamp, &o.content);
+        if (o.content != NULL)
+                e = content_meta(o.content)->layout != 0 ? err_static(ERR_CONFLICT) : verify_if_full(n, o.content);
         if (e == NULL)
                 *ret = o;
+        else
+                flow_object_close(&o);
         return e == NULL;
 }
 
@@ -271,11 +266,12 @@ static struct err *open_away(struct node *n, const struct bucket *b, struct str 
                 TRY((s->feature_level >= FEATURE_LEVEL_7 ? flow__peer_current : flow__peer_head)(n, owner, b, name, a, &o.meta));
         else
                 TRY(flow__peer_stat(n, owner, b, name, a, &o.meta));
-        if (o.meta.layout == 0 && (flow__is_replicated(s, b) || s->earlier_count > 0) && open_described(n, b, name, &o.meta, ret))
+        bool has_copies = o.meta.layout == 0 && (flow__is_replicated(s, b) || s->earlier_count > 0);
+        if (has_copies && open_described(n, b, name, &o.meta, ret))
                 return NULL;
         struct err *e = flow__read_from(n, owner, b, name, &o);
         /* A new owner does not copy large data for a read, and any owner's copy may be damaged. */
-        if (e != NULL && o.meta.layout == 0 && (flow__is_replicated(s, b) || s->earlier_count > 0)) {
+        if (e != NULL && has_copies) {
                 AUTO_ERR struct err *nowhere = flow__read_from(n, NULL, b, name, &o);
                 if (nowhere == NULL) {
                         err_free(e);

@@ -28,6 +28,24 @@ struct flow_reader flow_content_reader(struct content *c)
         return (struct flow_reader){ &ops, c };
 }
 
+struct err *flow__open_stamp(struct store *s, const struct obj_key *key, struct stamp stamp,
+                             struct content **ret)
+{
+        struct content *c = NULL;
+        struct err *e = s != NULL ? store_open_object(s, key, &c) : err_static(ERR_NOT_FOUND);
+        if (e == NULL && stamp_cmp(content_meta(c)->stamp, stamp) == 0) {
+                *ret = c;
+                return NULL;
+        }
+        if (e == NULL)
+                content_unref(c);
+        else if (e->code != ERR_NOT_FOUND)
+                return e;
+        return err_first(err_new(ERR_CONFLICT,
+                                 "the object has been replaced, or is no longer on this target"),
+                         e);
+}
+
 struct err *flow_object_select(struct flow_object *o, uint64_t offset, uint64_t length)
 {
         const struct flow_reader_ops *ops = flow_object_reader(o).ops;

@@ -29,6 +29,9 @@ MUST_CHECK struct err *flow_reader_read(struct flow_reader r, uint64_t offset, v
 void flow_reader_close(struct flow_reader r);
 /* The reader of local data. Closing it drops the caller's reference. */
 struct flow_reader flow_content_reader(struct content *c);
+/* Opens this node's copy of the version with this stamp. `s` may be null. CONFLICT: it has another version, or none. */
+MUST_CHECK struct err *flow__open_stamp(struct store *s, const struct obj_key *key,
+                                        struct stamp stamp, struct content **ret);
 
 /* An open version. It has either `content` or `reader`. */
 struct flow_object {

@@ -219,11 +219,8 @@ struct err *flow__local_small(struct node *n, struct arena *a, struct name_state
         char *data = arena_alloc(a, size);
         if (data == NULL)
                 return err_static(ERR_NO_MEMORY);
-        struct err *e = store_open_object(n->store, &(struct obj_key){ head->bid, head->name }, &c);
-        if (e != NULL)
-                return e->code == ERR_NOT_FOUND ? err_recode(e, ERR_CONFLICT, "the object has changed") : e;
-        e = stamp_cmp(content_meta(c)->stamp, head->meta.stamp) == 0 ? content_read(c, 0, data, size)
-                                                                     : err_new(ERR_CONFLICT, "the object has changed");
+        TRY(flow__open_stamp(n->store, &(struct obj_key){ head->bid, head->name }, head->meta.stamp, &c));
+        struct err *e = content_read(c, 0, data, size);
         content_unref(c);
         if (e == NULL)
                 state->small = (struct str){ data, size };
