@@ -59,6 +59,21 @@ struct err *backend__check_condition(struct backends *be, const struct bucket *b
         return holds ? NULL : err_static(ERR_PRECONDITION);
 }
 
+struct err *backend__read_guard(struct backends *be, const struct bucket *b, struct str name,
+                                struct arena *a, struct backend_condition *ret)
+{
+        struct backend_object now = { .size = 0 };
+        struct err *e = backend_head(be, b, name, a, &now);
+        if (err_code(e) == ERR_UNAVAILABLE && !cloud_failed_internally(e))
+                return e;
+        *ret = (struct backend_condition){ .kind = BACKEND_IF_ANY };
+        if (e == NULL || e->code == ERR_NOT_FOUND)
+                *ret = (struct backend_condition){ e == NULL ? BACKEND_IF_SAME : BACKEND_IF_ABSENT,
+                                                   now, .guard = true };
+        err_free(e);
+        return NULL;
+}
+
 /* Whether the guard can be the cause of this error. At Amazon, If-Match requires the permission to read. */
 static bool rejects_guard(const struct bucket *b, const struct cloud_condition *x,
                           const struct err *e)

@@ -13,21 +13,10 @@ static struct cloud_condition attempt_of(const struct backend_change *c)
                                                             : backend__put_step(c->size) };
 }
 
-/* Reads the guard from the cloud. There is none if the node cannot read the object. */
 static struct err *check(struct backend_change *c)
 {
-        struct backend_object now = { .size = 0 };
-        struct err *e = backend_head(c->be, c->bucket, c->name, c->arena, &now);
         c->checks++;
-        c->condition = (struct backend_condition){ .kind = BACKEND_IF_ANY };
-        if (e == NULL || e->code == ERR_NOT_FOUND)
-                c->condition =
-                        (struct backend_condition){ e == NULL ? BACKEND_IF_SAME : BACKEND_IF_ABSENT,
-                                                    now, .guard = true };
-        else if (e->code == ERR_UNAVAILABLE)
-                return e;
-        err_free(e);
-        return NULL;
+        return backend__read_guard(c->be, c->bucket, c->name, c->arena, &c->condition);
 }
 
 static bool is_usable(const struct bucket *b, struct str cached)
@@ -70,12 +59,14 @@ static bool is_same(const struct backend_condition *x, const struct backend_cond
 
 bool backend_guard_again(struct backend_change *c, struct err **e)
 {
-        if (!c->condition.guard || err_code(*e) != ERR_PRECONDITION)
+        /* A store may be unable to compare a damaged object, and yet able to replace it. */
+        bool damaged = cloud_failed_internally(*e);
+        if (!c->condition.guard || !(damaged || err_code(*e) == ERR_PRECONDITION))
                 return false;
         struct backend_condition failed = c->condition;
         err_free(*e);
-        *e = c->checks < CHECKS_MAX ? check(c) : NULL;
-        if (is_same(&c->condition, &failed)) /* the store rejects a condition that holds */
+        *e = !damaged && c->checks < CHECKS_MAX ? check(c) : NULL;
+        if (is_same(&c->condition, &failed)) /* no other guard would do better */
                 c->condition = (struct backend_condition){ .kind = BACKEND_IF_ANY };
         return *e == NULL;
 }

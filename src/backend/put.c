@@ -53,6 +53,15 @@ static struct err *upload(struct backend_put *p)
         return e;
 }
 
+/* The parts took long, and some stores ignore the commit's condition. A guard is renewed, so that they are not sent twice. */
+static struct err *check_again(struct backend_put *p)
+{
+        struct backend_condition *wanted = &p->condition.wanted;
+        if (wanted->guard && !p->ops->condition_at_start)
+                return backend__read_guard(p->be, p->bucket, p->name, &p->arena, wanted);
+        return backend__check_condition(p->be, p->bucket, p->name, &p->condition);
+}
+
 struct err *backend_put_begin(struct backends *be, const struct bucket *b, struct str name, const struct backend_source *source, const struct backend_about *about,
                               struct backend_put **ret)
 {
@@ -80,8 +89,8 @@ struct err *backend_put_begin_if(struct backends *be, const struct bucket *b, st
                 e = p->ops->describe(p);
         if (e == NULL && source->size > ONE_REQUEST)
                 e = upload(p);
-        if (e == NULL && source->size > ONE_REQUEST) /* that took long, and some stores ignore the commit's condition */
-                e = backend__check_condition(be, b, name, &p->condition);
+        if (e == NULL && source->size > ONE_REQUEST)
+                e = check_again(p);
         if (e != NULL) {
                 backend_put_end(p);
                 return e;

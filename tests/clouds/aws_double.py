@@ -102,7 +102,10 @@ class Aws(Request):
         if self.command == "GET" and "throttle" in modes and modes["throttle"]():
             raise Refused(503, "SlowDown")
         blobs = self.bucket(self.path_parts[0], "NoSuchBucket")
-        if self.command in ("PUT", "POST", "DELETE") and ("If-Match" in self.headers or "If-None-Match" in self.headers):
+        conditional = "If-Match" in self.headers or "If-None-Match" in self.headers
+        if modes.get("damaged") and len(self.path_parts) > 1 and (conditional or self.command in ("HEAD", "GET")):
+            raise Refused(500, "InternalError")
+        if self.command in ("PUT", "POST", "DELETE") and conditional:
             self.conditional(blobs.get(self.path_parts[1]))
         if "uploads" in self.query or "uploadId" in self.query:
             self.upload(self.query.get("uploadId", ""))
@@ -131,6 +134,8 @@ class Aws(Request):
             raise Refused(501, "NotImplemented")
         if mode == "invalid":
             raise Refused(400, "InvalidArgument")
+        if mode == "conflict":
+            raise Refused(409, "ConditionalRequestConflict")
         if mode == "forbidden" and "If-Match" in self.headers:
             raise Refused(403, "AccessDenied")
         if mode != "ignored" and (mode, self.command) != ("writes only", "DELETE"):

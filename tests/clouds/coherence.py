@@ -143,10 +143,10 @@ def direct_writes(s: Place) -> None:
                     overtake(s, request)
                 status = s.wire.request("PUT", "/s3/race/o", bytes(size), condition)[0]
                 assert (status, len(there["o"].data)) == ((412, 6) if overtaken else (200, size)), (request, creates, status)
+        condition = current(s)
+        s.cloud.meanwhile.append((request, lambda: there.pop("o")))
+        assert s.wire.request("PUT", "/s3/race/o", bytes(size), condition)[0] == 412 and "o" not in there, request
 
-    condition = current(s)
-    s.cloud.meanwhile.append((small, lambda: there.pop("o")))
-    assert s.wire.request("PUT", "/s3/race/o", b"mine", condition)[0] == 412 and "o" not in there
     condition = current(s)
     overtake(s, "DELETE ")
     assert s.wire.request("DELETE", "/s3/race/o", None, condition)[0] == 412 and there["o"].data == b"theirs"
@@ -206,6 +206,9 @@ def guards(s: Place) -> None:
         overtake(s, request)
         s.wire.expect(s.wire.request("PUT", path, bytes(size)))
         assert len(there["o"].data) == size
+        s.cloud.meanwhile.append((request, lambda: there.pop("o")))
+        s.wire.expect(s.wire.request("PUT", path, bytes(size + 1)))
+        assert len(there["o"].data) == size + 1
     overtake(s, "DELETE ")
     s.wire.expect(s.wire.request("DELETE", path))
     assert "o" not in there
@@ -218,6 +221,49 @@ def guards(s: Place) -> None:
         assert (there["o"].data if "o" in there else None) == (b"mine" if method == "PUT" else None)
     del s.cloud.buckets["race"]
     assert s.wire.request("DELETE", path)[0] == 404
+
+
+def parts_sent_once(s: Place) -> None:
+    """A large write is not uploaded again because another program has changed the object during its parts."""
+    there = known(s, "race")
+    requests = []
+    for overtaken in False, True:
+        if overtaken:
+            overtake(s, "PUT .*(partNumber|uploadPartNum|blockid)=")
+        before = s.cloud.requests
+        s.wire.expect(s.wire.request("PUT", s.at("race", "o"), bytes(LARGE)))
+        requests.append(s.cloud.requests - before)
+        assert len(there["o"].data) == LARGE and not s.cloud.meanwhile
+    assert requests[1] <= requests[0], requests
+
+
+def conflicting_guards(s: Place) -> None:
+    """While others change an object, Amazon responds to a conditional change with 409, and ends its multipart upload."""
+    there = known(s, "race")
+    s.cloud.modes["conditions"] = "conflict"
+    for body in b"new", bytes(LARGE), None:
+        s.wire.expect(s.wire.request("PUT" if body else "DELETE", s.at("race", "o"), body))
+        assert (there["o"].data if "o" in there else None) == body
+    del s.cloud.modes["conditions"]
+    s.cloud.once.append((COMMITS["aws"][1], Refused(404, "NoSuchUpload")))
+    s.wire.expect(s.wire.request("PUT", s.at("race", "o"), bytes(LARGE)))
+    assert len(there["o"].data) == LARGE
+
+
+def damaged_object(s: Place) -> None:
+    """MinIO responds with 500 if it has to read a damaged object, also for a condition. The object can still be replaced."""
+    there = known(s, "damaged")
+    s.cloud.modes["damaged"] = True
+    for body in b"new", bytes(LARGE), None:
+        s.wire.expect(s.wire.request("PUT" if body else "DELETE", s.at("damaged", "o"), body))
+        assert (there["o"].data if "o" in there else None) == body
+        s.evict("damaged")
+    del s.cloud.modes["damaged"]
+    s.cloud.delayed.append(late := Delayed("PUT /damaged/"))  # later writes have guards again
+    for body in b"early", b"later":
+        s.wire.expect(s.wire.request("PUT", s.at("damaged", "o"), body))
+    late.arrive()
+    assert there["o"].data == b"later"
 
 
 def odd_guards(s: Place) -> None:

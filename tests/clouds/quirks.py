@@ -402,10 +402,12 @@ def command_line(s: Place) -> None:
     assert "no usable credentials for azure" in orlop("ls", "az://line", code=3)
 
 
-TESTS = {"aws": (*coherence.ALL, coherence.odd_conditions, coherence.odd_guards, adapts, disabled, counted, idle_copy, downloads, options, blob_by_get, requester_pays, empty_pages, unordered, odd_names, error_in_200, other_region, transcoded),
-         "azure": (*coherence.ALL, coherence.versions, evicted_checksum, foreign_blocks, skipping, lake, container_sas),
+TESTS = {"aws": (*coherence.ALL, coherence.odd_conditions, coherence.odd_guards, coherence.parts_sent_once,
+                 coherence.conflicting_guards, coherence.damaged_object,
+                 adapts, disabled, counted, idle_copy, downloads, options, blob_by_get, requester_pays, empty_pages, unordered, odd_names, error_in_200, other_region, transcoded),
+         "azure": (*coherence.ALL, coherence.versions, coherence.parts_sent_once, evicted_checksum, foreign_blocks, skipping, lake, container_sas),
          "gcp": (*coherence.ALL, coherence.versions, busy_token_service, resumed, reasons, object_roles, requester_pays, command_line),
-         "oci": coherence.ALL}
+         "oci": (*coherence.ALL, coherence.parts_sent_once)}
 
 
 def run(provider: str, seed: int, only: list[str] | None = None) -> None:

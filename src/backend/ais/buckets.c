@@ -116,8 +116,9 @@ static struct err *list(struct backends *be, const struct bucket *b, const struc
 
 /* ---- objects ---- */
 
-/* All but the size, by headers of the answer, or, after a write, those that were sent. */
-static struct err *describe(const struct http_reply *r, struct arena *a, struct backend_object *ret)
+/* All but the size, from the response's headers. `sent` is the metadata of a write, whose response has none. */
+static struct err *describe(const struct http_reply *r, struct str sent, struct arena *a,
+                            struct backend_object *ret)
 {
         struct pairs p = { .n = 0 };
         struct str name, value, version = http_reply_header(r, STR("Ais-Version")), type = http_reply_header(r, STR("Ais-Checksum-Type"));
@@ -132,6 +133,12 @@ static struct err *describe(const struct http_reply *r, struct arena *a, struct 
                         if (!backend__is_theirs(key))
                                 pairs_add(&p, key, value);
                 }
+        for (struct buf_reader own = buf_reader_of(sent); own.p < own.end && !own.bad;) {
+                name = buf_get_lstr(&own);
+                value = buf_get_lstr(&own);
+                if (!backend__is_theirs(name))
+                        pairs_add(&p, name, value);
+        }
         pairs_add(&p, STR("ETag"), ret->etag);
         pairs_add(&p, STR("source"), STR("ais"));
         pairs_add(&p, STR("version"), version);
@@ -142,7 +149,7 @@ static struct err *open_object(const struct ais_call *c, struct arena *a, struct
 {
         struct http_reply *r;
         TRY(ais_send(c, a, &r));
-        return backend__opened(r, describe(r, a, ret), ret, ret_reply);
+        return backend__opened(r, describe(r, STR(""), a, ret), ret, ret_reply);
 }
 
 static struct err *head(struct backends *be, const struct bucket *b, struct str name, struct arena *a, struct backend_object *ret)
@@ -303,19 +310,17 @@ static bool is_written(const struct http_reply *written, const struct http_reply
 }
 
 /* Describes the object as readers will see it. Our data must not be cached under the ETag of a later write, because an
- * append would then build on it and erase that write. */
+ * append would then build on it and erase that write. The write has succeeded even if the HEAD fails. */
 static struct err *look(struct backend_put *p, const struct http_reply *written, struct arena *a,
                         struct backend_object *ret)
 {
         AUTO_REPLY struct http_reply *r = NULL;
         const struct ais_call c = call_of(p, "HEAD");
-        struct err *e = open_object(&c, a, ret, &r);
-        if (e == NULL ? ret->size == p->source->size && is_written(written, r)
-                      : e->code != ERR_NOT_FOUND)
-                return e;
-        err_free(e);
+        AUTO_ERR struct err *e = open_object(&c, a, ret, &r);
+        if (e == NULL && ret->size == p->source->size && is_written(written, r))
+                return NULL;
         ret->size = p->source->size;
-        return describe(written, a, ret);
+        return describe(written, p->about->custom, a, ret);
 }
 
 /* Only an edit creates a folder marker. A write without a condition leaves an existing marker as it is. */

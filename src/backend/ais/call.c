@@ -47,7 +47,9 @@ static struct err *refused(const struct ais_call *c, struct http_reply *r, int s
                 return err_static(ERR_NOT_FOUND);
         if (status == 404)
                 return err_new(ERR_REMOTE_BUCKET_NOT_FOUND, "remote bucket \"%s\" does not exist", name);
-        return err_new(code, "%s: the remote cluster responded with %d " STR_FMT, name, status, STR_ARG(message));
+        e = err_new(status == 500 ? ERR_INTERNAL : code,
+                    "the remote cluster responded with %d " STR_FMT, status, STR_ARG(message));
+        return err_recode(e, code, "%s", name);
 }
 
 struct first {

@@ -90,7 +90,8 @@ static struct err *tag_of_parts(const struct backend_put *p, struct arena *a, st
 }
 
 /* An upload that is gone (e, taken) was completed when the object is what its parts make: the answer to the
- * try before was lost. */
+ * try before was lost. S3 also responds with 404 to If-Match if the object was deleted: e then stays NOT_FOUND, which
+ * put.c takes for a failed condition. So it does for any guard, because that write can be repeated. */
 static struct err *is_complete(struct backend_put *p, struct arena *a, struct backend_object *ret, struct err *e)
 {
         struct str tag;
@@ -101,7 +102,10 @@ static struct err *is_complete(struct backend_put *p, struct arena *a, struct ba
                 err_free(e);
                 return NULL;
         }
+        bool deleted = p->condition.wanted.kind == BACKEND_IF_SAME && err_code(e2) == ERR_NOT_FOUND;
         err_free(e2);
+        if (deleted || p->condition.wanted.guard)
+                return e;
         return err_recode(e, ERR_UNAVAILABLE, "the upload is gone");
 }
 

@@ -98,8 +98,12 @@ struct err *cloud_refusal(const struct cloud_call *c, enum err_code why, const c
         struct str line = str_trim(str_cut(&message, '\n'));
         if (line.n == 0 && why == ERR_FORBIDDEN)
                 line = STR("check this node's cloud credentials and their permissions");
-        struct err *e = err_new(why, "%s responded with %d%s" STR_FMT "%s" STR_FMT, who, status, code.n > 0 ? " " : "", STR_ARG(code),
-                                line.n > 0 ? ": " : "", STR_ARG(line));
+        struct err *e = err_new(status == 500 ? ERR_INTERNAL : why,
+                                "%s responded with %d%s" STR_FMT "%s" STR_FMT, who, status,
+                                code.n > 0 ? " " : "", STR_ARG(code), line.n > 0 ? ": " : "",
+                                STR_ARG(line));
+        if (status == 500)
+                e = err_recode(e, why, "the request failed");
         /* Errors about an object get its name from the caller. */
         return c->key.p == NULL && c->bucket->bck.name[0] != '\0' ? err_wrap(e, "%s", bck_text(&c->bucket->bck, name)) : e;
 }
@@ -170,11 +174,16 @@ struct err *cloud_part_tag(const struct http_reply *r, struct str *ret)
 
 /* ---- retries ---- */
 
-static bool timed_out(const struct err *e)
+static bool has_cause(const struct err *e, enum err_code code)
 {
-        while (e != NULL && e->code != ERR_TIMEOUT)
+        while (e != NULL && e->code != code)
                 e = e->cause;
         return e != NULL;
+}
+
+bool cloud_failed_internally(const struct err *e)
+{
+        return err_code(e) == ERR_UNAVAILABLE && has_cause(e, ERR_INTERNAL);
 }
 
 static struct err *try_once(const struct cloud_call *c, cloud_once_fn *once, void *arg, struct arena *a, struct cloud_again *ret_again,
@@ -193,7 +202,8 @@ static struct err *try_once(const struct cloud_call *c, cloud_once_fn *once, voi
                 if (e != NULL && c->ret_unanswered != NULL)
                         *c->ret_unanswered = true;
         }
-        *ret_again = (struct cloud_again){ .again = err_code(e) == ERR_UNAVAILABLE, .silent = timed_out(e) };
+        *ret_again = (struct cloud_again){ .again = err_code(e) == ERR_UNAVAILABLE,
+                                           .silent = has_cause(e, ERR_TIMEOUT) };
         return e;
 }
 

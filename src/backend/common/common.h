@@ -168,6 +168,7 @@ struct backend_ops {
         backend_part_fn *part;     /* null: start and complete send the data themselves */
         backend_end_fn *complete;
         backend_step_fn *abort;
+        bool condition_at_start; /* an upload gets its condition in start, not in complete */
 };
 /* Those of where a bucket lives. */
 const struct backend_ops *backend__ops_of(const struct bck *b);
@@ -179,6 +180,10 @@ MUST_CHECK struct err *backend__admit_condition(struct backends *be, const struc
                                                 struct str name, struct cloud_condition *x);
 /* Compares the condition with the object as it is now. PRECONDITION. */
 MUST_CHECK struct err *backend__check_condition(struct backends *be, const struct bucket *b, struct str name, const struct cloud_condition *x);
+/* Reads a guard from the cloud. It is IF_ANY if the node cannot read the object. Its strings are in a. */
+MUST_CHECK struct err *backend__read_guard(struct backends *be, const struct bucket *b,
+                                           struct str name, struct arena *a,
+                                           struct backend_condition *ret);
 /* Whether to repeat a change, because the store has refused only the form of its condition. It can replace *e. True at most three times. */
 bool backend__adapt_condition(struct backends *be, const struct bucket *b, struct str name, struct cloud_condition *x, struct err **e);
 
@@ -253,6 +258,8 @@ MUST_CHECK struct err *cloud_part_tag(const struct http_reply *r, struct str *re
 /* A bucket or an object is not there: which, says the code that came with it, or else the bucket. */
 MUST_CHECK struct err *cloud_absent(const struct cloud_call *c, backend_bucket_head_fn *head, struct str code,
                                     struct arena *a);
+/* Whether the last response to a request was 500. Such an error is UNAVAILABLE, and its cause is INTERNAL. */
+bool cloud_failed_internally(const struct err *e);
 /* The error for a response of the service `who`, with its own code and the first line of its message; both may be empty. */
 MUST_CHECK struct err *cloud_refusal(const struct cloud_call *c, enum err_code why, const char *who, int status, struct str code, struct str message);
 /* The code of an error for a status that no cloud means otherwise; NOT_FOUND for 404. */

@@ -14,4 +14,5 @@ const struct backend_ops backend__gcp = {
         .start = gcp_start,
         .complete = gcp_complete,
         .abort = gcp_abort,
+        .condition_at_start = true,
 };
