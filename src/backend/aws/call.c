@@ -344,7 +344,7 @@ struct err *backend_s3_call(struct backends *be, const struct bucket *b, const s
                                       .accept_gzip = rq->accept_gzip,
                                       .account = b->bck.name[0] == '\0' };
         struct str digest = rq->source != NULL ? STR("UNSIGNED-PAYLOAD") : STR_NONE;
-        struct cloud_again unused;
+        struct cloud_again unused = { .again = false };
         bool changed;
         if (!aws_knows(be->aws)) /* the files may have been created since the start */
                 TRY(aws_renew(be->aws, &be->o, NULL, &changed));
