@@ -914,3 +914,95 @@ def test_a_restored_denial_cannot_change_its_provider(alone, issuer, other, tmp_
         add(site, "corp", other)
         add(site, "acme", issuer)
         assert "restriction of corp:leo" in site.orlop("restore", tmp_path / "saved", check=False).stderr
+
+
+def test_a_denial_spares_people_who_share_a_word_with_it(alone, issuer):
+    alone.bucket("data", "o")
+    add(alone, "corp", issuer)
+    alone.orlop("role", "add", "readers", "--bucket", "data=ro", "--group", "corp:ml")
+    put_policy(alone, denial("corp:max", "acme:orlop"))
+    people = id_token(issuer, "max"), id_token(issuer, "ida", oid="max"), id_token(issuer, "mm", given_name="Max", family_name="Max")
+    assert [status(alone, bearer) for bearer in people] == [403, 403, 200]
+
+
+def test_a_pattern_for_one_issuer_cannot_restrict_everybody(alone, issuer, other):
+    def restrict(*patterns):
+        put_policy(alone, {**unless_called(*patterns), "Principal": "*"})
+
+    alone.bucket("data", "o")
+    add(alone, "corp", issuer)
+    add(alone, "guest-1", other)
+    alone.orlop("role", "add", "readers", "--bucket", "data=ro", "--group", "guest-1:ml", "--group", "corp:ml")
+    restrict("guest-1:*", "system:*")
+    assert leo_and_mia(alone, issuer) + leo_and_mia(alone, other) == [200, 200, 403, 403]
+    for patterns in ["geust:*"], ["guest-*:*", "corp:x"]:
+        with pytest.raises(ClientError, match="MalformedPolicy.*no issuer is called g"):
+            restrict(*patterns)
+    said = alone.orlop("role", "add", "limits", "--policy", alone.file(policy(unless_called("geust:*"))), check=False).stderr
+    assert "no issuer is called geust" in said, said
+    restrict("guest-1:*", "next:*")  # before the issuer gets that name
+
+
+@pytest.mark.parametrize("how", RESTRICTIONS)
+def test_a_configured_issuer_that_returns_with_a_name_lifts_no_denial(alone, issuer, other, how):
+    """Nobody has signed in before."""
+    alone.bucket("data", "o")
+    allow_issuers(alone, issuer.cert, issuer)
+    alone.orlop("role", "add", "readers", "--bucket", "data=ro", "--group", "corp:ml", "--group", "main:ml")
+    restrict_leo(alone, how, "leo", "temps", "corp:ml")
+    allow_issuers(alone, issuer.cert)
+    add(alone, "main", other)
+    add(alone, "corp", issuer)
+    assert leo_and_mia(alone, issuer) == [403, 200]
+
+
+def test_a_restored_group_keeps_its_denial(alone, issuer, other, tmp_path):
+    with Node() as node:
+        first = Site(node.port, folder=tmp_path).close()
+        allow_issuers(first, issuer.cert, issuer)
+        restrict_leo(first, "group", None, "temps")
+        first.orlop("backup", "--all", "--secrets", tmp_path / "saved")
+    alone.bucket("data", "o")
+    alone.orlop("restore", tmp_path / "saved", "--state", check=False)
+    add(alone, "main", other)
+    add(alone, "corp", issuer)
+    alone.orlop("role", "add", "readers", "--bucket", "data=ro", "--group", "corp:ml")
+    assert leo_and_mia(alone, issuer) == [403, 200]
+
+
+def test_an_upgrade_reserves_the_names_in_older_acls(issuer, other, tmp_path):
+    def reads_as_ann(provider):
+        return site.ask(id_token(provider, "ann", sub="ann"), "GET", "/s3/data/o")[0] == 200
+
+    with Node(args=["--feature-level", 7]) as node:
+        site = Site(node.port, folder=tmp_path).close()
+        site.bucket("data", "o")
+        allow_issuers(site, issuer.cert, issuer)
+        own_key(site, id_token(issuer, "ann", sub="ann"))
+        site.owner.put_object_acl(Bucket="data", Key="o", GrantRead='id="ann"')
+        node.stop()
+        node.args = []
+        node.start()
+        site.orlop("cluster", "upgrade", "finish")
+        assert reads_as_ann(issuer)
+        site.user("bob")
+        assert "orlop user release" in site.orlop("user", "add", "ann", check=False).stderr
+        allow_issuers(site, issuer.cert, other)
+        site.orlop("cluster", "upgrade", "finish")
+        assert not reads_as_ann(other)
+        said = add(site, "corp", issuer).stderr
+        assert "before feature level 8" in said and "corp:" in said, said
+        site.orlop("user", "release", "*")
+        assert reads_as_ann(other) and add(site, "partner", other).stderr == ""
+
+
+def test_the_only_administrators_cannot_remove_their_issuer(issuer, tmp_path):
+    with Node() as node:
+        site = Site(node.port, folder=tmp_path)
+        add(site, "corp", issuer, "--admin-group", "ml")
+        site.root = login(site, id_token(issuer, "ada"))
+        site.orlop("config", "set", "auth.client_auth_required=true")
+        site.user("ann")
+        assert "only administrators" in site.orlop("issuer", "rm", "corp", check=False).stderr
+        site.user("root", "--admin")
+        site.orlop("issuer", "rm", "corp")

@@ -7,6 +7,7 @@
 #include "api/request/request.h"
 #include "api/request/tokens.h"
 #include "base/log.h"
+#include "flow/site/holders.h"
 
 struct err *api__common_what(struct api_req *r, struct str what, bool *ret_done)
 {
@@ -104,6 +105,8 @@ static struct err *edit(struct api_req *r, enum config_scope scope, struct err *
         TRY(api_param_bool(r, "transient", &transient));
         if (scope == CONFIG_SCOPE_NODE && r->snap->member_count > 1 && !transient)
                 return cluster_config_edit_own(r->node->cluster, apply, &ch);
+        if (scope != CONFIG_SCOPE_NODE)
+                TRY(flow_holders_note_listed(r->node->cluster));
         return cluster_config_edit(r->node->cluster, apply, &ch, transient);
 }
 

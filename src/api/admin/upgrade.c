@@ -7,6 +7,7 @@
 #include "api/admin/admin.h"
 #include "api/request/ask.h"
 #include "api/request/reply.h"
+#include "flow/site/holders.h"
 
 struct err *api__upgrade_get(struct api_req *r)
 {
@@ -46,7 +47,9 @@ struct err *api__upgrade_finish(struct api_req *r)
         TRY(api__relay_primary(r, &relayed));
         if (relayed)
                 return NULL;
-        struct err *e = cluster_upgrade_finish(c);
+        AUTO_JSON json_t *reserved = NULL;
+        TRY(flow_holders_at_upgrade(c, &reserved));
+        struct err *e = cluster_upgrade_finish(c, reserved);
         if (e != NULL)
                 return e->code == ERR_NOT_PRIMARY ? api__relay_again(r, e) : e;
         api__buckets_spread(r);

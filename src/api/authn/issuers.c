@@ -7,6 +7,7 @@
 #include "api/request/tokens.h"
 #include "api/users/disabled.h"
 #include "api/users/external.h"
+#include "api/users/rights.h"
 #include "cluster/document.h"
 #include "flow/site/denials.h"
 #include "flow/site/holders.h"
@@ -92,6 +93,39 @@ static struct err *check_distinct(struct cluster *c, struct str name, const json
         return NULL;
 }
 
+/* An issuer that was removed before feature level 8 has left no record. */
+static struct err *may_inherit(struct cluster *c, struct str name, bool *ret)
+{
+        AUTO_JSON json_t *earlier = NULL, *holder = NULL;
+        TRY(flow_holder_get(c, HELD_EARLIER, STR(""), &earlier));
+        TRY(flow_holder_get(c, HELD_ISSUER, name, &holder));
+        *ret = earlier != NULL && holder == NULL;
+        return NULL;
+}
+
+static struct err *reply_added(struct api_req *r, bool lost_default, bool inherits)
+{
+        AUTO_BUF struct buf b = BUF_INIT;
+        if (lost_default)
+                buf_printf(&b, "the issuer is not the default, because the groups without a prefix "
+                               "are reserved for another provider: write its groups as "
+                               "ISSUER:GROUP, or remove it, run `orlop user release '*'` and add "
+                               "it again");
+        if (inherits)
+                buf_printf(&b,
+                           "%sissuers that were removed before feature level 8 are unknown. If "
+                           "another provider had this name, its ACLs for " STR_FMT ":* now admit "
+                           "this provider's people: remove the issuer, and choose another name. "
+                           "If this provider was in auth.oidc.allowed_iss, add its new prefix to "
+                           "the groups of the roles that restrict its people",
+                           lost_default ? "; " : "", STR_ARG(r->items[2]));
+        TRY(buf_err(&b));
+        if (b.n > 0)
+                return authn_reply(r, json_pack("{s:s%}", "warning", buf_str(&b).p, b.n));
+        api_reply_empty(r, 200);
+        return NULL;
+}
+
 struct err *authn_issuer_add(struct api_req *r)
 {
         AUTO_JSON json_t *all = NULL,
@@ -101,7 +135,7 @@ struct err *authn_issuer_add(struct api_req *r)
         bool exists;
         TRY(policies_need_level_7(r, "named issuers"));
         TRY(authn_check_name("issuer", name));
-        if (str_eq(name, STR("system")) || str_eq(name, STR("https")) || str_eq(name, STR("arn")))
+        if (external_is_never_issuer(name))
                 return err_new(ERR_INVALID, "the name " STR_FMT " is reserved", STR_ARG(name));
         TRY(users_has(c, USERS_ISSUER, name, &exists));
         if (exists)
@@ -115,7 +149,8 @@ struct err *authn_issuer_add(struct api_req *r)
                 return err_new(ERR_INVALID, "a cluster has at most %u issuers", ISSUERS_MAX);
         bool first = json_array_size(all) == 0 || (json_object_get(same, "name") == NULL &&
                                                    json_is_true(json_object_get(same, "default")));
-        bool reserved;
+        bool reserved, inherits = false;
+        TRY(may_inherit(c, name, &inherits));
         TRY(flow_holder_excludes(c, HELD_GROUPS, STR(""), doc, &reserved));
         json_object_set_new(doc, "default", json_boolean(first && !reserved));
         if (r->snap->feature_level >= FEATURE_LEVEL_8)
@@ -125,15 +160,7 @@ struct err *authn_issuer_add(struct api_req *r)
         if (!users_any(c, USERS_KEY)) /* auth.client_auth_required needs one */
                 TRY(authn_make_key(r->api->token_keys, c));
         TRY(users_swap(c, USERS_ISSUER, name, NULL, doc));
-        if (first && reserved)
-                return authn_reply(r, json_pack("{s:s}", "warning",
-                                                "the issuer is not the default, because the groups "
-                                                "without a prefix are reserved for another "
-                                                "provider: write its groups as ISSUER:GROUP, or "
-                                                "remove it, run `orlop user release '*'` and add "
-                                                "it again"));
-        api_reply_empty(r, 200);
-        return NULL;
+        return reply_added(r, first && reserved, inherits);
 }
 
 static struct err *find(struct api_req *r, json_t **ret)
@@ -201,6 +228,19 @@ static struct err *release_groups(struct cluster *c, struct str issuer_name, jso
         return NULL;
 }
 
+static struct err *has_local_admin(struct cluster *c, bool *ret)
+{
+        AUTO_JSON json_t *users = NULL, *disabled = NULL;
+        const char *name;
+        json_t *user;
+        TRY(users_all(c, USERS_USER, &users));
+        TRY(users_all(c, USERS_DISABLED, &disabled));
+        *ret = false;
+        json_object_foreach (users, name, user)
+                *ret = *ret || (users_is_admin(user) && json_object_get(disabled, name) == NULL);
+        return NULL;
+}
+
 struct err *authn_issuer_remove(struct api_req *r)
 {
         AUTO_JSON json_t *old = NULL;
@@ -215,8 +255,9 @@ struct err *authn_issuer_remove(struct api_req *r)
                 return err_new(ERR_INVALID,
                                "auth.oidc.allowed_iss would still admit %s: remove it there first",
                                url.p);
-        if (!users_any(c, USERS_USER) &&
-            json_string_length(json_object_get(old, "admin_group")) > 0 &&
+        bool has_admin = false;
+        TRY(has_local_admin(c, &has_admin));
+        if (!has_admin && json_string_length(json_object_get(old, "admin_group")) > 0 &&
             strcmp(api__tokens_source(r->api->tokens, r->snap), "configuration") == 0)
                 return err_new(ERR_FORBIDDEN, "this issuer may have the only administrators: first "
                                               "run `orlop user add NAME --admin`");

@@ -93,6 +93,12 @@ const json_t *external_issuer_of(const json_t *issuers, const json_t *descriptio
         return external_issuer(issuers, url);
 }
 
+bool external_is_never_issuer(struct str name)
+{
+        return str_eq(name, STR("system")) || str_eq(name, STR("https")) ||
+               str_eq(name, STR("arn"));
+}
+
 bool external_is_qualified(const json_t *issuers, struct str name)
 {
         for (size_t i = 0; i < json_array_size(issuers); i++)

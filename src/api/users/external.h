@@ -22,6 +22,8 @@ const json_t *external_issuer(const json_t *issuers, struct str url);
 const json_t *external_issuer_of(const json_t *issuers, const json_t *description);
 /* Whether the name of a user or group starts with an issuer's prefix. */
 bool external_is_qualified(const json_t *issuers, struct str name);
+/* Whether no issuer can have this name, because other names start with it and a colon. */
+bool external_is_never_issuer(struct str name);
 
 /* The issuer whose person would have this ID now, or null. Borrowed from `issuers`. */
 MUST_CHECK struct err *external_issuer_of_id(struct cluster *c, const json_t *issuers,

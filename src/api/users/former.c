@@ -21,6 +21,7 @@ struct person {
         const json_t *issuers, *issuer;
         json_t *token;
         struct str id;
+        bool was_plain; /* their named issuer's provider has had names without a prefix */
         json_t *claims;
         json_t *roles;               /* keys: the roles that only a former group has */
         const struct bucket *bucket; /* whose policy is being read; null: a role's */
@@ -50,7 +51,18 @@ static bool has_value(json_t *claim, struct str name)
         return json_is_string(claim) && str_eq_nocase(json_str(claim), name);
 }
 
-/* Any claim may have been the issuer's name claim. */
+/* Whether many people have the same value, so that the claim cannot have given an ID. */
+static bool is_shared(const struct person *p, const char *claim)
+{
+        static const char *const shared[] = { "iss",        "aud",         "typ",
+                                              "given_name", "middle_name", "family_name" };
+        for (size_t i = 0; i < ARRAY_LEN(shared); i++)
+                if (strcmp(claim, shared[i]) == 0)
+                        return strcmp(claim, flow_issuer_name_claim(p->issuer)) != 0;
+        return false;
+}
+
+/* Any other claim may have been the issuer's name claim. */
 static bool fits(const struct person *p, struct str name)
 {
         static const char *const usual[] = { "sub", "preferred_username", "upn", "email" };
@@ -58,7 +70,12 @@ static bool fits(const struct person *p, struct str name)
                 if (json_object_get(p->token, usual[i]) != NULL &&
                     str_glob(name, site_text(p->token, usual[i])))
                         return true;
-        return name.n > 0 && has_value(p->token, name);
+        const char *claim;
+        json_t *value;
+        json_object_foreach (p->token, claim, value)
+                if (name.n > 0 && has_value(value, name) && !is_shared(p, claim))
+                        return true;
+        return false;
 }
 
 enum seen { SEEN_NOBODY, SEEN_OTHER, SEEN_PERSON };
@@ -94,7 +111,7 @@ static struct err *means_plain(const struct person *p, struct str name, bool *re
         TRY(users_has(p->cluster, USERS_USER, subject, &user));
         TRY(users_has(p->cluster, USERS_REMOVED, subject, &removed));
         *ret = !is_named(p) || seen == SEEN_PERSON ||
-               (seen == SEEN_NOBODY && !user && !removed && !is_pattern(name));
+               (seen == SEEN_NOBODY && !user && !removed && (!is_pattern(name) || p->was_plain));
         return NULL;
 }
 
@@ -123,7 +140,7 @@ static struct err *means_prefixed(const struct person *p, struct str name, bool 
         enum seen seen;
         bool foreign = external_is_qualified(p->issuers, name);
         *ret = false;
-        if (!fits(p, rest))
+        if (external_is_never_issuer(issuer) || !fits(p, rest))
                 return NULL;
         if (str_starts(name, site_text(p->issuer, "prefix"))) {
                 TRY(who_had(p, name, &seen));
@@ -261,9 +278,10 @@ static struct err *check_roles(struct person *p)
         json_t *role;
         enum seen seen;
         TRY(who_had(p, site_text(p->token, "sub"), &seen));
+        bool plain = !is_named(p) || p->was_plain || seen == SEEN_PERSON;
         TRY(users_all(p->cluster, USERS_ROLE, &all));
         json_object_foreach (all, p->role, role) {
-                struct str group = former_group(p, own, role, !is_named(p) || seen == SEEN_PERSON);
+                struct str group = former_group(p, own, role, plain);
                 if (group.n == 0 || users_has_role(has, str_of(p->role)))
                         continue;
                 if (json_object_set(p->roles, p->role, json_true()) != 0)
@@ -302,6 +320,17 @@ static struct err *add_bucket(json_t *index, struct str bid, struct str body)
                                                                          : NULL;
 }
 
+/* The provider has been in auth.oidc.allowed_iss, or a restore or replication has brought its groups without a prefix. */
+static struct err *find_was_plain(struct person *p)
+{
+        AUTO_JSON json_t *listed = NULL, *groups = NULL;
+        TRY(flow_holder_get(p->cluster, HELD_LISTED, site_text(p->issuer, "url"), &listed));
+        TRY(flow_holder_get(p->cluster, HELD_GROUPS, STR(""), &groups));
+        p->was_plain =
+                listed != NULL || (groups != NULL && !flow_holders_differ(groups, p->issuer));
+        return NULL;
+}
+
 struct err *former_add_denials(struct cluster *c, const json_t *description, json_t *claims)
 {
         static struct users_index buckets = { .prefix = BUCKET_CONFIG_DOC, .add = add_bucket };
@@ -317,6 +346,7 @@ struct err *former_add_denials(struct cluster *c, const json_t *description, jso
                             .id = site_text(description, "sub"),
                             .claims = claims,
                             .roles = roles };
+        TRY(find_was_plain(&p));
         TRY(check_roles(&p));
         TRY(users_index_get(c, &buckets, &policies));
         json_object_foreach (policies, bid, policy) {

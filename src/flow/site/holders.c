@@ -6,6 +6,7 @@
 #include "cluster/document.h"
 #include "flow/own/teams.h"
 #include "flow/site/issuers.h"
+#include "flow/site/names.h"
 
 #define HOLDER_DOC "authn/held:"
 #define NAME_BYTES_MAX 255 /* no user has a longer name */
@@ -153,6 +154,57 @@ struct err *flow_holder_excludes(struct cluster *c, const char *kind, struct str
         AUTO_RECORD struct record r;
         TRY(load(c, HOLDER_DOC, kind, name, &r));
         *ret = flow_holders_differ(json_object_get(r.doc, "holder"), who);
+        return NULL;
+}
+
+struct err *flow_holder_get(struct cluster *c, const char *kind, struct str name, json_t **ret)
+{
+        AUTO_RECORD struct record r;
+        TRY(load(c, HOLDER_DOC, kind, name, &r));
+        *ret = json_incref(json_object_get(r.doc, "holder"));
+        return NULL;
+}
+
+/* ---- the issuers of the configuration ---- */
+
+struct err *flow_holders_note_listed(struct cluster *c)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
+        AUTO_JSON json_t *urls = NULL;
+        struct str list = str_of(config_str_at(s->config, CONFIG_O_AUTH_OIDC_ALLOWED_ISS));
+        json_t *url;
+        size_t i;
+        if (list.n > 0)
+                TRY(json_parse(list, SIZE_MAX, &urls));
+        json_array_foreach (urls, i, url) {
+                AUTO_JSON json_t *holder = json_pack("{s:O}", "url", url);
+                if (holder == NULL)
+                        return err_static(ERR_NO_MEMORY);
+                TRY(flow_holder_put(c, HELD_LISTED, json_str(url), holder, STR_NONE));
+        }
+        return NULL;
+}
+
+static struct err *add_record(json_t *docs, const char *key, json_t *holder)
+{
+        AUTO_JSON json_t *doc = json_pack("{s:O}", "holder", holder);
+        AUTO_FREE char *text = json_dumps(doc, JSON_COMPACT);
+        return json_object_set_new(docs, key, json_string(text)) == 0 ? NULL
+                                                                      : err_static(ERR_NO_MEMORY);
+}
+
+/* An older ACL may name any person who has no prefix. */
+struct err *flow_holders_at_upgrade(struct cluster *c, json_t **ret)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
+        AUTO_JSON json_t *docs = json_object(), *names = NULL;
+        if (s->feature_level < FEATURE_LEVEL_8) {
+                TRY(flow_names_of(c, true, &names));
+                TRY(add_record(docs, HOLDER_DOC HELD_EARLIER, json_true()));
+        }
+        if (json_object_get(names, "plain") != NULL)
+                TRY(add_record(docs, HOLDER_DOC HELD_USERS, json_object_get(names, "plain")));
+        *ret = json_incref(docs);
         return NULL;
 }
 

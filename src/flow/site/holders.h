@@ -14,6 +14,9 @@
 #define HELD_ISSUER "issuer:" /* before an issuer's name */
 #define HELD_USERS "users"    /* all users without a prefix */
 #define HELD_GROUPS "groups"  /* all groups without a prefix */
+/* These two records reserve nothing. */
+#define HELD_LISTED "listed:"  /* before a URL that has been in auth.oidc.allowed_iss */
+#define HELD_EARLIER "earlier" /* the cluster has given rights before feature level 8 */
 
 /* Whether both are known, and are not the same holder. */
 bool flow_holders_differ(const json_t *a, const json_t *b);
@@ -30,13 +33,20 @@ MUST_CHECK struct err *flow_holder_is_fixed(struct cluster *c, struct str user, 
 /* Whether the name is reserved for somebody other than `who`. */
 MUST_CHECK struct err *flow_holder_excludes(struct cluster *c, const char *kind, struct str name,
                                             const json_t *who, bool *ret);
+/* The holder of a name, or null. The caller json_decref()s. */
+MUST_CHECK struct err *flow_holder_get(struct cluster *c, const char *kind, struct str name,
+                                       json_t **ret);
+/* Before the configuration changes: records each URL of auth.oidc.allowed_iss. */
+MUST_CHECK struct err *flow_holders_note_listed(struct cluster *c);
+/* The records that appear when the feature level rises to 8, for cluster_upgrade_finish(). The caller json_decref()s. */
+MUST_CHECK struct err *flow_holders_at_upgrade(struct cluster *c, json_t **ret);
 /* EXISTS: a new local user, or a first access key, of this name would get a person's rights. */
 MUST_CHECK struct err *flow_holders_check_user(struct cluster *c, struct str name);
 /* EXISTS: the people of this new issuer would get the rights of others. */
 MUST_CHECK struct err *flow_holders_check_issuer(struct cluster *c, struct str name,
                                                  const json_t *issuer);
-/* Deletes the records of "NAME", of "ISSUER:", of a provider's URL, or of "*" for HELD_USERS and
- * HELD_GROUPS. NOT_FOUND: there are none. */
+/* Deletes the records of "NAME", of "ISSUER:", of a provider's URL, or of "*" for HELD_USERS,
+ * HELD_GROUPS and HELD_EARLIER. NOT_FOUND: there are none. */
 MUST_CHECK struct err *flow_holders_release(struct cluster *c, struct str what);
 
 #endif
