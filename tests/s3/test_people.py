@@ -935,12 +935,40 @@ def test_a_pattern_for_one_issuer_cannot_restrict_everybody(alone, issuer, other
     alone.orlop("role", "add", "readers", "--bucket", "data=ro", "--group", "guest-1:ml", "--group", "corp:ml")
     restrict("guest-1:*", "system:*")
     assert leo_and_mia(alone, issuer) + leo_and_mia(alone, other) == [200, 200, 403, 403]
-    for patterns in ["geust:*"], ["guest-*:*", "corp:x"]:
-        with pytest.raises(ClientError, match="MalformedPolicy.*no issuer is called g"):
-            restrict(*patterns)
-    said = alone.orlop("role", "add", "limits", "--policy", alone.file(policy(unless_called("geust:*"))), check=False).stderr
-    assert "no issuer is called geust" in said, said
-    restrict("guest-1:*", "next:*")  # before the issuer gets that name
+    restrict("guest-*:*", "repo:*")
+    assert leo_and_mia(alone, issuer) + leo_and_mia(alone, other) == [200, 200, 403, 403]
+    alone.orlop("issuer", "rm", "guest-1")
+    alone.orlop("role", "add", "visitors", "--bucket", "data=ro", "--group", f"{other.url}#ml")
+    allow_issuers(alone, other.cert, other)
+    assert leo_and_mia(alone, issuer) + leo_and_mia(alone, other) == [200, 200, 403, 403]
+
+
+def test_a_pattern_for_subjects_restricts_only_those(alone, issuer):
+    alone.bucket("data", "o")
+    allow_issuers(alone, issuer.cert, issuer)
+    alone.orlop("role", "add", "readers", "--bucket", "data=ro", "--group", "ml")
+    put_policy(alone, {**unless_called("repo:*"), "Principal": "*"})
+    assert [status(alone, id_token(issuer, "ci", sub=sub)) for sub in ("repo:acme/web", "leo")] == [403, 200]
+
+
+@pytest.mark.parametrize("where", ["bucket", "role"])
+def test_a_restored_pattern_restricts_only_its_provider(alone, issuer, other, tmp_path, where):
+    with Node() as node:
+        first = Site(node.port, folder=tmp_path).close()
+        add(first, "guest", other)
+        first.bucket("data", "o")
+        if where == "bucket":
+            put_policy(first, {**unless_called("guest:*"), "Principal": "*"})
+        else:
+            first.orlop("role", "add", "limits", "--policy", first.file(policy(unless_called("guest:*"))),
+                        "--group", f"{other.url}#ml", "--group", f"{issuer.url}#ml")
+        first.orlop("issuer", "rm", "guest")
+        first.orlop("backup", "--all", "--secrets", tmp_path / "saved")
+    add(alone, "corp", issuer)
+    add(alone, "visitors", other)
+    alone.orlop("restore", tmp_path / "saved", "--state", check=False)
+    alone.orlop("role", "add", "readers", "--bucket", "data=ro", "--group", "corp:ml", "--group", "visitors:ml")
+    assert leo_and_mia(alone, issuer) + leo_and_mia(alone, other) == [200, 200, 403, 403]
 
 
 @pytest.mark.parametrize("how", RESTRICTIONS)

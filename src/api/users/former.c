@@ -150,6 +150,9 @@ static struct err *means_prefixed(const struct person *p, struct str name, bool 
         if (!foreign)
                 TRY(flow_holder_excludes(p->cluster, HELD_ISSUER, issuer, p->issuer, &foreign));
         *ret = !foreign;
+        /* Everybody fits "NAME:*", and NAME need not be an issuer: GitHub's subjects start with "repo:". */
+        if (*ret && str_glob(rest, STR("")))
+                TRY(flow_holder_had_issuer_name(p->cluster, issuer, p->issuer, ret));
         return p->bucket != NULL ? follow_source(p, name, ret) : NULL;
 }
 

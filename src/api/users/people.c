@@ -5,7 +5,6 @@
 #include "cluster/document.h"
 #include "flow/own/teams.h"
 #include "flow/site/denials.h"
-#include "flow/site/holders.h"
 #include "flow/site/issuers.h"
 #include "flow/site/names.h"
 #include "os/clock.h"
@@ -256,27 +255,6 @@ bool people_claims_have_login(const json_t *claims, struct str name)
         return false;
 }
 
-/* "NAME:*" may be a former name of any issuer (former.h), so an unknown NAME would restrict everybody. Beside another name, it
- * prepares an issuer's renaming. */
-static struct err *check_issuer_is_known(struct cluster *c, const struct policy_name *n)
-{
-        AUTO_JSON json_t *holder = NULL;
-        struct str rest = n->name, issuer = str_cut(&rest, ':');
-        bool exists, pattern = str_find(issuer, '*') >= 0 || str_find(issuer, '?') >= 0;
-        if (!n->restricts || !str_eq(rest, STR("*")) || str_eq(issuer, STR("*")) ||
-            external_is_never_issuer(issuer) || (json_array_size(n->list) > 1 && !pattern))
-                return NULL;
-        TRY(users_has(c, USERS_ISSUER, issuer, &exists));
-        TRY(flow_holder_get(c, HELD_ISSUER, issuer, &holder));
-        if (exists || holder != NULL || !users_any(c, USERS_ISSUER))
-                return NULL;
-        return err_new(ERR_INVALID,
-                       STR_FMT " would restrict the people of every issuer, because no issuer is "
-                               "called " STR_FMT ": write each issuer's exact name, or add that "
-                               "issuer first",
-                       STR_ARG(n->name), STR_ARG(issuer));
-}
-
 static struct err *check_is_id(void *cluster, const struct policy_name *n)
 {
         AUTO_ARENA struct arena a;
@@ -284,7 +262,6 @@ static struct err *check_is_id(void *cluster, const struct policy_name *n)
         arena_init(&a, 0, 0);
         if (id.n == 0)
                 return NULL;
-        TRY(check_issuer_is_known(cluster, n));
         TRY(people_resolve(cluster, &a, &id));
         return str_eq(id, n->name) ? NULL
                                    : err_new(ERR_INVALID,

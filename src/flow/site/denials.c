@@ -231,15 +231,21 @@ struct err *flow_denials_release_groups(struct cluster *c, json_t *ended, const 
         return NULL;
 }
 
+/* Whether a name or pattern in a policy restricts people of the issuer with this name. */
+static bool restricts_issuer(const struct policy_name *n, struct str issuer)
+{
+        struct str name = flow_denials_without_path(n->name);
+        return n->restricts && str_find(name, ':') >= 0 && str_glob(str_cut(&name, ':'), issuer);
+}
+
 /* The removal takes the issuer's groups out of the roles. */
 static struct err *hold(void *arg, const struct policy_name *n)
 {
         const struct search *s = arg;
-        if (!n->restricts || s->groups ||
-            !str_starts(flow_denials_without_path(n->name), s->prefix))
+        const struct str issuer = { s->prefix.p, s->prefix.n - 1 };
+        if (s->groups || !restricts_issuer(n, issuer))
                 return NULL;
-        return flow_holder_put(s->cluster, HELD_ISSUER,
-                               (struct str){ s->prefix.p, s->prefix.n - 1 },
+        return flow_holder_put(s->cluster, HELD_ISSUER, issuer,
                                flow_names_provider(s->names, s->prefix), STR_NONE);
 }
 
@@ -255,7 +261,43 @@ struct err *flow_denials_hold_issuer(struct cluster *c, struct str name, const j
                                STR_NONE);
 }
 
-/* ---- restoring a policy ---- */
+/* ---- restoring or replicating a policy ---- */
+
+struct arrival {
+        struct cluster *cluster;
+        json_t *theirs;
+        struct str from;
+};
+
+/* providers: {prefix and an issuer's name: provider}, among other members. */
+static struct err *hold_matching(const struct arrival *a, const struct policy_name *n,
+                                 json_t *providers, struct str prefix)
+{
+        const char *key;
+        json_t *provider;
+        json_object_foreach (providers, key, provider)
+                if (str_starts(str_of(key), prefix) && restricts_issuer(n, str_of(key + prefix.n)))
+                        TRY(flow_holder_put(a->cluster, HELD_ISSUER, str_of(key + prefix.n),
+                                            provider, a->from));
+        return NULL;
+}
+
+static struct err *hold_arriving(void *arg, const struct policy_name *n)
+{
+        const struct arrival *a = arg;
+        TRY(hold_matching(a, n, json_object_get(a->theirs, "issuers"), STR(ISSUER_DOC)));
+        return hold_matching(a, n, json_object_get(a->theirs, "held"), STR(HELD_ISSUER));
+}
+
+struct err *flow_denials_hold(struct cluster *c, json_t *theirs, struct str from, const json_t *doc)
+{
+        AUTO_JSON json_t *parsed = NULL;
+        const json_t *policy = json_object_get(doc, "policy"); /* a bucket's is text */
+        if (json_string_length(policy) > 0)
+                err_free(json_parse(json_str(policy), SIZE_MAX, &parsed));
+        return flow_policy_each_name(parsed != NULL ? parsed : policy, hold_arriving,
+                                     &(struct arrival){ c, theirs, from });
+}
 
 struct restored {
         const json_t *own, *saved;

@@ -27,6 +27,9 @@ MUST_CHECK struct err *flow_denials_release_groups(struct cluster *c, json_t *en
  * from before feature level 8 may name one. */
 MUST_CHECK struct err *flow_denials_hold_issuer(struct cluster *c, struct str name,
                                                 const json_t *issuer);
+/* Reserves the names of the issuers whose people an arriving setting or account restricts. Arguments as for flow_names_hold(). */
+MUST_CHECK struct err *flow_denials_hold(struct cluster *c, json_t *theirs, struct str from,
+                                         const json_t *doc);
 /* EXISTS: a saved policy restricts a name that means another provider here. `own` and `saved` are as flow_names_of() gives them. */
 MUST_CHECK struct err *flow_denials_check_restored(const json_t *own, const json_t *saved,
                                                    struct str policy);

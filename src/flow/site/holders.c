@@ -165,6 +165,21 @@ struct err *flow_holder_get(struct cluster *c, const char *kind, struct str name
         return NULL;
 }
 
+struct err *flow_holder_had_issuer_name(struct cluster *c, struct str pattern, const json_t *issuer,
+                                        bool *ret)
+{
+        AUTO_JSON json_t *all = json_object();
+        const char *key;
+        json_t *holder;
+        TRY(cluster_doc_each(c, STR(HOLDER_DOC HELD_ISSUER), collect,
+                             &(struct collecting){ all, STR_NONE }));
+        *ret = false;
+        json_object_foreach (all, key, holder)
+                *ret = *ret || (str_glob(pattern, str_of(key + strlen(HELD_ISSUER))) &&
+                                !flow_holders_differ(holder, issuer));
+        return NULL;
+}
+
 /* ---- the issuers of the configuration ---- */
 
 struct err *flow_holders_note_listed(struct cluster *c)

@@ -33,6 +33,9 @@ MUST_CHECK struct err *flow_holder_is_fixed(struct cluster *c, struct str user, 
 /* Whether the name is reserved for somebody other than `who`. */
 MUST_CHECK struct err *flow_holder_excludes(struct cluster *c, const char *kind, struct str name,
                                             const json_t *who, bool *ret);
+/* Whether an issuer's name that matches the pattern is reserved for this provider. */
+MUST_CHECK struct err *flow_holder_had_issuer_name(struct cluster *c, struct str pattern,
+                                                   const json_t *issuer, bool *ret);
 /* The holder of a name, or null. The caller json_decref()s. */
 MUST_CHECK struct err *flow_holder_get(struct cluster *c, const char *kind, struct str name,
                                        json_t **ret);

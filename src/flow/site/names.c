@@ -9,6 +9,7 @@
 #include "cluster/encryption.h"
 #include "flow/own/teams.h"
 #include "flow/site/config.h"
+#include "flow/site/denials.h"
 #include "flow/site/holders.h"
 #include "flow/site/issuers.h"
 #include "s3/policy.h"
@@ -422,6 +423,7 @@ struct err *flow_names_hold(struct cluster *c, json_t *theirs, struct str from, 
         const struct holding h = { c, theirs, from };
         const json_t *group;
         size_t i;
+        TRY(flow_denials_hold(c, theirs, from, doc));
         TRY(hold_user(&h, site_text(doc, "owner")));
         TRY(flow_names_hold_acl(c, theirs, from, site_text(doc, "grants")));
         if (site_text(doc, "policy").n > 0)
