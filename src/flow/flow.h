@@ -106,6 +106,8 @@ MUST_CHECK struct err *flow_put_write(struct flow_put *p, const void *data, size
 MUST_CHECK struct err *flow_put_set_custom(struct flow_put *p, struct str custom);
 /* Where the bytes lie until the commit, for reading them back; not beside flow_put_write(). Null: they are encrypted, or not here. */
 struct put *flow_put_content(const struct flow_put *p);
+/* Null: the write is not streamed. */
+struct flow_stream *flow_put_stream(const struct flow_put *p);
 /* Checks the checksum (BAD_CHECKSUM), commits. Ends the put whatever the outcome. *ret_meta (strings in the arena) is what was stored;
  * *ret_noop: the data was the same, so the version stayed. */
 MUST_CHECK struct err *flow_put_commit(struct flow_put *p, struct arena *a, struct obj_meta *ret_meta, bool *ret_noop);

@@ -4,8 +4,10 @@
 #include "api/s3/encrypt.h"
 #include "api/s3/sums.h"
 #include "api/state.h"
+#include "flow/object/writer.h"
 #include "os/clock.h"
 #include "store/put_hold.h"
+#include "store/unstored.h"
 
 #define COMPANY 4u /* concurrent uploads on this node that justify computing their MD5s together */
 #define COMPANY_NS (2 * NS_PER_SEC)
@@ -35,27 +37,12 @@ void s3_intake_begin(struct s3_intake *in, struct api *a, const struct s3_body_r
         in->arg = arg;
 }
 
-/* The write continues without the copy from which the MD5 was to be computed. That copy has the bytes before `p`. */
-static struct err *sum_from_now_on(struct s3_intake *in, const void *p, size_t n)
-{
-        char piece[4096];
-        for (uint64_t at = 0, size = store_put_size(in->put); at < size; at += sizeof(piece)) {
-                size_t step = (size_t)MIN(size - at, (uint64_t)sizeof(piece));
-                TRY(store_put_read(in->put, at, piece, step));
-                digest_update(&in->md5, piece, step);
-        }
-        digest_update(&in->md5, p, n);
-        in->sums = NULL;
-        return NULL;
-}
-
 struct err *s3_intake_write(void *intake, const void *p, size_t n)
 {
         struct s3_intake *in = intake;
         if (in->promised == NULL && in->sums == NULL)
                 digest_update(&in->md5, p, n);
-        TRY(in->sink(in->arg, p, n));
-        return in->sums != NULL && !store_put_is_complete(in->put) ? sum_from_now_on(in, p, n) : NULL;
+        return in->sink(in->arg, p, n);
 }
 
 static struct err *read_put(void *put, uint64_t offset, void *p, size_t n)
@@ -69,6 +56,8 @@ static struct err *sum_late(struct s3_intake *in)
                 .read = read_put, .arg = in->put, .size = store_put_size(in->put), .md5 = &in->md5
         };
         char first;
+        if (!store_put_is_complete(in->put))
+                return err_static(ERR_IO);
         /* The first read of a file can block to update its access time. Do it here, where it delays no other upload. */
         TRY(store_put_read(in->put, 0, &first, 1));
         s3_sum_offer(in->sums, &sum);
@@ -76,11 +65,31 @@ static struct err *sum_late(struct s3_intake *in)
         return s3_sum_finish(in->sums, &sum);
 }
 
+static struct err *add_to_md5(void *md5, const void *p, size_t n)
+{
+        digest_update(md5, p, n);
+        return NULL;
+}
+
+/* Takes e, the failure to read this node's copy. */
+static struct err *sum_elsewhere(struct s3_intake *in, struct err *e)
+{
+        unsigned char partial[DIGEST_MAX];
+        (void)digest_final(&in->md5, partial);
+        digest_init(&in->md5, DIGEST_MD5);
+        return flow_stream_read_elsewhere(in->stream, e, add_to_md5, &in->md5);
+}
+
 struct err *s3_intake_end(struct s3_intake *in, struct err *e, char ret_etag[static 33])
 {
         unsigned char md5[DIGEST_MAX];
-        if (e == NULL && in->sums != NULL) /* without an error, the body has its declared length */
+        if (e == NULL && in->sums != NULL) { /* without an error, the body has its declared length */
                 e = sum_late(in);
+                if (e != NULL && in->stream != NULL)
+                        e = sum_elsewhere(in, e);
+                if (err_code(e) == ERR_IO)
+                        e = store_unstored(e);
+        }
         size_t n = digest_final(&in->md5, md5);
         str_to_hex(in->promised != NULL ? in->promised : md5, n, ret_etag);
         s3_seal_etag(&in->key, ret_etag);

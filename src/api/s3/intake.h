@@ -12,9 +12,10 @@
 #include "api/s3/encrypt.h"
 #include "s3/body.h"
 
-/* The data of one upload, and its ETag. The caller fills in `key` first. */
+/* The data of one upload, and its ETag. The caller fills in `key` and `stream` first. */
 struct s3_intake {
         struct data_key key;
+        struct flow_stream *stream; /* null: the write is not streamed */
         sink_fn *sink;
         void *arg;
         struct digest md5;

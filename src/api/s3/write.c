@@ -134,6 +134,7 @@ struct err *s3_put_if(struct s3_req *q, const struct obj_cond *cond, s3_committe
         o.streams = s3_is_upload(q);
         o.anywhere = o.streams && !q->t.appends;
         TRY(flow_put_begin(q->r->node, q->r->bucket, q->r->object, &o, &p->put));
+        p->in.stream = flow_put_stream(p->put);
         s3_intake_begin(&p->in, q->r->api, &q->body.rules, flow_put_content(p->put), s3_put_write, p->put);
         return s3_take_body(q, s3_intake_write, put_taken, p);
 }

@@ -13,6 +13,7 @@
 #include "flow/work.h"
 #include "os/clock.h"
 #include "os/random.h"
+#include "store/unstored.h"
 
 #define OPEN_WAIT_NS (10 * NS_PER_SEC)
 
@@ -55,11 +56,17 @@ static void plan(struct filling *f, const struct snapshot *s, const struct slice
         }
 }
 
+/* Takes e. A new write is repeated until its failing disk has been taken out, as with copies. */
+static struct err *disk_error(const struct filling *f, struct err *e)
+{
+        return err_code(e) == ERR_IO && !f->moves ? store_unstored(e) : e;
+}
+
 static struct err *begin(struct filling *f, const struct snapshot *s, struct output *o)
 {
         AUTO_BUF struct buf target = BUF_INIT;
         if (flow__is_self(s, o->to->target))
-                return flow__slice_begin(f->node, f->bid, f->ref, f->segments.slice_size, f->moves, &o->put);
+                return disk_error(f, flow__slice_begin(f->node, f->bid, f->ref, f->segments.slice_size, f->moves, &o->put));
         flow__layout_target(&target, "/data/layout/slice", f->bid, f->ref);
         buf_printf(&target, "&index=%u&size=%lu&epoch=%lu", o->index, (unsigned long)f->segments.slice_size, (unsigned long)f->epoch);
         if (f->moves)
@@ -89,7 +96,7 @@ static struct err *tolerate(struct filling *f, struct output *o, struct err *e)
         o->failed = e->code != ERR_NO_SPACE; /* a full owner is not replaced, and refuses the write itself */
         f->failed++;
         if (!f->streamed || f->n - f->failed < f->segments.data)
-                return e;
+                return disk_error(f, e);
         err_free(e);
         return NULL;
 }

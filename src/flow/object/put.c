@@ -211,6 +211,11 @@ struct put *flow_put_content(const struct flow_put *p)
         return p->stream != NULL ? flow__writer_copy(p->stream) : p->put;
 }
 
+struct flow_stream *flow_put_stream(const struct flow_put *p)
+{
+        return p->stream;
+}
+
 /* Compares what the client announced with what arrived. */
 static struct err *put_verify(struct flow_put *p, const char *stored_hex)
 {

@@ -18,6 +18,7 @@
 #include "flow/work.h"
 #include "os/backoff.h"
 #include "os/clock.h"
+#include "s3/seal.h"
 #include "store/put_hold.h"
 #include "store/unstored.h"
 
@@ -39,8 +40,9 @@ struct flow_stream {
         struct buf holders;        /* the chain's targets */
         struct put *kept;          /* for a new owner: the chain's put, or null */
         struct held_body held;     /* instead, if this node is not a holder */
-        struct staged_data staged; /* at other targets, of a stream that will not be committed */
+        struct staged_data staged; /* at other targets, while no commit can use it */
         bool has_slot;
+        bool ended;     /* the chain has received the end of the data */
         bool resent;    /* the caller has the data, and can send it once more */
         bool abandoned; /* the data has ended, and its commit will never be requested */
         char names[];
@@ -54,7 +56,7 @@ static uint64_t unstreamed_max(const struct node *n)
 void flow__keep_for_resend(struct node *n, const struct bucket *b, struct put *put)
 {
         if (b->props.redundancy > 1 && flow__commits_in_place(n, b))
-                store_put_buffer(put, unstreamed_max(n));
+                store_put_buffer(put, s3_sealed_size(unstreamed_max(n)));
 }
 
 bool flow_can_stream(struct node *n, const struct bucket *b, int64_t size)
@@ -254,13 +256,35 @@ struct err *flow__writer_write(void *stream, const void *p, size_t n)
         return e != NULL ? e : check_owner_has_copy(x);
 }
 
-static struct err *end_copies(struct flow_stream *x, struct write_report *r)
+static struct err *end_chain(struct flow_stream *x)
 {
         struct str unreached = buf_str(&x->holders);
+        ASSERT(x->written == x->size && x->slices == NULL);
+        if (x->ended)
+                return NULL;
+        x->ended = true;
         for (unsigned reached = flow__chain_end(&x->chain); reached > 0; reached--)
                 (void)str_cut(&unreached, ',');
-        TRY(check_owner_has_copy(x));
         x->holders.n -= unreached.n;
+        x->staged.node = x->node;
+        x->staged.staging = flow__staging_of(x->node, x->ref.layout, buf_str(&x->holders));
+        return check_owner_has_copy(x);
+}
+
+struct err *flow_stream_read_elsewhere(struct flow_stream *x, struct err *e, sink_fn *sink,
+                                       void *arg)
+{
+        const struct flow_source data = flow__staged_source(&x->staged, x->size);
+        if (x->snap->feature_level < FEATURE_LEVEL_8)
+                return e;
+        err_free(e);
+        TRY(end_chain(x));
+        return flow__source_each(&data, sink, arg);
+}
+
+static struct err *end_copies(struct flow_stream *x, struct write_report *r)
+{
+        TRY(end_chain(x));
         if (x->chain.put != NULL)
                 buf_printf(&x->holders, "%s,", x->snap->target->id);
         TRY(buf_err(&x->holders));
@@ -348,11 +372,10 @@ static struct err *end_and_commit(struct flow_stream *x, struct write_report *r,
                 return x->slices != NULL ? err_first(e, report(x, r, a)) : e;
         x->abandoned = has_lost_owner(x) || (is_owner(x) && has_lost_copy(x));
         e = x->abandoned ? err_static(ERR_NOT_OWNER) : report(x, r, a);
-        if (err_code(e) == ERR_NOT_OWNER) {
-                x->staged = (struct staged_data){ x->node,
-                                                  flow__staging_of(x->node, r->id, r->staged) };
+        if (err_code(e) == ERR_NOT_OWNER)
                 store_put_abort(flow__staged_take(x->node, r->id));
-        }
+        else
+                x->staged.staging.n = 0; /* only the owner releases it now */
         return e;
 }
 
@@ -367,8 +390,10 @@ static struct err *send_once(struct flow_stream *x, const struct flow_source *da
                 e = flow__source_each(data, flow__writer_write, x);
         if (err_code(e) == ERR_UNAVAILABLE || err_code(e) == ERR_CONFLICT)
                 return err_recode(e, ERR_NOT_OWNER, "a target is not ready");
+        if (e != NULL)
+                return e->code == ERR_IO ? store_unstored(e) : e;
         x->resent = true;
-        return e != NULL ? e : end_and_commit(x, r, a);
+        return end_and_commit(x, r, a);
 }
 
 bool flow_can_resend(struct node *n, const struct bucket *b, uint64_t size)

@@ -9,6 +9,10 @@
 
 /* Whether this node would try to stream a body of this size, which is -1 if it is unknown. */
 bool flow_can_stream(struct node *n, const struct bucket *b, int64_t size);
+/* Takes e, the failure to read this node's copy of a complete body, and passes another holder's copy to `sink`.
+ * The stream can still be committed. */
+MUST_CHECK struct err *flow_stream_read_elsewhere(struct flow_stream *x, struct err *e,
+                                                  sink_fn *sink, void *arg);
 
 /* ---- inside flow ---- */
 

@@ -91,7 +91,7 @@ struct flow_source flow__staged_source(struct staged_data *d, uint64_t size)
         return (struct flow_source){ .size = size, .reader = { &ops, d } };
 }
 
-/* Only the writer reads staged data, and only if it will not be committed. Each read delays its expiry. */
+/* Only the writer reads staged data, and never while its commit can run. Each read delays its expiry. */
 static struct err *read_staged(struct node *n, uint64_t ticket, uint64_t offset, void *p,
                                size_t length)
 {

@@ -169,6 +169,8 @@ struct err *flow__txn_begin(struct node *n, const struct bucket *b, struct str k
                 if (e->code != ERR_CONFLICT || clock_mono_ns() >= deadline) {
                         flow__unstage(n, &ret->staging);
                         flow__layout_abandon(n, &ret->slices);
+                        if (e->code == ERR_IO && data != NULL && b->props.redundancy > 1)
+                                return store_unstored(e);
                         return e->code == ERR_CONFLICT ? err_recode(e, ERR_UNAVAILABLE, "nothing was changed") : e;
                 }
                 err_free(e);
