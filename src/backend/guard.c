@@ -3,15 +3,8 @@
 
 #include "backend/common/traits.h"
 
-#define CHECKS_MAX                                                                                 \
-        2u /* an object that other programs keep changing is then written without a guard */
-
-static struct cloud_condition attempt_of(const struct backend_change *c)
-{
-        return (struct cloud_condition){ .wanted = c->condition,
-                                         .step = c->deletes ? CLOUD_DELETE
-                                                            : backend__put_step(c->size) };
-}
+/* An object that other programs keep changing is then written without a guard. */
+#define CHECKS_MAX 2u
 
 static struct err *check(struct backend_change *c)
 {
@@ -32,9 +25,10 @@ struct err *backend_guard(struct backend_change *c, struct str cached)
         bool useless = false;
         ASSERT(c->condition.kind == BACKEND_IF_ANY && c->checks == 0);
         TRY(backend_check_writable(&c->bucket->bck));
-        struct cloud_condition x = attempt_of(c);
+        struct cloud_condition x = { .step = c->deletes ? CLOUD_DELETE
+                                                        : backend__put_step(c->size) };
         bool known = is_usable(c->bucket, cached);
-        /* A wrong guess costs one more request, but for an upload in parts it would cost all of them. */
+        /* A wrong guess costs one more request, but would repeat a whole multipart upload. */
         bool guesses = x.step == CLOUD_PUT || (x.step == CLOUD_DELETE && known);
         x.wanted = (struct backend_condition){
                 .kind = known || c->deletes ? BACKEND_IF_SAME : BACKEND_IF_ABSENT,

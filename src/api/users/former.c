@@ -24,7 +24,7 @@ struct person {
         bool was_plain; /* their named issuer's provider has had names without a prefix */
         json_t *claims;
         json_t *roles;               /* keys: the roles that only a former group has */
-        const struct bucket *bucket; /* whose policy is being read; null: a role's */
+        const struct bucket *bucket; /* has the policy that is being read; null for a role */
         const char *role;
         const json_t *denied; /* the last statement that was applied */
 };
@@ -80,7 +80,7 @@ static bool fits(const struct person *p, struct str name)
 
 enum seen { SEEN_NOBODY, SEEN_OTHER, SEEN_PERSON };
 
-/* Who has signed in with this ID. */
+/* Finds out whether this person, another person or nobody has signed in with this ID. */
 static struct err *who_had(const struct person *p, struct str id, enum seen *ret)
 {
         AUTO_JSON json_t *record = NULL;
@@ -169,12 +169,6 @@ static struct err *means(const struct person *p, struct str name, bool *ret)
 
 /* ---- policies ---- */
 
-/* A policy may have one value in place of a list. */
-static json_t *item(json_t *list, size_t i)
-{
-        return json_is_array(list) ? json_array_get(list, i) : i == 0 ? list : NULL;
-}
-
 /* Whether the statement matches the person as it stands (s3/policy.c). */
 static bool lists_id(const struct person *p, const struct policy_name *n)
 {
@@ -182,10 +176,10 @@ static bool lists_id(const struct person *p, const struct policy_name *n)
                 n->list == json_object_get(json_object_get(n->statement, "Principal"), "AWS");
         struct str bare = p->id;
         bool has_url = str_starts(str_cut(&bare, '#'), STR("https://"));
-        for (size_t i = 0; item(n->list, i) != NULL; i++) {
-                struct str name = flow_names_user_in(json_str(item(n->list, i)));
+        for (size_t i = 0; policy_item(n->list, i) != NULL; i++) {
+                struct str name = flow_names_user_in(json_str(policy_item(n->list, i)));
                 if (str_eq(name, p->id) || (is_pattern(name) && str_glob(name, p->id)) ||
-                    str_eq(json_str(item(n->list, i)), STR("*")) ||
+                    str_eq(json_str(policy_item(n->list, i)), STR("*")) ||
                     (principal && (str_eq(flow_denials_without_path(name), p->id) ||
                                    (has_url && str_eq(name, bare)))))
                         return true;
@@ -290,9 +284,9 @@ static struct err *check_roles(struct person *p)
                 if (json_object_set(p->roles, p->role, json_true()) != 0)
                         return err_static(ERR_NO_MEMORY);
                 json_t *list = json_object_get(json_object_get(role, "policy"), "Statement");
-                for (size_t i = 0; item(list, i) != NULL; i++)
-                        if (str_eq(site_text(item(list, i), "Effect"), STR("Deny")))
-                                TRY(deny(p, group, json_incref(item(list, i))));
+                for (size_t i = 0; policy_item(list, i) != NULL; i++)
+                        if (str_eq(site_text(policy_item(list, i), "Effect"), STR("Deny")))
+                                TRY(deny(p, group, json_incref(policy_item(list, i))));
         }
         json_object_foreach (all, p->role, role)
                 if (users_has_role(has, str_of(p->role)) ||

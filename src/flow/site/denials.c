@@ -14,12 +14,6 @@
 
 /* ---- the names in a policy ---- */
 
-/* A policy may have one value in place of a list. */
-static json_t *item(json_t *list, size_t i)
-{
-        return json_is_array(list) ? json_array_get(list, i) : i == 0 ? list : NULL;
-}
-
 static bool denies(const json_t *statement)
 {
         return str_eq(site_text(statement, "Effect"), STR("Deny"));
@@ -35,8 +29,8 @@ static bool has_names(struct str key)
 static bool has_denial(const json_t *policy)
 {
         json_t *statements = json_object_get(policy, "Statement");
-        for (size_t i = 0; item(statements, i) != NULL; i++)
-                if (denies(item(statements, i)))
+        for (size_t i = 0; policy_item(statements, i) != NULL; i++)
+                if (denies(policy_item(statements, i)))
                         return true;
         return false;
 }
@@ -58,8 +52,8 @@ static struct err *each_in(const json_t *statement, json_t *lists, bool restrict
         const char *key;
         json_t *list;
         json_object_foreach (lists, key, list)
-                for (size_t i = 0; has_names(str_of(key)) && item(list, i) != NULL; i++) {
-                        struct str text = json_str(item(list, i));
+                for (size_t i = 0; has_names(str_of(key)) && policy_item(list, i) != NULL; i++) {
+                        struct str text = json_str(policy_item(list, i));
                         const struct policy_name n = { flow_names_user_in(text), list, restricts,
                                                        role_in(text), statement };
                         if (n.name.n > 0 || n.role.n > 0)
@@ -72,7 +66,7 @@ struct err *flow_policy_each_name(const json_t *policy, policy_name_fn *fn, void
 {
         json_t *statements = json_object_get(policy, "Statement"), *one, *keys;
         const char *test;
-        for (size_t i = 0; (one = item(statements, i)) != NULL; i++) {
+        for (size_t i = 0; (one = policy_item(statements, i)) != NULL; i++) {
                 TRY(each_in(one, json_object_get(one, "Principal"), denies(one), fn, arg));
                 TRY(each_in(one, json_object_get(one, "NotPrincipal"), !denies(one), fn, arg));
                 json_object_foreach (json_object_get(one, "Condition"), test, keys)
@@ -125,7 +119,7 @@ static struct err *search_account(void *arg, struct str key, struct str body)
         snprintf(s->where, sizeof(s->where), STR_FMT " " STR_FMT, STR_ARG(kind), STR_ARG(key));
         s->groups = true;
         for (size_t i = 0; i < json_array_size(groups); i++)
-                TRY(s->fn(s, &(struct policy_name){ .name = json_str(item(groups, i)),
+                TRY(s->fn(s, &(struct policy_name){ .name = json_str(policy_item(groups, i)),
                                                     .list = groups,
                                                     .restricts = restricts }));
         s->groups = false;
@@ -220,9 +214,9 @@ struct err *flow_denials_release_groups(struct cluster *c, json_t *ended, const 
         *ret_changed = flow_issuers_remove_groups(ended, doc);
         json_array_foreach (restricts ? retained : NULL, i, one) {
                 size_t k = 0;
-                while (item(groups, k) != NULL && !json_equal(item(groups, k), one))
+                while (policy_item(groups, k) != NULL && !json_equal(policy_item(groups, k), one))
                         k++;
-                if (item(groups, k) != NULL)
+                if (policy_item(groups, k) != NULL)
                         continue;
                 *ret_changed = true;
                 if (json_array_append(groups, one) != 0)
@@ -391,9 +385,9 @@ static struct err *is_plain_person(const struct search *s, struct str name, bool
 
 static bool lists_new_name(const struct search *s, json_t *list, struct str rest)
 {
-        for (size_t i = 0; item(list, i) != NULL; i++) {
-                struct str name =
-                        flow_denials_without_path(flow_names_user_in(json_str(item(list, i))));
+        for (size_t i = 0; policy_item(list, i) != NULL; i++) {
+                struct str name = flow_denials_without_path(
+                        flow_names_user_in(json_str(policy_item(list, i))));
                 if (str_starts(name, s->prefix) && str_eq(str_skip(name, s->prefix.n), rest))
                         return true;
                 if (s->groups && site_flag(s->issuer, "default") && str_eq(name, rest))

@@ -6,6 +6,12 @@
 #include "base/json.h"
 #include "cluster/control.h"
 
+/* An element of a list in a policy, or null past its end. A policy may have one value in place of a list. */
+static inline json_t *policy_item(json_t *list, size_t i)
+{
+        return json_is_array(list) ? json_array_get(list, i) : i == 0 ? list : NULL;
+}
+
 struct policy_name {
         struct str name; /* empty for a role */
         json_t *list;    /* the values among which it stands */

@@ -238,12 +238,6 @@ static struct err *refuse_user(const struct sites *s, struct str name)
 
 /* ---- policies ---- */
 
-/* A policy may have one value in place of a list. */
-static json_t *item(json_t *list, size_t i)
-{
-        return json_is_array(list) ? json_array_get(list, i) : i == 0 ? list : NULL;
-}
-
 /* The forms are those of s3/policy.h. Empty for a role or everybody. */
 static struct str user_in(struct str principal)
 {
@@ -288,16 +282,16 @@ static struct err *check_principals(const struct sites *s, const json_t *stateme
         const char *kind;
         json_t *list;
         json_object_foreach (favored_by(statement), kind, list)
-                for (size_t i = 0; item(list, i) != NULL; i++)
-                        if (is_other_user(s, user_in(json_str(item(list, i)))))
-                                return refuse_user(s, user_in(json_str(item(list, i))));
+                for (size_t i = 0; policy_item(list, i) != NULL; i++)
+                        if (is_other_user(s, user_in(json_str(policy_item(list, i)))))
+                                return refuse_user(s, user_in(json_str(policy_item(list, i))));
         return NULL;
 }
 
 static struct err *check_policy(const struct sites *s, struct str text, json_t *statements)
 {
-        for (size_t i = 0; item(statements, i) != NULL; i++)
-                TRY(check_principals(s, item(statements, i)));
+        for (size_t i = 0; policy_item(statements, i) != NULL; i++)
+                TRY(check_principals(s, policy_item(statements, i)));
         if (has_other_users(s) && reads_names(text))
                 return refuse(STR("a name in a variable or condition"));
         return NULL;
@@ -311,10 +305,10 @@ static struct err *withhold_policy(const struct sites *s, json_t *value)
         bool gives = false;
         err_free(json_parse(text, SIZE_MAX, &policy)); /* flow_setting_check() refuses that */
         json_t *statements = json_object_get(policy, "Statement");
-        for (size_t i = 0; item(statements, i) != NULL; i++)
-                if (allows(item(statements, i)))
+        for (size_t i = 0; policy_item(statements, i) != NULL; i++)
+                if (allows(policy_item(statements, i)))
                         gives = true;
-                else if (json_array_append(denials, item(statements, i)) != 0)
+                else if (json_array_append(denials, policy_item(statements, i)) != 0)
                         return err_static(ERR_NO_MEMORY);
         struct err *e = gives ? check_policy(s, text, statements) : NULL;
         if (e == NULL)
@@ -399,11 +393,11 @@ static struct err *hold_policy(const struct holding *h, struct str text)
         bool gives = false;
         err_free(json_parse(text, SIZE_MAX, &policy));
         json_t *statements = json_object_get(policy, "Statement");
-        for (size_t i = 0; item(statements, i) != NULL; i++) {
-                gives = gives || allows(item(statements, i));
-                json_object_foreach (favored_by(item(statements, i)), kind, list)
-                        for (size_t k = 0; item(list, k) != NULL; k++)
-                                TRY(hold_user(h, user_in(json_str(item(list, k)))));
+        for (size_t i = 0; policy_item(statements, i) != NULL; i++) {
+                gives = gives || allows(policy_item(statements, i));
+                json_object_foreach (favored_by(policy_item(statements, i)), kind, list)
+                        for (size_t k = 0; policy_item(list, k) != NULL; k++)
+                                TRY(hold_user(h, user_in(json_str(policy_item(list, k)))));
         }
         return gives && reads_names(text) ? hold_everybody(h) : NULL;
 }
@@ -458,11 +452,11 @@ static struct err *find_newcomer(void *arg, struct str key, struct str body)
         err_free(json_parse(site_text(doc, "policy"), SIZE_MAX, &policy));
         json_t *statements = json_object_get(policy, "Statement");
         bool gives = false, all = str_ends(p->name, STR(":"));
-        for (size_t i = 0; item(statements, i) != NULL; i++) {
-                gives = gives || allows(item(statements, i));
-                json_object_foreach (favored_by(item(statements, i)), kind, list)
-                        for (size_t k = 0; !p->named && item(list, k) != NULL; k++) {
-                                struct str user = user_in(json_str(item(list, k)));
+        for (size_t i = 0; policy_item(statements, i) != NULL; i++) {
+                gives = gives || allows(policy_item(statements, i));
+                json_object_foreach (favored_by(policy_item(statements, i)), kind, list)
+                        for (size_t k = 0; !p->named && policy_item(list, k) != NULL; k++) {
+                                struct str user = user_in(json_str(policy_item(list, k)));
                                 p->named = all ? str_starts(user, p->name) : str_eq(user, p->name);
                         }
         }
@@ -519,10 +513,11 @@ static struct err *list_rights(void *arg, struct str key, struct str body)
         for (struct s3_grant g; rest.n > 0 && s3_grants_next(&rest, &g);)
                 named = named || (g.to == S3_TO_USER && str_eq(g.user, h->name));
         json_t *statements = json_object_get(policy, "Statement");
-        for (size_t i = 0; item(statements, i) != NULL; i++)
-                json_object_foreach (favored_by(item(statements, i)), kind, list)
-                        for (size_t k = 0; item(list, k) != NULL; k++)
-                                named = named || str_eq(user_in(json_str(item(list, k))), h->name);
+        for (size_t i = 0; policy_item(statements, i) != NULL; i++)
+                json_object_foreach (favored_by(policy_item(statements, i)), kind, list)
+                        for (size_t k = 0; policy_item(list, k) != NULL; k++)
+                                named = named ||
+                                        str_eq(user_in(json_str(policy_item(list, k))), h->name);
         if (named)
                 buf_printf(h->buckets, "%s, ", bck_text(&b->bck, text));
         return buf_err(h->buckets);
