@@ -41,10 +41,12 @@
 #define SETTLED_DELAY_NS (30 * NS_PER_SEC)
 #define PURGE_AGAIN_NS (60 * NS_PER_SEC) /* after one that failed */
 #define TEND_EVERY_NS (30 * NS_PER_SEC)
-#define NAME_PURGE_EVERY_NS (300 * NS_PER_SEC) /* at least; it takes at most a hundredth of the time */
+#define NAME_PURGE_EVERY_NS                                                                        \
+        (300 * NS_PER_SEC) /* at least; a long purge is followed by a longer rest */
 #define NAME_PURGE_IDLE_NS (24 * NS_PER_SEC * 3600) /* without new tombstones: old ones may have waited for a disk */
 /* Disks that fall back further are refused at the start (docs/design/disks.md). */
 #define TOMBSTONE_AGE_NS (900 * NS_PER_SEC)
+#define REPAIR_REST_MAX_NS (3600 * NS_PER_SEC)
 #define SWEEP_EVERY_NS (6 * NS_PER_SEC * 3600)
 _Static_assert(SETTLED_DELAY_NS > UPDATE_AGE_MAX_NS, "a tombstone outlives the updates that it must reject");
 
@@ -114,7 +116,8 @@ static struct err *purge_names(struct node *n, struct name_purge *p, int64_t set
                 p->youngest_ns = began;
         p->again = e != NULL || held != 0 || began - TOMBSTONE_AGE_NS < p->youngest_ns;
         p->tombstones = tombstones;
-        p->next_ns = clock_mono_ns() + MAX(NAME_PURGE_EVERY_NS, 100 * (clock_mono_ns() - began));
+        int64_t rest = backoff_rest(clock_mono_ns() - began, 100, NAME_PURGE_IDLE_NS);
+        p->next_ns = clock_mono_ns() + MAX(NAME_PURGE_EVERY_NS, rest);
         return e;
 }
 
@@ -143,7 +146,7 @@ static struct err *sweep_slices(void *arg)
         return e;
 }
 
-/* A repair that keeps failing takes at most a tenth of the time. */
+/* A repair that keeps failing rests nine times as long as it works. */
 static struct err *repair_copies(void *arg)
 {
         struct node *n = arg;
@@ -151,7 +154,8 @@ static struct err *repair_copies(void *arg)
         if (n->store == NULL || began < *next_ns)
                 return TASK_SKIPPED;
         struct err *e = flow__repair_due(n, go_on_sweeping, n);
-        *next_ns = e != NULL ? began + 10 * (clock_mono_ns() - began) : 0;
+        int64_t now = clock_mono_ns();
+        *next_ns = e != NULL ? now + backoff_rest(now - began, 9, REPAIR_REST_MAX_NS) : 0;
         return e;
 }
 

@@ -35,6 +35,11 @@ bool backoff_wait(struct backoff *b)
         return false;
 }
 
+int64_t backoff_rest(int64_t worked_ns, unsigned factor, int64_t max_ns)
+{
+        return factor > 0 && worked_ns > max_ns / factor ? max_ns : worked_ns * factor;
+}
+
 bool backoff_retry(struct backoff *b, struct err **e)
 {
         if (!backoff_wait(b))

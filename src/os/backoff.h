@@ -25,4 +25,8 @@ bool backoff_wait(struct backoff *b);
 /* As backoff_wait(). If another attempt follows, it frees and clears *e. */
 bool backoff_retry(struct backoff *b, struct err **e);
 
+/* The rest after periodic work: `factor` times its duration, but at most max_ns. The duration includes
+ * any time in which the machine was suspended or a disk hung, so every such rest requires a limit. */
+int64_t backoff_rest(int64_t worked_ns, unsigned factor, int64_t max_ns);
+
 #endif

@@ -58,12 +58,21 @@ static void deadline_and_cancellation_end_a_pause(void **state)
         assert_true(cancelled.was_cancelled && !timed.was_cancelled);
 }
 
+static void a_rest_is_limited(void **state)
+{
+        (void)state;
+        assert_int_equal(backoff_rest(NS_PER_SEC, 50, HOUR_NS), 50 * NS_PER_SEC);
+        assert_int_equal(backoff_rest(HOUR_NS, 0, HOUR_NS), 0);
+        assert_int_equal(backoff_rest(INT64_MAX / 2, 100, HOUR_NS), HOUR_NS);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(pauses_double_up_to_the_limit),
                 cmocka_unit_test(the_last_error_is_left_to_the_caller),
                 cmocka_unit_test(deadline_and_cancellation_end_a_pause),
+                cmocka_unit_test(a_rest_is_limited),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

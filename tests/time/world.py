@@ -28,7 +28,7 @@ FILES = scratch_until_exit("orlop-time-")
 (FILES / "token.key").touch(0o600)
 (FILES / "token.key").write_text(SECRET)
 subprocess.run([os.environ.get("CC", "cc"), "-O1", "-shared", "-fPIC", "-o", FILES / "clock.so",
-                ROOT / "tests/cluster/clockshim.c", "-ldl"], check=True)
+                ROOT / "tests/cluster/clockshim.c", ROOT / "tests/time/pauseshim.c", "-ldl"], check=True)
 subprocess.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 9000 -subj /CN=orlop "
                "-addext subjectAltName=IP:127.0.0.1 -keyout tls.key -out tls.pem".split(),
                cwd=FILES, check=True, capture_output=True)

@@ -19,7 +19,8 @@
 #define TICK_NS (100 * NS_PER_MS)
 #define COLLECT_EVERY_NS NS_PER_SEC
 #define ASK_NS (3 * NS_PER_SEC)
-#define COUNT_SHARE 20 /* counting a long queue takes a twentieth of the time at most */
+#define COUNT_REST 19 /* counting a long queue takes a twentieth of the time */
+#define COUNT_REST_MAX_NS (600 * NS_PER_SEC)
 #define SILENCE_MAX_NS (30 * NS_PER_SEC)
 #define CHEAP_NS (5 * NS_PER_MS)
 #define SWEEP_EVERY_NS (60 * NS_PER_SEC)
@@ -133,7 +134,10 @@ static struct err *count_locked(struct node *n, struct site *site)
         site->own = c.progress;
         atomic_store(&s->backlog, c.progress.backlog);
         int64_t took = clock_mono_ns() - began;
-        site->count_due_ns = took > CHEAP_NS && c.progress.backlog > CHANGE_NAMES_MAX ? began + COUNT_SHARE * took : 0;
+        site->count_due_ns =
+                took > CHEAP_NS && c.progress.backlog > CHANGE_NAMES_MAX
+                        ? began + took + backoff_rest(took, COUNT_REST, COUNT_REST_MAX_NS)
+                        : 0;
         return NULL;
 }
 

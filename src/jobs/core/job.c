@@ -9,6 +9,7 @@
 #include "jobs/core/attempt.h"
 #include "jobs/core/core.h"
 #include "jobs/core/launch.h"
+#include "os/backoff.h"
 #include "os/clock.h"
 #include "os/load.h"
 #include "os/sysinfo.h"
@@ -89,7 +90,7 @@ static void rest(struct job *j)
         if (worked < REST_EVERY_NS)
                 return;
         busy = job__load(j);
-        int64_t pause = worked * busy / 8;
+        int64_t pause = backoff_rest(worked / 8, busy, REST_MAX_NS);
         if (job_node(j) != NULL && flow_clients_active(job_node(j))) {
                 pause = MAX(pause, worked * pressure(j->js));
                 pause = MAX(pause, worked / 100 * load_disk_pause_pct());

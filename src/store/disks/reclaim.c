@@ -4,11 +4,13 @@
  * files are then rewritten from the oldest to the newest, in steps that fit into the free space. */
 #include "store/disks/reclaim.h"
 
+#include "os/backoff.h"
 #include "store/disks/reserve.h"
 #include "store/records/gaps.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define STEP_BYTES (1024 * MIB)
+#define GAP_REST_MAX_NS (3600 * NS_PER_SEC)
 #define COMPACTION_BYTES (2048 * MIB) /* RocksDB divides a larger compaction */
 
 /* How much of `all` bytes must be garbage before the rest is copied for it. */
@@ -65,7 +67,7 @@ static void remove_keys(struct reclaim *r, struct mountpath *mp, enum space_stat
         r->compacted = true;
 }
 
-/* Compacts the deleted keys that slow down listings, in at most a fiftieth of the time. */
+/* Compacts the deleted keys that slow down listings, in about a fiftieth of the time. */
 static void close_gap(struct reclaim *r, struct mountpath *mp)
 {
         AUTO_BUF struct buf from = BUF_INIT, to = BUF_INIT;
@@ -79,7 +81,8 @@ static void close_gap(struct reclaim *r, struct mountpath *mp)
         AUTO_ERR struct err *e = records_sync(mp->records);
         if (e == NULL)
                 records_compact(mp->records, RECORDS_OBJECTS, buf_str(&from), buf_str(&to));
-        r->gap_due_ns = began + 50 * (clock_mono_ns() - began);
+        int64_t now = clock_mono_ns();
+        r->gap_due_ns = now + backoff_rest(now - began, 49, GAP_REST_MAX_NS);
 }
 
 bool reclaim_step(struct reclaim *r, struct mountpath *mp, enum space_state state)
