@@ -186,6 +186,7 @@ void api_stop(struct api *a)
         api__s3_logs_stop(a->s3_logs);
         a->s3_logs = NULL;
         task_stop(&a->job_rights);
+        task_stop(&a->orphans.task);
         if (a->audit != NULL)
                 audit_name_people(a->audit, NULL);
         if (a->tokens != NULL)
@@ -243,6 +244,7 @@ struct err *api_ready(struct api *a, struct jobs *jobs, const char *url, struct 
         TRY(api__s3_logs_start(a, &a->s3_logs));
         TRY(removed_care_start(a->node, &a->removed));
         TRY(job_rights_start(a));
+        TRY(flow_orphans_start(a->node, &a->orphans));
         if (a->audit != NULL)
                 audit_name_people(a->audit, a->node->cluster);
         TRY(last_use_start(api__tokens_uses(a->tokens), a->node->cluster));

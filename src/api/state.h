@@ -6,6 +6,7 @@
 
 #include "api/api.h"
 #include "api/s3/sums.h"
+#include "flow/site/orphans.h"
 #include "os/background.h"
 
 #define API_VERSION "5.0.0" /* what the wire calls ais_version: major.minor.build, must parse */
@@ -102,6 +103,7 @@ struct api {
         struct removed_care *removed; /* see jobs/removed.h; null until the node is ready */
         struct report_counts *counts;   /* see admin/report.h; null until the node is ready */
         struct report_monitor *monitor; /* likewise */
+        struct orphan_search orphans;
         struct task job_rights;         /* see buckets/job_rights.h */
         struct s3_rename_done s3_renames[S3_RENAMES_REMEMBERED]; /* a ring; this and its count: guarded by lock */
         unsigned s3_rename_count;

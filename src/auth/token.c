@@ -19,6 +19,8 @@ static const char *const texts[] = {
         [AUTH_DISABLED] = "the token's user is disabled",
         [AUTH_AMBIGUOUS] = ("the token fits two issuers, which have the same URL and key: remove "
                             "one, or replace its keys (see `orlop issuer ls`)"),
+        [AUTH_PENDING] = ("the token's issuer is new, and the cluster is still checking the rights "
+                          "from before its upgrade: try again later"),
 };
 
 const char *auth_fault_text(enum auth_fault f)

@@ -25,6 +25,7 @@ enum auth_fault {
         AUTH_ENDED,  /* its user was removed, or has another password */
         AUTH_DISABLED,
         AUTH_AMBIGUOUS, /* signed with a key of two issuers */
+        AUTH_PENDING,   /* the names of its issuer's people are not decided yet */
 };
 /* "the token has expired" */
 const char *auth_fault_text(enum auth_fault f);

@@ -43,6 +43,13 @@ static void print_status(const struct cli *c, json_t *status)
                 cli__say(c, "The upgrade is not finished: nodes can still be rolled back.\n%s\n",
                          ready ? "\"orlop cluster upgrade finish\" enables the new features."
                                : "It can be finished when all nodes are upgraded and up, and no rebalance is in progress.");
+        if (json_object_get(status, "objects_searched") != NULL)
+                cli__say(c,
+                         "The search for rights of removed identity providers has read %" PRIu64
+                         " objects.\n"
+                         "New providers are refused until it is complete. \"orlop doctor\" shows "
+                         "its errors.\n",
+                         cli__number(status, "objects_searched"));
 }
 
 int cli__run_upgrade_status(struct cli *c, const struct cli_args *a)

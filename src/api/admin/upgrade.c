@@ -1,6 +1,7 @@
 /* api/admin/upgrade.c: the state of an upgrade, and the request that finishes it.
  *
  *   GET  /v1/orlop/upgrade            {feature_level, supported_level, finished, rebalancing, members: [{id, up, feature_level}]}
+ *                                     and objects_searched during the search of flow/site/orphans.h
  *   POST /v1/orlop "finish-upgrade"   raises the cluster's feature level; the response is that of the GET */
 #include "cluster/upgrade.h"
 
@@ -16,12 +17,16 @@ struct err *api__upgrade_get(struct api_req *r)
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
         unsigned supported = cluster_newest_level();
         struct json_w w;
+        int64_t searched;
+        TRY(flow_holders_searched(c, &searched));
         api__json(r, &w, &b);
         jw_object(&w, NULL);
         jw_uint(&w, "feature_level", s->feature_level);
         jw_uint(&w, "supported_level", supported);
         jw_bool(&w, "finished", s->feature_level >= supported);
         jw_bool(&w, "rebalancing", s->earlier_count > 0);
+        if (searched >= 0)
+                jw_int(&w, "objects_searched", searched);
         jw_array(&w, "members");
         for (unsigned i = 0; i < s->member_count; i++) {
                 jw_object(&w, NULL);
@@ -52,6 +57,7 @@ struct err *api__upgrade_finish(struct api_req *r)
         struct err *e = cluster_upgrade_finish(c, reserved);
         if (e != NULL)
                 return e->code == ERR_NOT_PRIMARY ? api__relay_again(r, e) : e;
+        flow_orphans_wait(&r->api->orphans);
         api__buckets_spread(r);
         return api__upgrade_get(r);
 }

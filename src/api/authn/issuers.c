@@ -93,17 +93,7 @@ static struct err *check_distinct(struct cluster *c, struct str name, const json
         return NULL;
 }
 
-/* An issuer that was removed before feature level 8 has left no record. */
-static struct err *may_inherit(struct cluster *c, struct str name, bool *ret)
-{
-        AUTO_JSON json_t *earlier = NULL, *holder = NULL;
-        TRY(flow_holder_get(c, HELD_EARLIER, STR(""), &earlier));
-        TRY(flow_holder_get(c, HELD_ISSUER, name, &holder));
-        *ret = earlier != NULL && holder == NULL;
-        return NULL;
-}
-
-static struct err *reply_added(struct api_req *r, bool lost_default, bool inherits)
+static struct err *reply_added(struct api_req *r, bool lost_default, bool maybe_plain)
 {
         AUTO_BUF struct buf b = BUF_INIT;
         if (lost_default)
@@ -111,14 +101,13 @@ static struct err *reply_added(struct api_req *r, bool lost_default, bool inheri
                                "are reserved for another provider: write its groups as "
                                "ISSUER:GROUP, or remove it, run `orlop user release '*'` and add "
                                "it again");
-        if (inherits)
-                buf_printf(&b,
-                           "%sissuers that were removed before feature level 8 are unknown. If "
-                           "another provider had this name, its ACLs for " STR_FMT ":* now admit "
-                           "this provider's people: remove the issuer, and choose another name. "
-                           "If this provider was in auth.oidc.allowed_iss, add its new prefix to "
-                           "the groups of the roles that restrict its people",
-                           lost_default ? "; " : "", STR_ARG(r->items[2]));
+        if (maybe_plain)
+                buf_printf(
+                        &b,
+                        "%sif this provider was in auth.oidc.allowed_iss before feature level 8, "
+                        "add the prefix " STR_FMT
+                        ": to the groups of the roles that restrict its people",
+                        lost_default ? "; " : "", STR_ARG(r->items[2]));
         TRY(buf_err(&b));
         if (b.n > 0)
                 return authn_reply(r, json_pack("{s:s%}", "warning", buf_str(&b).p, b.n));
@@ -149,8 +138,9 @@ struct err *authn_issuer_add(struct api_req *r)
                 return err_new(ERR_INVALID, "a cluster has at most %u issuers", ISSUERS_MAX);
         bool first = json_array_size(all) == 0 || (json_object_get(same, "name") == NULL &&
                                                    json_is_true(json_object_get(same, "default")));
-        bool reserved, inherits = false;
-        TRY(may_inherit(c, name, &inherits));
+        bool reserved;
+        AUTO_JSON json_t *upgraded = NULL;
+        TRY(flow_holder_get(c, HELD_EARLIER, STR(""), &upgraded));
         TRY(flow_holder_excludes(c, HELD_GROUPS, STR(""), doc, &reserved));
         json_object_set_new(doc, "default", json_boolean(first && !reserved));
         if (r->snap->feature_level >= FEATURE_LEVEL_8)
@@ -160,7 +150,7 @@ struct err *authn_issuer_add(struct api_req *r)
         if (!users_any(c, USERS_KEY)) /* auth.client_auth_required needs one */
                 TRY(authn_make_key(r->api->token_keys, c));
         TRY(users_swap(c, USERS_ISSUER, name, NULL, doc));
-        return reply_added(r, first && reserved, inherits);
+        return reply_added(r, first && reserved, upgraded != NULL && (!first || reserved));
 }
 
 static struct err *find(struct api_req *r, json_t **ret)
@@ -184,6 +174,7 @@ struct err *authn_issuer_set(struct api_req *r)
                 TRY(check_distinct(r->node->cluster, r->items[2], doc));
         if (strcmp(flow_issuer_name_claim(doc), flow_issuer_name_claim(old)) != 0)
                 TRY(flow_denials_check_renaming(r->node->cluster, r->items[2]));
+        TRY(flow_holders_note_claims(r->node->cluster, NULL));
         TRY(disabled_retain(r->node->cluster, r->items[2], false));
         TRY(users_swap(r->node->cluster, USERS_ISSUER, r->items[2], old, doc));
         api_reply_empty(r, 200);

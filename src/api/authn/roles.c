@@ -8,6 +8,7 @@
 #include "auth/role.h"
 #include "flow/own/limits.h"
 #include "flow/own/teams.h"
+#include "flow/site/names.h"
 
 bool authn_by_admin(struct api_req *r)
 {
@@ -128,6 +129,7 @@ struct err *authn_role_add(struct api_req *r)
                 return err_new(ERR_EXISTS, "role " STR_FMT " already exists", STR_ARG(name));
         TRY(read_role(r, NULL, &role));
         TRY(choose_listing(r, NULL, role));
+        TRY(flow_names_hold(r->node->cluster, NULL, STR_NONE, role));
         TRY(users_swap(r->node->cluster, USERS_ROLE, name, NULL, role));
         api_reply_empty(r, 200);
         return NULL;
@@ -158,6 +160,7 @@ struct err *authn_role_set(struct api_req *r)
         json_object_set(more, "desc", json_object_get(role, "desc"));
         json_object_set(more, "policy", json_object_get(role, "policy"));
         TRY(choose_listing(r, old, whole ? more : role));
+        TRY(flow_names_hold(r->node->cluster, NULL, STR_NONE, whole ? more : role));
         TRY(users_swap(r->node->cluster, USERS_ROLE, r->items[2], old, whole ? more : role));
         api_reply_empty(r, 200);
         return NULL;

@@ -399,7 +399,7 @@ static enum auth_fault check_parts(struct issuers *s, const struct api *api,
         const struct external_node node = { api->own_keys, api->ui_client };
         AUTO_ERR struct err *e = external_describe(c, &node, issuers, issuer, p->claims, &description);
         if (e != NULL)
-                return AUTH_CLAIMS;
+                return err_code(e) == ERR_UNAVAILABLE ? AUTH_PENDING : AUTH_CLAIMS;
         if ((e = credentials_check_enabled(c, json_str(json_object_get(description, "sub")))) !=
                     NULL ||
             (e = disabled_check(c, description)) != NULL)

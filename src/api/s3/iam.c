@@ -14,6 +14,7 @@
 #include "api/s3/sts_xml.h"
 #include "api/users/s3_keys.h"
 #include "cluster/document.h"
+#include "flow/site/names.h"
 #include "os/date.h"
 #include "os/random.h"
 
@@ -518,6 +519,7 @@ static struct err *create_policy_version(struct call *c)
         AUTO_JSON json_t *old = json_deep_copy(role);
         if (json_object_set(role, "policy", policy) != 0)
                 return err_static(ERR_NO_MEMORY);
+        TRY(flow_names_hold(c->cluster, NULL, STR_NONE, role));
         TRY(users_swap(c->cluster, USERS_ROLE, policy_name(c), old, role));
         return write_one(c, "PolicyVersion", write_version, STR(ONLY_VERSION), NULL);
 }

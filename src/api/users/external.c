@@ -181,6 +181,16 @@ static bool is_for_this_cluster(struct cluster *c, struct str client, const json
                contains(aud, str_of(s->uuid)) || contains(aud, client);
 }
 
+/* A provider that had no plain names at the upgrade gets them once their reservations are known. */
+static struct err *check_names_known(struct cluster *c, const json_t *issuer)
+{
+        AUTO_JSON json_t *holder = NULL;
+        if (is_named(issuer) || !json_is_true(json_object_get(issuer, "default")))
+                return NULL;
+        TRY(flow_holder_get(c, HELD_USERS, STR(""), &holder));
+        return holder == NULL ? flow_holders_check_complete(c) : NULL;
+}
+
 struct err *external_describe(struct cluster *c, const struct external_node *node,
                               const json_t *issuers, const json_t *issuer, const json_t *claims,
                               json_t **ret)
@@ -191,6 +201,7 @@ struct err *external_describe(struct cluster *c, const struct external_node *nod
         bool bare;
         if (name.n == 0)
                 return err_new(ERR_UNAUTHORIZED, "the token has no name");
+        TRY(check_names_known(c, issuer));
         TRY(may_omit_prefix(c, issuers, issuer, name, &bare));
         bare = bare && json_object_getn(node->own_keys, name.p, name.n) == NULL;
         *ret = json_pack("{s:s+%, s:o, s:O*}", "sub", bare ? "" : text(issuer, "prefix").p, name.p,

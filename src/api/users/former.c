@@ -21,7 +21,8 @@ struct person {
         const json_t *issuers, *issuer;
         json_t *token;
         struct str id;
-        bool was_plain; /* their named issuer's provider has had names without a prefix */
+        bool was_plain;      /* their named issuer's provider has had names without a prefix */
+        json_t *name_claims; /* the claims that give or gave IDs to their provider's people */
         json_t *claims;
         json_t *roles;               /* keys: the roles that only a former group has */
         const struct bucket *bucket; /* has the policy that is being read; null for a role */
@@ -51,29 +52,39 @@ static bool has_value(json_t *claim, struct str name)
         return json_is_string(claim) && str_eq_nocase(json_str(claim), name);
 }
 
-/* Whether many people have the same value, so that the claim cannot have given an ID. */
-static bool is_shared(const struct person *p, const char *claim)
+/* Whether many people have the same value, so that the claim is unlikely to have given an ID. */
+static bool is_shared(const char *claim)
 {
         static const char *const shared[] = { "iss",        "aud",         "typ",
                                               "given_name", "middle_name", "family_name" };
         for (size_t i = 0; i < ARRAY_LEN(shared); i++)
                 if (strcmp(claim, shared[i]) == 0)
-                        return strcmp(claim, flow_issuer_name_claim(p->issuer)) != 0;
+                        return true;
         return false;
 }
 
-/* Any other claim may have been the issuer's name claim. */
-static bool fits(const struct person *p, struct str name)
+static bool claim_matches(const struct person *p, struct str claim, struct str name)
+{
+        struct str value = json_str(s3_claim(p->token, claim));
+        return value.n > 0 && (str_glob(name, value) || str_eq_nocase(name, value));
+}
+
+/* Whether a claim may have given the name. any_claim: nothing is known about the issuer that gave it. */
+static bool fits(const struct person *p, struct str name, bool any_claim)
 {
         static const char *const usual[] = { "sub", "preferred_username", "upn", "email" };
-        for (size_t i = 0; is_pattern(name) && i < ARRAY_LEN(usual); i++)
-                if (json_object_get(p->token, usual[i]) != NULL &&
-                    str_glob(name, site_text(p->token, usual[i])))
+        for (size_t i = 0; i < ARRAY_LEN(usual); i++)
+                if (claim_matches(p, str_of(usual[i]), name))
+                        return true;
+        for (size_t i = 0; i < json_array_size(p->name_claims); i++)
+                if (claim_matches(p, json_str(json_array_get(p->name_claims, i)), name))
                         return true;
         const char *claim;
         json_t *value;
         json_object_foreach (p->token, claim, value)
-                if (name.n > 0 && has_value(value, name) && !is_shared(p, claim))
+                if ((name.n > 0 && !is_shared(claim) && has_value(value, name)) ||
+                    (any_claim && str_ends(str_of(claim), STR("_name")) &&
+                     claim_matches(p, str_of(claim), name)))
                         return true;
         return false;
 }
@@ -140,7 +151,11 @@ static struct err *means_prefixed(const struct person *p, struct str name, bool 
         enum seen seen;
         bool foreign = external_is_qualified(p->issuers, name);
         *ret = false;
-        if (external_is_never_issuer(issuer) || !fits(p, rest))
+        if (external_is_never_issuer(issuer) || !fits(p, rest, true))
+                return NULL;
+        AUTO_JSON json_t *unknown = NULL;
+        TRY(flow_holder_get(p->cluster, HELD_ANY_CLAIM, issuer, &unknown));
+        if (unknown == NULL && !fits(p, rest, false))
                 return NULL;
         if (str_starts(name, site_text(p->issuer, "prefix"))) {
                 TRY(who_had(p, name, &seen));
@@ -160,7 +175,7 @@ static struct err *means(const struct person *p, struct str name, bool *ret)
 {
         struct str rest = name, url = str_cut(&rest, '#');
         if (str_starts(name, STR("https://")) && url.n < name.n) {
-                *ret = str_eq(url, site_text(p->issuer, "url")) && fits(p, rest);
+                *ret = str_eq(url, site_text(p->issuer, "url")) && fits(p, rest, false);
                 return NULL;
         }
         TRY(means_plain(p, name, ret));
@@ -343,6 +358,11 @@ struct err *former_add_denials(struct cluster *c, const json_t *description, jso
                             .id = site_text(description, "sub"),
                             .claims = claims,
                             .roles = roles };
+        AUTO_JSON json_t *name_claims = NULL;
+        TRY(flow_holders_claims(c, site_text(p.issuer, "url"), &name_claims));
+        if (json_array_append_new(name_claims, json_string(flow_issuer_name_claim(p.issuer))) != 0)
+                return err_static(ERR_NO_MEMORY);
+        p.name_claims = name_claims;
         TRY(find_was_plain(&p));
         TRY(check_roles(&p));
         TRY(users_index_get(c, &buckets, &policies));

@@ -227,6 +227,8 @@ struct err *flow_account_put(struct node *n, const char *key, const json_t *doc)
         AUTO_JSON json_t *own = json_deep_copy(doc);
         const struct kind *k = kind_of(key);
         ASSERT(k != NULL);
+        if (flow_is_issuer(key))
+                TRY(flow_holders_note_claims(n->cluster, NULL));
         if (json_is_null(doc)) /* a cluster without key owners would accept unsigned requests */
                 return strcmp(k->prefix, "user/") == 0
                                ? NULL

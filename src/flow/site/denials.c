@@ -2,15 +2,14 @@
 #include "flow/site/denials.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "cluster/document.h"
-#include "cluster/encryption.h"
 #include "flow/own/teams.h"
 #include "flow/site/config.h"
 #include "flow/site/holders.h"
 #include "flow/site/issuers.h"
 #include "flow/site/names.h"
+#include "flow/site/rights.h"
 
 /* ---- the names in a policy ---- */
 
@@ -89,23 +88,16 @@ struct search {
         bool groups;     /* fn gets groups instead of users */
 };
 
-static struct err *search_bucket(void *arg, struct str key, struct str body)
+static struct err *search_bucket(void *arg, const struct bucket_rights *rights)
 {
         struct search *s = arg;
-        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(s->cluster);
-        AUTO_JSON json_t *doc = NULL, *policy = NULL;
-        char bid[17], text[192];
-        str_copy(bid, sizeof(bid), str_skip(key, strlen(BUCKET_CONFIG_DOC)));
-        const struct bucket *b = snapshot_bucket_by_id(snap, strtoull(bid, NULL, 16));
-        if (b == NULL || str_find_str(body, STR("\"policy\"")) < 0)
-                return NULL;
-        TRY(json_parse(body, SIZE_MAX, &doc));
-        err_free(json_parse(site_text(doc, "policy"), SIZE_MAX, &policy));
+        const struct bucket *b = rights->bucket;
+        char text[192];
         if (bck_is_removed(&b->bck)) /* it can be restored */
                 snprintf(s->where, sizeof(s->where), "the deleted bucket %s", b->bck.name);
         else
                 snprintf(s->where, sizeof(s->where), "%s", bck_text(&b->bck, text));
-        return flow_policy_each_name(policy, s->fn, s);
+        return flow_policy_each_name(rights->policy, s->fn, s);
 }
 
 static struct err *search_account(void *arg, struct str key, struct str body)
@@ -136,7 +128,7 @@ static struct err *search(struct cluster *c, struct str name, const json_t *issu
         struct search s = {
                 .cluster = c, .names = names, .prefix = str_of(prefix), .issuer = issuer, .fn = fn
         };
-        TRY(cluster_doc_each(c, STR(BUCKET_CONFIG_DOC), search_bucket, &s));
+        TRY(flow__rights_each_policy(c, search_bucket, &s));
         TRY(cluster_doc_each(c, STR(USER_DOC), search_account, &s));
         return cluster_doc_each(c, STR(ROLE_DOC), search_account, &s);
 }
@@ -166,7 +158,7 @@ static struct err *restricts_members(struct cluster *c, const char *key, const j
         struct search s = { .cluster = c,
                             .prefix = str_of(key + strlen(ROLE_DOC)),
                             .fn = find_role };
-        struct err *e = cluster_doc_each(c, STR(BUCKET_CONFIG_DOC), search_bucket, &s);
+        struct err *e = flow__rights_each_policy(c, search_bucket, &s);
         if (e == NULL)
                 e = cluster_doc_each(c, STR(ROLE_DOC), search_account, &s);
         *ret = err_code(e) == ERR_EXISTS || has_denial(json_object_get(role, "policy"));
@@ -265,22 +257,25 @@ struct arrival {
 
 /* providers: {prefix and an issuer's name: provider}, among other members. */
 static struct err *hold_matching(const struct arrival *a, const struct policy_name *n,
-                                 json_t *providers, struct str prefix)
+                                 json_t *providers, struct str prefix, const char *kind)
 {
         const char *key;
         json_t *provider;
         json_object_foreach (providers, key, provider)
                 if (str_starts(str_of(key), prefix) && restricts_issuer(n, str_of(key + prefix.n)))
-                        TRY(flow_holder_put(a->cluster, HELD_ISSUER, str_of(key + prefix.n),
-                                            provider, a->from));
+                        TRY(flow_holder_put(a->cluster, kind, str_of(key + prefix.n), provider,
+                                            a->from));
         return NULL;
 }
 
 static struct err *hold_arriving(void *arg, const struct policy_name *n)
 {
         const struct arrival *a = arg;
-        TRY(hold_matching(a, n, json_object_get(a->theirs, "issuers"), STR(ISSUER_DOC)));
-        return hold_matching(a, n, json_object_get(a->theirs, "held"), STR(HELD_ISSUER));
+        TRY(hold_matching(a, n, json_object_get(a->theirs, "issuers"), STR(ISSUER_DOC),
+                          HELD_ISSUER));
+        TRY(hold_matching(a, n, json_object_get(a->theirs, "held"), STR(HELD_ISSUER), HELD_ISSUER));
+        return hold_matching(a, n, json_object_get(a->theirs, "held"), STR(HELD_ANY_CLAIM),
+                             HELD_ANY_CLAIM);
 }
 
 struct err *flow_denials_hold(struct cluster *c, json_t *theirs, struct str from, const json_t *doc)
@@ -289,6 +284,8 @@ struct err *flow_denials_hold(struct cluster *c, json_t *theirs, struct str from
         const json_t *policy = json_object_get(doc, "policy"); /* a bucket's is text */
         if (json_string_length(policy) > 0)
                 err_free(json_parse(json_str(policy), SIZE_MAX, &parsed));
+        if (theirs != NULL && policy != NULL)
+                TRY(flow_holders_note_claims(c, theirs));
         return flow_policy_each_name(parsed != NULL ? parsed : policy, hold_arriving,
                                      &(struct arrival){ c, theirs, from });
 }

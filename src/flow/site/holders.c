@@ -131,6 +131,7 @@ struct err *flow_holders_update_keys(struct cluster *c, const json_t *issuer)
         AUTO_JSON json_t *all = NULL;
         const char *key;
         json_t *holder;
+        TRY(flow_holders_note_claims(c, NULL));
         TRY(flow_holders_get(c, STR_NONE, &all));
         json_object_foreach (all, key, holder)
                 if (json_equal(json_object_get(holder, "created"),
@@ -200,6 +201,73 @@ struct err *flow_holders_note_listed(struct cluster *c)
         return NULL;
 }
 
+/* ---- name claims ---- */
+
+static struct err *note_claims(struct cluster *c, json_t *providers)
+{
+        const char *key;
+        json_t *one;
+        json_object_foreach (providers, key, one) {
+                const char *claim = flow_issuer_name_claim(one);
+                if (strcmp(claim, "sub") == 0 || url_of(one).n == 0)
+                        continue;
+                AUTO_JSON json_t *name = json_pack("s++", claim, " ", url_of(one).p),
+                                 *holder = json_pack("{s:s, s:s}", "url", url_of(one).p,
+                                                     "name_claim", claim);
+                if (name == NULL || holder == NULL)
+                        return err_static(ERR_NO_MEMORY);
+                TRY(flow_holder_put(c, HELD_CLAIM, json_str(name), holder, STR_NONE));
+        }
+        return NULL;
+}
+
+struct err *flow_holders_note_claims(struct cluster *c, const json_t *names)
+{
+        AUTO_JSON json_t *own = NULL;
+        if (names == NULL) {
+                TRY(flow_names_of(c, true, &own));
+                names = own;
+        }
+        TRY(note_claims(c, json_object_get(names, "issuers")));
+        return note_claims(c, json_object_get(names, "held"));
+}
+
+struct err *flow_holders_claims(struct cluster *c, struct str url, json_t **ret)
+{
+        AUTO_JSON json_t *all = json_object(), *claims = json_array();
+        const char *key;
+        json_t *holder;
+        TRY(cluster_doc_each(c, STR(HOLDER_DOC HELD_CLAIM), collect,
+                             &(struct collecting){ all, STR_NONE }));
+        json_object_foreach (all, key, holder)
+                if (str_eq(url_of(holder), url) &&
+                    json_array_append(claims, json_object_get(holder, "name_claim")) != 0)
+                        return err_static(ERR_NO_MEMORY);
+        *ret = json_incref(claims);
+        return NULL;
+}
+
+/* ---- the upgrade to feature level 8 ---- */
+
+struct err *flow_holders_searched(struct cluster *c, int64_t *ret)
+{
+        AUTO_RECORD struct record r;
+        TRY(load(c, ORPHANS_DOC, "", STR(""), &r));
+        *ret = r.doc != NULL ? json_integer_value(json_object_get(r.doc, "objects")) : -1;
+        return NULL;
+}
+
+struct err *flow_holders_check_complete(struct cluster *c)
+{
+        int64_t objects;
+        TRY(flow_holders_searched(c, &objects));
+        return objects < 0 ? NULL
+                           : err_new(ERR_UNAVAILABLE,
+                                     "a new identity provider must wait until the cluster has "
+                                     "found the rights from before its upgrade: `orlop cluster "
+                                     "upgrade status` shows the progress");
+}
+
 static struct err *add_record(json_t *docs, const char *key, json_t *holder)
 {
         AUTO_JSON json_t *doc = json_pack("{s:O}", "holder", holder);
@@ -216,6 +284,8 @@ struct err *flow_holders_at_upgrade(struct cluster *c, json_t **ret)
         if (s->feature_level < FEATURE_LEVEL_8) {
                 TRY(flow_names_of(c, true, &names));
                 TRY(add_record(docs, HOLDER_DOC HELD_EARLIER, json_true()));
+                if (json_object_set_new(docs, ORPHANS_DOC, json_string("{}")) != 0)
+                        return err_static(ERR_NO_MEMORY);
         }
         if (json_object_get(names, "plain") != NULL)
                 TRY(add_record(docs, HOLDER_DOC HELD_USERS, json_object_get(names, "plain")));
@@ -269,7 +339,17 @@ static bool has_prefix(struct str key, struct str issuer)
         struct str kind = str_cut(&key, ':');
         if (str_eq(kind, STR("issuer")))
                 return str_eq(key, issuer);
-        return str_find(key, ':') >= 0 && str_eq(str_cut(&key, ':'), issuer);
+        return str_eq(kind, STR("user")) && str_find(key, ':') >= 0 &&
+               str_eq(str_cut(&key, ':'), issuer);
+}
+
+static struct err *refuse_orphan(const char *key, const char *prefix)
+{
+        return err_new(ERR_EXISTS,
+                       "%s has rights from before the upgrade to feature level 8, and its provider "
+                       "is unknown: choose another issuer name, or if the rights are meant for "
+                       "this provider, run `orlop user release '%s'`",
+                       strchr(key, ':') + 1, prefix);
 }
 
 struct err *flow_holders_check_issuer(struct cluster *c, struct str name, const json_t *issuer)
@@ -278,12 +358,22 @@ struct err *flow_holders_check_issuer(struct cluster *c, struct str name, const 
         const char *key;
         json_t *holder;
         char prefix[NAME_BYTES_MAX + 2], people[sizeof(prefix) + 16];
+        bool present, held;
+        TRY(exists(c, ISSUER_DOC, name, &present));
+        TRY(exists(c, HOLDER_DOC HELD_ISSUER, name, &held));
+        if (!present && !held)
+                TRY(flow_holders_check_complete(c));
         TRY(flow_holders_get(c, STR_NONE, &all));
         snprintf(prefix, sizeof(prefix), STR_FMT ":", STR_ARG(name));
         snprintf(people, sizeof(people), "the people %s*", prefix);
-        json_object_foreach (all, key, holder)
-                if (has_prefix(str_of(key), name) && flow_holders_differ(holder, issuer))
+        json_object_foreach (all, key, holder) {
+                if (!has_prefix(str_of(key), name))
+                        continue;
+                if (json_is_true(holder) || json_object_get(holder, HOLDER_UNSURE) != NULL)
+                        return refuse_orphan(key, prefix);
+                if (flow_holders_differ(holder, issuer))
                         return refuse(str_of(people), holder, str_of(prefix));
+        }
         holder = json_object_get(all, HELD_GROUPS);
         return json_is_true(json_object_get(issuer, "default")) &&
                                flow_holders_differ(holder, issuer)
@@ -307,9 +397,11 @@ struct err *flow_holders_release(struct cluster *c, struct str what)
         const char *key;
         json_t *holder;
         bool found = false;
+        if (str_eq(what, STR("*:")))
+                return cluster_doc_put(c, STR(ORPHANS_DOC), STR_NONE);
         TRY(flow_holders_get(c, STR_NONE, &all));
         json_object_foreach (all, key, holder) {
-                char whole[sizeof(HOLDER_DOC HELD_ISSUER) + NAME_BYTES_MAX];
+                char whole[sizeof(HOLDER_DOC HELD_ANY_CLAIM) + NAME_BYTES_MAX];
                 if (what.n == 0 || !is_meant(str_of(key), holder, what))
                         continue;
                 snprintf(whole, sizeof(whole), HOLDER_DOC "%s", key);

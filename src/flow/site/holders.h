@@ -1,6 +1,6 @@
 /* flow/site/holders.h: permanent records of who was meant by a name that has been given rights.
  *
- * Object ACLs cannot be searched, so the name stays reserved for that holder until an administrator
+ * Object ACLs have no index, so the name stays reserved for that holder until an administrator
  * releases it (docs/design/access.md). A holder is JSON true for a local user, or an issuer's outline
  * (issuers.h). The records require feature level 8. Threads: workers. */
 #ifndef ORLOP_FLOW_SITE_HOLDERS_H
@@ -14,9 +14,16 @@
 #define HELD_ISSUER "issuer:" /* before an issuer's name */
 #define HELD_USERS "users"    /* all users without a prefix */
 #define HELD_GROUPS "groups"  /* all groups without a prefix */
-/* These two records reserve nothing. */
+/* These records reserve nothing. */
 #define HELD_LISTED "listed:"  /* before a URL that has been in auth.oidc.allowed_iss */
 #define HELD_EARLIER "earlier" /* the cluster has given rights before feature level 8 */
+#define HELD_CLAIM                                                                                 \
+        "claim:" /* before "CLAIM URL": that claim has given the IDs of a provider's people */
+#define HELD_ANY_CLAIM "any-claim:" /* before the name of an issuer whose name claim is unknown */
+
+#define HOLDER_UNSURE                                                                              \
+        "unsure" /* in a provider: the name may also be that of a removed issuer's person */
+#define ORPHANS_DOC "authn/old-rights" /* exists until the search of orphans.h is complete */
 
 /* Whether both are known, and are not the same holder. */
 bool flow_holders_differ(const json_t *a, const json_t *b);
@@ -41,15 +48,23 @@ MUST_CHECK struct err *flow_holder_get(struct cluster *c, const char *kind, stru
                                        json_t **ret);
 /* Before the configuration changes: records each URL of auth.oidc.allowed_iss. */
 MUST_CHECK struct err *flow_holders_note_listed(struct cluster *c);
+/* Records the name claims that `names` (names.h) has. Null: those of this cluster, before an issuer changes. */
+MUST_CHECK struct err *flow_holders_note_claims(struct cluster *c, const json_t *names);
+/* The list of the name claims that are recorded for a provider's URL. The caller json_decref()s. */
+MUST_CHECK struct err *flow_holders_claims(struct cluster *c, struct str url, json_t **ret);
+/* The number of objects that orphans.h has searched so far; -1 if no search is in progress. */
+MUST_CHECK struct err *flow_holders_searched(struct cluster *c, int64_t *ret);
+/* UNAVAILABLE: that search is in progress, so a provider cannot get new names yet. */
+MUST_CHECK struct err *flow_holders_check_complete(struct cluster *c);
 /* The records that appear when the feature level rises to 8, for cluster_upgrade_finish(). The caller json_decref()s. */
 MUST_CHECK struct err *flow_holders_at_upgrade(struct cluster *c, json_t **ret);
 /* EXISTS: a new local user, or a first access key, of this name would get a person's rights. */
 MUST_CHECK struct err *flow_holders_check_user(struct cluster *c, struct str name);
-/* EXISTS: the people of this new issuer would get the rights of others. */
+/* EXISTS: the people of this new issuer would get the rights of others. UNAVAILABLE: that is not known yet. */
 MUST_CHECK struct err *flow_holders_check_issuer(struct cluster *c, struct str name,
                                                  const json_t *issuer);
 /* Deletes the records of "NAME", of "ISSUER:", of a provider's URL, or of "*" for HELD_USERS,
- * HELD_GROUPS and HELD_EARLIER. NOT_FOUND: there are none. */
+ * HELD_GROUPS and HELD_EARLIER. "*:" ends the search of orphans.h. NOT_FOUND: there are none. */
 MUST_CHECK struct err *flow_holders_release(struct cluster *c, struct str what);
 
 #endif

@@ -117,7 +117,7 @@ const char *flow_issuer_name_claim(const json_t *issuer)
 
 json_t *flow_issuers_outline(json_t *accounts)
 {
-        static const char *const members[] = { "url", "keys", "created", "default" };
+        static const char *const members[] = { "url", "keys", "created", "default", "name_claim" };
         json_t *all = json_object(), *doc;
         const char *key;
         json_object_foreach (accounts, key, doc) {

@@ -23,7 +23,7 @@ MUST_CHECK struct err *flow_issuers_check(json_t *own, json_t *incoming, const c
 MUST_CHECK struct err *flow_issuers_of(struct cluster *c, json_t *accounts, json_t **ret);
 /* The claim that names an issuer's users. */
 const char *flow_issuer_name_claim(const json_t *issuer);
-/* The issuers among these accounts, with only the members that identify a provider. The caller json_decref()s. */
+/* The issuers among these accounts, with only the members that identify a provider and its people. The caller json_decref()s. */
 json_t *flow_issuers_outline(json_t *accounts);
 /* Whether both are the same provider with the same settings, as when two sites have each added it. */
 bool flow_issuers_agree(const json_t *issuer, const json_t *other);

@@ -2,16 +2,15 @@
 #include "flow/site/names.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "cluster/document.h"
 #include "cluster/replication.h"
-#include "cluster/encryption.h"
 #include "flow/own/teams.h"
 #include "flow/site/config.h"
 #include "flow/site/denials.h"
 #include "flow/site/holders.h"
 #include "flow/site/issuers.h"
+#include "flow/site/rights.h"
 #include "s3/policy.h"
 
 #define NOBODY "https://withheld.invalid#" /* before a name; no issuer has this address */
@@ -149,7 +148,8 @@ static void omit_obvious(json_t *names)
                         continue;
                 json_object_del(all, key);
                 const json_t *anyway = sent_user_of(names, str_of(key + strlen(HELD_USER)));
-                if (anyway == NULL || flow_holders_differ(holder, anyway))
+                if (anyway == NULL || flow_holders_differ(holder, anyway) ||
+                    site_flag(holder, HOLDER_UNSURE))
                         json_object_set(all, key, holder);
         }
 }
@@ -188,6 +188,8 @@ static const json_t *holder_of(const json_t *theirs, const char *key)
                 return group_of(theirs, STR(""));
         if (str_starts(str_of(key), STR(HELD_USER)))
                 return sent_user_of(theirs, str_of(key + strlen(HELD_USER)));
+        if (!str_starts(str_of(key), STR(HELD_ISSUER)))
+                return NULL;
         snprintf(prefix, sizeof(prefix), "%s:", key + strlen(HELD_ISSUER));
         return provider_of(theirs, str_of(prefix));
 }
@@ -385,6 +387,33 @@ static struct err *hold_everybody(const struct holding *h)
                                h->from);
 }
 
+/* A role's homes (rights.h) hold the data of its groups' members, whose providers keep their names. */
+static struct err *hold_homes(const struct holding *h, const json_t *role)
+{
+        AUTO_JSON json_t *homes = json_object(), *own = NULL;
+        const json_t *group;
+        size_t i;
+        TRY(flow__rights_add_homes(json_object_get(role, "policy"), homes));
+        if (json_object_size(homes) == 0)
+                return NULL;
+        TRY(flow_names_of(h->cluster, false, &own));
+        const json_t *names = either(h->theirs, own);
+        json_array_foreach (json_object_get(role, "groups"), i, group) {
+                const json_t *provider = group_of(names, json_str(group));
+                const char *key;
+                json_t *issuer;
+                json_object_foreach (json_object_get(names, "issuers"), key, issuer)
+                        if (issuer == provider && flow_is_issuer(key))
+                                TRY(flow_holder_put(h->cluster, HELD_ISSUER,
+                                                    str_of(key + strlen(ISSUER_DOC)), issuer,
+                                                    h->from));
+                if (json_equal(provider, json_object_get(names, "plain")) &&
+                    !flow_holders_differ(provider, plain_users_of(own)))
+                        TRY(flow_holder_put(h->cluster, HELD_USERS, STR(""), provider, h->from));
+        }
+        return NULL;
+}
+
 static struct err *hold_policy(const struct holding *h, struct str text)
 {
         AUTO_JSON json_t *policy = NULL;
@@ -422,6 +451,7 @@ struct err *flow_names_hold(struct cluster *c, json_t *theirs, struct str from, 
         TRY(flow_names_hold_acl(c, theirs, from, site_text(doc, "grants")));
         if (site_text(doc, "policy").n > 0)
                 TRY(hold_policy(&h, site_text(doc, "policy")));
+        TRY(hold_homes(&h, doc));
         /* The removal of an issuer takes the groups with its prefix out of the roles. */
         json_array_foreach (json_object_get(doc, "groups"), i, group)
                 if (!has_url(json_str(group)) && issuer_of(theirs, json_str(group)) == NULL)
@@ -431,26 +461,18 @@ struct err *flow_names_hold(struct cluster *c, json_t *theirs, struct str from, 
 }
 
 struct newcomer {
-        struct cluster *cluster;
         struct str name;  /* a name without a prefix, or "ISSUER:" for all of its people */
         bool named, read; /* a policy has the name; a policy reads names */
 };
 
-static struct err *find_newcomer(void *arg, struct str key, struct str body)
+static struct err *find_newcomer(void *arg, const struct bucket_rights *b)
 {
         struct newcomer *p = arg;
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(p->cluster);
-        AUTO_JSON json_t *doc = NULL, *policy = NULL;
         const char *kind;
         json_t *list;
-        char bid[17];
-        str_copy(bid, sizeof(bid), str_skip(key, strlen(BUCKET_CONFIG_DOC)));
-        if (p->named || str_find_str(body, STR("\"policy\"")) < 0 ||
-            snapshot_is_replica(s, strtoull(bid, NULL, 16))) /* its source reserves the names */
+        if (p->named || b->replica) /* its source reserves the names */
                 return NULL;
-        TRY(json_parse(body, SIZE_MAX, &doc));
-        err_free(json_parse(site_text(doc, "policy"), SIZE_MAX, &policy));
-        json_t *statements = json_object_get(policy, "Statement");
+        json_t *statements = json_object_get(b->policy, "Statement");
         bool gives = false, all = str_ends(p->name, STR(":"));
         for (size_t i = 0; policy_item(statements, i) != NULL; i++) {
                 gives = gives || allows(policy_item(statements, i));
@@ -460,7 +482,7 @@ static struct err *find_newcomer(void *arg, struct str key, struct str body)
                                 p->named = all ? str_starts(user, p->name) : str_eq(user, p->name);
                         }
         }
-        p->read = p->read || (gives && reads_names(site_text(doc, "policy")));
+        p->read = p->read || (gives && reads_names(site_text(b->config, "policy")));
         return NULL;
 }
 
@@ -469,12 +491,14 @@ struct err *flow_names_hold_person(struct cluster *c, struct str id)
         AUTO_JSON json_t *own = NULL;
         struct str rest = id, name = str_cut(&rest, ':');
         bool prefixed = name.n < id.n, fixed;
-        struct newcomer p = { c, { id.p, name.n + prefixed }, false, false };
+        struct newcomer p = { { id.p, name.n + prefixed }, false, false };
         TRY(flow_holder_is_fixed(c, id, &fixed));
         if (fixed || has_url(id))
                 return NULL;
-        TRY(cluster_doc_each(c, STR(BUCKET_CONFIG_DOC), find_newcomer, &p));
-        if (!p.named && !p.read)
+        AUTO_JSON json_t *homes = json_object();
+        TRY(flow__rights_each_policy(c, find_newcomer, &p));
+        TRY(flow__rights_add_role_homes(c, homes));
+        if (!p.named && !p.read && json_object_size(homes) == 0)
                 return NULL;
         TRY(flow_names_of(c, false, &own));
         const json_t *holder = issuer_of(own, id);
@@ -489,44 +513,36 @@ struct err *flow_names_hold_person(struct cluster *c, struct str id)
 }
 
 struct heir {
-        struct cluster *cluster;
         struct str name;
         struct buf *buckets;
 };
 
-static struct err *list_rights(void *arg, struct str key, struct str body)
+static struct err *list_rights(void *arg, const struct bucket_rights *b)
 {
         const struct heir *h = arg;
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(h->cluster);
-        AUTO_JSON json_t *doc = NULL, *policy = NULL;
         const char *kind;
         json_t *list;
-        char bid[17], text[192];
-        str_copy(bid, sizeof(bid), str_skip(key, strlen(BUCKET_CONFIG_DOC)));
-        const struct bucket *b = snapshot_bucket_by_id(s, strtoull(bid, NULL, 16));
-        if (b == NULL || bck_is_removed(&b->bck))
+        char text[192];
+        if (bck_is_removed(&b->bucket->bck))
                 return NULL;
-        TRY(json_parse(body, SIZE_MAX, &doc));
-        err_free(json_parse(site_text(doc, "policy"), SIZE_MAX, &policy));
-        bool named = str_eq(site_text(doc, "owner"), h->name);
-        struct str rest = s3_acl_of_text(site_text(doc, "grants")).grants;
+        bool named = str_eq(site_text(b->config, "owner"), h->name);
+        struct str rest = s3_acl_of_text(site_text(b->config, "grants")).grants;
         for (struct s3_grant g; rest.n > 0 && s3_grants_next(&rest, &g);)
                 named = named || (g.to == S3_TO_USER && str_eq(g.user, h->name));
-        json_t *statements = json_object_get(policy, "Statement");
+        json_t *statements = json_object_get(b->policy, "Statement");
         for (size_t i = 0; policy_item(statements, i) != NULL; i++)
                 json_object_foreach (favored_by(policy_item(statements, i)), kind, list)
                         for (size_t k = 0; policy_item(list, k) != NULL; k++)
                                 named = named ||
                                         str_eq(user_in(json_str(policy_item(list, k))), h->name);
         if (named)
-                buf_printf(h->buckets, "%s, ", bck_text(&b->bck, text));
+                buf_printf(h->buckets, "%s, ", bck_text(&b->bucket->bck, text));
         return buf_err(h->buckets);
 }
 
 struct err *flow_names_buckets_of(struct cluster *c, struct str user, struct buf *out)
 {
-        return cluster_doc_each(c, STR(BUCKET_CONFIG_DOC), list_rights,
-                                &(struct heir){ c, user, out });
+        return flow__rights_each_bucket(c, list_rights, &(struct heir){ user, out });
 }
 
 struct err *flow__names_follow(struct cluster *c, json_t *theirs, struct str from)

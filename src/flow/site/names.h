@@ -36,7 +36,7 @@ MUST_CHECK struct err *flow_names_hold(struct cluster *c, json_t *theirs, struct
 /* The same for an ACL. */
 MUST_CHECK struct err *flow_names_hold_acl(struct cluster *c, json_t *theirs, struct str from,
                                            struct str acl);
-/* At a person's first sign-in: reserves their name if an older bucket policy gives it rights. */
+/* At a person's first sign-in: reserves their name if an older bucket policy or role gives it rights. */
 MUST_CHECK struct err *flow_names_hold_person(struct cluster *c, struct str id);
 /* Appends "BUCKET, " for each bucket whose owner, ACL or policy gives rights to this user. */
 MUST_CHECK struct err *flow_names_buckets_of(struct cluster *c, struct str user, struct buf *out);

@@ -1,0 +1,22 @@
+/* flow/site/orphans.h: reserves the names that have rights from before feature level 8, but no known
+ * holder (docs/design/access.md).
+ *
+ * An identity provider that was removed before that level has left no record. After the upgrade, the
+ * primary therefore searches all bucket settings and objects once. Threads: workers. */
+#ifndef ORLOP_FLOW_SITE_ORPHANS_H
+#define ORLOP_FLOW_SITE_ORPHANS_H
+
+#include "flow/flow.h"
+#include "os/background.h"
+
+struct orphan_search {
+        struct task task; /* the owner stops it */
+        struct node *node;
+};
+
+/* Starts the task, which works while this node is the primary and the search is incomplete. */
+MUST_CHECK struct err *flow_orphans_start(struct node *n, struct orphan_search *s);
+/* At the primary: wakes the task, and waits a few seconds for the search to complete. */
+void flow_orphans_wait(struct orphan_search *s);
+
+#endif

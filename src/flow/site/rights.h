@@ -1,0 +1,31 @@
+/* flow/site/rights.h: finds the names to which stored settings give rights. Threads: workers. */
+#ifndef ORLOP_FLOW_SITE_RIGHTS_H
+#define ORLOP_FLOW_SITE_RIGHTS_H
+
+#include "base/json.h"
+#include "cluster/control.h"
+
+/* Borrowed during the call. */
+struct bucket_rights {
+        const struct bucket *bucket;
+        const json_t *config; /* its S3 configuration: owner, grants, policy (as text) */
+        const json_t *policy; /* null: none */
+        bool replica;
+};
+typedef struct err *bucket_rights_fn(void *arg, const struct bucket_rights *b);
+/* Calls fn for each bucket that has an S3 configuration, including retained deleted buckets. */
+MUST_CHECK struct err *flow__rights_each_bucket(struct cluster *c, bucket_rights_fn *fn, void *arg);
+/* The same for only those with a policy. */
+MUST_CHECK struct err *flow__rights_each_policy(struct cluster *c, bucket_rights_fn *fn, void *arg);
+
+/* A home is a resource that contains its user's name: "data/home/${aws:username}/notes". */
+
+/* Adds the homes of a policy as keys, without "arn:aws:s3:::". */
+MUST_CHECK struct err *flow__rights_add_homes(const json_t *policy, json_t *homes);
+/* The same for the policies of all roles. */
+MUST_CHECK struct err *flow__rights_add_role_homes(struct cluster *c, json_t *homes);
+/* The user in whose home "BUCKET/KEY" is, or an empty text. A wildcard before the name matches as
+ * little as possible. Pure. */
+struct str flow__rights_home_user(struct str home, struct str path);
+
+#endif

@@ -1,0 +1,35 @@
+/* Whose home an object is in. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "flow/site/rights.h"
+
+static void the_user_of_a_home(void **state)
+{
+        static const char *const cases[][3] = {
+                { "b/home/${aws:username}/*", "b/home/corp:leo/a/b", "corp:leo" },
+                { "b/home/${aws:username}/*", "b/home/readme", "" },
+                { "b/home/${aws:username}/*", "c/home/leo/a", "" },
+                { "b/home/${AWS:UserId, 'guest'}*", "b/home/leo/a", "leo" },
+                { "b/${aws:username}.json", "b/leo.m.json", "leo.m" },
+                { "home-${aws:username}/*", "home-leo/a", "leo" },
+                { "*/users/${aws:username}/*", "b/x/users/leo/a", "leo" },
+                { "*/users/${aws:username}/*", "b/leo/a", "" },
+                { "b/${jwt:team}/${aws:username}/*", "b/ml/leo/a", "leo" },
+                { "b/*", "b/leo/a", "" },
+        };
+        (void)state;
+        for (size_t i = 0; i < ARRAY_LEN(cases); i++)
+                assert_true(str_eq(flow__rights_home_user(str_of(cases[i][0]), str_of(cases[i][1])),
+                                   str_of(cases[i][2])));
+}
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = { cmocka_unit_test(the_user_of_a_home) };
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,221 @@
+"""Rights and restrictions stay with their people when a provider was removed before feature level 8, or had an unusual name claim."""
+import contextlib
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+import test_people
+from test_identity import add, explain, own_key
+from test_people import allow_issuers, denial, id_token, put_policy, rows, status
+from test_teams import Site, policy, says
+
+from lib.node import until
+from lib.orlop import Cluster, Node
+
+issuer, other, alone = test_people.issuer, test_people.other, test_people.alone
+HOME = says("Allow", "s3:GetObject", "data/home/${aws:username}/*")
+
+
+@pytest.fixture
+def old(tmp_path):
+    with Node(args=["--feature-level", 7]) as node:
+        site = Site(node.port, folder=tmp_path).close()
+        site.node = node
+        site.bucket("data", "o")
+        yield site
+
+
+def restart(site, fault=""):
+    site.node.stop()
+    site.node.args, site.node.env = [], {"ORLOP_FAULT": fault}
+    site.node.start()
+
+
+def is_searching(site):
+    return "objects_searched" in rows(site, "cluster", "upgrade", "status")[0]
+
+
+def finish(site):
+    site.orlop("cluster", "upgrade", "finish")
+    until("the search", lambda: not is_searching(site))
+
+
+def upgrade(site):
+    restart(site)
+    finish(site)
+
+
+def leo(provider):
+    return id_token(provider, "leo", sub="leo")
+
+
+def give(site, how, name, bearer):
+    """Gives Leo a right, and returns a path that requires it."""
+    own_key(site, bearer)
+    if how == "old version":
+        site.owner.put_bucket_versioning(Bucket="data", VersioningConfiguration={"Status": "Enabled"})
+        version = site.owner.put_object(Bucket="data", Key="v", GrantRead=f'id="{name}"')["VersionId"]
+        site.owner.delete_object(Bucket="data", Key="v")
+        return f"/s3/data/v?versionId={version}"
+    if how == "bucket ACL":
+        site.owner.put_bucket_acl(Bucket="data", GrantRead=f'id="{name}"')
+        return "/s3/data"
+    if how == "home":
+        site.orlop("role", "add", "homes", "--policy", site.file(policy(HOME)), "--group", "ml")
+        site.owner.put_object(Bucket="data", Key=f"home/{name}/o")
+        return f"/s3/data/home/{name}/o"
+    if how == "object ACL":
+        site.owner.put_object_acl(Bucket="data", Key="o", GrantRead=f'id="{name}"')
+    elif how == "principal":
+        put_policy(site, says("Allow", "s3:GetObject", "data/*", Principal={"AWS": name}))
+    else:
+        put_policy(site, says("Allow", "s3:GetObject", "data/*", Principal="*", Condition={"StringLike": {"aws:username": name[:-1] + "*"}}))
+    return "/s3/data/o"
+
+
+RIGHTS = ["object ACL", "old version", "bucket ACL", "principal", "pattern", "home"]
+
+
+@pytest.mark.parametrize("how", RIGHTS)
+def test_a_removed_issuers_rights_pass_on_only_by_release(old, issuer, other, how):
+    add(old, "corp", issuer)
+    path = give(old, how, "corp:leo", leo(issuer))
+    old.orlop("issuer", "rm", "corp")
+    upgrade(old)
+    assert "orlop user release 'corp:'" in add(old, "corp", other, check=False).stderr
+    allow_issuers(old, issuer.cert, other)
+    assert old.ask(id_token(other, "leo", sub="corp:leo"), "GET", path)[0] == 403
+    allow_issuers(old, issuer.cert)
+    old.orlop("user", "release", "corp:")
+    add(old, "corp", issuer)
+    add(old, "partner", other)
+    assert [old.ask(leo(p), "GET", path)[0] for p in (issuer, other)] == [200, 403]
+
+
+@pytest.mark.parametrize("how", RIGHTS)
+def test_plain_names_pass_on_only_by_release(old, issuer, other, how):
+    allow_issuers(old, issuer.cert, issuer)
+    path = give(old, how, "leo", leo(issuer))
+    allow_issuers(old, issuer.cert)
+    upgrade(old)
+    allow_issuers(old, issuer.cert, other)
+    assert old.ask(leo(other), "GET", path)[0] == 403
+    allow_issuers(old, issuer.cert, issuer)
+    assert how == "pattern" or explain(old, id_token(issuer, "mia", sub="mia"))["user"] == "mia"
+    old.orlop("user", "release", "*" if how == "pattern" else "leo")
+    assert old.ask(leo(issuer), "GET", path)[0] == 200
+
+
+def test_present_holders_keep_their_rights(old, issuer, other):
+    allow_issuers(old, issuer.cert, issuer)
+    add(old, "corp", other)
+    put_policy(old, says("Allow", "s3:GetObject", "data/*", Principal={"AWS": ["leo", "corp:leo", "repo:org", "later"]}))
+    upgrade(old)
+    bearers = leo(issuer), leo(other), id_token(issuer, "ci", sub="repo:org"), old.user("later")
+    assert [status(old, bearer) for bearer in bearers] == [200] * 4
+    assert "repo:org has rights" in add(old, "repo", issuer, check=False).stderr
+
+
+@pytest.mark.parametrize("end", ["restart", "release"])
+def test_new_providers_wait_for_the_search(old, issuer, other, end):
+    add(old, "corp", issuer)
+    give(old, "object ACL", "corp:leo", leo(issuer))
+    old.orlop("issuer", "rm", "corp")
+    restart(old, "point:flow.orphans.page:1+:EIO")
+    assert "New providers are refused" in old.orlop("cluster", "upgrade", "finish").stdout
+    assert "upgrade status" in add(old, "corp", other, check=False).stderr
+    allow_issuers(old, issuer.cert, other)
+    assert "try again later" in explain(old, leo(other))["reason"]
+    if end == "restart":
+        restart(old)
+    else:
+        old.orlop("user", "release", "*:")
+    until("the search", lambda: not is_searching(old))
+    assert explain(old, leo(other))["accepted"]
+    assert (add(old, "corp", other, check=False).returncode == 0) == (end == "release")
+
+
+def test_a_cluster_searches_all_pages_and_deleted_buckets(issuer, other, tmp_path):
+    with Cluster(1, 2, copies=1, args=["--feature-level", 7]) as c, ThreadPoolExecutor(8) as pool:
+        c.rebalanced()
+        site = Site(c.proxies[0].port, folder=tmp_path).close()
+        for bucket, name in ("data", "corp"), ("gone", "acme"):
+            site.bucket(bucket, "o")
+            add(site, name, issuer)
+            own_key(site, leo(issuer))
+            site.owner.put_object_acl(Bucket=bucket, Key="o", GrantRead=f'id="{name}:leo"')
+            site.orlop("issuer", "rm", name)
+        assert set(pool.map(lambda i: site.ask(site.root, "PUT", f"/s3/data/{i}", b"")[0], range(2100))) == {200}
+        site.orlop("bucket", "rm", "--force", "ais://gone")
+        c.args = []
+        for member in c.members:
+            member.stop()
+            member.start()
+        until("the upgrade", lambda: site.orlop("cluster", "upgrade", "finish", check=False).returncode == 0)
+        finish(site)
+        for name in "corp", "acme":
+            assert f"{name}:leo has rights" in add(site, name, other, check=False).stderr
+
+
+@contextlib.contextmanager
+def second_site():
+    with Node() as node:
+        yield Site(node.port).close()
+
+
+def test_a_backup_carries_the_reservations(old, issuer, other, tmp_path):
+    add(old, "corp", issuer)
+    give(old, "object ACL", "corp:leo", leo(issuer))
+    old.orlop("issuer", "rm", "corp")
+    upgrade(old)
+    old.orlop("backup", "--all", tmp_path / "saved")
+    with second_site() as site:
+        add(site, "corp", other)
+        assert "wrong people" in site.orlop("restore", tmp_path / "saved", check=False).stderr
+        site.orlop("issuer", "rm", "corp")
+        site.orlop("restore", tmp_path / "saved")
+        assert "corp:leo has rights" in add(site, "corp", other, check=False).stderr
+
+
+@pytest.mark.parametrize("role_first", [False, True])
+def test_the_homes_of_a_role_reserve_names(alone, issuer, other, role_first):
+    steps = [lambda: (add(alone, "corp", issuer), own_key(alone, leo(issuer))),
+             lambda: alone.orlop("role", "add", "homes", "--policy", alone.file(policy(HOME)), "--group", "ml")]
+    for step in reversed(steps) if role_first else steps:
+        step()
+    alone.orlop("issuer", "rm", "corp")
+    assert "orlop user release" in add(alone, "corp", other, check=False).stderr
+    add(alone, "corp", issuer)
+
+
+def max_and_mia(site, provider, claim="given_name"):
+    site.orlop("role", "add", "readers", "--bucket", "data=ro", "--group", "ml")
+    return [status(site, id_token(provider, "a", **{claim: "Max"})), status(site, id_token(provider, "b", **{claim: "Mia"}, middle_name="Max"))]
+
+
+@pytest.mark.parametrize("claim, name", [("given_name", "corp:Max"), ("family_name", "corp:Ma?"), ("badge", "corp:Ma*")])
+@pytest.mark.parametrize("change", ["configuration", "restored policy"])
+def test_a_denial_follows_any_name_claim(alone, issuer, tmp_path, claim, name, change):
+    alone.bucket("data", "o")
+    add(alone, "corp", issuer, "--name-claim", claim)
+    put_policy(alone, {**test_people.unless_called(name), "Principal": "*"})
+    if change == "configuration":
+        alone.orlop("issuer", "rm", "corp")
+        allow_issuers(alone, issuer.cert, issuer)
+        assert max_and_mia(alone, issuer, claim) == [403, 200]
+        return
+    alone.orlop("backup", "--all", tmp_path / "saved")
+    with second_site() as site:
+        add(site, "corp", issuer)
+        site.orlop("restore", tmp_path / "saved")
+        assert max_and_mia(site, issuer, claim) == [403, 200]
+
+
+@pytest.mark.parametrize("name", ["corp", "acme"])
+def test_a_denial_follows_an_unknown_name_claim(old, issuer, name):
+    add(old, "corp", issuer, "--name-claim", "given_name")
+    put_policy(old, denial("corp:Max"))
+    old.orlop("issuer", "rm", "corp")
+    upgrade(old)
+    add(old, name, issuer)
+    assert max_and_mia(old, issuer) == [403, 403]
+    assert status(old, id_token(issuer, "c", given_name="Ida")) == 200
