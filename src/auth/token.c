@@ -21,6 +21,8 @@ static const char *const texts[] = {
                             "one, or replace its keys (see `orlop issuer ls`)"),
         [AUTH_PENDING] = ("the token's issuer is new, and the cluster is still checking the rights "
                           "from before its upgrade: try again later"),
+        [AUTH_NAMESAKE] = ("another person has signed in with the same ID: an administrator must "
+                           "give the issuer a unique --name-claim, or remove and enable that ID"),
 };
 
 const char *auth_fault_text(enum auth_fault f)

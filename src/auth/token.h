@@ -26,6 +26,7 @@ enum auth_fault {
         AUTH_DISABLED,
         AUTH_AMBIGUOUS, /* signed with a key of two issuers */
         AUTH_PENDING,   /* the names of its issuer's people are not decided yet */
+        AUTH_NAMESAKE,  /* another person has the same name */
 };
 /* "the token has expired" */
 const char *auth_fault_text(enum auth_fault f);

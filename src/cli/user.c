@@ -78,7 +78,7 @@ int cli__authn_call(struct cli *c, const char *method, const char *place, const 
         if (orlop_call(c->h, &rq, &r, &e))
                 return cli__fail(&e, "%s", name != NULL ? name : "users");
         AUTO_JSON json_t *reply = NULL;
-        if (strcmp(method, "POST") == 0)
+        if (strcmp(method, "POST") == 0 || strcmp(method, "PUT") == 0)
                 err_free(json_parse(str_of(orlop_reply_body(r, NULL)), SIZE_MAX, &reply));
         if (cli__field(reply, "warning")[0] != '\0')
                 cli__error("warning: %s", cli__field(reply, "warning"));

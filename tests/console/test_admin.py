@@ -228,6 +228,15 @@ def test_restricted_user(tabs, bed, tmp_path):
     alice.open("browse", bucket="teams").sees("type it into the search field")
     alice.check("forbidden")
     alice.fill({"Search by prefix": "vision/"})
+    alice.sees("vision/notes.txt")
+    (tmp_path / "found.txt").write_text("found")
+    with alice.page.expect_file_chooser() as chooser:
+        alice.click("Upload files")
+    chooser.value.set_files(tmp_path / "found.txt")
+    alice.sees("Uploaded 1 of 1 file")
+    assert bed.s3("GET", "teams", "vision/found.txt") == b"found"
+    bed.s3("DELETE", "teams", "vision/found.txt", status=204)
+    alice.page.reload()
     alice.click("vision/notes.txt", "link")
     alice.sees("ours")
     alice.click("vision", "link")

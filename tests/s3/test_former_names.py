@@ -1,15 +1,17 @@
 """Rights and restrictions stay with their people when a provider was removed before feature level 8, or had an unusual name claim."""
 import contextlib
+import json
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-import test_people
-from test_identity import add, explain, own_key
-from test_people import allow_issuers, denial, id_token, put_policy, rows, status
-from test_teams import Site, policy, says
 
+import test_people
 from lib.node import until
 from lib.orlop import Cluster, Node
+from test_identity import add, explain, own_key
+from test_people import allow_issuers, denial, id_token, login, put_policy, rows, status
+from test_teams import Site, policy, says
 
 issuer, other, alone = test_people.issuer, test_people.other, test_people.alone
 HOME = says("Allow", "s3:GetObject", "data/home/${aws:username}/*")
@@ -101,6 +103,7 @@ def test_plain_names_pass_on_only_by_release(old, issuer, other, how):
     assert old.ask(leo(other), "GET", path)[0] == 403
     allow_issuers(old, issuer.cert, issuer)
     assert how == "pattern" or explain(old, id_token(issuer, "mia", sub="mia"))["user"] == "mia"
+    assert "orlop user release" in str(explain(old, leo(issuer))["hints"])
     old.orlop("user", "release", "*" if how == "pattern" else "leo")
     assert old.ask(leo(issuer), "GET", path)[0] == 200
 
@@ -144,6 +147,12 @@ def test_a_cluster_searches_all_pages_and_deleted_buckets(issuer, other, tmp_pat
             own_key(site, leo(issuer))
             site.owner.put_object_acl(Bucket=bucket, Key="o", GrantRead=f'id="{name}:leo"')
             site.orlop("issuer", "rm", name)
+        site.orlop("bucket", "create", "ais://two", "--props", "redundancy=2")
+        for bucket in "data", "two":
+            add(site, bucket, issuer)
+            own_key(site, leo(issuer))
+            site.owner.create_multipart_upload(Bucket=bucket, Key="unfinished", GrantRead=f'id="{bucket}:leo"')
+            site.orlop("issuer", "rm", bucket)
         assert set(pool.map(lambda i: site.ask(site.root, "PUT", f"/s3/data/{i}", b"")[0], range(2100))) == {200}
         site.orlop("bucket", "rm", "--force", "ais://gone")
         c.args = []
@@ -152,7 +161,8 @@ def test_a_cluster_searches_all_pages_and_deleted_buckets(issuer, other, tmp_pat
             member.start()
         until("the upgrade", lambda: site.orlop("cluster", "upgrade", "finish", check=False).returncode == 0)
         finish(site)
-        for name in "corp", "acme":
+        until("the targets", lambda: any('"data:leo"' in member.log() for member in c.targets))
+        for name in "corp", "acme", "two", "data":
             assert f"{name}:leo has rights" in add(site, name, other, check=False).stderr
 
 
@@ -174,6 +184,32 @@ def test_a_backup_carries_the_reservations(old, issuer, other, tmp_path):
         site.orlop("issuer", "rm", "corp")
         site.orlop("restore", tmp_path / "saved")
         assert "corp:leo has rights" in add(site, "corp", other, check=False).stderr
+
+
+def test_a_backup_carries_the_reservation_of_a_home(old, issuer, other, tmp_path):
+    allow_issuers(old, issuer.cert, issuer)
+    path = give(old, "home", "leo", leo(issuer))
+    allow_issuers(old, issuer.cert)
+    upgrade(old)
+    old.orlop("backup", "--all", tmp_path / "saved")
+    assert "gets their rights" in old.orlop("user", "add", "leo", "--password-file", "-").stderr
+    assert "such as homes" in add(old, "new", other).stderr
+    with second_site() as site:
+        site.orlop("restore", tmp_path / "saved", "--state", check=False)
+        allow_issuers(site, issuer.cert, other)
+        assert site.ask(leo(other), "GET", path)[0] == 403
+        site.orlop("user", "release", "leo")
+        assert site.ask(leo(other), "GET", path)[0] == 200
+
+
+def test_an_older_backup_reserves_a_removed_issuers_name(alone, other):
+    alone.bucket("data")
+    about = json.loads(alone.ask(alone.root, "GET", "/v1/buckets/data", {"action": "backup-show"})[1])
+    value = {"about": {**about, "names": {"issuers": {}}}, "acls": ["READ user corp:leo\n"], "hold": True}
+    assert alone.ask(alone.root, "POST", "/v1/buckets/data", {"action": "backup-settings", "value": value})[0] == 200
+    assert "corp:leo has rights" in add(alone, "corp", other, check=False).stderr
+    allow_issuers(alone, other.cert, other)
+    assert explain(alone, id_token(other, "ci", sub="corp:leo"))["user"] == "corp:leo"
 
 
 @pytest.mark.parametrize("role_first", [False, True])
@@ -219,3 +255,57 @@ def test_a_denial_follows_an_unknown_name_claim(old, issuer, name):
     add(old, name, issuer)
     assert max_and_mia(old, issuer) == [403, 403]
     assert status(old, id_token(issuer, "c", given_name="Ida")) == 200
+
+
+@pytest.fixture
+def by_first_name(alone, issuer):
+    alone.bucket("data", "o")
+    add(alone, "corp", issuer, "--name-claim", "given_name", "--admin-group", "admins")
+    alone.orlop("role", "add", "readers", "--bucket", "data=ro", "--group", "ml")
+    return alone
+
+
+def test_two_people_never_share_an_id(by_first_name, issuer):
+    site = by_first_name
+    session = login(site, id_token(issuer, "chen", given_name="Mia"))
+    assert "same ID" in explain(site, id_token(issuer, "ada", 1, given_name="Mia", groups=["admins"]))["reason"]
+    assert status(site, id_token(issuer, "chen", 2, given_name="Mia", azp="console", sub="pairwise")) == 200
+    assert [status(site, session), status(site, session, "PUT")] == [200, 403]
+    assert status(site, id_token(issuer, "chen", 3, given_name="Mia", sub="new account", groups=["admins"]), "PUT") == 200
+    assert status(site, session) == 401
+    site.orlop("user", "rm", "corp:Mia")
+    site.orlop("user", "enable", "corp:Mia")
+    assert status(site, id_token(issuer, "ada", given_name="Mia", iat=int(time.time()) + 2)) == 200
+
+
+def test_a_new_value_of_the_name_claim_lifts_no_denial(by_first_name, issuer):
+    put_policy(by_first_name, denial("corp:Mia"))
+    people = ("chen", "Mia"), ("chen", "Maria"), ("ada", "Ada")
+    assert [status(by_first_name, id_token(issuer, who, given_name=first)) for who, first in people] == [403, 403, 200]
+
+
+@pytest.mark.parametrize("name", ["corp:Mia", "corp:chen"])
+def test_a_removal_covers_all_ids_of_a_person(by_first_name, issuer, name):
+    site = by_first_name
+    own_key(site, id_token(issuer, "chen", given_name="Mia"))
+    assert "new IDs" in site.orlop("issuer", "set", "corp", "--name-claim", "sub").stderr
+    session = login(site, id_token(issuer, "chen", 1, given_name="Mia"))
+    own_key(site, session)
+    site.orlop("user", "rm", name)
+    site.orlop("user", "enable", name)
+    assert [key["user"] for key in rows(site, "s3", "key", "ls")] == ["root"] and status(site, session) == 401
+    assert status(site, id_token(issuer, "chen", given_name="Mia", iat=int(time.time()) + 2)) == 200
+
+
+def test_the_audit_log_names_a_leaver(issuer, tmp_path):
+    with Node(args=["--audit", tmp_path / "audit.log"]) as node:
+        site = Site(node.port).close()
+        add(site, "corp", issuer)
+        bearer = id_token(issuer, "leo")
+        session = login(site, bearer)
+        site.orlop("user", "rm", "corp:leo")
+        assert [status(site, token) for token in (bearer, session, bearer[:-12] + "A" * 12)] == [401] * 3
+        until("the log", lambda: (tmp_path / "audit.log").read_text().count('"bucket":"data"') == 3)
+    lines = [json.loads(line) for line in (tmp_path / "audit.log").read_text().splitlines()]
+    assert [{"action": "iam:DeleteUser", "name": "corp:6c656f"}] in [line.get("effects") for line in lines]
+    assert sorted(line.get("login", "") for line in lines if line.get("bucket") == "data") == ["", "corp:leo", "corp:leo"]

@@ -56,6 +56,8 @@ MUST_CHECK struct err *authn_last_uses(struct api_req *r, json_t **ret);
 /* users.c */
 /* FORBIDDEN if the path names the person who sends the request. */
 MUST_CHECK struct err *authn_user_check_other(struct api_req *r);
+/* Records an action on the request's user for the audit log. A person is named by their ID. */
+void authn_user_note(struct api_req *r, const char *action);
 /* Whether who asks may change what his message changes of this user. UNAUTHORIZED. */
 MUST_CHECK struct err *authn_user_may_set(struct api_req *r);
 api_handler_fn authn_whoami, authn_user_list, authn_user_get, authn_user_add, authn_user_set, authn_user_remove;

@@ -6,6 +6,7 @@
 #include "api/request/tokens.h"
 #include "api/users/external.h"
 #include "api/users/people.h"
+#include "flow/site/holders.h"
 #include "flow/site/issuers.h"
 #include "os/date.h"
 
@@ -83,6 +84,23 @@ static void explain_rights(struct explanation *x, const json_t *issuer, const js
                                     "--admin-group`"));
 }
 
+static struct err *explain_name(struct explanation *x, const json_t *issuer, const json_t *claims)
+{
+        struct cluster *c = x->r->node->cluster;
+        const char *name = json_string_value(json_object_get(claims, "sub"));
+        bool one, all;
+        if (name == NULL || json_object_get(issuer, "name") != NULL ||
+            !json_is_true(json_object_get(issuer, "default")))
+                return NULL;
+        TRY(flow_holder_excludes(c, HELD_USER, str_of(name), issuer, &one));
+        TRY(flow_holder_excludes(c, HELD_USERS, STR(""), issuer, &all));
+        if (one || all)
+                hint(x, json_sprintf("the name without a prefix is reserved: if its rights are "
+                                     "this person's, an administrator runs `orlop user release %s`",
+                                     one ? "NAME" : "'*'"));
+        return NULL;
+}
+
 static struct err *explain_claims(struct explanation *x, const json_t *claims)
 {
         AUTO_JSON json_t *issuers = NULL;
@@ -113,7 +131,7 @@ static struct err *explain_claims(struct explanation *x, const json_t *claims)
                  (is_fault(x, AUTH_ISSUER) || is_fault(x, AUTH_METHOD) ||
                   is_fault(x, AUTH_SIGNATURE)))
                 hint(x, json_string("no issuer has exactly this URL: see `orlop issuer add`"));
-        return NULL;
+        return x->grant != NULL ? explain_name(x, issuer, claims) : NULL;
 }
 
 struct err *authn_explain(struct api_req *r)

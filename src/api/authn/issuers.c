@@ -93,21 +93,43 @@ static struct err *check_distinct(struct cluster *c, struct str name, const json
         return NULL;
 }
 
-static struct err *reply_added(struct api_req *r, bool lost_default, bool maybe_plain)
+/* A new default issuer gets the groups that may have been meant for an earlier one. */
+static struct err *warn_of_plain_groups(struct cluster *c, struct buf *warning)
+{
+        AUTO_JSON json_t *roles = NULL;
+        const char *name;
+        json_t *role, *group;
+        size_t i;
+        TRY(users_all(c, USERS_ROLE, &roles));
+        json_object_foreach (roles, name, role)
+                json_array_foreach (json_object_get(role, "groups"), i, group)
+                        if (warning->n == 0 && str_find(json_str(group), ':') < 0)
+                                buf_printf(warning,
+                                           "this is the default issuer, so its people get the "
+                                           "roles whose groups have no prefix, such as %s: see "
+                                           "`orlop role ls`",
+                                           name);
+        return NULL;
+}
+
+static struct err *reply_added(struct api_req *r, bool new_default, bool lost_default)
 {
         AUTO_BUF struct buf b = BUF_INIT;
+        AUTO_JSON json_t *upgraded = NULL;
+        TRY(flow_holder_get(r->node->cluster, HELD_EARLIER, STR(""), &upgraded));
+        if (new_default)
+                TRY(warn_of_plain_groups(r->node->cluster, &b));
         if (lost_default)
                 buf_printf(&b, "the issuer is not the default, because the groups without a prefix "
                                "are reserved for another provider: write its groups as "
                                "ISSUER:GROUP, or remove it, run `orlop user release '*'` and add "
                                "it again");
-        if (maybe_plain)
-                buf_printf(
-                        &b,
-                        "%sif this provider was in auth.oidc.allowed_iss before feature level 8, "
-                        "add the prefix " STR_FMT
-                        ": to the groups of the roles that restrict its people",
-                        lost_default ? "; " : "", STR_ARG(r->items[2]));
+        if (upgraded != NULL)
+                buf_printf(&b,
+                           "%sif this provider was removed before feature level 8, the roles that "
+                           "restricted its people have lost its groups: add them as " STR_FMT
+                           ":GROUP",
+                           b.n > 0 ? "; " : "", STR_ARG(r->items[2]));
         TRY(buf_err(&b));
         if (b.n > 0)
                 return authn_reply(r, json_pack("{s:s%}", "warning", buf_str(&b).p, b.n));
@@ -139,8 +161,6 @@ struct err *authn_issuer_add(struct api_req *r)
         bool first = json_array_size(all) == 0 || (json_object_get(same, "name") == NULL &&
                                                    json_is_true(json_object_get(same, "default")));
         bool reserved;
-        AUTO_JSON json_t *upgraded = NULL;
-        TRY(flow_holder_get(c, HELD_EARLIER, STR(""), &upgraded));
         TRY(flow_holder_excludes(c, HELD_GROUPS, STR(""), doc, &reserved));
         json_object_set_new(doc, "default", json_boolean(first && !reserved));
         if (r->snap->feature_level >= FEATURE_LEVEL_8)
@@ -150,7 +170,7 @@ struct err *authn_issuer_add(struct api_req *r)
         if (!users_any(c, USERS_KEY)) /* auth.client_auth_required needs one */
                 TRY(authn_make_key(r->api->token_keys, c));
         TRY(users_swap(c, USERS_ISSUER, name, NULL, doc));
-        return reply_added(r, first && reserved, upgraded != NULL && (!first || reserved));
+        return reply_added(r, json_array_size(all) == 0 && !reserved, first && reserved);
 }
 
 static struct err *find(struct api_req *r, json_t **ret)
@@ -172,11 +192,18 @@ struct err *authn_issuer_set(struct api_req *r)
                                "an issuer's URL cannot be changed: add another issuer");
         if (json_object_get(r->env.doc, "keys") != NULL)
                 TRY(check_distinct(r->node->cluster, r->items[2], doc));
-        if (strcmp(flow_issuer_name_claim(doc), flow_issuer_name_claim(old)) != 0)
+        bool renames = strcmp(flow_issuer_name_claim(doc), flow_issuer_name_claim(old)) != 0;
+        if (renames)
                 TRY(flow_denials_check_renaming(r->node->cluster, r->items[2]));
         TRY(flow_holders_note_claims(r->node->cluster, NULL));
         TRY(disabled_retain(r->node->cluster, r->items[2], false));
         TRY(users_swap(r->node->cluster, USERS_ISSUER, r->items[2], old, doc));
+        if (renames)
+                return authn_reply(r, json_pack("{s:s++}", "warning",
+                                                "the issuer's people get new IDs, and need new "
+                                                "logins and keys. Their ACLs, home folders and "
+                                                "quotas stay with the old IDs; `--name-claim ",
+                                                flow_issuer_name_claim(old), "` undoes this"));
         api_reply_empty(r, 200);
         return NULL;
 }

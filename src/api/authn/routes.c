@@ -6,6 +6,7 @@
 #include "api/request/reply.h"
 #include "api/request/tokens.h"
 #include "api/route.h"
+#include "auth/authorize.h"
 #include "cluster/document.h"
 
 enum who { ANYBODY, USER, ADMIN }; /* USER: the handler judges the rest */
@@ -98,6 +99,8 @@ static struct err *judge(struct api_req *r, enum who who)
         if (open || who == ANYBODY)
                 return NULL;
         TRY(api__token_grant(r, &r->grant));
+        if (r->grant->admin)
+                r->why = auth_reason_text(AUTH_GRANTED);
         return who == USER || r->grant->admin ? NULL : err_new(ERR_UNAUTHORIZED, "not authorized: requires admin");
 }
 
@@ -119,8 +122,10 @@ static struct err *run(struct api_req *r, const struct row *row)
         }
         if (row->fn == authn_user_set) /* what he may depends on what he wants */
                 TRY(authn_user_may_set(r));
-        if (row->fn == authn_user_remove)
+        if (row->fn == authn_user_remove) {
+                authn_user_note(r, "iam:DeleteUser");
                 TRY(authn_user_check_other(r));
+        }
         if (row->changes)
                 TRY(api__relay_primary(r, &done));
         if (done)

@@ -73,6 +73,14 @@ static bool may_all(const struct api_req *r)
         return r->grant == NULL || r->grant->admin; /* without one he was not asked */
 }
 
+void authn_user_note(struct api_req *r, const char *action)
+{
+        struct str id = r->items[2];
+        if (may_all(r)) /* the change itself reports an ambiguous name */
+                err_free(people_resolve(r->node->cluster, r->arena, &id));
+        effects_note_name(r, action, id);
+}
+
 /* All changes of a user have the same method and path, so the audit log needs their names. */
 static void note_changes(struct api_req *r)
 {
@@ -80,8 +88,7 @@ static void note_changes(struct api_req *r)
         const json_t *policy = json_object_get(r->env.doc, "policy");
         const json_t *roles = json_get_nocase(r->env.doc, "roles");
         if (disabled != NULL)
-                effects_note_name(r, json_is_true(disabled) ? "iam:DisableUser" : "iam:EnableUser",
-                                  r->items[2]);
+                authn_user_note(r, json_is_true(disabled) ? "iam:DisableUser" : "iam:EnableUser");
         if (policy != NULL)
                 effects_note_name(
                         r, json_is_null(policy) ? "iam:DeleteUserPolicy" : "iam:PutUserPolicy",
@@ -273,7 +280,7 @@ static struct err *warn_of_rights(struct api_req *r, struct str name)
         AUTO_BUF struct buf buckets = BUF_INIT;
         TRY(flow_names_buckets_of(r->node->cluster, name, &buckets));
         struct str text = str_printf(r->arena,
-                                     "a removed user had this name, and the new user gets their "
+                                     "another user has had this name, and the new user gets their "
                                      "rights in " STR_FMT "%sany object ACLs",
                                      STR_ARG(buf_str(&buckets)), buckets.n > 0 ? "and in " : "");
         return authn_reply(r, json_pack("{s:s}", "warning", text.p));
@@ -294,6 +301,9 @@ struct err *authn_user_add(struct api_req *r)
         TRY(make_user(r->api->token_keys, r->node->cluster, name, password, roles, policy));
         bool again;
         TRY(users_has(r->node->cluster, USERS_REMOVED, name, &again));
+        AUTO_JSON json_t *holder = NULL;
+        TRY(flow_holder_get(r->node->cluster, HELD_USER, name, &holder));
+        again = again || holder != NULL;
         if (again && json_is_true(json_object_get(r->env.doc, "warn"))) /* AIStore sends no body */
                 return warn_of_rights(r, name);
         api_reply_empty(r, 200);
@@ -414,11 +424,19 @@ static struct err *remove_person(struct api_req *r, struct str id)
 {
         struct cluster *c = r->node->cluster;
         TRY(policies_need_level_8(r, "removals of an issuer's users"));
-        TRY_WRAP(authn_check_own_where(c, USERS_S3KEY, "user", str_eq, id),
-                 "only `orlop user disable` works here");
-        TRY(disabled_add(c, id));
-        TRY(people_end_credentials(c, id));
-        TRY_WRAP(users_drop_s3_keys(c, id), "the user is disabled here, but still has keys");
+        AUTO_JSON json_t *ids = NULL;
+        const json_t *one;
+        size_t i;
+        TRY(people_ids(c, id, &ids));
+        json_array_foreach (ids, i, one)
+                TRY_WRAP(authn_check_own_where(c, USERS_S3KEY, "user", str_eq, json_str(one)),
+                         "only `orlop user disable` works here");
+        json_array_foreach (ids, i, one) {
+                TRY(disabled_add(c, json_str(one)));
+                TRY(people_end_credentials(c, json_str(one)));
+                TRY_WRAP(users_drop_s3_keys(c, json_str(one)),
+                         "the user is disabled here, but still has keys");
+        }
         api_reply_empty(r, 200);
         return NULL;
 }

@@ -380,7 +380,7 @@ static enum auth_fault find_signer(struct issuers *s, struct cluster *c, const j
 }
 
 static enum auth_fault check_parts(struct issuers *s, const struct api *api,
-                                   const struct auth_parts *p, int64_t now_s,
+                                   const struct auth_parts *p, int64_t now_s, struct buf *bearer,
                                    struct auth_grant **ret)
 {
         AUTO_JSON json_t *issuers = NULL, *description = NULL;
@@ -400,10 +400,14 @@ static enum auth_fault check_parts(struct issuers *s, const struct api *api,
         AUTO_ERR struct err *e = external_describe(c, &node, issuers, issuer, p->claims, &description);
         if (e != NULL)
                 return err_code(e) == ERR_UNAVAILABLE ? AUTH_PENDING : AUTH_CLAIMS;
+        if (bearer != NULL)
+                buf_adds(bearer, json_str(json_object_get(description, "sub")));
         if ((e = credentials_check_enabled(c, json_str(json_object_get(description, "sub")))) !=
                     NULL ||
             (e = disabled_check(c, description)) != NULL)
                 return AUTH_DISABLED;
+        if ((e = people_check_id(c, description)) != NULL)
+                return err_code(e) == ERR_EXISTS ? AUTH_NAMESAKE : AUTH_CLAIMS;
         log_err(LOG_WARN, LOG_FOLDER, people_record(c, description, PEOPLE_REQUEST),
                 "cannot record the claims of an issuer's user");
         if ((e = people_update(c, description)) != NULL)
@@ -415,14 +419,14 @@ static enum auth_fault check_parts(struct issuers *s, const struct api *api,
 }
 
 enum auth_fault api__issuers_check(struct issuers *s, const struct api *api, struct str token,
-                                   int64_t now_s, struct auth_grant **ret)
+                                   int64_t now_s, struct buf *bearer, struct auth_grant **ret)
 {
         AUTO_ARENA struct arena a;
         struct auth_parts p;
         arena_init(&a, 4096, 0);
         if (!auth_token_parse(&a, token, &p))
                 return AUTH_FORM;
-        enum auth_fault f = check_parts(s, api, &p, now_s, ret);
+        enum auth_fault f = check_parts(s, api, &p, now_s, bearer, ret);
         auth_parts_fini(&p);
         return f;
 }

@@ -15,9 +15,10 @@ MUST_CHECK struct err *api__issuers_check_config(const struct config *c);
 MUST_CHECK struct err *api__issuers_new(const struct config *c, const struct http_proxies *proxies, struct issuers **ret);
 /* Null is fine. */
 void api__issuers_free(struct issuers *s);
-/* As auth_token_check, with the keys and the audience of the token's issuer (users/external.h). */
+/* As auth_token_check, with the keys and the audience of the token's issuer (users/external.h).
+ * bearer: as for token_keys_check(). */
 enum auth_fault api__issuers_check(struct issuers *s, const struct api *api, struct str token,
-                                   int64_t now_s, struct auth_grant **ret);
+                                   int64_t now_s, struct buf *bearer, struct auth_grant **ret);
 /* Fetches an issuer's keys, only to tell whether that works. */
 MUST_CHECK struct err *api__issuers_probe(struct issuers *s, const json_t *issuer);
 

@@ -337,6 +337,8 @@ static void describe(struct api_req *r)
         char text[192];
         bool plain = b->provider == PROVIDER_AIS && b->ns_uuid[0] == '\0' && b->ns_name[0] == '\0';
         about->user = r->grant != NULL ? str_arena(r->arena, api__asker(r)) : r->user;
+        if (about->user.n == 0 && r->refused_user.n > 0 && r->rs->status >= 400)
+                about->user = r->refused_user;
         about->bucket = plain ? str_of(b->name) : str_arena(r->arena, str_of(bck_text(b, text)));
         about->object = r->object;
         about->received = r->taken_bytes;

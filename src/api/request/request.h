@@ -74,6 +74,7 @@ struct api_req {
         uint64_t may, asked;
         /* for the audit, as in struct http_subject; why null: nothing has said so */
         struct str key, did;
+        struct str refused_user; /* a disabled or removed user whose token was presented */
         uint64_t token;
         const char *why, *why_not;
         uint64_t map;                /* the version of the cluster map in which it was sent here */

@@ -395,7 +395,8 @@ static bool is_of_other_key(enum auth_fault f)
 }
 
 static enum auth_fault check_configured(const struct api_req *r, const struct rules *rules,
-                                        struct str token, struct auth_grant **ret)
+                                        struct str token, struct buf *bearer,
+                                        struct auth_grant **ret)
 {
         int64_t now_s = date_now_ns() / NS_PER_SEC;
         enum auth_fault f = AUTH_METHOD;
@@ -407,7 +408,8 @@ static enum auth_fault check_configured(const struct api_req *r, const struct ru
                 f = auth_token_check(rules->former, token, rules->audience, now_s, ret);
         if (rules->issuers == NULL || !is_of_other_key(f))
                 return f;
-        enum auth_fault by_issuer = api__issuers_check(rules->issuers, r->api, token, now_s, ret);
+        enum auth_fault by_issuer =
+                api__issuers_check(rules->issuers, r->api, token, now_s, bearer, ret);
         return by_issuer != AUTH_METHOD ? by_issuer : f;
 }
 
@@ -421,17 +423,19 @@ struct err *api__tokens_probe_issuer(struct tokens *t, const json_t *issuer)
         return e;
 }
 
-static enum auth_fault check_own(const struct api_req *r, struct str token, struct auth_grant **ret)
+static enum auth_fault check_own(const struct api_req *r, struct str token, struct buf *bearer,
+                                 struct auth_grant **ret)
 {
-        return token_keys_check(r->api->token_keys, r->node->cluster, token, date_now_ns() / NS_PER_SEC, ret);
+        return token_keys_check(r->api->token_keys, r->node->cluster, token,
+                                date_now_ns() / NS_PER_SEC, bearer, ret);
 }
 
 /* The cluster's own tokens are good whatever else is configured. */
 static enum auth_fault check(const struct api_req *r, const struct rules *rules, struct str token,
-                             struct auth_grant **ret)
+                             struct buf *bearer, struct auth_grant **ret)
 {
-        enum auth_fault own = check_own(r, token, ret);
-        return own != AUTH_KID ? own : check_configured(r, rules, token, ret);
+        enum auth_fault own = check_own(r, token, bearer, ret);
+        return own != AUTH_KID ? own : check_configured(r, rules, token, bearer, ret);
 }
 
 static struct err *refused(struct api_req *r, enum auth_fault f)
@@ -447,8 +451,11 @@ static struct err *refused(struct api_req *r, enum auth_fault f)
 struct err *api__token_judge(struct api_req *r, struct str token, struct auth_grant **ret)
 {
         struct rules *rules = rules_take(r->api->tokens);
-        enum auth_fault f = check(r, rules, token, ret);
+        AUTO_BUF struct buf bearer = BUF_INIT;
+        enum auth_fault f = check(r, rules, token, &bearer, ret);
         rules_unref(rules);
+        if (f == AUTH_DISABLED || f == AUTH_ENDED)
+                r->refused_user = str_arena(r->arena, buf_str(&bearer));
         if (f != AUTH_OK)
                 return refused(r, f);
         struct err *e = check_revoked(r, token);
@@ -650,7 +657,8 @@ static bool is_told(const struct api_req *r)
 static bool is_admin(const struct api_req *r, const struct rules *rules)
 {
         struct auth_grant *g = NULL;
-        bool admin = check_configured(r, rules, token_of(r->rq->head), &g) == AUTH_OK && g->admin;
+        bool admin =
+                check_configured(r, rules, token_of(r->rq->head), NULL, &g) == AUTH_OK && g->admin;
         auth_grant_unref(g);
         return admin;
 }
@@ -658,13 +666,14 @@ static bool is_admin(const struct api_req *r, const struct rules *rules)
 bool api__tokens_is_admin(struct api_req *r)
 {
         struct auth_grant *g = NULL;
-        r->by_own_key = check_own(r, token_of(r->rq->head), &g) == AUTH_OK;
+        r->by_own_key = check_own(r, token_of(r->rq->head), NULL, &g) == AUTH_OK;
         bool own = g != NULL && g->admin;
         auth_grant_unref(g);
         if (r->by_own_key)
                 return own;
         struct rules *rules = token_of(r->rq->head).n > 0 ? rules_take(r->api->tokens) : NULL;
-        bool admin = check_configured(r, rules, token_of(r->rq->head), &g) == AUTH_OK && g->admin;
+        bool admin =
+                check_configured(r, rules, token_of(r->rq->head), NULL, &g) == AUTH_OK && g->admin;
         r->by_own_key = admin && g->external != NULL;
         auth_grant_unref(g);
         rules_unref(rules);
@@ -760,7 +769,7 @@ static struct err *revoke(struct api_req *r, const struct rules *rules, struct s
                           bool with_keys, enum auth_fault *ret_fault)
 {
         struct auth_grant *g;
-        *ret_fault = check(r, rules, token, &g);
+        *ret_fault = check(r, rules, token, NULL, &g);
         if (*ret_fault == AUTH_DISABLED)
                 return err_new(ERR_CONFLICT, "the token's user is disabled: revoke the token when "
                                              "you enable the user, or set a new password");

@@ -342,7 +342,8 @@ struct err *external_add_roles(struct cluster *c, const json_t *description, jso
         else
                 TRY(may_omit_prefix(c, issuers, issuer, name, &valid));
         if (!valid)
-                return err_new(ERR_UNAUTHORIZED, "the user has another name now: sign in again");
+                return err_new(ERR_UNAUTHORIZED,
+                               "the user has another name now: sign in again, and create new keys");
         return add_roles(c, issuers, issuer, claims, roles);
 }
 

@@ -6,6 +6,7 @@
 
 #include "api/users/external.h"
 #include "api/users/index.h"
+#include "api/users/people.h"
 #include "cluster/document.h"
 #include "cluster/encryption.h"
 #include "flow/site/config.h"
@@ -22,7 +23,7 @@ struct person {
         json_t *token;
         struct str id;
         bool was_plain;      /* their named issuer's provider has had names without a prefix */
-        json_t *name_claims; /* the claims that give or gave IDs to their provider's people */
+        json_t *name_claims; /* their provider's present and former ones, except `sub` */
         json_t *claims;
         json_t *roles;               /* keys: the roles that only a former group has */
         const struct bucket *bucket; /* has the policy that is being read; null for a role */
@@ -151,7 +152,14 @@ static struct err *means_prefixed(const struct person *p, struct str name, bool 
         enum seen seen;
         bool foreign = external_is_qualified(p->issuers, name);
         *ret = false;
-        if (external_is_never_issuer(issuer) || !fits(p, rest, true))
+        /* The value of a claim other than `sub` may have changed since they signed in. */
+        if (json_array_size(p->name_claims) > 0 &&
+            str_starts(name, site_text(p->issuer, "prefix"))) {
+                AUTO_JSON json_t *record = NULL;
+                TRY(users_get(p->cluster, USERS_GROUPS, name, &record));
+                *ret = people_record_has(record, p->token);
+        }
+        if (*ret || external_is_never_issuer(issuer) || !fits(p, rest, true))
                 return NULL;
         AUTO_JSON json_t *unknown = NULL;
         TRY(flow_holder_get(p->cluster, HELD_ANY_CLAIM, issuer, &unknown));
@@ -360,7 +368,9 @@ struct err *former_add_denials(struct cluster *c, const json_t *description, jso
                             .roles = roles };
         AUTO_JSON json_t *name_claims = NULL;
         TRY(flow_holders_claims(c, site_text(p.issuer, "url"), &name_claims));
-        if (json_array_append_new(name_claims, json_string(flow_issuer_name_claim(p.issuer))) != 0)
+        const char *claim = flow_issuer_name_claim(p.issuer);
+        if (strcmp(claim, "sub") != 0 &&
+            json_array_append_new(name_claims, json_string(claim)) != 0)
                 return err_static(ERR_NO_MEMORY);
         p.name_claims = name_claims;
         TRY(find_was_plain(&p));

@@ -43,6 +43,42 @@ static json_t *newest(json_t *record)
         return best;
 }
 
+/* Pods and CI jobs have no login name, and may share an ID or a `sub`. */
+static bool is_human(const json_t *entry)
+{
+        return json_array_size(json_object_get(entry, NAMES)) > 0;
+}
+
+static bool is_same_human(const json_t *entry, const json_t *claims)
+{
+        return is_human(entry) &&
+               json_equal(json_object_get(entry, "iss"), json_object_get(claims, "iss")) &&
+               json_equal(json_object_get(entry, "sub"), json_object_get(claims, "sub"));
+}
+
+bool people_record_has(json_t *record, const json_t *claims)
+{
+        const char *client;
+        json_t *entry;
+        json_object_foreach (record, client, entry)
+                if (is_same_human(entry, claims))
+                        return true;
+        return false;
+}
+
+/* Whether one person had both IDs at one issuer. */
+static bool is_same_person(struct str id, json_t *record, struct str other_id, json_t *other)
+{
+        const char *client;
+        json_t *entry;
+        if (!str_eq(str_cut(&id, ':'), str_cut(&other_id, ':')))
+                return false;
+        json_object_foreach (other, client, entry)
+                if (people_record_has(record, entry))
+                        return true;
+        return false;
+}
+
 /* ---- claims ---- */
 
 static bool is_among(const char *claim, const char *words)
@@ -67,7 +103,7 @@ static bool follows(const json_t *issuer, const json_t *entry, const char *claim
 {
         if (external_holds_groups(issuer, str_of(claim)))
                 return true;
-        return json_array_size(json_object_get(entry, NAMES)) > 0 && !identifies(issuer, claim) &&
+        return is_human(entry) && !identifies(issuer, claim) &&
                !str_starts(str_of(claim), STR("orlop_")) &&
                !is_among(claim,
                          "exp nbf jti nonce at_hash c_hash s_hash sid session_state auth_time "
@@ -159,6 +195,37 @@ struct err *people_record(struct cluster *c, const json_t *description,
         return e;
 }
 
+static struct str login_in(const json_t *claims)
+{
+        for (size_t i = 0; i < ARRAY_LEN(naming); i++)
+                if (is_printable(text(claims, naming[i])))
+                        return text(claims, naming[i]);
+        return STR_NONE;
+}
+
+/* The login name counts too, because Entra ID gives a person another `sub` for each client. */
+struct err *people_check_id(struct cluster *c, const json_t *description)
+{
+        AUTO_JSON json_t *record = NULL;
+        const json_t *claims = json_object_get(description, AUTH_CLAIM_JWT);
+        const char *client;
+        json_t *entry;
+        bool taken = false;
+        TRY(users_get(c, USERS_GROUPS, text(description, "sub"), &record));
+        const json_t *removed = json_object_get(record, REMOVED);
+        json_object_foreach (login_in(claims).n > 0 ? record : NULL, client, entry) {
+                if (!is_human(entry) || !str_eq(text(entry, "iss"), text(claims, "iss")) ||
+                    (removed != NULL && issued(entry) <= issued(removed)))
+                        continue;
+                if (is_same_human(entry, claims) ||
+                    people_claims_have_login(entry, login_in(claims)) ||
+                    people_claims_have_login(claims, login_in(entry)))
+                        return NULL;
+                taken = true;
+        }
+        return taken ? err_static(ERR_EXISTS) : NULL;
+}
+
 /* A token does not gain a claim that it was issued without. */
 struct err *people_update(struct cluster *c, json_t *description)
 {
@@ -172,6 +239,9 @@ struct err *people_update(struct cluster *c, json_t *description)
                 return err_new(ERR_UNAUTHORIZED, "the user was removed after this sign-in");
         if (issued(known) <= issued(claims))
                 return NULL;
+        if (is_human(known) && !str_eq(text(known, "sub"), text(claims, "sub")))
+                return err_new(ERR_UNAUTHORIZED,
+                               "another account at the issuer has the user's ID now");
         TRY(external_issuers(c, &issuers));
         const json_t *issuer = external_issuer_of(issuers, description);
         json_object_foreach (claims, name, value) {
@@ -203,11 +273,25 @@ struct err *people_subjects(struct cluster *c, struct str id, json_t **ret)
         json_t *entry;
         TRY(users_get(c, USERS_GROUPS, id, &record));
         json_object_foreach (record, client, entry)
-                if (json_array_size(json_object_get(entry, NAMES)) > 0 &&
-                    text(entry, "sub").n > 0 &&
+                if (is_human(entry) && text(entry, "sub").n > 0 &&
                     json_array_append(subjects, json_object_get(entry, "sub")) != 0)
                         return err_static(ERR_NO_MEMORY);
         *ret = json_incref(subjects);
+        return NULL;
+}
+
+struct err *people_ids(struct cluster *c, struct str id, json_t **ret)
+{
+        AUTO_JSON json_t *all = NULL, *ids = json_array();
+        const char *other_id;
+        json_t *other;
+        TRY(users_all(c, USERS_GROUPS, &all));
+        json_t *record = json_object_getn(all, id.p, id.n);
+        json_object_foreach (all, other_id, other)
+                if ((other == record || is_same_person(id, record, str_of(other_id), other)) &&
+                    json_array_append_new(ids, json_string(other_id)) != 0)
+                        return err_static(ERR_NO_MEMORY);
+        *ret = json_incref(ids);
         return NULL;
 }
 
@@ -235,12 +319,14 @@ struct err *people_resolve(struct cluster *c, struct arena *a, struct str *name)
         json_object_foreach (all, id, record) {
                 if (!is_called(id, record, *name))
                         continue;
-                if (found != NULL)
+                json_t *first = json_object_get(all, found);
+                if (found != NULL && !is_same_person(str_of(found), first, str_of(id), record))
                         return err_new(ERR_INVALID,
                                        "several people are called " STR_FMT
                                        ": give an ID, such as %s or %s",
                                        STR_ARG(*name), found, id);
-                found = id;
+                if (found == NULL || issued(newest(record)) >= issued(newest(first)))
+                        found = id;
         }
         if (found != NULL)
                 *name = str_arena(a, str_of(found));

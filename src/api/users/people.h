@@ -12,7 +12,14 @@ enum people_occasion { PEOPLE_REQUEST, PEOPLE_LOGIN, PEOPLE_KEY };
 /* Records the claims of a description (credentials.h), unless newer ones are known. */
 MUST_CHECK struct err *people_record(struct cluster *c, const json_t *description,
                                      enum people_occasion occasion);
-/* Gives a description the newest claims. UNAUTHORIZED: the person was removed after it was issued. */
+/* EXISTS: another person has signed in with this description's ID, because they share its name claim. */
+MUST_CHECK struct err *people_check_id(struct cluster *c, const json_t *description);
+/* Whether a record is that of the person who has these claims. False for pods and CI jobs. */
+bool people_record_has(json_t *record, const json_t *claims);
+/* The list of all IDs under which this ID's person has signed in at its issuer. The caller json_decref()s. */
+MUST_CHECK struct err *people_ids(struct cluster *c, struct str id, json_t **ret);
+/* Gives a description the newest claims. UNAUTHORIZED: the person was removed after it was issued, or
+ * their ID has passed to another account. */
 MUST_CHECK struct err *people_update(struct cluster *c, json_t *description);
 /* Ends all credentials that the person has now. */
 MUST_CHECK struct err *people_end_credentials(struct cluster *c, struct str id);

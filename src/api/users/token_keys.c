@@ -168,7 +168,8 @@ static struct err *bring_up_to_date(struct cluster *c, const json_t *claims, str
         return NULL;
 }
 
-static enum auth_fault check_parts(struct token_keys *k, struct cluster *c, const struct auth_parts *p, int64_t now_s,
+static enum auth_fault check_parts(struct token_keys *k, struct cluster *c,
+                                   const struct auth_parts *p, int64_t now_s, struct buf *bearer,
                                    struct auth_grant **ret)
 {
         AUTO_JSON json_t *doc = NULL;
@@ -183,6 +184,8 @@ static enum auth_fault check_parts(struct token_keys *k, struct cluster *c, cons
         enum auth_fault f = key != NULL ? auth_parts_check(key, p, NULL, now_s, &g) : AUTH_KID;
         if (f != AUTH_OK)
                 return f;
+        if (bearer != NULL)
+                buf_adds(bearer, str_of(g->user));
         e = bring_up_to_date(c, p->claims, &g);
         if (e == NULL) {
                 *ret = g;
@@ -194,15 +197,15 @@ static enum auth_fault check_parts(struct token_keys *k, struct cluster *c, cons
         return disabled != NULL ? AUTH_DISABLED : AUTH_ENDED;
 }
 
-enum auth_fault token_keys_check(struct token_keys *k, struct cluster *c, struct str token, int64_t now_s,
-                                 struct auth_grant **ret)
+enum auth_fault token_keys_check(struct token_keys *k, struct cluster *c, struct str token,
+                                 int64_t now_s, struct buf *bearer, struct auth_grant **ret)
 {
         AUTO_ARENA struct arena a;
         struct auth_parts p;
         arena_init(&a, 4096, 0);
         if (!auth_token_parse(&a, token, &p))
                 return AUTH_KID;
-        enum auth_fault f = check_parts(k, c, &p, now_s, ret);
+        enum auth_fault f = check_parts(k, c, &p, now_s, bearer, ret);
         auth_parts_fini(&p);
         return f;
 }

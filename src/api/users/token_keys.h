@@ -21,9 +21,9 @@ MUST_CHECK struct err *token_keys_new(struct master_keys *seal, struct token_key
 void token_keys_free(struct token_keys *k);
 
 /* Judges a token by the key that it names; AUTH_KID: that is none of this cluster's. What it grants is what its
- * bearer may do now (credentials.h). */
-enum auth_fault token_keys_check(struct token_keys *k, struct cluster *c, struct str token, int64_t now_s,
-                                 struct auth_grant **ret);
+ * bearer may do now (credentials.h). `bearer` (may be null) gets the name in a verified token, even if its user is refused. */
+enum auth_fault token_keys_check(struct token_keys *k, struct cluster *c, struct str token,
+                                 int64_t now_s, struct buf *bearer, struct auth_grant **ret);
 /* Appends a token with these claims. NOT_FOUND: there is no key yet. */
 MUST_CHECK struct err *token_keys_sign(struct token_keys *k, struct cluster *c, const json_t *claims,
                                        struct buf *ret);

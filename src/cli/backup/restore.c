@@ -301,7 +301,7 @@ static void add_issuers(const struct manifest *m)
         json_object_foreach (json_object_get(m->state, "documents"), key, doc)
                 if (str_starts(str_of(key), STR("authn/issuer:")))
                         json_object_set(issuers, key, doc);
-        for (unsigned i = 0; i < m->n && json_object_size(issuers) > 0; i++)
+        for (unsigned i = 0; i < m->n && json_object_get(m->state, "documents") != NULL; i++)
                 if (json_object_get(m->buckets[i].about, "names") == NULL)
                         json_object_set_new(m->buckets[i].about, "names",
                                             json_pack("{s:O}", "issuers", issuers));

@@ -11,9 +11,15 @@
 #define HOLDER_DOC "authn/held:"
 #define NAME_BYTES_MAX 255 /* no user has a longer name */
 
+static bool is_known(const json_t *holder)
+{
+        return holder != NULL && (json_object_get(holder, HOLDER_UNSURE) == NULL ||
+                                  json_object_get(holder, "url") != NULL);
+}
+
 bool flow_holders_differ(const json_t *a, const json_t *b)
 {
-        if (a == NULL || b == NULL)
+        if (!is_known(a) || !is_known(b))
                 return false;
         if (json_is_true(a) || json_is_true(b))
                 return !json_equal(a, b);
@@ -333,20 +339,20 @@ struct err *flow_holders_check_user(struct cluster *c, struct str name)
                        : NULL;
 }
 
-/* Whether the record is about names that start with "ISSUER:". */
+/* Whether the record is about names that start with "ISSUER:". A condition may have ignored the case. */
 static bool has_prefix(struct str key, struct str issuer)
 {
         struct str kind = str_cut(&key, ':');
         if (str_eq(kind, STR("issuer")))
                 return str_eq(key, issuer);
         return str_eq(kind, STR("user")) && str_find(key, ':') >= 0 &&
-               str_eq(str_cut(&key, ':'), issuer);
+               str_eq_nocase(str_cut(&key, ':'), issuer);
 }
 
 static struct err *refuse_orphan(const char *key, const char *prefix)
 {
         return err_new(ERR_EXISTS,
-                       "%s has rights from before the upgrade to feature level 8, and its provider "
+                       "%s has rights from before feature level 8, and its provider "
                        "is unknown: choose another issuer name, or if the rights are meant for "
                        "this provider, run `orlop user release '%s'`",
                        strchr(key, ':') + 1, prefix);
@@ -369,9 +375,11 @@ struct err *flow_holders_check_issuer(struct cluster *c, struct str name, const 
         json_object_foreach (all, key, holder) {
                 if (!has_prefix(str_of(key), name))
                         continue;
-                if (json_is_true(holder) || json_object_get(holder, HOLDER_UNSURE) != NULL)
+                bool orphan =
+                        json_is_true(holder) || json_object_get(holder, HOLDER_UNSURE) != NULL;
+                if (orphan && !present)
                         return refuse_orphan(key, prefix);
-                if (flow_holders_differ(holder, issuer))
+                if (!orphan && flow_holders_differ(holder, issuer))
                         return refuse(str_of(people), holder, str_of(prefix));
         }
         holder = json_object_get(all, HELD_GROUPS);

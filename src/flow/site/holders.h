@@ -17,12 +17,13 @@
 /* These records reserve nothing. */
 #define HELD_LISTED "listed:"  /* before a URL that has been in auth.oidc.allowed_iss */
 #define HELD_EARLIER "earlier" /* the cluster has given rights before feature level 8 */
-#define HELD_CLAIM                                                                                 \
-        "claim:" /* before "CLAIM URL": that claim has given the IDs of a provider's people */
+/* Before "CLAIM URL": that claim has given the IDs of a provider's people. */
+#define HELD_CLAIM "claim:"
 #define HELD_ANY_CLAIM "any-claim:" /* before the name of an issuer whose name claim is unknown */
 
-#define HOLDER_UNSURE                                                                              \
-        "unsure" /* in a provider: the name may also be that of a removed issuer's person */
+/* A member of a holder: the name may also be that of a removed issuer's person. Without a URL, such
+ * a holder only keeps a new issuer from taking the name's prefix. */
+#define HOLDER_UNSURE "unsure"
 #define ORPHANS_DOC "authn/old-rights" /* exists until the search of orphans.h is complete */
 
 /* Whether both are known, and are not the same holder. */

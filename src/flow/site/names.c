@@ -169,7 +169,10 @@ struct err *flow_names_of(struct cluster *c, bool sent, json_t **ret)
         *ret = json_pack("{s:o, s:O, s:o*, s:O}", "issuers", flow_issuers_outline(issuers), "users",
                          users, "plain", url != NULL ? json_pack("{s:O}", "url", url) : NULL,
                          "held", holders);
+        AUTO_JSON json_t *homes = json_object();
         if (sent)
+                TRY(flow__rights_add_role_homes(c, homes));
+        if (sent && json_object_size(homes) == 0) /* see hold_reserved() */
                 omit_obvious(*ret);
         return *ret != NULL ? NULL : err_static(ERR_NO_MEMORY);
 }
@@ -334,6 +337,13 @@ struct holding {
 static struct err *hold_name(const struct holding *h, const json_t *names, struct str name)
 {
         const json_t *provider = provider_of(names, name);
+        if (provider == NULL && !knows_plain(names) && str_find(name, ':') >= 0) {
+                /* The issuer may have been removed before an earlier release made this backup. */
+                AUTO_JSON json_t *unsure = json_pack("{s:b}", HOLDER_UNSURE, 1);
+                return unsure != NULL
+                               ? flow_holder_put(h->cluster, HELD_USER, name, unsure, h->from)
+                               : err_static(ERR_NO_MEMORY);
+        }
         return provider != NULL ? flow_holder_put(h->cluster, HELD_ISSUER, str_cut(&name, ':'),
                                                   provider, h->from)
                                 : flow_holder_put(h->cluster, HELD_USER, name,
@@ -369,6 +379,26 @@ static struct err *hold_user(const struct holding *h, struct str name)
                        : NULL;
 }
 
+/* No arriving right names the user of a home, so the other cluster's reservations are taken over. */
+static struct err *hold_reserved(const struct holding *h)
+{
+        AUTO_JSON json_t *own = NULL;
+        const char *key;
+        json_t *holder;
+        if (h->theirs == NULL)
+                return NULL;
+        TRY(flow_names_of(h->cluster, false, &own));
+        json_object_foreach (json_object_get(h->theirs, "held"), key, holder) {
+                struct str name = str_of(key), kind = str_cut(&name, ':');
+                bool unused = str_eq(kind, STR("issuer"))
+                                      ? holder_of(own, key) == NULL
+                                      : str_starts(kind, STR("user")) && user_of(own, name) == NULL;
+                if (unused)
+                        TRY(flow_holder_put(h->cluster, key, STR(""), holder, h->from));
+        }
+        return NULL;
+}
+
 /* A variable or condition can give rights to any name. */
 static struct err *hold_everybody(const struct holding *h)
 {
@@ -377,6 +407,7 @@ static struct err *hold_everybody(const struct holding *h)
         json_t *issuer;
         if (h->theirs == NULL)
                 TRY(flow_names_of(h->cluster, false, &own));
+        TRY(hold_reserved(h));
         const json_t *names = either(own, h->theirs);
         json_object_foreach (json_object_get(names, "issuers"), key, issuer)
                 if (flow_is_issuer(key))
@@ -397,6 +428,7 @@ static struct err *hold_homes(const struct holding *h, const json_t *role)
         if (json_object_size(homes) == 0)
                 return NULL;
         TRY(flow_names_of(h->cluster, false, &own));
+        TRY(hold_reserved(h));
         const json_t *names = either(h->theirs, own);
         json_array_foreach (json_object_get(role, "groups"), i, group) {
                 const json_t *provider = group_of(names, json_str(group));

@@ -77,8 +77,13 @@ static struct err *put(struct step *s, const char *kind, struct str name)
                 return err_static(ERR_NO_MEMORY);
         AUTO_JSON json_t *known = NULL;
         TRY(flow_holder_get(s->node->cluster, kind, name, &known));
+        TRY(flow_holder_put(s->node->cluster, kind, name, holder, str_of(s->source)));
         s->reserved += known == NULL;
-        return flow_holder_put(s->node->cluster, kind, name, holder, str_of(s->source));
+        if (known == NULL)
+                log_info("reserved the name \"" STR_FMT
+                         "\", which has rights from before the upgrade",
+                         STR_ARG(name.n > 0 ? name : STR("*")));
+        return NULL;
 }
 
 static struct err *reserve(struct step *s, struct str name)
@@ -139,7 +144,14 @@ static struct err *note_restricted(void *arg, const struct policy_name *n)
 
 static struct err *search_name(void *step, const struct policy_name *n)
 {
-        return n->restricts ? note_restricted(step, n) : reserve(step, n->name);
+        const char *test;
+        json_t *unused;
+        if (n->restricts)
+                return note_restricted(step, n);
+        json_object_foreach (json_object_get(n->statement, "Condition"), test, unused)
+                if (strstr(test, "IgnoreCase") != NULL && !has_holder(step, n->name))
+                        TRY(reserve(step, STR("*")));
+        return reserve(step, n->name);
 }
 
 static struct err *search_settings(void *step, const struct bucket_rights *b)
@@ -165,6 +177,19 @@ static struct err *add_homes(void *homes, const struct bucket_rights *b)
         return flow__rights_add_homes(b->policy, homes);
 }
 
+/* An unfinished upload has the ACL of its future object. */
+static struct err *search_uploads(struct step *s, __typeof__(flow_uploads) *list)
+{
+        AUTO_ARENA struct arena a;
+        struct upload_info *uploads;
+        unsigned n;
+        arena_init(&a, 0, 0);
+        TRY(list(s->node, s->bucket, &a, &uploads, &n));
+        for (unsigned i = 0; i < n; i++)
+                TRY(reserve_grantees(s, store_custom_get(uploads[i].custom, STR(S3_PAIR_ACL))));
+        return NULL;
+}
+
 static struct err *search_object(struct step *s, const struct flow_list_entry *e)
 {
         const char *home;
@@ -177,7 +202,9 @@ static struct err *search_object(struct step *s, const struct flow_list_entry *e
         buf_printf(&s->path, "%s/" STR_FMT, s->bucket->bck.name, STR_ARG(object_name_of(e->name)));
         TRY(buf_err(&s->path));
         json_object_foreach (s->homes, home, unused)
-                TRY(reserve(s, flow__rights_home_user(str_of(home), buf_str(&s->path))));
+                for (struct str rest = str_of(home), path = buf_str(&s->path), user;
+                     flow__rights_next_user(&rest, &path, &user);)
+                        TRY(reserve(s, user));
         return NULL;
 }
 
@@ -253,6 +280,8 @@ static struct err *search_objects(struct step *s, const struct task *task, uint6
                 if (b->bid != *bid) /* the position may be in a bucket that was deleted */
                         buf_clear(&s->after);
                 TRY(enter_bucket(s, b, snapshot_is_replica(snap, b->bid)));
+                if (s->after.n == 0)
+                        TRY(search_uploads(s, flow_uploads_replicated));
                 TRY(search_page(s, snap));
                 *bid = b->bid + (s->after.n == 0);
                 if (clock_mono_ns() > end_ns || task_is_stopping(task))
@@ -303,6 +332,29 @@ static void step_fini(struct step *s)
         buf_fini(&s->path);
 }
 
+#define AUTO_STEP __attribute__((cleanup(step_fini)))
+
+/* Only its own target can read an upload that is not replicated. */
+static struct err *search_local_uploads(struct orphan_search *search)
+{
+        struct cluster *c = search->node->cluster;
+        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(c);
+        AUTO_JSON json_t *upgraded = NULL;
+        if (search->has_read_uploads || snap->target == NULL || search->node->store == NULL)
+                return NULL;
+        TRY(flow_holder_get(c, HELD_EARLIER, STR(""), &upgraded));
+        if (upgraded == NULL)
+                return NULL;
+        AUTO_STEP struct step s = { .node = search->node, .done = json_object() };
+        TRY(flow_names_of(c, false, &s.names));
+        for (size_t i = 0; i < snap->bucket_count; i++) {
+                s.bucket = snapshot_bucket_at(snap, i);
+                TRY(search_uploads(&s, flow_uploads_local));
+        }
+        search->has_read_uploads = true;
+        return NULL;
+}
+
 static struct err *run_step(void *arg)
 {
         struct orphan_search *search = arg;
@@ -312,23 +364,19 @@ static struct err *run_step(void *arg)
         struct str old, next;
         arena_init(&a, 0, 0);
         TRY(cluster_doc_get(c, STR(ORPHANS_DOC), &a, &old));
+        TRY(search_local_uploads(search));
         if (old.p == NULL || !cluster_is_leader(c))
                 return NULL;
         TRY(json_parse(old, SIZE_MAX, &position));
-        __attribute__((cleanup(
-                step_fini))) struct step s = { .node = search->node,
-                                               .homes = json_object(),
-                                               .done = json_object(),
-                                               .objects = site_number(position, "objects"),
-                                               .reserved = site_number(position, "reserved"),
-                                               .after = BUF_INIT,
-                                               .path = BUF_INIT };
+        AUTO_STEP struct step s = { .node = search->node,
+                                    .homes = json_object(),
+                                    .done = json_object(),
+                                    .objects = site_number(position, "objects"),
+                                    .reserved = site_number(position, "reserved") };
         TRY(advance(&s, &search->task, position, &a, &next));
         TRY(cluster_doc_swap(c, STR(ORPHANS_DOC), old, next));
         if (next.p == NULL)
-                log_info("searched %lld objects for rights from before the upgrade, and reserved "
-                         "%lld names",
-                         s.objects, s.reserved);
+                log_info("searched %lld objects for rights from before the upgrade", s.objects);
         return NULL;
 }
 

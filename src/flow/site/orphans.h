@@ -12,9 +12,10 @@
 struct orphan_search {
         struct task task; /* the owner stops it */
         struct node *node;
+        bool has_read_uploads; /* the task's own */
 };
 
-/* Starts the task, which works while this node is the primary and the search is incomplete. */
+/* Starts the task, which searches this target's own uploads, and at the primary everything else. */
 MUST_CHECK struct err *flow_orphans_start(struct node *n, struct orphan_search *s);
 /* At the primary: wakes the task, and waits a few seconds for the search to complete. */
 void flow_orphans_wait(struct orphan_search *s);

@@ -134,15 +134,21 @@ static bool cut_match(struct str pattern, struct str *path)
         }
 }
 
-struct str flow__rights_home_user(struct str home, struct str path)
+bool flow__rights_next_user(struct str *home, struct str *path, struct str *ret)
 {
-        struct str before = { home.p, find_variable(home) }, after = str_skip(home, before.n);
-        if (after.n == 0 || !cut_match(before, &path))
-                return STR("");
+        struct str before = { home->p, find_variable(*home) }, after = str_skip(*home, before.n);
+        if (after.n == 0 || !cut_match(before, path) || path->n == 0)
+                return false;
         (void)str_cut(&after, '}');
         struct str separator = cut_literal(&after);
-        if (separator.n == 0)
-                return str_cut(&path, '/');
-        ptrdiff_t end = str_find_str(path, separator);
-        return end > 0 ? (struct str){ path.p, (size_t)end } : STR("");
+        ptrdiff_t end = str_find_str(*path, separator.n > 0 ? separator : STR("/"));
+        if (end < 0 && separator.n > 0)
+                return false;
+        *ret = (struct str){ path->p, end < 0 ? path->n : (size_t)end };
+        *path = str_skip(*path, MAX(ret->n, (size_t)1));
+        /* The last wildcard before the name can match more. */
+        while (before.n > 0 && before.p[before.n - 1] != '*')
+                before.n--;
+        *home = str_skip(*home, before.n > 0 ? before.n - 1 : home->n);
+        return true;
 }

@@ -24,8 +24,8 @@ MUST_CHECK struct err *flow__rights_each_policy(struct cluster *c, bucket_rights
 MUST_CHECK struct err *flow__rights_add_homes(const json_t *policy, json_t *homes);
 /* The same for the policies of all roles. */
 MUST_CHECK struct err *flow__rights_add_role_homes(struct cluster *c, json_t *homes);
-/* The user in whose home "BUCKET/KEY" is, or an empty text. A wildcard before the name matches as
- * little as possible. Pure. */
-struct str flow__rights_home_user(struct str home, struct str path);
+/* Finds the next user in whose home the path "BUCKET/KEY" may be, and advances both arguments. There are
+ * several if a wildcard precedes the name. False: there is no further one. Pure. */
+bool flow__rights_next_user(struct str *home, struct str *path, struct str *ret);
 
 #endif

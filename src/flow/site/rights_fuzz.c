@@ -5,7 +5,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
         struct str path = { (const char *)data, size }, home = str_cut(&path, '\n');
-        struct str user = flow__rights_home_user(home, path);
-        ASSERT(user.n == 0 || (user.p >= path.p && user.p + user.n <= path.p + path.n));
+        for (struct str rest = path, user; flow__rights_next_user(&home, &rest, &user);)
+                ASSERT(user.p >= path.p && user.p + user.n <= path.p + path.n);
         return 0;
 }

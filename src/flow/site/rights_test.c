@@ -20,12 +20,17 @@ static void the_user_of_a_home(void **state)
                 { "*/users/${aws:username}/*", "b/x/users/leo/a", "leo" },
                 { "*/users/${aws:username}/*", "b/leo/a", "" },
                 { "b/${jwt:team}/${aws:username}/*", "b/ml/leo/a", "leo" },
+                { "b/*/${aws:username}/*", "b/2026/12/leo/a", "12 leo" },
                 { "b/*", "b/leo/a", "" },
         };
         (void)state;
-        for (size_t i = 0; i < ARRAY_LEN(cases); i++)
-                assert_true(str_eq(flow__rights_home_user(str_of(cases[i][0]), str_of(cases[i][1])),
-                                   str_of(cases[i][2])));
+        for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+                struct str home = str_of(cases[i][0]), path = str_of(cases[i][1]),
+                           want = str_of(cases[i][2]), user;
+                while (flow__rights_next_user(&home, &path, &user))
+                        assert_true(str_eq(user, str_cut(&want, ' ')));
+                assert_int_equal(want.n, 0);
+        }
 }
 
 int main(void)

@@ -19,7 +19,8 @@ export async function checkSession() {
   } catch (error) {
     if (!error.forbidden) return session.value.me || session.set({ error });
     if (session.value.signedOut) return;
-    const message = credentials().token ? `Sign in again: ${error.message}` : sessionStorage.getItem('sign-in-error');
+    const advice = error.message.includes('is disabled') ? 'Ask an administrator' : 'Sign in again';
+    const message = credentials().token ? `${advice}: ${error.message}` : sessionStorage.getItem('sign-in-error');
     sessionStorage.clear();
     session.set({ signedOut: true, message });
   }

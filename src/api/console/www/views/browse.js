@@ -42,7 +42,7 @@ function UploadButton({ folders, onFiles, ...button }) {
 }
 
 // Whether files are being dragged over the window.
-function useDrop(onFiles) {
+function useDrop(onFiles, folder) {
   const [over, setOver] = useState(false);
   useEffect(() => {
     const control = new AbortController();
@@ -58,7 +58,7 @@ function useDrop(onFiles) {
       droppedFiles(event.dataTransfer).then(onFiles, toastError);
     });
     return () => control.abort();
-  }, []);
+  }, [folder]);
   return over;
 }
 
@@ -153,7 +153,7 @@ function Listing(props) {
         ${plural(entries.length, 'item')}${(more || page > 0) && ` on page ${page + 1}`}
       <//>`;
   }
-  const hint = 'You may not list this. If you have access to a prefix, type it into the search field, for example team-a/.';
+  const hint = `You may not list this. If you have access to a prefix, type it into the search field, for example team-a/ or ${visible(session.value.me?.user || 'home')}/.`;
   return html`
     ${scanned > 0 && html`<p class="card-body muted" role="status">Reading the folder: ${count(scanned)} names…</p>`}
     ${result.data?.partial && html`
@@ -165,9 +165,10 @@ export function Browse({ bucket, params }) {
   const prefix = folderOf(params.prefix ?? '');
   const { search = (params.prefix ?? '').slice(prefix.length), withDeleted = false, anywhere = false } = usePlace();
   const [grid, setGrid] = useState(localStorage.getItem('layout') === 'grid');
-  const readOnly = useLoad(() => isReadOnly(bucket, prefix), []).data;
-  const onFiles = files => upload(bucket, prefix, files);
-  const dragging = useDrop(onFiles);
+  const shown = anywhere ? prefix : folderOf(prefix + search); // a search for "team-a/" shows that folder
+  const readOnly = useLoad(() => isReadOnly(bucket, shown), [shown]).data;
+  const onFiles = files => upload(bucket, shown, files);
+  const dragging = useDrop(onFiles, shown);
   const crumbs = crumbsOf(bucket, prefix);
   const layout = name => () => {
     localStorage.setItem('layout', name);
@@ -177,7 +178,7 @@ export function Browse({ bucket, params }) {
     ${readOnly && html`<${Badge}>No write access<//>`}
     <a class="button" href=${bucketHref('settings', bucket)}><${Icon} name="settings" />Settings</a>
     <${Button} icon="download" onClick=${() => open(DownloadZip, { bucket, prefix, selection: [{ key: prefix, folder: true }] })}>Download folder<//>
-    <${Button} icon="plus" onClick=${() => open(NewFolder, { bucket, prefix })}>New folder<//>
+    <${Button} icon="plus" onClick=${() => open(NewFolder, { bucket, prefix: shown })}>New folder<//>
     <${UploadButton} folders icon="folder" onFiles=${onFiles}>Upload folder<//>
     <${UploadButton} kind=${readOnly ? '' : 'primary'} icon="upload" onFiles=${onFiles}>Upload files<//>`;
   return html`
@@ -196,6 +197,6 @@ export function Browse({ bucket, params }) {
         </div>
         <${Listing} deep=${anywhere && search !== ''} ...${{ bucket, prefix, search, withDeleted, grid }} />
       <//>
-      ${dragging && html`<div class="drop"><${Icon} name="upload" /><p>Drop to upload to <${Name} text="${bucket.name}/${prefix}" /></p></div>`}
+      ${dragging && html`<div class="drop"><${Icon} name="upload" /><p>Drop to upload to <${Name} text="${bucket.name}/${shown}" /></p></div>`}
     <//>`;
 }
