@@ -1,4 +1,4 @@
-/* Whose home an object is in. */
+/* Tests that an object path gives the user names of its home folders. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
