@@ -27,6 +27,7 @@
 #include "flow/protocol/table.h"
 #include "flow/replica/calls.h"
 #include "flow/replica/pass.h"
+#include "flow/replica/purge_schedule.h"
 #include "flow/replica/stage.h"
 #include "flow/single/lost_disks.h"
 #include "flow/site/sites.h"
@@ -41,13 +42,9 @@
 #define SETTLED_DELAY_NS (30 * NS_PER_SEC)
 #define PURGE_AGAIN_NS (60 * NS_PER_SEC) /* after one that failed */
 #define TEND_EVERY_NS (30 * NS_PER_SEC)
-#define NAME_PURGE_EVERY_NS                                                                        \
-        (300 * NS_PER_SEC) /* at least; a long purge is followed by a longer rest */
-#define NAME_PURGE_IDLE_NS (24 * NS_PER_SEC * 3600) /* without new tombstones: old ones may have waited for a disk */
-/* Disks that fall back further are refused at the start (docs/design/disks.md). */
-#define TOMBSTONE_AGE_NS (900 * NS_PER_SEC)
 #define REPAIR_REST_MAX_NS (3600 * NS_PER_SEC)
 #define SWEEP_EVERY_NS (6 * NS_PER_SEC * 3600)
+#define SWEEP_AGAIN_NS (300 * NS_PER_SEC) /* after one that failed */
 _Static_assert(SETTLED_DELAY_NS > UPDATE_AGE_MAX_NS, "a tombstone outlives the updates that it must reject");
 
 /* ---- the tasks ---- */
@@ -56,12 +53,7 @@ _Static_assert(SETTLED_DELAY_NS > UPDATE_AGE_MAX_NS, "a tombstone outlives the u
 struct flow_upkeep {
         struct task expiry;
         struct task tombstones;
-        struct name_purge { /* what the last purge of replicated buckets covered */
-                int64_t next_ns;
-                uint64_t tombstones; /* store_name_tombstones() */
-                int64_t youngest_ns; /* no tombstone is younger */
-                bool again;          /* the youngest tombstones were left */
-        } names;
+        struct purge_schedule names;
         struct task repair;
         int64_t repair_ns;
         struct task sweep;
@@ -103,21 +95,18 @@ static struct err *purge(struct node *n, uint64_t hlc)
 
 /* In a replicated bucket every delete leaves a tombstone, so these are purged regularly. None goes while
  * a target may still have an older copy of its object. */
-static struct err *purge_names(struct node *n, struct name_purge *p, int64_t settled_ns)
+static struct err *purge_names(struct node *n, struct purge_schedule *s, int64_t settled_ns)
 {
         int64_t began = clock_mono_ns();
-        uint64_t tombstones = store_name_tombstones(n->store), removed;
-        bool idle = tombstones == p->tombstones && !p->again;
-        if (began < p->next_ns + (idle ? NAME_PURGE_IDLE_NS : 0) || began - SETTLED_DELAY_NS < settled_ns)
+        struct purge_facts f = { .now_ns = cluster_time_ns(n->cluster),
+                                 .tombstones = store_name_tombstones(n->store),
+                                 .held_since = n->work->held_since };
+        f.last_stamp = store_clock_now(n->store);
+        uint64_t before = flow__purge_due(s, &f), removed;
+        if (before == 0 || began - SETTLED_DELAY_NS < settled_ns)
                 return TASK_SKIPPED;
-        uint64_t before = (uint64_t)(cluster_time_ns(n->cluster) - TOMBSTONE_AGE_NS), held = n->work->held_since;
-        struct err *e = store_purge_names(n->store, held != 0 ? MIN(before, held) : before, go_on, n, &removed);
-        if (tombstones != p->tombstones)
-                p->youngest_ns = began;
-        p->again = e != NULL || held != 0 || began - TOMBSTONE_AGE_NS < p->youngest_ns;
-        p->tombstones = tombstones;
-        int64_t rest = backoff_rest(clock_mono_ns() - began, 100, NAME_PURGE_IDLE_NS);
-        p->next_ns = clock_mono_ns() + MAX(NAME_PURGE_EVERY_NS, rest);
+        struct err *e = store_purge_names(n->store, before, go_on, n, &removed);
+        flow__purge_done(s, &f, clock_mono_ns() - began, e == NULL);
         return e;
 }
 
@@ -140,7 +129,7 @@ static struct err *sweep_slices(void *arg)
         struct err *e = NULL;
         for (size_t i = 0; i < s->bucket_count && err_code(e) != ERR_CANCELLED; i++)
                 e = err_first(flow_slices_sweep(n, s, snapshot_bucket_at(s, i), go_on_sweeping, n, &removed), e);
-        *p = (struct slice_sweep){ clock_mono_ns() + (e != NULL ? NAME_PURGE_EVERY_NS : SWEEP_EVERY_NS), settled_ns };
+        *p = (struct slice_sweep){ clock_mono_ns() + (e != NULL ? SWEEP_AGAIN_NS : SWEEP_EVERY_NS), settled_ns };
         if (removed.objects > 0)
                 log_info("removed %lu slices that no object uses", (unsigned long)removed.objects);
         return e;
@@ -220,7 +209,6 @@ static struct err *start_tasks(struct node *n)
         struct flow_upkeep *u = n->work->upkeep = calloc(1, sizeof(*u));
         if (u == NULL)
                 return err_static(ERR_NO_MEMORY);
-        u->names = (struct name_purge){ .youngest_ns = clock_mono_ns(), .again = true };
         u->sweep.quiet = true;
         TRY(flow__protocols_start(n));
         TRY(flow__upload_sweep_start(n));
