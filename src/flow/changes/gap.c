@@ -61,6 +61,8 @@ static struct err *swap_gap(struct node *n, uint64_t bid, int64_t ahead_ns, int6
         struct str old;
         char key[64], body[112];
         arena_init(&a, 256, 0);
+        if (now == 0) /* the gap would have ended before the last comparison */
+                return err_new(ERR_UNAVAILABLE, "this node has not heard from a primary yet");
         snprintf(key, sizeof(key), GAP_DOC "%016lx", (unsigned long)bid);
         TRY(cluster_doc_get(n->cluster, str_of(key), &a, &old));
         TRY(flow__gap_get(n, bid, &g));

@@ -491,6 +491,19 @@ static struct err *step(struct running *r, bool *ret_more)
         return heartbeat(r, snap);
 }
 
+/* A node of a cluster starts before it knows the time, so the time of its crash was only its last stamp.
+ * While the voters agree on no date, the logical clock continues from the metadata, which may be old. */
+static void note_start(struct running *r)
+{
+        struct node *n = r->stream->node;
+        int64_t now = cluster_time_ns(n->cluster);
+        int64_t uptime = clock_mono_ns() - n->stats.start_mono_ns;
+        ASSERT(now != 0);
+        r->evidence.started = (uint64_t)MAX(now, date_now_ns());
+        if (r->takeover_ns != 0)
+                r->takeover_ns = MAX(r->takeover_ns, now - uptime);
+}
+
 /* False: the configuration has changed or cannot be read, and sites.c starts another stream. */
 static bool configure(struct running *r)
 {
@@ -498,7 +511,7 @@ static bool configure(struct running *r)
         err_free(backends_reload(s->node->backends)); /* a request reports a broken profile */
         r->queue = flow__replication_queue(s->bid, r->queue_name);
         snprintf(r->packed_queue, sizeof(r->packed_queue), "%s-packed", r->queue_name);
-        r->evidence.started = (uint64_t)cluster_time_ns(s->node->cluster);
+        note_start(r);
         AUTO_ERR struct err *e = flow_site_config(s->node, s->bid, &r->arena, &r->config);
         atomic_store(&s->flow.rate, r->config.bandwidth);
         return e == NULL && r->config.xml.p != NULL && r->config.changed_ns == s->changed_ns;
@@ -511,6 +524,8 @@ static struct err *follow(void *arg)
         struct site_stream *s = r->stream;
         uint64_t news = atomic_load(&s->node->work->replication_news);
         bool more;
+        if (cluster_time_ns(s->node->cluster) == 0)
+                return TASK_SKIPPED;
         if ((r->queue.n == 0 && !configure(r)) || atomic_load(&s->flow.stopping)) {
                 flow__stream_cancel(s);
                 return TASK_SKIPPED;

@@ -192,11 +192,12 @@ struct err *job__run_attempts(struct job *j, void *plan)
 {
         struct job_plan *p = plan;
         j->plan = p;
-        j->since = start_time(j, p);
         for (bool first = true;; first = false) {
                 uint64_t epoch;
                 bool ended = false;
                 TRY(await_membership(j, &epoch));
+                if (first) /* a node that has had no lease does not know the time */
+                        j->since = start_time(j, p);
                 if (epoch != p->epoch && (p->spread || job__change(p) == JOB_CHANGE_ENDS))
                         return err_new(ERR_CONFLICT,
                                        "%s stopped because the set of targets has changed",
