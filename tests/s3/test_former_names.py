@@ -161,9 +161,36 @@ def test_a_cluster_searches_all_pages_and_deleted_buckets(issuer, other, tmp_pat
             member.start()
         until("the upgrade", lambda: site.orlop("cluster", "upgrade", "finish", check=False).returncode == 0)
         finish(site)
-        until("the targets", lambda: any('"data:leo"' in member.log() for member in c.targets))
         for name in "corp", "acme", "two", "data":
             assert f"{name}:leo has rights" in add(site, name, other, check=False).stderr
+
+
+def test_the_search_waits_for_each_target(issuer, other, tmp_path, monkeypatch):
+    with Cluster(1, 1, copies=1, args=["--feature-level", 7]) as c:
+        proxy, target = c.rebalanced().members
+        site = Site(proxy.port, folder=tmp_path).close()
+        site.bucket("data", "o")
+        add(site, "corp", issuer)
+        own_key(site, leo(issuer))
+        site.owner.create_multipart_upload(Bucket="data", Key="unfinished", GrantRead='id="corp:leo"')
+        site.orlop("issuer", "rm", "corp")
+        c.args = []
+        with monkeypatch.context() as patch:
+            patch.setenv("ORLOP_FAULT", "point:flow.orphans.uploads:1+:EIO")
+            for member in c.members:
+                member.stop()
+                member.start()
+        until("the upgrade", lambda: site.orlop("cluster", "upgrade", "finish", check=False).returncode == 0)
+        assert "upgrade status" in add(site, "corp", other, check=False).stderr
+        target.stop()
+        target.start()
+        finish(site)
+        assert "corp:leo has rights" in add(site, "corp", other, check=False).stderr
+        site.orlop("user", "release", "corp:")
+        target.stop()
+        target.start()
+        time.sleep(6)  # longer than the period of the task, which must not reserve the name again
+        add(site, "corp", other)
 
 
 @contextlib.contextmanager
@@ -295,6 +322,16 @@ def test_a_removal_covers_all_ids_of_a_person(by_first_name, issuer, name):
     site.orlop("user", "enable", name)
     assert [key["user"] for key in rows(site, "s3", "key", "ls")] == ["root"] and status(site, session) == 401
     assert status(site, id_token(issuer, "chen", given_name="Mia", iat=int(time.time()) + 2)) == 200
+
+
+def test_administrators_cannot_remove_themselves_by_a_former_id(by_first_name, issuer):
+    site = by_first_name
+    login(site, id_token(issuer, "chen", given_name="Mia", groups=["admins"]))
+    site.orlop("issuer", "set", "corp", "--name-claim", "sub")
+    session = login(site, id_token(issuer, "chen", 1, given_name="Mia", groups=["admins"]))
+    for method, body in ("DELETE", None), ("PUT", b'{"disabled": true}'):
+        assert "cannot disable yourself" in str(site.ask(session, method, "/v1/authn/users/corp:Mia", body))
+    assert status(site, session) == 200
 
 
 def test_the_audit_log_names_a_leaver(issuer, tmp_path):

@@ -106,9 +106,12 @@ struct err *authn_user_check_other(struct api_req *r)
         if (r->grant == NULL || r->grant->external == NULL)
                 return NULL;
         TRY(people_resolve(r->node->cluster, r->arena, &id));
-        return str_eq(str_of(r->grant->user), id)
-                       ? err_new(ERR_FORBIDDEN, "you cannot disable yourself")
-                       : NULL;
+        AUTO_JSON json_t *ids = NULL;
+        bool own = str_eq(str_of(r->grant->user), id);
+        TRY(people_ids(r->node->cluster, id, &ids));
+        for (size_t i = 0; i < json_array_size(ids); i++)
+                own = own || str_eq(str_of(r->grant->user), json_str(json_array_get(ids, i)));
+        return own ? err_new(ERR_FORBIDDEN, "you cannot disable yourself") : NULL;
 }
 
 struct err *authn_user_may_set(struct api_req *r)

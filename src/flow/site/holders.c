@@ -282,6 +282,18 @@ static struct err *add_record(json_t *docs, const char *key, json_t *holder)
                                                                       : err_static(ERR_NO_MEMORY);
 }
 
+static struct err *begin_search(const struct snapshot *s, json_t *docs)
+{
+        char key[sizeof(ORPHANS_TARGET_DOC) + NODE_ID_MAX];
+        int failed = json_object_set_new(docs, ORPHANS_DOC, json_string("{}"));
+        for (unsigned i = 0; i < s->node_count; i++) {
+                snprintf(key, sizeof(key), ORPHANS_TARGET_DOC "%s", s->nodes[i].id);
+                if (s->nodes[i].target)
+                        failed |= json_object_set_new(docs, key, json_string("{}"));
+        }
+        return failed ? err_static(ERR_NO_MEMORY) : NULL;
+}
+
 /* An older ACL may name any person who has no prefix. */
 struct err *flow_holders_at_upgrade(struct cluster *c, json_t **ret)
 {
@@ -290,8 +302,7 @@ struct err *flow_holders_at_upgrade(struct cluster *c, json_t **ret)
         if (s->feature_level < FEATURE_LEVEL_8) {
                 TRY(flow_names_of(c, true, &names));
                 TRY(add_record(docs, HOLDER_DOC HELD_EARLIER, json_true()));
-                if (json_object_set_new(docs, ORPHANS_DOC, json_string("{}")) != 0)
-                        return err_static(ERR_NO_MEMORY);
+                TRY(begin_search(s, docs));
         }
         if (json_object_get(names, "plain") != NULL)
                 TRY(add_record(docs, HOLDER_DOC HELD_USERS, json_object_get(names, "plain")));

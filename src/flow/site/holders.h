@@ -25,6 +25,8 @@
  * a holder only keeps a new issuer from taking the name's prefix. */
 #define HOLDER_UNSURE "unsure"
 #define ORPHANS_DOC "authn/old-rights" /* exists until the search of orphans.h is complete */
+/* Before a target's ID: exists until that target has searched its own uploads. */
+#define ORPHANS_TARGET_DOC "authn/old-uploads:"
 
 /* Whether both are known, and are not the same holder. */
 bool flow_holders_differ(const json_t *a, const json_t *b);

@@ -1,6 +1,7 @@
 /* flow/site/orphans.c: see orphans.h.
  *
- * The first step reads the bucket settings. Further steps list all versions, in the order of the
+ * Each target first reads its own uploads. One of them may complete meanwhile, so the primary waits.
+ * Its first step reads the bucket settings. Further steps list all versions, in the order of the
  * buckets' IDs. Each step reserves its names before it stores its position in ORPHANS_DOC, so the next
  * primary can continue there. A listing fails rather than omit objects; the step is then repeated.
  * An ACL cannot move behind the position, because copies and renames drop it. */
@@ -25,7 +26,8 @@
 #include "s3/grants.h"
 
 #define LOOK_EVERY_NS (5 * NS_PER_SEC)
-#define STEP_NS (5 * NS_PER_SEC) /* followed by a rest of LOOK_EVERY_NS */
+#define LOOK_SOON_NS (NS_PER_SEC / 2) /* `upgrade finish` waits for the search to begin and end */
+#define STEP_NS (5 * NS_PER_SEC)      /* followed by a rest of LOOK_EVERY_NS */
 #define PAGE_SIZE 2000
 #define SINGLE_NAMES_MAX 1000 /* further names are reserved by their prefix */
 #define ISSUER_NAME_MAX 32
@@ -334,24 +336,46 @@ static void step_fini(struct step *s)
 
 #define AUTO_STEP __attribute__((cleanup(step_fini)))
 
-/* Only its own target can read an upload that is not replicated. */
-static struct err *search_local_uploads(struct orphan_search *search)
+/* Only its own target can read an upload that is not replicated. `wanted` is false if an
+ * administrator has ended the search. */
+static struct err *search_local_uploads(struct node *n, const struct snapshot *snap, bool wanted,
+                                        struct arena *a)
 {
-        struct cluster *c = search->node->cluster;
-        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(c);
-        AUTO_JSON json_t *upgraded = NULL;
-        if (search->has_read_uploads || snap->target == NULL || search->node->store == NULL)
+        char key[sizeof(ORPHANS_TARGET_DOC) + NODE_ID_MAX];
+        struct str due;
+        if (snap->target == NULL || n->store == NULL)
                 return NULL;
-        TRY(flow_holder_get(c, HELD_EARLIER, STR(""), &upgraded));
-        if (upgraded == NULL)
+        snprintf(key, sizeof(key), ORPHANS_TARGET_DOC "%s", snap->target->id);
+        TRY(cluster_doc_get(n->cluster, str_of(key), a, &due));
+        if (due.p == NULL)
                 return NULL;
-        AUTO_STEP struct step s = { .node = search->node, .done = json_object() };
-        TRY(flow_names_of(c, false, &s.names));
-        for (size_t i = 0; i < snap->bucket_count; i++) {
+        FAULT_POINT("flow.orphans.uploads");
+        AUTO_STEP struct step s = { .node = n, .done = json_object() };
+        TRY(flow_names_of(n->cluster, false, &s.names));
+        for (size_t i = 0; wanted && i < snap->bucket_count; i++) {
                 s.bucket = snapshot_bucket_at(snap, i);
                 TRY(search_uploads(&s, flow_uploads_local));
         }
-        search->has_read_uploads = true;
+        return cluster_doc_put(n->cluster, str_of(key), STR_NONE);
+}
+
+struct waiting {
+        const struct snapshot *snap;
+        unsigned targets;
+};
+
+/* The uploads of a removed target are gone. */
+static struct err *count_target(void *arg, struct str key, struct str body)
+{
+        struct waiting *w = arg;
+        (void)body;
+        w->targets += snapshot_node(w->snap, str_skip(key, strlen(ORPHANS_TARGET_DOC))) != NULL;
+        return NULL;
+}
+
+static struct err *look_soon(struct orphan_search *search)
+{
+        task_wake_at(&search->task, clock_mono_ns() + LOOK_SOON_NS);
         return NULL;
 }
 
@@ -359,14 +383,21 @@ static struct err *run_step(void *arg)
 {
         struct orphan_search *search = arg;
         struct cluster *c = search->node->cluster;
+        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(c);
         AUTO_ARENA struct arena a;
         AUTO_JSON json_t *position = NULL;
+        struct waiting waiting = { .snap = snap };
         struct str old, next;
         arena_init(&a, 0, 0);
+        if (snap->feature_level < FEATURE_LEVEL_8)
+                return look_soon(search);
         TRY(cluster_doc_get(c, STR(ORPHANS_DOC), &a, &old));
-        TRY(search_local_uploads(search));
+        TRY(search_local_uploads(search->node, snap, old.p != NULL, &a));
         if (old.p == NULL || !cluster_is_leader(c))
                 return NULL;
+        TRY(cluster_doc_each(c, STR(ORPHANS_TARGET_DOC), count_target, &waiting));
+        if (waiting.targets > 0)
+                return look_soon(search);
         TRY(json_parse(old, SIZE_MAX, &position));
         AUTO_STEP struct step s = { .node = search->node,
                                     .homes = json_object(),
@@ -383,6 +414,7 @@ static struct err *run_step(void *arg)
 struct err *flow_orphans_start(struct node *n, struct orphan_search *s)
 {
         s->node = n;
+        task_wake(&s->task);
         return task_start(&s->task, "old-rights", LOOK_EVERY_NS, run_step, s);
 }
 

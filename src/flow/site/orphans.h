@@ -12,7 +12,6 @@
 struct orphan_search {
         struct task task; /* the owner stops it */
         struct node *node;
-        bool has_read_uploads; /* the task's own */
 };
 
 /* Starts the task, which searches this target's own uploads, and at the primary everything else. */
