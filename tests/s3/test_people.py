@@ -25,7 +25,8 @@ def issuer(tmp_path_factory):
     pair = make_cert(folder)
     made = Issuer(folder, *pair)
     made.add_key("k")
-    made.cert, made.pair = pair[0], pair
+    made.add_key("spare")  # for `other`, because making a key takes long
+    made.cert, made.pair, made.spare = pair[0], pair, made.keys.pop("spare")
     yield made
     made.close()
 
@@ -372,7 +373,7 @@ def allow_issuers(site, ca, *providers):
 def other(issuer, tmp_path):
     (tmp_path / "other").mkdir()
     with contextlib.closing(Issuer(tmp_path / "other", *issuer.pair)) as made:
-        made.add_key("k")
+        made.keys["k"] = {**issuer.spare, "jwk": {**issuer.spare["jwk"], "kid": "k"}}
         made.cert = issuer.cert
         yield made
 
