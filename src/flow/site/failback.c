@@ -98,6 +98,7 @@ static struct err *load(struct failback *f)
                 .rebuilt = !original,
                 .rolled_back = old_source ? (uint64_t)MAX(site_number(f->peer, "announced"), 1) : 0,
                 .trust_deletes = !old_source && !site_flag(f->state, "copy_back"),
+                .backlog_from = (uint64_t)MAX(site_number(sent, "before"), 0),
                 .versioned = bucket_versions(&f->bucket->props) != VERSIONS_OFF,
                 .own_lifecycle = site_flag(f->history, "own_lifecycle") &&
                                  !site_flag(f->state, "allow_loss"),

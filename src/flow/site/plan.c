@@ -219,7 +219,9 @@ static struct err *merge_missing(struct merging *g, const struct s3_transfer *v,
                 if (unchanged && !lost && g->m->rules.rules.n > 0 &&
                     !replicates_deletes(&g->m->rules, g->name, g->m->versioned))
                         return NULL;
-                bool deleted = unchanged && !flow_weakens_lock(v->pairs, STR_NONE) &&
+                /* A backlog from a restored snapshot does not account for later versions. */
+                bool deleted = unchanged && v->born < g->m->backlog_from &&
+                               !flow_weakens_lock(v->pairs, STR_NONE) &&
                                has_delete(&g->m->deletes, g->name, v);
                 g->out->absent += deleted;
                 if (deleted && g->m->trust_deletes)

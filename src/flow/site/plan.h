@@ -63,6 +63,7 @@ struct site_merge {
         bool rebuilt;                /* the other bucket is not the original */
         bool trust_deletes;          /* its backlog accounts for all old versions that it lacks */
         struct site_deletes deletes; /* in that backlog */
+        uint64_t backlog_from;       /* none of them is older */
         bool versioned;
         bool own_lifecycle; /* rules that the other site lacks may have expired versions here */
         uint64_t promoted, delivered;
