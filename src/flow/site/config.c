@@ -10,9 +10,11 @@
 #include "flow/site/followed.h"
 #include "flow/site/standby.h"
 #include "flow/site/version.h"
+#include "os/date.h"
 #include "os/random.h"
 
 #define SPREAD_NS (5 * NS_PER_SEC)
+#define CATCH_UP_NS (700 * NS_PER_MS) /* longer than the period of heartbeats */
 #define LOG_WAIT_NS (20 * NS_PER_SEC)
 #define SETTLE_NS NS_PER_SEC /* from a new rule to its comparison, for writes that began without the rule */
 
@@ -314,6 +316,15 @@ struct err *flow_replica_admit(struct node *n, const struct bucket *b, struct st
         return end_failback(n, b, source);
 }
 
+/* While the primary's logical clock runs at half speed, the other nodes overtake it between heartbeats.
+ * The versions that they have just received must not look like writes after the promotion. */
+static void catch_up_with_targets(struct node *n)
+{
+        int64_t now = cluster_time_ns(n->cluster);
+        if (cluster_rpc(n->cluster) != NULL && now > date_now_ns() + 10 * NS_PER_MS)
+                clock_sleep_ns(CATCH_UP_NS);
+}
+
 /* A bucket that is demoted and promoted again retains the time at which it left its source. */
 static struct err *note_end_of_source(struct node *n, const struct bucket *b, const json_t *state)
 {
@@ -325,6 +336,7 @@ static struct err *note_end_of_source(struct node *n, const struct bucket *b, co
                 return NULL;
         TRY(flow__standby_note_lifecycle(n, b));
         TRY(flow__standby_promote(n, b, site_flag(json_object_get(history, "config"), "users")));
+        catch_up_with_targets(n);
         json_int_t now = cluster_time_ns(n->cluster);
         bool restarted = site_has_restarted(history, flow__site_starts(n));
         if (n->store != NULL) /* later writes stay newer if the clock is set back */
