@@ -1,6 +1,6 @@
 /* flow/site/orphans.c: see orphans.h.
  *
- * Each target first reads its own uploads. One of them may complete meanwhile, so the primary waits.
+ * Each target first reads its own uploads. The primary waits for that, because uploads become objects.
  * Its first step reads the bucket settings. Further steps list all versions, in the order of the
  * buckets' IDs. Each step reserves its names before it stores its position in ORPHANS_DOC, so the next
  * primary can continue there. A listing fails rather than omit objects; the step is then repeated.

@@ -491,7 +491,7 @@ static struct err *step(struct running *r, bool *ret_more)
         return heartbeat(r, snap);
 }
 
-/* A node of a cluster starts before it knows the time, so the time of its crash was only its last stamp.
+/* A node of a cluster starts before it knows the time, so takeover_ns may be only its last stamp.
  * While the voters agree on no date, the logical clock continues from the metadata, which may be old. */
 static void note_start(struct running *r)
 {
