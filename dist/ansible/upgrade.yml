@@ -11,6 +11,11 @@
         name: orlop
         tasks_from: settled
 
+    - name: Wait until this host may stop
+      ansible.builtin.include_role:
+        name: orlop
+        tasks_from: may_stop
+
     - name: Packages
       ansible.builtin.include_role:
         name: orlop

@@ -137,6 +137,9 @@ static void print_report(const struct cli *c, const json_t *report, const char *
         if (json_array_size(json_object_get(repair, "blockers")) > 0)
                 cli__say(c, "note: those lines name what the repair waits for, not failing requests\n");
         print_lines(c, "note", json_object_get(report, "notes"));
+        const json_t *may_stop = json_object_get(report, "may_stop");
+        if (without != NULL && may_stop != NULL)
+                printf("%s %s stop now.\n", without, json_is_true(may_stop) ? "may" : "should not");
 }
 
 int cli__run_health(struct cli *c, const struct cli_args *a)

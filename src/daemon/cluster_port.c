@@ -36,6 +36,7 @@ struct cluster_port {
         struct http_server *server;
         struct node *node;
         const char *state_dir;
+        bool is_new; /* this node joins during this run */
 
         struct task returner; /* drops what was destroyed meanwhile, and ends a node that was taken out */
         bool caught_up;       /* the task's own */
@@ -135,6 +136,7 @@ struct err *cluster_port_new(const struct settings *s, const char *state_dir, bo
                 return err_static(ERR_NO_MEMORY);
         p->set = s;
         p->state_dir = state_dir;
+        p->is_new = left_is_new(state_dir);
         struct err *e = cluster_port_address(s, p->host, &p->port);
         if (e == NULL)
                 e = rpc_server_new(&p->rpc);
@@ -230,7 +232,7 @@ static struct err *come_back(void *arg)
         struct cluster_port *p = arg;
         struct node *n = p->node;
         struct err *e = p->caught_up ? NULL : catch_up(p);
-        if (p->caught_up && atomic_load(&n->settling) && settling_is_over(n->cluster, n->stats.start_mono_ns))
+        if (p->caught_up && atomic_load(&n->settling) && settling_is_over(n, p->is_new))
                 atomic_store(&n->settling, false);
         if (ends_taken_out(p))
                 task_cancel(&p->returner);

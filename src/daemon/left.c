@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <signal.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -16,6 +17,7 @@
 #include "os/file.h"
 
 #define REST_NS (60 * NS_PER_SEC)
+#define HOOK_S 30 /* longer than one round of dist/image/orlop-leaves */
 
 static struct err *path_of(const char *dir, const char *name, const char *more, char ret[static PATH_MAX])
 {
@@ -153,4 +155,15 @@ struct err *left_end(const struct left *l, const char *state_dir)
                 return NULL;
         TRY(path_of(state_dir, API_LEFT_NOTE, "", path));
         return file_unlink(AT_FDCWD, path);
+}
+
+void left_await_hook(const char *state_dir)
+{
+        const struct timespec longest = { .tv_sec = HOOK_S };
+        sigset_t ends;
+        sigemptyset(&ends);
+        sigaddset(&ends, SIGTERM);
+        sigaddset(&ends, SIGINT);
+        if (getpid() == 1 && left_knows(state_dir))
+                (void)sigtimedwait(&ends, NULL, &longest);
 }

@@ -26,6 +26,9 @@ bool left_knows(const char *state_dir);
 MUST_CHECK struct err *left_learn(const char *state_dir);
 /* Reads the note, if there is one, and sets aside what is left. Each step may be done twice. LEFT: it wants a token to join again. */
 MUST_CHECK struct err *left_begin(const struct settings *s, const char *state_dir, struct left *ret);
+/* The exit of a container's first process kills the others, such as a hook that waits for the decommission, and Kubernetes
+ * reports that hook as failed. So a first process that has left waits some seconds for SIGTERM, which follows the hook. */
+void left_await_hook(const char *state_dir);
 /* It has joined: the note goes. */
 MUST_CHECK struct err *left_end(const struct left *l, const char *state_dir);
 

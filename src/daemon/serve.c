@@ -829,6 +829,8 @@ struct err *serve(struct settings *s)
                 notify_manager("STOPPING=1");
         }
         stop(&v);
+        if (v.serving)
+                left_await_hook(v.home);
         if (err_code(e) != ERR_CANCELLED)
                 return e;
         log_err(LOG_INFO, LOG_FOLDER, e, "not started");

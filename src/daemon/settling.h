@@ -1,11 +1,32 @@
-/* daemon/settling.h: a node that comes to a cluster at work is no help to new clients until the objects are where they belong.
- * Whoever renews nodes one by one goes by that (/v1/health?readiness=true), so the next one ends when this one is whole. */
+/* daemon/settling.h: when a node that has started becomes ready (/v1/health?readiness=true).
+ *
+ * Orchestrators stop the next node when this one is ready, and may discard its disks. So a node that lacks its data is not
+ * ready until that data is rebuilt. Readiness also selects the nodes that get clients, so a node that has its data waits
+ * only briefly. docs/design/cluster.md has the reasons. */
 #ifndef ORLOP_DAEMON_SETTLING_H
 #define ORLOP_DAEMON_SETTLING_H
 
-#include "cluster/control.h"
+#include "flow/flow.h"
 
-/* Whether that is so, or all nodes have just started, and clients wait. Any worker; blocks for some seconds. */
-bool settling_is_over(struct cluster *c, int64_t start_mono_ns);
+struct settling_facts {
+        bool up;            /* the cluster metadata has this node as up */
+        bool primary;
+        bool is_new;        /* it has joined during this run */
+        bool replaces;      /* an earlier member at its address has not been removed yet */
+        bool lost_disk;     /* the copies of one of its disks are not restored yet */
+        bool rebalancing;   /* a target that is up has not completed a rebalance, and rebalancing is enabled */
+        bool misses_target; /* the rebalance waits for a target that is down */
+        int64_t uptime_ns;
+};
+enum settling_verdict {
+        SETTLING_OVER,
+        SETTLING_WAITS,
+        SETTLING_WAITS_IF_ALONE, /* unless the whole cluster has just started */
+};
+/* The rule. Pure. */
+enum settling_verdict settling_judge(const struct settling_facts *f);
+
+/* Applies the rule to the current cluster metadata. Any worker; blocks for some seconds. */
+bool settling_is_over(struct node *n, bool is_new);
 
 #endif

@@ -84,7 +84,7 @@ def schemas(properties: list[Json]) -> Json:
             "healthy": BOOLEAN, "without": {"type": ["string", "null"]}, "problems": array(STRING), "notes": array(STRING),
             "nodes": array(record({"id": STRING, "proxy": STRING, "target": STRING, "state": {"enum": ["up", "unreachable", "down"]}})),
             "disks_down": array(record({"node": STRING, "path": STRING, "state": STRING}))}, {
-            "warnings": array(STRING), "objects": record(counts), "buckets": array(record({"bucket": STRING, "redundancy": STRING} | counts)),
+            "may_stop": BOOLEAN, "warnings": array(STRING), "objects": record(counts), "buckets": array(record({"bucket": STRING, "redundancy": STRING} | counts)),
             "repair": record({"running": BOOLEAN, "objects_left": INTEGER, "blockers": array(STRING)})}),
     }
 

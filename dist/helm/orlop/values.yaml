@@ -82,7 +82,7 @@ monitoring:
   dashboard: true               # a ConfigMap that Grafana's sidecar finds
   labels: {}
 
-# A node that is scaled away moves its objects to the others before it stops, for at most this long. Its volume is retained.
+# The longest time that a pod stays Terminating: to move its objects when it is scaled away, or until the cluster can spare it.
 scaleDown:
   waitSeconds: 86400
 

@@ -469,6 +469,8 @@ struct err *report_build(struct api *a, const struct snapshot *s, const struct r
                 json_object_set(*ret, "warnings", warnings);
         if (*ret != NULL && majority != NULL)
                 json_object_set(*ret, "majority", majority);
+        if (*ret != NULL && o->lost != NULL)
+                json_object_set_new(*ret, "may_stop", json_boolean(report_may_stop(s, o->lost, *ret)));
         if (*ret != NULL && replication != NULL)
                 json_object_set(*ret, "replication", replication);
         return *ret != NULL ? NULL : err_static(ERR_NO_MEMORY);

@@ -1,5 +1,6 @@
 /* api/admin/report_losses.c: the part of the health report about losses that have not happened yet. */
 #include "api/admin/report.h"
+#include "cluster/handover.h"
 #include "meta/placement.h"
 
 #define WIDTHS 32u /* more than the slices of any layout */
@@ -53,6 +54,69 @@ json_t *report_majority(struct cluster *c, const struct snapshot *s, const bool 
                         left += s->members[i].up && !lost[i];
                 }
         return voters == 0 ? json_null() : json_boolean(2 * left > voters);
+}
+
+static bool responds(const struct snapshot *s, const json_t *report, unsigned i)
+{
+        const json_t *node = json_array_get(json_object_get(report, "nodes"), i);
+        return str_eq(json_str(json_object_get(node, "state")), STR("up")) &&
+               !member_is_stopping(&s->members[i]);
+}
+
+/* A node that was emptied and shut down for maintenance is not missing. */
+static bool is_missing(const struct snapshot *s, const json_t *report, unsigned i)
+{
+        const struct cluster_member *m = &s->members[i];
+        return !responds(s, report, i) &&
+               (m->up || !((m->proxy_flags | m->target_flags) & NODE_MAINTENANCE));
+}
+
+/* Nothing is down and nothing is being repaired, so no later moment would be safer. */
+static bool is_whole(const struct snapshot *s, const json_t *report)
+{
+        const json_t *nodes = json_object_get(report, "nodes");
+        for (unsigned i = 0; i < s->member_count; i++)
+                if (is_missing(s, report, i) ||
+                    json_is_true(json_object_get(json_array_get(nodes, i), "rebalance_due")))
+                        return false;
+        return s->earlier_count == 0 && json_array_size(json_object_get(report, "disks_down")) == 0;
+}
+
+/* The report's majority counts the voters that are up, including those that are about to be declared down. */
+static bool leaves_a_majority(const struct snapshot *s, const json_t *report)
+{
+        const json_t *majority = json_object_get(report, "majority");
+        for (unsigned i = 0; i < s->member_count; i++) {
+                const struct cluster_member *m = &s->members[i];
+                if (m->proxy[0] != '\0' && is_missing(s, report, i) &&
+                    (m->up || json_is_null(majority)))
+                        return false;
+        }
+        return !json_is_false(majority);
+}
+
+static bool leaves_all_objects(const json_t *report)
+{
+        const json_t *totals = json_object_get(report, "objects"),
+                     *buckets = json_object_get(report, "buckets");
+        for (size_t i = 0; i < json_array_size(buckets); i++)
+                if (json_is_true(json_object_get(json_array_get(buckets, i), "incomplete")))
+                        return false;
+        return json_integer_value(
+                       json_object_get(totals, report_class_names[CENSUS_UNAVAILABLE])) == 0 &&
+               json_integer_value(json_object_get(totals, report_class_names[CENSUS_UNCHECKED])) ==
+                       0;
+}
+
+bool report_may_stop(const struct snapshot *s, const bool *lost, const json_t *report)
+{
+        unsigned count = 0;
+        for (unsigned i = 0; i < s->member_count; i++)
+                count += lost[i];
+        if (!json_is_true(json_object_get(report, "serving")))
+                return false;
+        return (count == 1 && is_whole(s, report)) ||
+               (leaves_a_majority(s, report) && leaves_all_objects(report));
 }
 
 static void check_voters(const struct snapshot *s, const char *label, const bool *votes,

@@ -33,7 +33,7 @@ data:
   {{- end }}
 {{- end }}
 ---
-# What a node asks before it ends: whether it is scaled away.
+# Before a pod stops, its hook asks whether it is scaled away, and which pods of other zones are stopping.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -52,6 +52,11 @@ rules:
   - apiGroups: [apps]
     resources: [statefulsets/scale]
     verbs: [get]
+  {{- if .Values.zones }}
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [list]
+  {{- end }}
   {{- if .Values.etl.pods }}
   - apiGroups: [""]
     resources: [pods]

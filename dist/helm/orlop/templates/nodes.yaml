@@ -115,6 +115,7 @@ spec:
             {{- end }}
             {{- if $zone }}
             - {name: ORLOP_LABEL, value: "zone={{ $zone }}"}
+            - {name: POD_SELECTOR, value: "app.kubernetes.io/name=orlop,app.kubernetes.io/instance={{ $.Release.Name }}"}
             {{- end }}
             {{- with $.Values.env }}{{ toYaml . | nindent 12 }}{{ end }}
           {{- with $cloud.envSecret }}

@@ -1,8 +1,11 @@
-# A service that is new has begun with these options; others are restarted one after the other.
+# A new service has started with these options. The others restart one after the other, each when the cluster can spare it.
 - name: Restart Orlop
-  when: orlop_program.stat.exists
+  when: orlop_program.stat.exists | default(false)
   throttle: 1
-  ansible.builtin.systemd_service:
-    name: orlopd
-    state: restarted
-    daemon_reload: true
+  ansible.builtin.shell:
+    cmd: |
+      set -e
+      {{ orlop_await_stop }}
+      systemctl daemon-reload
+      systemctl restart orlopd
+  changed_when: true

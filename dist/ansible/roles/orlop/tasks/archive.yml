@@ -25,6 +25,7 @@
   ansible.builtin.shell:
     cmd: |
       set -e
+      {{ orlop_await_stop }}
       tar -xzf /var/cache/orlop.tar.gz -C /usr/local --strip-components=1 --no-overwrite-dir
       systemctl daemon-reload
       systemctl try-restart orlopd

@@ -1,9 +1,12 @@
+# In orlop.yml all hosts install at once, so the handler restarts the nodes instead of the package.
 - name: Packages of the hosts' apt sources
   when: not orlop_packages
   ansible.builtin.apt:
     name: [orlopd, orlop]
     state: "{{ orlop_packages_state }}"
     update_cache: true
+    policy_rc_d: "{{ 101 if orlop_program.stat.exists | default(false) else omit }}"
+  notify: Restart Orlop
 
 - name: Packages of this machine
   when: orlop_packages | length > 0
@@ -35,4 +38,6 @@
         deb: "/var/cache/{{ item | basename }}"
         update_cache: true
         cache_valid_time: 3600
+        policy_rc_d: "{{ 101 if orlop_program.stat.exists | default(false) else omit }}"
       loop: "{{ orlop_debs }}"
+      notify: Restart Orlop
