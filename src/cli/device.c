@@ -28,6 +28,7 @@ struct device {
         struct str issuer, client, secret, scope;
         const char *begin_url, *token_url; /* of about */
         struct str by_head;                /* header line that proves who asks; none: the form does, if there is a secret */
+        bool header_only;                  /* the issuer refuses a client_id in the form beside that header */
         json_t *about;                     /* the issuer's description */
         json_t *asked;                     /* what it said to the first request */
 };
@@ -76,6 +77,24 @@ static void add_field(struct device *d, struct buf *b, const char *name, struct 
                 return;
         struct str coded = str_percent_encode(&d->arena, value, false);
         buf_printf(b, "%s%s=" STR_FMT, b->n ? "&" : "", name, STR_ARG(coded));
+}
+
+/* Sends a form with the client's credentials. Some issuers require client_id beside a Basic header, and Okta refuses it. */
+static struct err *post(struct device *d, const char *url, struct str fields, int *ret_status, json_t **ret)
+{
+        for (;;) {
+                AUTO_BUF struct buf body = BUF_INIT;
+                buf_adds(&body, fields);
+                add_field(d, &body, "client_id", d->header_only ? STR_NONE : d->client);
+                add_field(d, &body, "client_secret", d->secret);
+                TRY(buf_err(&body));
+                TRY(call(d, str_of(url), buf_str(&body), ret_status, ret));
+                if (d->by_head.n == 0 || d->header_only || strcmp(cli__field(*ret, "error"), "invalid_request") != 0)
+                        return NULL;
+                d->header_only = true;
+                json_decref(*ret);
+                *ret = NULL;
+        }
 }
 
 static struct err *describe(struct device *d)
@@ -136,8 +155,6 @@ static struct err *begin(struct device *d)
 {
         AUTO_BUF struct buf body = BUF_INIT;
         int status;
-        add_field(d, &body, "client_id", d->client);
-        add_field(d, &body, "client_secret", d->secret);
         add_field(d, &body, "scope", d->scope.n > 0 ? d->scope : usual_scope(d));
         if (supports(d, "code_challenge_methods_supported", "S256")) {
                 unsigned char sum[DIGEST_MAX];
@@ -148,7 +165,7 @@ static struct err *begin(struct device *d)
                 add_field(d, &body, "code_challenge_method", STR("S256"));
         }
         TRY(buf_err(&body));
-        TRY(call(d, str_of(d->begin_url), buf_str(&body), &status, &d->asked));
+        TRY(post(d, d->begin_url, buf_str(&body), &status, &d->asked));
         if (status != 200)
                 return refusal(d->asked, status);
         return cli__field(d->asked, "device_code")[0] && cli__field(d->asked, "user_code")[0] ?
@@ -196,8 +213,6 @@ static struct err *wait_for(struct device *d, json_t **ret)
         add_field(d, &body, "grant_type", STR(GRANT));
         add_field(d, &body, "code_verifier", str_of(d->verifier));
         add_field(d, &body, "device_code", str_of(cli__field(d->asked, "device_code")));
-        add_field(d, &body, "client_id", d->client);
-        add_field(d, &body, "client_secret", d->secret);
         TRY(buf_err(&body));
         if (json_object_get(d->asked, "interval") == NULL)
                 interval = INTERVAL_S;
@@ -205,7 +220,7 @@ static struct err *wait_for(struct device *d, json_t **ret)
         while (sleep_s(MIN(MAX(interval, 1), LONGEST_S))) {
                 AUTO_JSON json_t *answer = NULL;
                 int status = 0;
-                struct err *e = call(d, str_of(d->token_url), buf_str(&body), &status, &answer);
+                struct err *e = post(d, d->token_url, buf_str(&body), &status, &answer);
                 if ((e != NULL || status >= 500) && ++failures < FAILURES_MAX) {
                         err_free(e);
                         interval = MIN(interval, LONGEST_S) + failures;

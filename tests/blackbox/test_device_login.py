@@ -70,6 +70,14 @@ def test_behind_a_proxy(issuer, refuses):
     assert told.stdout == "a.b.c\n" and tunnel.heads and ("connecting directly" in told.stderr) == refuses, told.stderr
 
 
+@pytest.mark.parametrize("strict", ["/realm/device", "/realm/token"])
+def test_client_only_in_the_header(issuer, strict):
+    offer(issuer, [(200, {"id_token": "a.b.c"})])
+    accept = issuer.posts[strict]
+    issuer.posts[strict] = lambda form: (401, {"error": "invalid_request"}) if "client_id" in form else accept(form)
+    assert login(issuer, "--client", "orlop", ORLOP_CLIENT_SECRET="secret").stdout == "a.b.c\n"
+
+
 def test_secret_in_the_form(issuer):
     issuer.more = {"token_endpoint_auth_methods_supported": ["client_secret_post"], "scopes_supported": ["openid", "groups"]}
     forms = offer(issuer, [(200, {"id_token": "a.b.c"})])
