@@ -145,7 +145,7 @@ static ssize_t read_part(const struct body_part *part, int64_t off, char *p, siz
                         errno = EINTR;
                 }
         } while (k < 0 && errno == EINTR);
-        if (k < 0 && errno == EAGAIN)
+        if ((k < 0 && errno == EAGAIN) || (k == 0 && flags)) /* Linux 5.9 and 5.10 can return 0 instead of EAGAIN */
                 return 0;
         return k > 0 ? k : -1;
 }
