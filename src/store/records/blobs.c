@@ -54,6 +54,18 @@ struct blob_choice blobs_choose(const char *dir, uint64_t wanted, uint64_t most)
         qsort(files, n, sizeof *files, by_number);
         while (taken < n && choice.bytes + files[taken].size <= (taken == 0 ? most : wanted))
                 choice.bytes += files[taken++].size;
+        choice.last = taken > 0 ? files[taken - 1].number : 0;
         choice.share = MIN(((double)taken + 0.5) / (double)n, 1.0); /* RocksDB rounds down */
         return choice;
+}
+
+uint64_t blobs_replaced(const char *dir, struct blob_choice choice)
+{
+        AUTO_BUF struct buf list = BUF_INIT;
+        AUTO_ERR struct err *e = list_files(dir, &list);
+        const struct blob_file *files = (void *)list.p;
+        uint64_t left = 0;
+        for (size_t i = 0; i < list.n / sizeof *files; i++)
+                left += files[i].number <= choice.last ? files[i].size : 0;
+        return e != NULL ? 0 : choice.bytes - MIN(left, choice.bytes);
 }

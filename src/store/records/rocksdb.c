@@ -1144,7 +1144,7 @@ uint64_t records_rewrite(struct records *r, uint64_t wanted, uint64_t most)
         rocksdb_compact_range_cf_opt(r->db, r->cf[RECORDS_SMALL], o, NULL, 0, NULL, 0);
         set_collection(r, 0, BLOB_FILE_MAX);
         rocksdb_compactoptions_destroy(o);
-        return oldest.bytes;
+        return blobs_replaced(r->dir, oldest); /* the C interface does not report a failed compaction */
 }
 
 void records_stop_compacting(struct records *r)
