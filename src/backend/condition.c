@@ -1,5 +1,12 @@
 /* backend/condition.c: deletes, and what becomes of a condition at a store that wants another form of it, or cannot enforce it. */
+#include "backend/aws/aws.h"
 #include "backend/common/traits.h"
+#include "base/hash.h"
+
+/* So many refusals of a true condition show that the store is at fault. If-Match is tried with and without quotes.
+ * An object that others create and delete between two HEADs leaves no trace, so If-None-Match is tried once more. */
+#define REFUSALS_IF_SAME 2u
+#define REFUSALS_IF_ABSENT 3u
 
 /* The caller's own check is atomic only if all writes go through this cluster. */
 static struct err *check_dispensable(const struct bucket *b)
@@ -27,6 +34,8 @@ struct err *backend__admit_condition(struct backends *be, const struct bucket *b
         if (x->wanted.kind == BACKEND_IF_ANY || ignores == NULL)
                 return NULL;
         (void)cloud_recall(be, b, x, CLOUD_UNQUOTED, &x->unquoted);
+        if (x->wanted.guard || !b->props.extra.direct_writes)
+                (void)cloud_recall(be, b, x, CLOUD_REFUSES, &x->withheld);
         TRY(ignores(be, b, name, x));
         if (x->ignored && x->wanted.guard)
                 drop_guard(x);
@@ -41,13 +50,12 @@ struct err *backend_check_delete_if(struct backends *be, const struct bucket *b,
         return backend__admit_condition(be, b, name, &x);
 }
 
-struct err *backend__check_condition(struct backends *be, const struct bucket *b, struct str name,
-                                     const struct cloud_condition *x)
+/* *ret_seen differs between two objects with the same ETag, as far as the store tells them apart. */
+static struct err *compare(struct backends *be, const struct bucket *b, struct str name,
+                           const struct cloud_condition *x, uint64_t *ret_seen)
 {
         AUTO_ARENA struct arena a = { .chunks = NULL };
         struct backend_object now;
-        if (x->wanted.kind == BACKEND_IF_ANY)
-                return NULL;
         arena_init(&a, 4096, 0);
         struct err *e = backend_head(be, b, name, &a, &now);
         if (err_code(e) != ERR_NOT_FOUND)
@@ -55,8 +63,17 @@ struct err *backend__check_condition(struct backends *be, const struct bucket *b
         bool holds = x->wanted.kind == BACKEND_IF_ABSENT
                              ? e != NULL
                              : e == NULL && str_eq(now.etag, x->wanted.object.etag);
+        struct str version = e == NULL ? pairs_get(now.custom, STR("version")) : STR("");
+        *ret_seen = e == NULL ? hash_xxh64(version.p, version.n, (uint64_t)now.mtime_ns) : 0;
         err_free(e);
         return holds ? NULL : err_static(ERR_PRECONDITION);
+}
+
+struct err *backend__check_condition(struct backends *be, const struct bucket *b, struct str name,
+                                     const struct cloud_condition *x)
+{
+        uint64_t unused;
+        return x->wanted.kind == BACKEND_IF_ANY ? NULL : compare(be, b, name, x, &unused);
 }
 
 struct err *backend__read_guard(struct backends *be, const struct bucket *b, struct str name,
@@ -90,8 +107,51 @@ static void learn(struct backends *be, const struct bucket *b, const struct clou
         const struct cloud_condition rejected = { .wanted = x->dropped, .step = x->step };
         if (x->dropped.guard)
                 cloud_remember(be, b, &rejected, CLOUD_NO_GUARD, true);
-        else if (x->requoted && x->wanted.kind == BACKEND_IF_SAME)
-                cloud_remember(be, b, x, CLOUD_UNQUOTED, x->unquoted);
+        else if (x->refusals > 0 && x->wanted.kind == BACKEND_IF_SAME)
+                cloud_remember(be, b, x, x->withheld ? CLOUD_REFUSES : CLOUD_UNQUOTED,
+                               x->withheld || x->unquoted);
+}
+
+/* Whether this 412 may be the store's fault. A guard that guessed an absent object is usually just wrong. */
+static bool is_doubtful(const struct bucket *b, const struct cloud_condition *x,
+                        const struct err *e)
+{
+        if (e->code != ERR_PRECONDITION || b->bck.provider != PROVIDER_AWS || x->withheld ||
+            x->conflict)
+                return false;
+        return x->wanted.kind == BACKEND_IF_SAME ||
+               (x->wanted.kind == BACKEND_IF_ABSENT && !x->wanted.guard && !x->unanswered);
+}
+
+/* Prepares the attempt that follows a doubtful 412. PRECONDITION: the store was right. */
+static struct err *after_refusal(struct backends *be, const struct bucket *b, struct str name,
+                                 struct cloud_condition *x)
+{
+        bool amazon, same = x->wanted.kind == BACKEND_IF_SAME;
+        uint64_t before = x->seen;
+        TRY(aws_is_amazon(be, b, &amazon));
+        if (amazon)
+                return err_static(ERR_PRECONDITION);
+        TRY(compare(be, b, name, x, &x->seen));
+        if (x->refusals++ > 0 && x->seen != before)
+                return err_static(ERR_PRECONDITION);
+        if (x->refusals < (same ? REFUSALS_IF_SAME : REFUSALS_IF_ABSENT)) {
+                /* Ceph and DigitalOcean compare the quotes too. Other stores require them. */
+                x->unquoted = !x->unquoted;
+                return NULL;
+        }
+        x->withheld = true;
+        return x->wanted.guard ? NULL : check_dispensable(b);
+}
+
+/* Prepares the attempt that follows the response NotImplemented. */
+static struct err *after_unsupported(struct backends *be, const struct bucket *b, struct str name,
+                                     struct cloud_condition *x)
+{
+        TRY(check_dispensable(b));
+        TRY(backend__check_condition(be, b, name, x));
+        x->wanted.kind = BACKEND_IF_ANY;
+        return NULL;
 }
 
 bool backend__adapt_condition(struct backends *be, const struct bucket *b, struct str name,
@@ -107,22 +167,13 @@ bool backend__adapt_condition(struct backends *be, const struct bucket *b, struc
                 *e = NULL;
                 return true;
         }
-        /* Ceph and DigitalOcean compare the quotes too. Other stores require them. */
-        bool requote = (*e)->code == ERR_PRECONDITION && b->bck.provider == PROVIDER_AWS &&
-                       x->wanted.kind == BACKEND_IF_SAME && !x->requoted;
-        if (x->wanted.kind == BACKEND_IF_ANY || !(requote || x->unsupported))
+        if (x->wanted.kind == BACKEND_IF_ANY || !(x->unsupported || is_doubtful(b, x, *e)))
                 return false;
         err_free(*e);
-        *e = x->unsupported ? check_dispensable(b) : NULL;
-        if (*e == NULL)
-                *e = backend__check_condition(be, b, name, x);
+        *e = (x->unsupported ? after_unsupported : after_refusal)(be, b, name, x);
         if (x->wanted.guard && *e != NULL && (*e)->code != ERR_UNAVAILABLE)
                 *e = err_recode(*e, ERR_PRECONDITION,
                                 "the object has changed"); /* or cannot be read */
-        x->unquoted = !x->unquoted;
-        x->requoted = true;
-        if (*e == NULL && x->unsupported)
-                x->wanted.kind = BACKEND_IF_ANY;
         return *e == NULL;
 }
 

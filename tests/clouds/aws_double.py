@@ -4,7 +4,8 @@ those keys alone. Signatures are checked against tests/lib/signer.py.
 Modes: "region", that of all buckets; "empty", so many empty pages before each page of a listing, as after many delete markers;
 "order" of listings; "transcode", as R2 and Google do with gzip; "requester pays"; "throttle", a function that says whether
 a GET is refused with SlowDown; "conditions" of changes: "unquoted" as in Ceph, "refused", "ignored",
-or "writes only" as in MinIO."""
+or "writes only" as in MinIO; "refuses", a function of a request and its object that says whether any condition gets 412;
+"no etag" in the result of a multipart upload, as in Ceph 16."""
 
 import gzip
 import hashlib
@@ -39,6 +40,13 @@ class Aws(Request):
 
     def refuse(self, e: Refused) -> None:
         self.answer(e.status, b"" if self.command == "HEAD" else f"<Error><Code>{e.code}</Code></Error>".encode(), e.headers)
+
+    def handle_expect_100(self) -> bool:
+        bucket, _, key = self.path[1:].partition("/")
+        if "If-None-Match" in self.headers and key in self.cloud.buckets.get(bucket, {}):
+            self.answer(412, b"<Error><Code>PreconditionFailed</Code></Error>", {"Connection": "close"})
+            return False
+        return super().handle_expect_100()
 
     def signed(self, secret: str, service: str) -> None:
         """Version 4, by its reference. Queries are sorted already, or empty."""
@@ -130,6 +138,8 @@ class Aws(Request):
 
     def conditional(self, old: Blob | None) -> None:
         mode = self.cloud.modes.get("conditions")
+        if "refuses" in self.cloud.modes and self.cloud.modes["refuses"](self, old):
+            raise Refused(412, "PreconditionFailed")
         if mode == "refused":
             raise Refused(501, "NotImplemented")
         if mode == "invalid":
@@ -183,4 +193,5 @@ class Aws(Request):
             data = b"".join(parts[n] for n in re.findall(r"<PartNumber>(\d+)<", self.body.decode()))
             blob = self.cloud.put(self.path_parts[0], self.path_parts[1], Blob(data))
             del self.cloud.uploads[upload]
-            self.answer(200, f"<CompleteMultipartUploadResponse><ETag>{blob.etag}</ETag></CompleteMultipartUploadResponse>".encode())
+            etag = "" if self.cloud.modes.get("no etag") else blob.etag
+            self.answer(200, f"<CompleteMultipartUploadResponse><ETag>{etag}</ETag></CompleteMultipartUploadResponse>".encode())

@@ -296,6 +296,55 @@ def odd_conditions(s: Place) -> None:
     assert s.wire.request("PUT", "/s3/race/o", b"mine", condition)[0] == 200
 
 
+def times_sent(s: Place, path: str, size: int) -> int:
+    before = s.cloud.received
+    s.wire.expect(s.wire.request("PUT", path, bytes(size)))
+    return round((s.cloud.received - before) / size)
+
+
+def true_conditions_refused(s: Place) -> None:
+    """A store that responds with 412 to a condition that holds counts as a store without conditions."""
+    stores = {"versioned-ceph": (1000, lambda rq, _: rq.command == "PUT" and "If-Match" in rq.headers),
+              "suspended-ceph": (1000, lambda rq, _: "If-None-Match" in rq.headers),
+              "swift": (LARGE, lambda rq, _: rq.command != "PUT" and "If-Match" in rq.headers)}
+    for bucket, (size, s.cloud.modes["refuses"]) in stores.items():
+        there, path, append = known(s, bucket), f"/s3/{bucket}/o", {"x-amz-write-offset-bytes": str(size)}
+        s.wire.expect(s.wire.request("PUT", path, bytes(size), {"If-None-Match": "*"}))
+        sent = [times_sent(s, path, size) for _ in range(2)]
+        assert sent[1] == 1, (bucket, sent)
+        for stale in {"If-Match": '"0"'}, {"If-None-Match": "*"}:
+            assert s.wire.request("PUT", path, b"no", stale)[0] == 412, bucket
+        s.wire.expect(s.wire.request("PUT", path, b"+", append))
+        orlop(s, "mv", f"s3://{bucket}/o", f"s3://{bucket}/moved")
+        assert list(there) == ["moved"] and there["moved"].data == bytes(size) + b"+", bucket
+
+    there = known(s, "direct")
+    s.wire.expect(s.wire.action("PATCH", s.of("direct"), "set-bprops", {"extra": {"direct_writes": True}}))
+    s.cloud.modes["refuses"] = lambda rq, _: "If-Match" in rq.headers
+    assert [times_sent(s, "/s3/direct/o", 1000) for _ in range(3)][2] == 1
+    assert s.wire.request("PUT", "/s3/direct/o", b"+", {"x-amz-write-offset-bytes": "1000"})[0] == 501
+    assert "direct_writes" in orlop(s, "mv", "s3://direct/o", "s3://direct/moved", code=1) and there["o"].data == bytes(1000)
+
+
+def changed_back(s: Place) -> None:
+    """Another program that changes an object and restores its data does not make the node give up conditions."""
+    there, condition = known(s, "race"), current(s)
+
+    def rewrite(_: object, old: Blob) -> bool:
+        s.cloud.put("race", "o", Blob(old.data, when=old.when + 1))
+        return True
+
+    s.cloud.modes["refuses"] = rewrite
+    assert s.wire.request("PUT", "/s3/race/o", b"mine", condition)[0] == 412 and there["o"].data == b"old"
+
+
+def uncached_overwrite(s: Place) -> None:
+    """The store can refuse the guess that an object is absent before the data is sent."""
+    known(s, "guess")
+    s.cloud.put("guess", "o", Blob(b"theirs"))
+    assert times_sent(s, "/s3/guess/o", 2 << 20) == 1
+
+
 def validated(s: Place) -> None:
     """With validate_warm_get, no kind of read sees a stale copy, and a read costs one request more."""
     there = known(s, "valid")

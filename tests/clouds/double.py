@@ -98,6 +98,7 @@ class Double:
         self.delayed: list[Delayed] = []
         self.modes: dict[str, Any] = {}
         self.sent = 0  # bytes of object data
+        self.received = 0  # bytes of request bodies
         self.lock = threading.RLock()
         self.port = port
         bound = type("Bound", (handler,), {"cloud": self})
@@ -212,6 +213,7 @@ class Request(BaseHTTPRequestHandler):
             return
         c = self.cloud
         c.requests += 1
+        c.received += length
         self.later: tuple[int, bytes, dict[str, str]] | None = None
         if c.foreign:
             self.answer(200, b"<html>Please log in</html>", {"Content-Type": "text/html"})

@@ -10,7 +10,6 @@ import shutil
 import subprocess
 import time
 from base64 import b64encode
-from collections.abc import Callable
 from email.utils import formatdate
 
 import azure_double
@@ -46,7 +45,11 @@ class Emulator:
     def __init__(self, port: int) -> None:
         self.port, self.folder = port, scratch("orlop-emulator-")
         self.process: subprocess.Popen[bytes] | None = None
-        self.start()
+        try:
+            self.start()
+        except BaseException:
+            self.stop()
+            raise
 
     def command(self) -> list[object]:
         raise NotImplementedError
@@ -60,10 +63,13 @@ class Emulator:
     def make(self, bucket: str) -> int:
         raise NotImplementedError
 
-    def start(self) -> None:
+    def spawn(self, command: list[object]) -> subprocess.Popen[bytes]:
         env = {**os.environ, "HOME": str(self.folder), **self.environment()}
         with (self.folder / "log").open("ab") as log:
-            self.process = subprocess.Popen([str(c) for c in self.command()], cwd=self.folder, env=env, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            return subprocess.Popen([str(c) for c in command], cwd=self.folder, env=env, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+    def start(self) -> None:
+        self.process = self.spawn(self.command())
         until(f"{type(self).__name__} listens", lambda: self.ask("GET", "/")[0] > 0)
 
     def stop(self) -> None:
@@ -163,6 +169,3 @@ class Moto(Emulator):
 
     def make(self, bucket: str) -> int:
         return self.ask("PUT", f"/{bucket}")[0]
-
-
-ALL: dict[str, Callable[[int], Emulator]] = {"aws": Minio, "moto": Moto, "azure": Azurite, "gcp": FakeGcs}

@@ -113,6 +113,15 @@ def error_in_200(s: Place) -> None:
     assert there["o"].data == data
 
 
+def completion_without_etag(s: Place) -> None:
+    """The ETag of a multipart upload follows from its parts, if the store does not send it."""
+    coherence.known(s, "untagged")
+    s.cloud.modes["no etag"] = True
+    sums = b"".join(hashlib.md5(bytes(n)).digest() for n in (16 * MIB, 1))
+    reply = s.wire.expect(s.wire.request("PUT", "/s3/untagged/o", bytes(16 * MIB + 1)))
+    assert reply[1]["ETag"] == f'"{hashlib.md5(sums).hexdigest()}-2"', reply[1]["ETag"]
+
+
 def other_region(s: Place) -> None:
     """All first readers of a bucket in another region are served, not only the one that learns the region."""
     names = fill(s, "far", [f"o{i}" for i in range(6)])
@@ -403,7 +412,8 @@ def command_line(s: Place) -> None:
 
 
 TESTS = {"aws": (*coherence.ALL, coherence.odd_conditions, coherence.odd_guards, coherence.parts_sent_once,
-                 coherence.conflicting_guards, coherence.damaged_object,
+                 coherence.conflicting_guards, coherence.damaged_object, coherence.true_conditions_refused, coherence.changed_back,
+                 coherence.uncached_overwrite, completion_without_etag,
                  adapts, disabled, counted, idle_copy, downloads, options, blob_by_get, requester_pays, empty_pages, unordered, odd_names, error_in_200, other_region, transcoded),
          "azure": (*coherence.ALL, coherence.versions, coherence.parts_sent_once, evicted_checksum, foreign_blocks, skipping, lake, container_sas),
          "gcp": (*coherence.ALL, coherence.versions, busy_token_service, resumed, reasons, object_roles, requester_pays, command_line),

@@ -25,6 +25,7 @@ class Relay:
         self.endless = False
         self.meanwhile: list[tuple[str, Callable[[], object]]] = []
         self.done: dict[str, int] = {}
+        self.received = 0  # bytes of request bodies
         self.lock = threading.Lock()
         self.server = Server(("127.0.0.1", port), type("Bound", (Pass,), {"relay": self}))
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
@@ -64,6 +65,8 @@ class Pass(BaseHTTPRequestHandler):
 
     def handle_one(self) -> None:
         body = self.rfile.read(int(self.headers.get("Content-Length") or 0))
+        with self.relay.lock:
+            self.relay.received += len(body)
         kind = self.relay.choose(self.command)
         if kind == "busy":
             self.send_response(503)

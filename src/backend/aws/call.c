@@ -278,8 +278,10 @@ static struct err *send_to(const struct cloud_call *c, struct place *p, struct a
         http_reply_close(*ret);
         /* Another change of the object was faster. The same guard would only fail again. */
         if (status == 409 && c->condition != NULL && c->condition->wanted.guard &&
-            str_eq(why.code, STR("ConditionalRequestConflict")))
+            str_eq(why.code, STR("ConditionalRequestConflict"))) {
+                c->condition->conflict = true;
                 return err_static(ERR_PRECONDITION);
+        }
         ret_again->again |= is_passing(&why) || renewed(c, p, status, &why) ||
                             (!c->account && status < 404 && learn_region(c->be->aws, c->bucket->bck.name, p->region, why.region));
         return refused(c, status, &why);

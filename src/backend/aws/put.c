@@ -136,7 +136,10 @@ struct err *aws_complete(struct backend_put *p, struct arena *a, struct backend_
         if (err_code(e) == ERR_NOT_FOUND)
                 return is_complete(p, a, ret, e);
         TRY(e);
-        return aws_written(r, xml_child_text(root, "ETag"), p->headers, p->nheaders, a, ret);
+        struct str etag = xml_child_text(root, "ETag");
+        if (etag.n == 0) /* Ceph 16 leaves it empty */
+                err_free(tag_of_parts(p, &p->arena, &etag));
+        return aws_written(r, etag, p->headers, p->nheaders, a, ret);
 }
 
 struct err *aws_abort(struct backend_put *p)

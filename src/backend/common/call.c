@@ -11,6 +11,7 @@
 #define ANSWER_MAX ((size_t)16 << 20) /* a page of 5,000 names of 1,024 bytes, with what is said of each */
 #define STEP ((size_t)256 * 1024)
 #define PATIENCE_MAX_S 30u
+#define ASK_FIRST_ABOVE ((uint64_t)1 << 20) /* sending less costs about as much as the round trip */
 #define TRIES 5u
 #define PAUSE_NS (250 * NS_PER_MS) /* before the second try, on average; it doubles with each further try */
 #define PAUSE_MAX_NS (3 * NS_PER_SEC)
@@ -25,6 +26,14 @@ static struct err *read_memory(void *text, uint64_t offset, void *p, size_t n)
 static bool is_gateway_error(const struct http_reply *r)
 {
         return http_reply_status(r) == 502 || http_reply_status(r) == 504;
+}
+
+/* Whether the request carries much data under a guard that only guesses that the object is absent. Amazon's own
+ * clients send Expect with every upload, so S3-compatible stores respond to it. */
+static bool is_large_guess(const struct cloud_call *c)
+{
+        return c->condition != NULL && c->condition->wanted.guard && c->condition->wanted.kind == BACKEND_IF_ABSENT &&
+               c->bucket->bck.provider == PROVIDER_AWS && c->source != NULL && c->length > ASK_FIRST_ABOVE;
 }
 
 struct err *cloud_exchange(const struct cloud_call *c, const struct cloud_try *t, struct arena *a,
@@ -45,6 +54,7 @@ struct err *cloud_exchange(const struct cloud_call *c, const struct cloud_try *t
                         backend__body(&body, &memory, 0, memory.size, &rq);
                 rq.body_rewind = NULL;
         }
+        rq.expect_continue = is_large_guess(c);
         cloud_outage_watch(c->be, c->bucket, &rq);
         struct err *e = http_client_send(t->client, &rq, ret);
         enum err_code code = err_code(e);

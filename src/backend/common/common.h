@@ -76,7 +76,10 @@ struct cloud_condition {
         bool unanswered;  /* an attempt may have taken effect */
         bool unsupported; /* the store says so */
         bool unquoted;    /* the ETag is sent without quotes */
-        bool requoted;    /* the store has rejected the other form */
+        bool conflict;    /* another change of the object was in progress */
+        bool withheld;    /* it is checked by HEAD, but not sent: the store refuses it when it holds */
+        unsigned refusals; /* attempts that got 412, although a HEAD then showed that it holds */
+        uint64_t seen;    /* identifies the object that the last such HEAD found */
         bool ignored;     /* the store is known not to enforce it */
 };
 /* The step that makes a write of this size visible. */

@@ -4,7 +4,7 @@
 struct err *cloud_add_condition(struct cloud_call *c, struct cloud_condition *x, const char *quote,
                                 struct arena *a)
 {
-        if (x->wanted.kind == BACKEND_IF_ANY)
+        if (x->wanted.kind == BACKEND_IF_ANY || x->withheld)
                 return NULL;
         c->condition = x;
         if (strcmp(c->method, "DELETE") != 0) /* a repeated delete finds nothing, and succeeds */

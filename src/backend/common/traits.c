@@ -10,7 +10,12 @@ static uint64_t key_of(const struct bucket *b, const struct cloud_condition *x,
                        enum cloud_trait trait)
 {
         const char *endpoint = b->props.extra.aws_endpoint, *profile = b->props.extra.aws_profile;
+        struct str etag = x->wanted.object.etag;
+        /* Swift compares the ETag of a delete correctly, except that of a multipart object. */
+        bool multipart = trait == CLOUD_REFUSES && x->step == CLOUD_DELETE && etag.n > 0 &&
+                         memchr(etag.p, '-', etag.n) != NULL;
         const uint64_t parts[] = { b->bid,
+                                   multipart,
                                    trait,
                                    x->step,
                                    x->wanted.kind,

@@ -8,6 +8,7 @@ enum cloud_trait {
         CLOUD_IGNORES,  /* it has failed a probe */
         CLOUD_NO_GUARD, /* it rejects the condition, or says that it has none */
         CLOUD_UNQUOTED, /* it compares the ETag without quotes */
+        CLOUD_REFUSES,  /* it responds with 412 to a condition that holds */
 };
 
 /* Whether the trait is known for this step and kind of condition. Only then is *ret set. */

@@ -179,7 +179,7 @@ static struct err *write_renamed(struct node *n, const struct bucket *b, struct 
 }
 
 /* Deletes the old name, unless a client has replaced or deleted it since the copy. A conversion between copies and
- * slices also changes the stamp, but leaves the version as it is. */
+ * slices also changes the stamp, but leaves the version as it is. In a cloud, only the ETag shows a replacement. */
 static struct err *delete_renamed(struct node *n, const struct bucket *b, struct str name, const struct obj_meta *copied,
                                   struct arena *a)
 {
@@ -190,7 +190,8 @@ static struct err *delete_renamed(struct node *n, const struct bucket *b, struct
                 if (err_code(e) == ERR_PRECONDITION) {
                         err_free(e);
                         e = flow_head_for_change(n, b, name, a, &now);
-                        if (e == NULL && now.born == copied->born)
+                        if (e == NULL && (now.born == copied->born ||
+                                          (same.kind == COND_CKSUM && str_eq(flow_unchanged(b, &now).cksum, same.cksum))))
                                 continue;
                 }
                 if (err_code(e) != ERR_NOT_FOUND)
@@ -198,7 +199,7 @@ static struct err *delete_renamed(struct node *n, const struct bucket *b, struct
                 err_free(e);
                 return NULL;
         }
-        return err_new(ERR_UNAVAILABLE, "the object's metadata changed during the rename, so both names exist: repeat the rename");
+        return err_new(ERR_UNAVAILABLE, "the object's metadata changed during the rename, or its cloud refused the delete, so both names exist: repeat the rename");
 }
 
 /* While another target owns the old name, the claim does not keep the copy from being renamed back. A cloud can give that
