@@ -1,5 +1,4 @@
-/* mount/ask.c: what is asked of the server, and how long: while it is away or busy the same is asked again, until the
- * mount's patience ends or the caller's does. */
+/* mount/ask.c: requests for metadata, and the facts in their responses. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -8,34 +7,6 @@
 #include "base/hash.h"
 #include "mount/priv.h"
 #include "os/clock.h"
-
-#define WAIT_FIRST_NS (20 * NS_PER_MS)
-#define WAIT_MAX_NS (500 * NS_PER_MS)
-
-
-_Thread_local const atomic_bool *mount__stop;
-
-bool mount__interrupted(void *arg)
-{
-        const struct mount *m = arg;
-        if (m->ending)
-                return true;
-        if (mount__stop)
-                return atomic_load(mount__stop);
-        return m->o.server.interrupted && m->o.server.interrupted(m->o.server.interrupted_arg);
-}
-
-bool mount__again(struct mount *m, struct backoff *p, int *error)
-{
-        if (*error != ETIMEDOUT)
-                return false;
-        if (p->failures == 0)
-                *p = (struct backoff){ .first_ns = WAIT_FIRST_NS, .max_ns = WAIT_MAX_NS,
-                                       .deadline_ns = clock_mono_ns() + (int64_t)m->o.patience_ms * NS_PER_MS };
-        if (mount__interrupted(m))
-                *error = EINTR;
-        return *error != EINTR && backoff_wait(p);
-}
 
 int mount__errno(enum orlop_code code)
 {

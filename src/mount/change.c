@@ -46,6 +46,7 @@ int mount_mkdir(struct mount *m, struct mount_inode *folder, const char *leaf,
         int error = mount__claim_in(m, folder, leaf, CLAIM_EXCLUSIVE, &c);
         if (error || mount__check_new(&c))
                 return error ? error : EINVAL;
+        mount__commit();
         error = mount__create_marker(m, c.path.text, facts.mtime_ns);
         /* A user may have the right to write only further down. */
         if (error && error != ENOTSUP && error != EACCES)
@@ -99,6 +100,7 @@ int mount_rmdir(struct mount *m, struct mount_inode *folder, const char *leaf)
         int error = mount__claim_in(m, folder, leaf, CLAIM_EXCLUSIVE, &c);
         if (error)
                 return error;
+        mount__commit();
         mount__preserve(m, folder, 1);
         error = mount__remove_empty_folder(&c);
         LOCK_SCOPE(&m->lock);
@@ -132,6 +134,7 @@ int mount_set_time(struct mount *m, struct mount_inode *inode, int64_t mtime_ns)
         bool local =
                 c.removed || inode == &m->root || (inode->file && inode->file->state != FILE_CLEAN);
         mutex_unlock(&m->lock);
+        mount__commit();
         if (!local)
                 error = inode->kind == KIND_FOLDER ? store_folder_time(m, c.path.text, mtime_ns)
                                                    : mount__replace_time(m, c.path.text, mtime_ns);
@@ -164,6 +167,7 @@ int mount_unlink(struct mount *m, struct mount_inode *folder, const char *leaf)
                           c.name->note == NOTE_NONE;
         mutex_unlock(&m->lock);
         if (!never_sent) {
+                mount__commit();
                 mount__preserve(m, folder, 1);
                 error = remove_object(m, c.path.text);
         }

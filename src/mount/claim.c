@@ -4,19 +4,11 @@
  * then waits for the earlier claims within its names. Nobody holds a claim while waiting for a later one, so there is no deadlock. */
 #include "mount/priv.h"
 
-#define POLL_NS (100 * NS_PER_MS)
-
 struct wanted {
         struct name *name;
         const char *leaf; /* in the folder `name`; null: `name` itself */
         struct claim *claim;
 };
-
-int mount__wait_locked(struct mount *m)
-{
-        (void)cond_wait_until(&m->changed, &m->lock, clock_mono_ns() + POLL_NS);
-        return mount__interrupted(m) ? EINTR : 0;
-}
 
 bool mount__is_covered(const struct name *name)
 {
@@ -72,6 +64,7 @@ static int claim(struct mount *m, const struct wanted *w, size_t n, enum claim_m
 {
         LOCK_SCOPE(&m->lock);
         int error;
+        mount__operation_begin();
         for (size_t i = 0; i < n; i++)
                 w[i].claim->m = NULL;
         while ((error = try_take(m, w, n, mode)) == EAGAIN)

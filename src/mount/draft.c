@@ -86,6 +86,8 @@ static int write_once(const struct mount_handle *h, const char *p, size_t n, uin
         if (error)
                 return error;
         mount__upload_revise(d->upload, MIN(at, f->inode->size), at + n);
+        if (mount__is_dismissed()) /* the program was told that nothing is written */
+                return EINTR;
         error = mount__scratch_write(d->fd, p, n, at);
         if (error)
                 return error;
@@ -140,12 +142,14 @@ int mount__draft_write(const struct mount_handle *h, const char *path, const cha
         if (at + n > FILE_MAX)
                 return EFBIG;
         int error = write_with_room(h, path, p, n, at);
-        if (!error && path[0])
+        if (!error && path[0] && f->inode->kind == KIND_FILE) {
+                mount__accept();
                 error = mount__upload_advance(f, path, at, at + n);
-        if (error) {
+        }
+        if (error && error != EINTR) {
                 mount__save_failed(f, path, strerror(error));
                 LOCK_SCOPE(&f->m->lock);
-                f->error = error == EINTR ? EIO : error;
+                f->error = error;
                 mount__step_locked(f, EVENT_WRITE_FAILED);
         }
         return error;

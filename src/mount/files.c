@@ -418,17 +418,24 @@ int mount_symlink(struct mount *m, struct mount_inode *folder, const char *leaf,
         return error;
 }
 
+struct target {
+        char *text;
+        bool too_long;
+};
+
 static bool add_to_target(void *arg, const void *p, size_t n)
 {
-        char *target = arg;
-        size_t used = strlen(target);
-        return str_copy(target + used, MOUNT_LINK_MAX - used, (struct str){ p, n });
+        struct target *t = arg;
+        size_t used = strlen(t->text);
+        t->too_long = !str_copy(t->text + used, MOUNT_LINK_MAX - used, (struct str){ p, n });
+        return !t->too_long;
 }
 
 int mount_readlink(struct mount *m, struct mount_inode *inode, char ret[static MOUNT_LINK_MAX])
 {
         struct backoff p = { .failures = 0 };
         struct orlop_info info;
+        struct target t = { .text = ret };
         AUTO_CLAIM struct claim c;
         int error = mount__claim(m, inode, CLAIM_SHARED, &c);
         if (error || c.removed)
@@ -436,10 +443,9 @@ int mount_readlink(struct mount *m, struct mount_inode *inode, char ret[static M
         do {
                 ret[0] = '\0';
                 error = mount__errno(orlop_get(m->h, &m->o.bucket, c.path.text, NULL, add_to_target,
-                                               ret, &info, NULL));
+                                               &t, &info, NULL));
         } while (mount__again(m, &p, &error));
-        bool too_long = error == EINTR && !mount__interrupted(m);
-        return too_long || error == ENOENT || (!error && mount__facts(&info).kind != KIND_LINK)
+        return t.too_long || error == ENOENT || (!error && mount__facts(&info).kind != KIND_LINK)
                        ? ESTALE
                        : error;
 }

@@ -13,6 +13,7 @@
 
 #include "base/hash.h"
 #include "base/macros.h"
+#include "mount/call.h"
 #include "mount/reopen.h"
 #include "os/clock.h"
 #include "os/file.h"
@@ -23,8 +24,7 @@
 #define MISSING_S 1 /* how long the kernel caches a missing name */
 #define MISSES_UNCACHED 2u
 
-static _Thread_local fuse_req_t asking;
-static _Thread_local bool storing; /* `asking` is write(), close() or fsync() */
+static const struct kernel_mount *served;
 static struct fuse_session *session;
 static struct reopens *reopens;
 
@@ -36,39 +36,6 @@ static struct {
                 unsigned count;
         } recent[4096];
 } misses;
-
-#define SIGNAL_BIT(number) (UINT64_C(1) << ((number) - 1))
-
-static uint64_t signals_of(const char *status, const char *field)
-{
-        const char *line = status ? strstr(status, field) : NULL;
-        return line ? strtoull(line + strlen(field), NULL, 16) : 0;
-}
-
-/* Whether a signal is pending that will end the thread's process. */
-static bool is_being_killed(pid_t thread)
-{
-        AUTO_BUF struct buf status = BUF_INIT;
-        char path[64];
-        snprintf(path, sizeof(path), "/proc/%d/status", (int)thread);
-        err_free(file_read_all(AT_FDCWD, path, 1 << 16, &status)); /* then it counts as alive */
-        const char *text = buf_cstr(&status);
-        uint64_t pending = signals_of(text, "\nSigPnd:") | signals_of(text, "\nShdPnd:");
-        uint64_t survived = signals_of(text, "\nSigBlk:") | signals_of(text, "\nSigIgn:") | signals_of(text, "\nSigCgt:");
-        return pending & ~survived &
-               (SIGNAL_BIT(SIGHUP) | SIGNAL_BIT(SIGINT) | SIGNAL_BIT(SIGQUIT) | SIGNAL_BIT(SIGKILL) | SIGNAL_BIT(SIGTERM));
-}
-
-/* The kernel reports every signal, also one that the program handles. close() cannot be repeated after EINTR, so only a
- * fatal signal interrupts it. */
-bool kernel_interrupted(void *arg)
-{
-        (void)arg;
-        if (!asking)
-                return false;
-        return fuse_session_exited(session) ||
-               (fuse_req_interrupted(asking) && (!storing || is_being_killed(fuse_req_ctx(asking)->pid)));
-}
 
 /* The list can skip an entry if other locks are released while it is read, so it is read several times. */
 bool kernel_is_locked(uint64_t number, bool exclusive)
@@ -88,41 +55,50 @@ bool kernel_is_locked(uint64_t number, bool exclusive)
         return false;
 }
 
-static const struct kernel_mount *of(fuse_req_t req)
+static struct mount_inode *node_of(fuse_ino_t ino)
 {
-        asking = req;
-        return fuse_req_userdata(req);
+        return ino == FUSE_ROOT_ID ? mount_root(served->m) : (struct mount_inode *)(uintptr_t)ino;
 }
 
-static struct mount_inode *node_of(fuse_req_t req, fuse_ino_t ino)
+static struct mount_handle *handle_of(const struct fuse_file_info *fi)
 {
-        const struct kernel_mount *k = of(req);
-        return ino == FUSE_ROOT_ID ? mount_root(k->m) : (struct mount_inode *)(uintptr_t)ino;
-}
-
-static struct mount_handle *handle_of(fuse_req_t req, const struct fuse_file_info *fi)
-{
-        asking = req;
         return (struct mount_handle *)(uintptr_t)fi->fh;
 }
 
-static struct fuse_entry_param entry_of(const struct kernel_mount *k, struct mount_inode *node)
+static struct call call_of(fuse_req_t req, fuse_ino_t ino)
 {
-        struct fuse_entry_param e = { .ino = (uintptr_t)node, .attr_timeout = k->cache_s, .entry_timeout = k->cache_s };
-        mount_stat(k->m, node, &e.attr);
+        return (struct call){ .session = session, .m = served->m, .req = req, .inodes = { node_of(ino) } };
+}
+
+/* Begins a call, and returns its inode. */
+static struct mount_inode *begin(fuse_req_t req, fuse_ino_t ino)
+{
+        const struct call c = call_of(req, ino);
+        kernel_call_begin(&c);
+        return c.inodes[0];
+}
+
+static struct fuse_entry_param entry_of(struct mount_inode *node)
+{
+        struct fuse_entry_param e = { .ino = (uintptr_t)node, .attr_timeout = served->cache_s, .entry_timeout = served->cache_s };
+        mount_stat(served->m, node, &e.attr);
         return e;
 }
 
-static void reply_node(fuse_req_t req, int error, struct mount_inode *node)
+static void end_with_status(fuse_req_t req, int error)
 {
-        const struct kernel_mount *k = of(req);
-        if (error) {
-                fuse_reply_err(req, error);
+        if (kernel_call_end(error))
+                fuse_reply_err(req, 0);
+}
+
+static void end_with_node(fuse_req_t req, int error, struct mount_inode *node)
+{
+        bool waits = kernel_call_end(error);
+        if (error)
                 return;
-        }
-        struct fuse_entry_param e = entry_of(k, node);
-        if (fuse_reply_entry(req, &e) != 0) /* whoever asked is gone */
-                mount_forget(k->m, node, 1);
+        struct fuse_entry_param e = entry_of(node);
+        if (!waits || fuse_reply_entry(req, &e) != 0)
+                mount_forget(served->m, node, 1);
 }
 
 /* ---- names ---- */
@@ -151,40 +127,40 @@ static bool is_often_missed(fuse_ino_t parent, const char *name)
 
 static void do_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
-        struct mount_inode *folder = node_of(req, parent), *node = NULL;
+        struct mount_inode *folder = begin(req, parent), *node = NULL;
         int error = mount_reopens_lookup(reopens, fuse_req_ctx(req)->pid, folder, name, &node);
-        if (error == ENOENT && is_often_missed(parent, name))
-                fuse_reply_entry(req, &(struct fuse_entry_param){ .entry_timeout = MIN(of(req)->cache_s, (double)MISSING_S) });
-        else
-                reply_node(req, error, node);
+        if (error != ENOENT || !is_often_missed(parent, name))
+                end_with_node(req, error, node);
+        else if (kernel_call_end(0))
+                fuse_reply_entry(req, &(struct fuse_entry_param){ .entry_timeout = MIN(served->cache_s, (double)MISSING_S) });
 }
 
 static void do_forget(fuse_req_t req, fuse_ino_t ino, uint64_t n)
 {
-        mount_forget(of(req)->m, node_of(req, ino), n);
+        mount_forget(served->m, node_of(ino), n);
         fuse_reply_none(req);
 }
 
 static void do_forget_multi(fuse_req_t req, size_t count, struct fuse_forget_data *all)
 {
         for (size_t i = 0; i < count; i++)
-                mount_forget(of(req)->m, node_of(req, all[i].ino), all[i].nlookup);
+                mount_forget(served->m, node_of(all[i].ino), all[i].nlookup);
         fuse_reply_none(req);
 }
 
 static void reply_stat(fuse_req_t req, struct mount_inode *node)
 {
         struct stat st;
-        mount_stat(of(req)->m, node, &st);
-        fuse_reply_attr(req, &st, of(req)->cache_s);
+        mount_stat(served->m, node, &st);
+        fuse_reply_attr(req, &st, served->cache_s);
 }
 
 static void do_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
-        if (!fi && mount_is_abandoned(of(req)->m, node_of(req, ino)))
+        if (!fi && mount_is_abandoned(served->m, node_of(ino)))
                 fuse_reply_err(req, ESTALE); /* the kernel looks the name up again */
         else
-                reply_stat(req, node_of(req, ino));
+                reply_stat(req, node_of(ino));
 }
 
 static int truncate_by_name(fuse_req_t req, struct mount_inode *node, uint64_t size)
@@ -202,63 +178,58 @@ static int truncate_by_name(fuse_req_t req, struct mount_inode *node, uint64_t s
 /* The owner and mode are those of the mount. Setting them succeeds, so that cp -a and tar work. */
 static void do_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st, int set, struct fuse_file_info *fi)
 {
-        struct mount_inode *node = node_of(req, ino);
+        struct mount_inode *node = begin(req, ino);
         int64_t seconds = MIN(st->st_mtim.tv_sec, INT64_MAX / NS_PER_SEC - 1);
         int error = 0;
         if (set & FUSE_SET_ATTR_SIZE)
-                error = fi ? mount_resize(handle_of(req, fi), (uint64_t)st->st_size) : truncate_by_name(req, node, (uint64_t)st->st_size);
+                error = fi ? mount_resize(handle_of(fi), (uint64_t)st->st_size) : truncate_by_name(req, node, (uint64_t)st->st_size);
         else if (set & FUSE_SET_ATTR_MTIME_NOW)
-                error = mount_set_time(of(req)->m, node, clock_wall_ns());
+                error = mount_set_time(served->m, node, clock_wall_ns());
         else if (set & FUSE_SET_ATTR_MTIME)
-                error = mount_set_time(of(req)->m, node, seconds < 0 ? 0 : seconds * NS_PER_SEC + st->st_mtim.tv_nsec);
-        if (error)
-                fuse_reply_err(req, error);
-        else
+                error = mount_set_time(served->m, node, seconds < 0 ? 0 : seconds * NS_PER_SEC + st->st_mtim.tv_nsec);
+        if (kernel_call_end(error))
                 reply_stat(req, node);
 }
 
 static void do_mkdir(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode)
 {
-        struct mount_inode *folder = node_of(req, parent), *node = NULL;
+        struct mount_inode *node = NULL;
         (void)mode;
-        int error = mount_mkdir(of(req)->m, folder, name, &node);
-        reply_node(req, error, node);
+        int error = mount_mkdir(served->m, begin(req, parent), name, &node);
+        end_with_node(req, error, node);
 }
 
 static void do_rmdir(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
-        struct mount_inode *folder = node_of(req, parent);
-        fuse_reply_err(req, mount_rmdir(of(req)->m, folder, name));
+        end_with_status(req, mount_rmdir(served->m, begin(req, parent), name));
 }
 
 static void do_unlink(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
-        struct mount_inode *folder = node_of(req, parent);
-        fuse_reply_err(req, mount_unlink(of(req)->m, folder, name));
+        end_with_status(req, mount_unlink(served->m, begin(req, parent), name));
 }
 
 static void do_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t to, const char *new_name,
                       unsigned flags)
 {
-        struct mount_inode *from = node_of(req, parent);
+        struct call c = call_of(req, parent);
         bool keep = flags == RENAME_NOREPLACE;
-        fuse_reply_err(req, flags && !keep ? EINVAL : mount_rename(of(req)->m, from, name, node_of(req, to), new_name, keep));
+        c.inodes[1] = node_of(to);
+        kernel_call_begin(&c);
+        end_with_status(req, flags && !keep ? EINVAL : mount_rename(served->m, c.inodes[0], name, c.inodes[1], new_name, keep));
 }
 
 static void do_symlink(fuse_req_t req, const char *link, fuse_ino_t parent, const char *name)
 {
-        struct mount_inode *folder = node_of(req, parent), *node = NULL;
-        int error = mount_symlink(of(req)->m, folder, name, link, &node);
-        reply_node(req, error, node);
+        struct mount_inode *node = NULL;
+        int error = mount_symlink(served->m, begin(req, parent), name, link, &node);
+        end_with_node(req, error, node);
 }
 
 static void do_readlink(fuse_req_t req, fuse_ino_t ino)
 {
         char target[MOUNT_LINK_MAX];
-        int error = mount_readlink(of(req)->m, node_of(req, ino), target);
-        if (error)
-                fuse_reply_err(req, error);
-        else
+        if (kernel_call_end(mount_readlink(served->m, begin(req, ino), target)))
                 fuse_reply_readlink(req, target);
 }
 
@@ -270,93 +241,76 @@ static void do_link(fuse_req_t req, fuse_ino_t ino, fuse_ino_t parent, const cha
 
 /* ---- files ---- */
 
-/* The program was interrupted, and its request is freed already. */
-static void close_unwanted(struct mount_handle *h)
-{
-        asking = NULL;
-        mount_close(h);
-}
-
 static void do_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
         struct mount_handle *h = NULL;
-        int error = mount_reopens_open(reopens, fuse_req_ctx(req)->pid, node_of(req, ino), fi->flags, &h);
+        int error = mount_reopens_open(reopens, fuse_req_ctx(req)->pid, begin(req, ino), fi->flags, &h);
         fi->fh = (uintptr_t)h;
         fi->keep_cache = !error && mount_keeps_cache(h);
         fi->noflush = (fi->flags & (O_ACCMODE | O_TRUNC)) == O_RDONLY;
-        if (error)
-                fuse_reply_err(req, error);
-        else if (fuse_reply_open(req, fi) != 0)
-                close_unwanted(h);
+        if (!kernel_call_end(error) || fuse_reply_open(req, fi) != 0)
+                mount_close(h);
 }
 
 static void do_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, struct fuse_file_info *fi)
 {
-        const struct kernel_mount *k = of(req);
         struct mount_inode *node;
         struct mount_handle *h;
-        int error = mount_open_name(k->m, node_of(req, parent), name, fi->flags | O_CREAT, &node, &h);
+        int error = mount_open_name(served->m, begin(req, parent), name, fi->flags | O_CREAT, &node, &h);
+        bool waits = kernel_call_end(error == ELOOP ? ESTALE : error); /* the kernel must follow the link */
         (void)mode;
-        if (error) {
-                fuse_reply_err(req, error == ELOOP ? ESTALE : error); /* the kernel must follow the link */
+        if (error)
                 return;
-        }
-        struct fuse_entry_param e = entry_of(k, node);
+        struct fuse_entry_param e = entry_of(node);
         fi->fh = (uintptr_t)h;
         fi->keep_cache = mount_keeps_cache(h);
-        if (fuse_reply_create(req, &e, fi) != 0) {
-                close_unwanted(h);
-                mount_forget(k->m, node, 1);
+        if (!waits || fuse_reply_create(req, &e, fi) != 0) {
+                mount_close(h);
+                mount_forget(served->m, node, 1);
         }
 }
 
 static void do_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset, struct fuse_file_info *fi)
 {
         AUTO_FREE char *p = malloc(size);
-        size_t n;
-        (void)ino;
-        int error = p ? mount_read(handle_of(req, fi), p, size, (uint64_t)offset, &n) : ENOMEM;
-        if (error)
-                fuse_reply_err(req, error);
-        else
+        size_t n = 0;
+        begin(req, ino);
+        if (kernel_call_end(p ? mount_read(handle_of(fi), p, size, (uint64_t)offset, &n) : ENOMEM))
                 fuse_reply_buf(req, p, n);
 }
 
 static void do_write(fuse_req_t req, fuse_ino_t ino, const char *p, size_t n, off_t offset, struct fuse_file_info *fi)
 {
-        (void)ino;
-        storing = true;
-        int error = mount_write(handle_of(req, fi), p, n, (uint64_t)offset);
-        storing = false;
-        if (error)
-                fuse_reply_err(req, error);
-        else
+        struct call c = call_of(req, ino);
+        c.written = n;
+        kernel_call_begin(&c);
+        if (kernel_call_end(mount_write(handle_of(fi), p, n, (uint64_t)offset)))
                 fuse_reply_write(req, n);
 }
 
 static void do_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
-        storing = true;
-        int error = mount_flush(handle_of(req, fi));
-        storing = false;
+        struct call c = call_of(req, ino);
+        c.closes = true;
+        kernel_call_begin(&c);
+        int error = mount_flush(handle_of(fi));
         if (error) /* the cached size is that of the refused data */
                 (void)fuse_lowlevel_notify_inval_inode(session, ino, -1, 0);
-        fuse_reply_err(req, error);
+        end_with_status(req, error);
 }
 
 static void do_fsync(fuse_req_t req, fuse_ino_t ino, int datasync, struct fuse_file_info *fi)
 {
-        (void)ino, (void)datasync;
-        storing = true;
-        int error = mount_sync(handle_of(req, fi));
-        storing = false;
-        fuse_reply_err(req, error);
+        (void)datasync;
+        begin(req, ino);
+        end_with_status(req, mount_sync(handle_of(fi)));
 }
 
+/* No program waits for this request. */
 static void do_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
         (void)ino;
-        mount_close(handle_of(req, fi));
+        mount_close(handle_of(fi));
         fuse_reply_err(req, 0);
 }
 
@@ -392,7 +346,7 @@ static size_t add_inode(fuse_req_t req, const struct mount_folder *f, size_t i, 
                 return 0;
         struct mount_inode *node = mount_folder_inode(f, i);
         if (node)
-                e = entry_of(of(req), node);
+                e = entry_of(node);
         if (S_ISDIR(e.attr.st_mode) && e.attr.st_mtim.tv_sec == 0)
                 e.entry_timeout = 0; /* a lookup finds its time */
         return fuse_add_direntry_plus(req, p, room, name, &e, (off_t)i + 1);
@@ -404,16 +358,15 @@ static void reply_entries(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off
         AUTO_FREE char *p = malloc(size);
         size_t done = 0;
         int error = p ? 0 : ENOMEM;
+        struct mount_inode *folder = begin(req, ino);
         if (!error && (offset == 0 || !*listing)) {
                 mount_folder_close(*listing);
                 *listing = NULL;
-                error = mount_folder_open(of(req)->m, node_of(req, ino), listing);
+                error = mount_folder_open(served->m, folder, listing);
         }
         for (size_t i = (size_t)offset, n = 1; !error && n > 0; i++, done += n)
                 n = add(req, *listing, i, p + done, size - done);
-        if (error) /* readdir() takes ENOENT for the end of the folder */
-                fuse_reply_err(req, error == ENOENT ? ESTALE : error);
-        else
+        if (kernel_call_end(error == ENOENT ? ESTALE : error)) /* readdir() takes ENOENT for the end of the folder */
                 fuse_reply_buf(req, p, done);
 }
 
@@ -494,7 +447,8 @@ static void ignore_signals(void)
 
 bool kernel_serve(struct fuse_args *args, const struct kernel_mount *k)
 {
-        session = fuse_session_new(args, &ops, sizeof(ops), (void *)(uintptr_t)k);
+        served = k;
+        session = fuse_session_new(args, &ops, sizeof(ops), NULL);
         if (!session)
                 return false;
         reopens = mount_reopens_new(k->m);

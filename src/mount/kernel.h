@@ -17,8 +17,6 @@ struct kernel_mount {
 };
 /* Mounts it, and serves it until it is unmounted or a signal comes. False: it said why it can not be mounted. */
 bool kernel_serve(struct fuse_args *args, const struct kernel_mount *k);
-/* Whether the caller for whom this thread works has lost patience, or all ends: for orlop_options. */
-bool kernel_interrupted(void *arg);
 /* See mount_options. */
 bool kernel_is_locked(uint64_t number, bool exclusive);
 

@@ -50,6 +50,12 @@ int mount_lookup(struct mount *m, struct mount_inode *folder, const char *leaf,
         return error ? error : mount__resolve(&c, ret);
 }
 
+void mount_hold(struct mount *m, struct mount_inode *inode)
+{
+        LOCK_SCOPE(&m->lock);
+        inode->refs++;
+}
+
 void mount_forget(struct mount *m, struct mount_inode *inode, uint64_t n)
 {
         LOCK_SCOPE(&m->lock);

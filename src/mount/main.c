@@ -8,10 +8,12 @@
 #include <unistd.h>
 
 #include "base/json.h"
+#include "mount/call.h"
 #include "mount/kernel.h"
 #include "os/clock.h"
 
 #define MEMORY ((size_t)256 << 20)
+#define GRACE_MS 10000u /* longer than a failover */
 #define FROZEN_S (365.0 * 86400)
 
 /* Exit codes are those of orlop. */
@@ -150,17 +152,19 @@ static int run(const struct settings *s, struct fuse_args *args)
         struct orlop_error error;
         struct mount *m;
         struct mount_options o = {
-                .server = { .endpoint = s->endpoint, .token_file = s->token_file, .ca_file = s->ca_file, .insecure = s->insecure,
-                            .interrupted = kernel_interrupted },
+                .server = { .endpoint = s->endpoint, .token_file = s->token_file, .ca_file = s->ca_file, .insecure = s->insecure },
                 .prefix = prefix,
                 .scratch = s->scratch ? s->scratch : "/var/tmp",
                 .frozen = s->frozen,
+                .grace_ms = GRACE_MS,
                 .memory = MEMORY,
                 .uid = s->uid,
                 .gid = s->gid,
                 .file_mode = 0644,
                 .folder_mode = 0755,
                 .say = say,
+                .caller = kernel_call_caller,
+                .dismiss = kernel_call_dismiss,
                 .is_locked = kernel_is_locked,
         };
         if (orlop_uri_parse(s->source, &o.bucket, object, &error))

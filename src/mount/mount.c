@@ -23,8 +23,8 @@ enum orlop_code mount_new(const struct mount_options *o, struct mount **ret,
 {
         struct mount *m = calloc(1, sizeof(*m));
         const struct pool_limits limits = {
-                .max_running = { [POOL_CONTROL] = 1, [POOL_DATA] = 16, [POOL_UPLOAD] = 16 },
-                .max_queued = { [POOL_CONTROL] = 1, [POOL_DATA] = 256, [POOL_UPLOAD] = 256 },
+                .max_running = { [POOL_CONTROL] = 2, [POOL_DATA] = 16, [POOL_UPLOAD] = 16 },
+                .max_queued = { [POOL_CONTROL] = 2, [POOL_DATA] = 256, [POOL_UPLOAD] = 256 },
         };
         char *props = NULL;
         if (!m)

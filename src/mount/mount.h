@@ -18,20 +18,31 @@ struct mount_folder; /* a listing */
 
 #define MOUNT_LINK_MAX 4096
 
+enum mount_caller {
+        CALLER_WAITS,
+        CALLER_SIGNALED, /* it stops waiting if the cluster is unreachable */
+        CALLER_GONE,     /* the mount is ending: only changes are completed */
+};
+
 struct mount_options {
-        struct orlop_options
-                server; /* its `interrupted` is polled during waits, and causes EINTR */
+        struct orlop_options server;
         struct orlop_bucket bucket;
         const char *prefix;   /* "" or a folder that ends in '/' */
         const char *scratch;  /* the directory for files that are being written */
         bool frozen;          /* other clients change nothing, so opening requires no request */
         unsigned patience_ms; /* how long to retry while the server is unreachable or busy */
+        unsigned grace_ms;    /* how long that must have lasted before a signal has an effect */
         size_t memory;        /* for read-ahead */
         uid_t uid;
         gid_t gid;
         mode_t file_mode, folder_mode;
         /* Logs a message. Any thread. */
         void (*say)(const char *text);
+        /* Is polled while a call waits. If the caller stops waiting, a call that has changed nothing fails with EINTR. */
+        enum mount_caller (*caller)(void);
+        /* Any other call continues, and gives its caller this result first: EINTR, or 0 for a write whose data is
+         * in the draft. The call's inodes must stay valid. Its handle may be closed. */
+        void (*dismiss)(int error);
         /* Whether a program has locked the file with this inode number, or locked it exclusively. May be null. */
         bool (*is_locked)(uint64_t number, bool exclusive);
 };
@@ -48,6 +59,8 @@ struct mount_inode *mount_root(struct mount *m);
 /* Finds the newest inode of a name in a folder. */
 int mount_lookup(struct mount *m, struct mount_inode *folder, const char *leaf,
                  struct mount_inode **ret);
+/* Adds a reference. */
+void mount_hold(struct mount *m, struct mount_inode *inode);
 /* Drops n references. */
 void mount_forget(struct mount *m, struct mount_inode *inode, uint64_t n);
 /* The attributes, without a request. */
@@ -86,7 +99,7 @@ int mount_open_name(struct mount *m, struct mount_inode *folder, const char *lea
                     struct mount_inode **ret_inode, struct mount_handle **ret);
 /* Reads n bytes, or fewer at the end. ESTALE: another client has replaced or deleted the object. */
 int mount_read(struct mount_handle *h, void *p, size_t n, uint64_t offset, size_t *ret_n);
-/* Writes all n bytes. After a failure, the file is not stored unless it is emptied first. */
+/* Writes all n bytes. After a failure other than EINTR, the file is not stored unless it is emptied first. */
 int mount_write(struct mount_handle *h, const void *p, size_t n, uint64_t offset);
 /* Sets the size. ESTALE, for 0: an older version is locked, and another client has written the file. */
 int mount_resize(struct mount_handle *h, uint64_t size);

@@ -39,6 +39,7 @@ static struct {
         atomic_uint puts, gets, ids;
         atomic_bool away, refuses, impatient;
         atomic_uint said;
+        atomic_int dismissed;
 } f;
 
 /* ---- the double ---- */
@@ -213,10 +214,16 @@ static void say(const char *text)
         f.said++;
 }
 
-static bool is_impatient(void *arg)
+static enum mount_caller caller(void)
 {
-        (void)arg;
-        return f.impatient;
+        return f.impatient ? CALLER_SIGNALED : CALLER_WAITS;
+}
+
+/* The server comes back after the caller has left. */
+static void dismiss(int error)
+{
+        f.dismissed = error;
+        f.away = false;
 }
 
 static int set_up(void **state)
@@ -232,13 +239,16 @@ static int set_up(void **state)
         assert_ok(http_server_new(&o, &f.server));
         assert_ok(http_server_start(f.server));
         snprintf(url, sizeof(url), "http://%s", http_server_address(f.server, 0, address));
-        const struct mount_options options = { .server = { .endpoint = url, .interrupted = is_impatient },
+        const struct mount_options options = { .server = { .endpoint = url },
                                                .bucket = { "b", "ais", "" },
                                                .prefix = "",
                                                .scratch = "/tmp",
                                                .patience_ms = 60000,
+                                               .grace_ms = 100,
                                                .memory = 64 << 20,
-                                               .say = say };
+                                               .say = say,
+                                               .caller = caller,
+                                               .dismiss = dismiss };
         return (int)mount_new(&options, &f.m, NULL);
 }
 
@@ -601,6 +611,27 @@ static void test_away(void **state)
         leave(node);
 }
 
+/* A change that has begun continues without its caller. */
+static void test_dismissed(void **state)
+{
+        struct mount_inode *top = mount_root(f.m), *node;
+        struct mount_handle *h;
+        (void)state;
+        assert_int_equal(mount_open_name(f.m, top, "left", O_WRONLY | O_CREAT | O_TRUNC, &node, &h), 0);
+        write_text(h, "kept", 0);
+        f.impatient = f.away = true;
+        assert_int_equal(mount_flush(h), 0);
+        assert_int_equal(atomic_exchange(&f.dismissed, -1), EINTR);
+        assert_stored("left", "kept");
+        mount_close(h);
+        leave(node);
+        f.away = true;
+        assert_int_equal(mount_unlink(f.m, top, "left"), 0);
+        assert_int_equal(f.dismissed, EINTR);
+        f.impatient = false;
+        assert_int_equal(mount_lookup(f.m, top, "left", &node), ENOENT);
+}
+
 /* Only storing or discarding makes a file clean, and only emptying or discarding repairs it. */
 static void test_states(void **state)
 {
@@ -644,6 +675,7 @@ int main(void)
                 cmocka_unit_test(test_deleted_and_written_again), cmocka_unit_test(test_write),
                 cmocka_unit_test(test_refused), cmocka_unit_test(test_change),   cmocka_unit_test(test_away),
                 cmocka_unit_test(test_retained), cmocka_unit_test(test_states), cmocka_unit_test(test_ranges),
+                cmocka_unit_test(test_dismissed),
         };
         return cmocka_run_group_tests(tests, set_up, tear_down);
 }

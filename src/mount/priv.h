@@ -142,20 +142,39 @@ struct mount {
         size_t piece_bytes;
         struct pool_task sweep;
         bool sweeping;
+        struct outage {
+                struct pool_task probe;
+                bool probing;
+                int64_t probed_ns;                /* when the last probe began */
+                _Atomic int64_t failing_until_ns; /* a request has failed for the whole grace time */
+        } outage;
         struct name top;
         struct mount_inode root;
 };
 
-/* ---- ask.c: requests ---- */
+/* ---- wait.c: retries and signals ---- */
 
 /* After ETIMEDOUT, pauses and returns true while the patience lasts. The error can become EINTR. */
 bool mount__again(struct mount *m, struct backoff *p, int *error);
-/* ETIMEDOUT: the server is unreachable or busy. EBUSY: a conflict. */
-int mount__errno(enum orlop_code code);
-/* Whether the work of this thread is to stop. */
+/* Starts an operation on this thread. Each claim does so. */
+void mount__operation_begin(void);
+/* From now on the operation cannot be cancelled. */
+void mount__commit(void);
+/* The same for a write whose data is in the draft, so that its caller can be told of success. */
+void mount__accept(void);
+/* Whether the operation's caller has got a result already. */
+bool mount__is_dismissed(void);
+/* Whether the work of this thread is to stop. It may dismiss the caller instead. */
 bool mount__interrupted(void *m);
 /* Set by a background thread, whose requests end when the flag becomes true. */
 extern _Thread_local const atomic_bool *mount__stop;
+/* Waits briefly for any change. EINTR. */
+int mount__wait_locked(struct mount *m);
+
+/* ---- ask.c: requests ---- */
+
+/* ETIMEDOUT: the server is unreachable or busy. EBUSY: a conflict. */
+int mount__errno(enum orlop_code code);
 /* Logs a message. */
 void mount__say(const struct mount *m, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* The value of a metadata key, or "". */
@@ -252,8 +271,6 @@ void mount__release(struct claim *c);
 #define AUTO_CLAIM __attribute__((cleanup(mount__release)))
 /* Whether an exclusive claim covers the name. The caller holds the lock. */
 bool mount__is_covered(const struct name *name);
-/* Waits briefly for any change. EINTR. */
-int mount__wait_locked(struct mount *m);
 
 /* ---- lookup.c ---- */
 

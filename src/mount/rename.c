@@ -379,6 +379,7 @@ int mount_rename(struct mount *m, struct mount_inode *from, const char *leaf,
                 error = prepare_rename(&old, &new, keep, &facts);
         if (error)
                 return error;
+        mount__commit();
         if (from != to)
                 mount__preserve(m, from, facts.kind == KIND_FOLDER ? ORLOP_FEW : 1);
         struct renaming one = { .m = m,

@@ -205,7 +205,7 @@ static int send_draft(struct storing *s)
                 if (!error || mount__upload_is_evicted(d->upload, 0, UINT64_MAX))
                         return error;
                 mount__upload_drop(d);
-                if (error == ETIMEDOUT || error == EINTR)
+                if (error == ETIMEDOUT)
                         return error;
         }
         do
@@ -258,6 +258,7 @@ int mount__store(struct file *f, const char *path)
         mount__time_text(f->inode->mtime_ns, s.mtime);
         s.custom[0] = s.mtime;
         s.custom[1] = f->inode->kind == KIND_LINK ? FILE_LINK "=1" : NULL;
+        mount__commit();
         int error = send_draft(&s);
         if (!error) {
                 bool lacks_etag = !s.result.etag && mount__is_ambiguous(f->m, &s.result);

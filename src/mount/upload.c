@@ -76,13 +76,12 @@ static void send_part(struct pool_task *task)
         cond_broadcast(&m->changed);
 }
 
-/* An interruption cancels the parts in transit. */
 static void wait_for(struct upload *u, unsigned in_transit)
 {
+        mount__commit();
         LOCK_SCOPE(&u->m->lock);
         while (u->in_transit > in_transit)
-                if (mount__wait_locked(u->m))
-                        u->stop = true;
+                (void)mount__wait_locked(u->m);
 }
 
 static int start_part(struct upload *u, unsigned index, uint64_t end)
@@ -208,7 +207,6 @@ static int send_rest(struct upload *u, uint64_t size, struct orlop_error *ret_er
         if (!u->error)
                 return error;
         *ret_error = u->why;
-        u->stop = false;
         return atomic_exchange(&u->error, 0); /* the next fsync() tries again */
 }
 
