@@ -23,11 +23,10 @@ int mount__draft_recall(struct file *f, const char *path, uint64_t start, uint64
 }
 
 /* A program that rewrites a file under a lock expects that nobody else has written it, so that save is conditional. */
-int mount__draft_empty(struct file *f, bool lockable)
+int mount__draft_empty(struct file *f)
 {
         bool creates = f->draft.intent == DRAFT_CREATES;
-        enum locks locks =
-                mount__locks(f->m, f->inode->name, lockable ? NULL : f, &f->inode->stored);
+        enum locks locks = mount__locks(f->m, f->inode->name, &f->inode->stored);
         if (locks == LOCKS_STALE)
                 return ESTALE;
         mount__draft_reset(f);
@@ -54,7 +53,7 @@ int mount__draft_resize(struct file *f, const char *path, uint64_t size)
 {
         struct draft *d = &f->draft;
         if (size == 0)
-                return mount__draft_empty(f, true);
+                return mount__draft_empty(f);
         if (size > FILE_MAX)
                 return EFBIG;
         if (f->state == FILE_BROKEN)

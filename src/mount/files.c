@@ -13,7 +13,7 @@ static bool writes(int flags)
 
 static bool reads(int flags)
 {
-        return (flags & O_ACCMODE) != O_WRONLY;
+        return (flags & O_ACCMODE) != O_WRONLY && !(flags & O_PATH);
 }
 
 /* ---- references ---- */
@@ -34,6 +34,7 @@ static struct mount_handle *handle_new(struct mount *m, struct mount_inode *inod
                                     .retained_fd = -1 };
                 list_init(&f->pieces);
                 list_init(&f->handles);
+                list_init(&f->locks);
                 list_append(&m->files, &f->link);
                 inode->file = f;
                 inode->refs++;
@@ -68,6 +69,7 @@ static void handle_free(struct mount_handle *h)
 {
         struct file *f = h->file;
         mutex_lock(&f->m->lock);
+        f->pinning_readers -= h->pins && reads(h->flags);
         f->readers -= reads(h->flags);
         f->writers -= writes(h->flags);
         list_remove(&h->link);
@@ -81,8 +83,10 @@ void mount__file_abort(struct file *f)
         struct path path;
         if (f->state == FILE_DIRTY && mount__path(f->m, f->inode->name, &path) == 0)
                 mount__say(f->m, "%s was not closed, and so it was not stored", path.text);
-        LIST_FOREACH_SAFE (l, next, &f->handles)
+        LIST_FOREACH_SAFE (l, next, &f->handles) {
+                mount__locks_release(LIST_ENTRY(l, struct mount_handle, link));
                 free(LIST_ENTRY(l, struct mount_handle, link));
+        }
         f->refs = 1;
         file_unref(f);
 }
@@ -120,12 +124,15 @@ int mount__each_file(const struct claim *c, int (*fn)(struct file *f, const char
 
 int mount__retain(struct file *f, const char *path)
 {
+        mount__pins_expire(f->m);
         if (f->readers == 0 || f->inode->abandoned)
                 return 0;
         int error = mount__draft_recall(f, path, 0, UINT64_MAX);
         if (!error && f->retained_fd < 0 && f->draft.keep > 0)
                 error = mount__download(f->m, path, &f->inode->stored, f->draft.keep, &f->readers,
                                         &f->retained_fd);
+        if (error == ENOSPC && f->readers == f->pinning_readers)
+                return 0;
         return error == ESTALE ? 0 : error; /* the data or the readers are gone already */
 }
 
@@ -134,19 +141,17 @@ int mount__retain(struct file *f, const char *path)
 static int open_emptied(const struct mount_handle *h, const char *path)
 {
         struct file *f = h->file;
-        const struct mount_options *o = &f->m->o;
-        bool only_read =
-                f->readers > reads(h->flags) && f->state == FILE_CLEAN && f->inode->size > 0;
         mutex_lock(&f->m->lock);
-        bool lockable = f->refs > 1;
+        bool only_read = f->readers - f->pinning_readers > reads(h->flags) &&
+                         f->state == FILE_CLEAN && f->inode->size > 0 && list_empty(&f->locks);
         LIST_FOREACH (l, &f->handles) {
                 const struct mount_handle *other = LIST_ENTRY(l, struct mount_handle, link);
                 if (other != h && writes(other->flags) && (!other->flushed || reads(other->flags)))
                         only_read = false;
         }
         mutex_unlock(&f->m->lock);
-        if (!only_read || !path[0] || (o->is_locked && o->is_locked(f->inode->number, false)))
-                return mount__draft_empty(f, lockable);
+        if (!only_read || !path[0])
+                return mount__draft_empty(f);
         int error = mount__retain(f, path);
         return error ? error : ESTALE;
 }
@@ -196,6 +201,24 @@ int mount_open(struct mount *m, struct mount_inode *inode, int flags, struct mou
         AUTO_CLAIM struct claim c;
         int error = mount__claim(m, inode, flags & O_TRUNC ? CLAIM_EXCLUSIVE : CLAIM_SHARED, &c);
         return error ? error : open_claimed(&c, inode, flags, true, ret);
+}
+
+int mount__open_unchecked(struct mount *m, struct mount_inode *inode, int flags,
+                          struct mount_handle **ret)
+{
+        AUTO_CLAIM struct claim c;
+        int error = mount__claim(m, inode, flags & O_TRUNC ? CLAIM_EXCLUSIVE : CLAIM_SHARED, &c);
+        if (error)
+                return error;
+        struct mount_handle *h = handle_new(m, inode, flags);
+        if (!h)
+                return ENOMEM;
+        error = flags & O_TRUNC ? mount__draft_empty(h->file) : 0;
+        if (error)
+                handle_free(h);
+        else
+                *ret = h;
+        return error;
 }
 
 static int create(const struct claim *c, enum kind kind, int flags, struct mount_inode **ret_inode,
@@ -355,6 +378,8 @@ int mount_flush(struct mount_handle *h)
         error = mount__store(h->file, c.path.text);
         if (error)
                 abandon_if_closed(h->file);
+        LOCK_SCOPE(&c.m->lock);
+        h->closed_ns = clock_mono_ns();
         return error;
 }
 
@@ -379,6 +404,7 @@ void mount_close(struct mount_handle *h)
         AUTO_CLAIM struct claim c = { .m = NULL };
         if (!h)
                 return;
+        mount__locks_release(h);
         if (!writes(h->flags)) {
                 handle_free(h);
                 return;

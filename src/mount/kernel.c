@@ -14,9 +14,9 @@
 #include "base/hash.h"
 #include "base/macros.h"
 #include "mount/call.h"
+#include "mount/flock.h"
 #include "mount/reopen.h"
 #include "os/clock.h"
-#include "os/file.h"
 #include "os/thread.h"
 
 #define WRITE_MAX (1u << 20)
@@ -36,24 +36,6 @@ static struct {
                 unsigned count;
         } recent[4096];
 } misses;
-
-/* The list can skip an entry if other locks are released while it is read, so it is read several times. */
-bool kernel_is_locked(uint64_t number, bool exclusive)
-{
-        char field[32];
-        snprintf(field, sizeof(field), ":%llu ", (unsigned long long)number);
-        for (unsigned i = 0; i < 3; i++) {
-                AUTO_BUF struct buf locks = BUF_INIT;
-                err_free(file_read_all(AT_FDCWD, "/proc/locks", 16 << 20, &locks));
-                for (struct str rest = buf_str(&locks); rest.n > 0;) {
-                        struct str line = str_cut(&rest, '\n');
-                        if (memmem(line.p, line.n, field, strlen(field)) &&
-                            (!exclusive || memmem(line.p, line.n, " WRITE ", 7)))
-                                return true;
-                }
-        }
-        return false;
-}
 
 static struct mount_inode *node_of(fuse_ino_t ino)
 {
@@ -80,7 +62,9 @@ static struct mount_inode *begin(fuse_req_t req, fuse_ino_t ino)
 
 static struct fuse_entry_param entry_of(struct mount_inode *node)
 {
-        struct fuse_entry_param e = { .ino = (uintptr_t)node, .attr_timeout = served->cache_s, .entry_timeout = served->cache_s };
+        struct fuse_entry_param e = { .ino = (uintptr_t)node, .attr_timeout = served->cache_s };
+        if (served->cache_s > 0 && mount_allow_caching(served->m, node))
+                e.entry_timeout = served->cache_s;
         mount_stat(served->m, node, &e.attr);
         return e;
 }
@@ -110,6 +94,8 @@ static void do_init(void *arg, struct fuse_conn_info *c)
         c->max_background = THREADS;
         c->want |= c->capable & (FUSE_CAP_READDIRPLUS | FUSE_CAP_PARALLEL_DIROPS);
         c->want &= ~(unsigned)(FUSE_CAP_READDIRPLUS_AUTO | FUSE_CAP_AUTO_INVAL_DATA);
+        if (served->read_only) /* the kernel keeps the locks, and so close() requires no request */
+                c->want &= ~(unsigned)(FUSE_CAP_POSIX_LOCKS | FUSE_CAP_FLOCK_LOCKS);
 }
 
 /* Only a name that is missed repeatedly is cached. A program that checks for a file, waits for another host, and then
@@ -247,7 +233,7 @@ static void do_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
         int error = mount_reopens_open(reopens, fuse_req_ctx(req)->pid, begin(req, ino), fi->flags, &h);
         fi->fh = (uintptr_t)h;
         fi->keep_cache = !error && mount_keeps_cache(h);
-        fi->noflush = (fi->flags & (O_ACCMODE | O_TRUNC)) == O_RDONLY;
+        fi->noflush = served->read_only;
         if (!kernel_call_end(error) || fuse_reply_open(req, fi) != 0)
                 mount_close(h);
 }
@@ -292,6 +278,7 @@ static void do_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
         struct call c = call_of(req, ino);
         c.closes = true;
+        mount_unlock(handle_of(fi), fi->lock_owner);
         kernel_call_begin(&c);
         int error = mount_flush(handle_of(fi));
         if (error) /* the cached size is that of the refused data */
@@ -420,6 +407,9 @@ static const struct fuse_lowlevel_ops ops = {
         .flush = do_flush,
         .fsync = do_fsync,
         .release = do_release,
+        .getlk = kernel_getlk,
+        .setlk = kernel_setlk,
+        .flock = kernel_flock,
         .opendir = do_opendir,
         .readdir = do_readdir,
         .readdirplus = do_readdirplus,
@@ -448,7 +438,7 @@ static void ignore_signals(void)
 bool kernel_serve(struct fuse_args *args, const struct kernel_mount *k)
 {
         served = k;
-        session = fuse_session_new(args, &ops, sizeof(ops), NULL);
+        session = fuse_session_new(args, &ops, sizeof(ops), k->m);
         if (!session)
                 return false;
         reopens = mount_reopens_new(k->m);

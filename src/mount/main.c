@@ -22,6 +22,7 @@ enum { FAILED = 1, USAGE = 2, NOT_FOUND = 3, NO_CONNECTION = 5 };
 struct settings {
         char *endpoint, *token_file, *ca_file, *prefix, *cache, *wait, *scratch, *timeout, *file_mode, *dir_mode;
         int insecure, foreground, frozen, json, quiet, help, version, read_only;
+        bool ro; /* as an option for libfuse */
         unsigned uid, gid;
         const char *source;
         char *at;
@@ -75,6 +76,8 @@ static int take_word(void *arg, const char *word, int key, struct fuse_args *out
 {
         struct settings *s = arg;
         (void)out;
+        if (key == FUSE_OPT_KEY_OPT && (strcmp(word, "ro") == 0 || strcmp(word, "rw") == 0))
+                s->ro = word[1] == 'o';
         if (key == FUSE_OPT_KEY_OPT)
                 return strncmp(word, "x-", 2) != 0; /* the rest is libfuse's */
         if (!s->source)
@@ -165,7 +168,6 @@ static int run(const struct settings *s, struct fuse_args *args)
                 .say = say,
                 .caller = kernel_call_caller,
                 .dismiss = kernel_call_dismiss,
-                .is_locked = kernel_is_locked,
         };
         if (orlop_uri_parse(s->source, &o.bucket, object, &error))
                 return fail(USAGE, s->source, error.message);
@@ -183,7 +185,8 @@ static int run(const struct settings *s, struct fuse_args *args)
         if (code)
                 return fail(exit_code(code), s->source, error.message);
         const struct kernel_mount k = { .m = m, .at = s->at, .cache_s = s->frozen ? FROZEN_S : (double)cache / NS_PER_SEC,
-                                        .foreground = s->foreground, .ready = ready, .arg = (void *)(uintptr_t)s };
+                                        .foreground = s->foreground, .read_only = s->read_only || s->ro,
+                                        .ready = ready, .arg = (void *)(uintptr_t)s };
         /* `mount -a` finds what is mounted already by comparing this name with the first field of fstab. */
         snprintf(name, sizeof(name), "fsname=%s", s->source);
         bool ok = fuse_opt_add_opt_escaped(&more, name) == 0 &&

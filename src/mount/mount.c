@@ -38,6 +38,7 @@ enum orlop_code mount_new(const struct mount_options *o, struct mount **ret,
         list_init(&m->inodes);
         list_init(&m->files);
         list_init(&m->notes);
+        list_init(&m->waiters);
         m->top = (struct name){ .inode = &m->root, .refs = 1 };
         m->root = (struct mount_inode){
                 .name = &m->top, .number = 1, .kind = KIND_FOLDER, .mtime_ns = clock_wall_ns()

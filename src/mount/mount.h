@@ -43,8 +43,6 @@ struct mount_options {
         /* Any other call continues, and gives its caller this result first: EINTR, or 0 for a write whose data is
          * in the draft. The call's inodes must stay valid. Its handle may be closed. */
         void (*dismiss)(int error);
-        /* Whether a program has locked the file with this inode number, or locked it exclusively. May be null. */
-        bool (*is_locked)(uint64_t number, bool exclusive);
 };
 /* Creates the file system, and checks that the bucket exists. */
 enum orlop_code mount_new(const struct mount_options *o, struct mount **ret,
@@ -65,6 +63,8 @@ void mount_hold(struct mount *m, struct mount_inode *inode);
 void mount_forget(struct mount *m, struct mount_inode *inode, uint64_t n);
 /* The attributes, without a request. */
 void mount_stat(struct mount *m, struct mount_inode *inode, struct stat *ret);
+/* Whether the kernel may cache the inode under its name. Ask before each reply that would allow it. */
+bool mount_allow_caching(struct mount *m, struct mount_inode *inode);
 /* Whether the attributes describe data that was never stored, and that no program has open. */
 bool mount_is_abandoned(struct mount *m, struct mount_inode *inode);
 /* Sets the modification time. */
@@ -107,8 +107,34 @@ int mount_resize(struct mount_handle *h, uint64_t size);
 int mount_sync(struct mount_handle *h);
 /* The same for each close() of a descriptor. After a failure, the name shows the stored object. */
 int mount_flush(struct mount_handle *h);
-/* Frees the handle. Null is allowed. */
+/* Frees the handle and its locks. Null is allowed. */
 void mount_close(struct mount_handle *h);
+
+/* ---- locks ---- */
+
+struct mount_lock {
+        enum { MOUNT_UNLOCKED, MOUNT_SHARED, MOUNT_EXCLUSIVE } mode;
+        bool is_flock; /* locks of flock() and of fcntl() do not conflict */
+        uint64_t owner;
+        uint64_t start, end; /* `end` is not included */
+        pid_t pid;
+};
+struct mount_waiter {
+        void *id;
+        /* Is asked once before the wait, under a lock that mount_lock_cancel() takes too. */
+        bool (*is_interrupted)(void *id);
+        /* Gets 0 or ENOLCK, on any thread. */
+        void (*done)(void *id, int error);
+};
+/* Sets or removes a lock. A conflict gives EAGAIN, or with a waiter EINPROGRESS, EDEADLK or EINTR. ENOLCK. */
+int mount_lock(struct mount_handle *h, const struct mount_lock *l,
+               const struct mount_waiter *waiter);
+/* Ends a wait without calling `done`. False: there is no such wait. */
+bool mount_lock_cancel(struct mount *m, const void *id);
+/* A lock that conflicts with `l`, or one with MOUNT_UNLOCKED. */
+struct mount_lock mount_lock_test(struct mount_handle *h, const struct mount_lock *l);
+/* Removes the owner's fcntl() locks from the file, at each close() of a descriptor. */
+void mount_unlock(struct mount_handle *h, uint64_t owner);
 
 /* ---- folders ---- */
 

@@ -2,6 +2,7 @@
 #include <search.h>
 #include <string.h>
 
+#include "base/hash.h"
 #include "mount/priv.h"
 
 static int compare(const void *a, const void *b)
@@ -12,12 +13,19 @@ static int compare(const void *a, const void *b)
         return strcmp(x->leaf, y->leaf);
 }
 
+uint64_t mount__leaf_hash(const char *leaf)
+{
+        return hash_xxh64(leaf, strlen(leaf), 0);
+}
+
 struct name *mount__name_get(struct mount *m, struct name *parent, const char *leaf)
 {
         struct name *name = malloc(sizeof(*name));
         if (!name)
                 return NULL;
-        *name = (struct name){ .parent = parent, .leaf = strdup(leaf) };
+        *name = (struct name){ .parent = parent,
+                               .leaf = strdup(leaf),
+                               .leaf_hash = mount__leaf_hash(leaf) };
         list_init(&name->in_notes);
         struct name **slot = name->leaf ? tsearch(name, &m->names, compare) : NULL;
         if (slot && *slot == name) {
@@ -82,6 +90,7 @@ void mount__name_move(struct mount *m, struct name *from, struct name *to)
         *slot = from;
         from->parent = to->parent;
         from->leaf = to->leaf;
+        from->leaf_hash = to->leaf_hash;
         from->checked = ++m->tick;
         to->parent = NULL;
         to->leaf = leaf;

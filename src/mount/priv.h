@@ -21,6 +21,8 @@
 #include "os/thread.h"
 
 #define STREAMS 32u /* sequential readers of one file that get read-ahead */
+#define PINS_MAX 128u
+#define REFUSALS_MAX 256u
 #define CKSUM_TEXT 132
 #define TIME_TEXT 80
 
@@ -50,6 +52,7 @@ struct path {
 struct name {
         struct name *parent; /* null for the root, and after this mount has removed the name */
         char *leaf;
+        uint64_t leaf_hash;        /* it stays when the name is removed */
         struct mount_inode *inode; /* the newest; may be null */
         uint64_t refs;
         uint64_t checked,
@@ -77,6 +80,7 @@ struct mount_inode {
         struct file *file; /* while it is open */
         bool was_read;     /* the kernel probably has its data */
         bool abandoned;    /* close() failed */
+        bool cacheable;    /* the kernel can open it without a lookup */
         struct list link;
 };
 
@@ -100,9 +104,10 @@ struct draft {
 struct file {
         struct mount *m;
         struct mount_inode *inode;
-        struct list link, handles;
+        struct list link, handles, locks;
         unsigned refs;
         atomic_uint readers, writers;
+        atomic_uint pinning_readers; /* those of the readers that are pins */
         enum file_state state;
         int error; /* of FILE_BROKEN */
         struct draft draft;
@@ -120,9 +125,27 @@ struct file {
 
 struct mount_handle {
         struct file *file;
-        int flags;
-        bool flushed; /* close() was its last use; the kernel's release follows later */
+        int flags;         /* with O_PATH, it neither reads nor writes */
+        bool flushed;      /* close() was its last use; the kernel's release follows later */
+        bool pins;         /* no program has it */
+        int64_t closed_ns; /* the last close() of one of its descriptors; 0: it has set a lock since */
         struct list link;
+};
+
+/* Two rings: the latest opens that failed with ESTALE, and the handles that lookups have opened. */
+struct pins {
+        struct refusal {
+                uint64_t leaf;
+                int flags;
+                int64_t until_ns;
+        } refusals[REFUSALS_MAX];
+        size_t refused;
+        int64_t contended_until_ns;
+        struct pin {
+                struct mount_handle *handle;
+                int64_t until_ns;
+        } v[PINS_MAX];
+        size_t first, n;
 };
 
 struct mount {
@@ -137,7 +160,8 @@ struct mount {
         struct mutex lock;
         struct cond changed, ended;
         void *names; /* a tree of search.h, by parent and leaf */
-        struct list inodes, files, notes;
+        struct list inodes, files, notes, waiters;
+        struct pins pins;
         uint64_t last_number;
         size_t piece_bytes;
         struct pool_task sweep;
@@ -217,6 +241,8 @@ int mount__store_time(struct mount *m, const char *path, int64_t mtime_ns);
 
 /* ---- names.c: names and inodes. The caller holds the lock ---- */
 
+/* For name.leaf_hash. It requires no lock. */
+uint64_t mount__leaf_hash(const char *leaf);
 /* Finds or creates a name, and adds a reference. Null: out of memory. */
 struct name *mount__name_get(struct mount *m, struct name *parent, const char *leaf);
 /* Drops a reference. Null is allowed. */
@@ -308,16 +334,31 @@ void mount__content_drop_locked(struct file *f);
 int mount__each_file(const struct claim *c, int (*fn)(struct file *f, const char *path));
 /* Copies the object to the scratch directory if it has readers, before this mount deletes or replaces it. */
 int mount__retain(struct file *f, const char *path);
+/* As mount_open(), even if the inode is outdated or has readers. */
+int mount__open_unchecked(struct mount *m, struct mount_inode *inode, int flags,
+                          struct mount_handle **ret);
 /* Frees a file that is still open when the mount ends. */
 void mount__file_abort(struct file *f);
 
 /* ---- locks.c ---- */
 
 enum locks { LOCKS_NONE, LOCKS_HELD, LOCKS_STALE };
-/* Whether programs have exclusive locks on the open files of an exclusively claimed name, except on `skipped`.
- * LOCKS_STALE: the object, which is `now`, has data that such a program has not seen. Both may be null. */
-enum locks mount__locks(struct mount *m, const struct name *name, const struct file *skipped,
-                        const struct facts *now);
+/* Whether programs have exclusive locks on the open files of an exclusively claimed name.
+ * LOCKS_STALE: the object, which is `now`, has data that such a program has not seen. `now` may be null. */
+enum locks mount__locks(struct mount *m, const struct name *name, const struct facts *now);
+/* Removes the locks that were set through a handle. */
+void mount__locks_release(struct mount_handle *h);
+
+/* ---- pins.c ---- */
+
+/* As mount_lookup(), for a thread without an ID. */
+int mount__pins_lookup(struct mount *m, struct mount_inode *folder, const char *leaf,
+                       struct mount_inode **ret);
+/* As mount_open(), for a thread without an ID. */
+int mount__pins_open(struct mount *m, struct mount_inode *inode, int flags,
+                     struct mount_handle **ret);
+/* Closes the pins that are too old. */
+void mount__pins_expire(struct mount *m);
 
 /* ---- scratch.c ---- */
 
@@ -344,8 +385,8 @@ int mount__body_prepare(struct body *b);
 
 /* ---- draft.c ---- */
 
-/* Sets the size to 0. `lockable`: a program has had this inode open. ESTALE: see mount__locks(). */
-int mount__draft_empty(struct file *f, bool lockable);
+/* Sets the size to 0. ESTALE: see mount__locks(). */
+int mount__draft_empty(struct file *f);
 /* See mount_resize(). */
 int mount__draft_resize(struct file *f, const char *path, uint64_t size);
 /* See mount_write(). */

@@ -86,13 +86,13 @@ static int check_replaced(const struct renaming *x, struct orlop_info *info, con
 {
         struct facts now;
         *ret = x->keep ? EDIT_ABSENT : NULL;
-        if (x->keep || !x->replaced || mount__locks(x->m, x->replaced, NULL, NULL) == LOCKS_NONE)
+        if (x->keep || !x->replaced || mount__locks(x->m, x->replaced, NULL) == LOCKS_NONE)
                 return 0;
         int error = mount__head_latest(x->m, x->to, &now, info);
         if (error)
                 return error;
         *ret = now.kind == KIND_ABSENT ? EDIT_ABSENT : info->etag;
-        return mount__locks(x->m, x->replaced, NULL, &now) == LOCKS_STALE ? ESTALE : 0;
+        return mount__locks(x->m, x->replaced, &now) == LOCKS_STALE ? ESTALE : 0;
 }
 
 /* EAGAIN: a condition did not hold. */

@@ -77,6 +77,8 @@ int mount_reopens_lookup(struct reopens *r, pid_t thread, struct mount_inode *fo
                          const char *leaf, struct mount_inode **ret)
 {
         struct attempt a;
+        if (thread == 0)
+                return mount__pins_lookup(r->m, folder, leaf, ret);
         if (!take(r, thread, &a))
                 return mount_lookup(r->m, folder, leaf, ret);
         mount_close(a.handle);
@@ -94,6 +96,8 @@ int mount_reopens_open(struct reopens *r, pid_t thread, struct mount_inode *inod
                        struct mount_handle **ret)
 {
         struct attempt a;
+        if (thread == 0)
+                return mount__pins_open(r->m, inode, flags, ret);
         bool second = take(r, thread, &a);
         bool prepared = second && a.handle && a.handle->file->inode == inode && a.flags == flags;
         if (!prepared || (flags & (O_ACCMODE | O_TRUNC)) == (O_RDONLY | O_TRUNC)) {

@@ -1,7 +1,8 @@
 /* mount/reopen.h: the kernel's second attempt at an open.
  *
  * After ESTALE, the kernel looks the name up and opens it again, but only once. A file that changes often would be stale
- * again by then. So the second lookup opens the file already, and the second open takes that handle. Any thread. */
+ * again by then. So the second lookup opens the file already, and the second open takes that handle.
+ * A thread in another PID namespace has the ID 0, and is served by pins.c. Any thread. */
 #ifndef ORLOP_MOUNT_REOPEN_H
 #define ORLOP_MOUNT_REOPEN_H
 
