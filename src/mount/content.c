@@ -394,10 +394,22 @@ int mount__identify(struct mount *m, const char *path, struct facts *stored)
         return 0;
 }
 
+static bool is_loading_whole(struct file *f)
+{
+        uint64_t end = UINT64_MAX;
+        const struct piece *piece = find(f, 0, &end);
+        return piece && !piece->loaded && is_whole(piece);
+}
+
 int mount__content_open(struct file *f, const char *path, bool reads)
 {
         struct mount *m = f->m;
         mutex_lock(&m->lock);
+        while (reads && is_loading_whole(f)) /* another open, which may find the version gone */
+                if (mount__wait_locked(m)) {
+                        mutex_unlock(&m->lock);
+                        return EINTR;
+                }
         const struct fetch x = { .m = m, .path = path, .facts = f->inode->stored };
         bool wanted = reads && x.facts.size > 0 && x.facts.size <= SMALL && !f->inode->was_read &&
                       list_empty(&f->pieces);

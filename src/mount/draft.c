@@ -85,6 +85,7 @@ static int write_once(const struct mount_handle *h, const char *p, size_t n, uin
         if (error)
                 return error;
         mount__upload_revise(d->upload, MIN(at, f->inode->size), at + n);
+        mount__room_await(f, n);
         if (mount__is_dismissed()) /* the program was told that nothing is written */
                 return EINTR;
         error = mount__scratch_write(d->fd, p, n, at);
@@ -101,12 +102,13 @@ static int write_once(const struct mount_handle *h, const char *p, size_t n, uin
         return 0;
 }
 
-/* Other files free their scratch space as their parts arrive, so a full disk gets a few seconds. */
+/* A full disk gets a few seconds after the last upload that could free space. */
 static int write_with_room(const struct mount_handle *h, const char *path, const char *p, size_t n,
                            uint64_t at)
 {
         struct file *f = h->file;
         struct backoff pause = { .first_ns = 20 * NS_PER_MS, .max_ns = NS_PER_SEC, .attempts = 9 };
+        int64_t deadline_ns = clock_mono_ns() + f->m->o.patience_ms * NS_PER_MS;
         for (;;) {
                 int error = mount__draft_recall(f, path, at, at + n);
                 if (error)
@@ -114,8 +116,13 @@ static int write_with_room(const struct mount_handle *h, const char *path, const
                 error = write_once(h, p, n, at);
                 if (error != ENOSPC)
                         return error;
-                if (mount__upload_make_room(f->draft.upload))
+                mount__pins_expire(f->m);
+                if (mount__upload_make_room(f->draft.upload) || mount__room_reclaim(f->m))
                         continue;
+                if (mount__interrupted(f->m))
+                        return EINTR;
+                if (f->m->sending > 0 && clock_mono_ns() < deadline_ns)
+                        pause.failures = 0;
                 /* What was added to the end of an object can be stored now without destroying anything. */
                 const struct ranges *written = &f->draft.written;
                 if (path[0] && !f->draft.upload && f->draft.intent != DRAFT_REPLACES &&
@@ -140,11 +147,13 @@ int mount__draft_write(const struct mount_handle *h, const char *path, const cha
                 return f->error;
         if (at + n > FILE_MAX)
                 return EFBIG;
+        int64_t began_ns = clock_mono_ns();
         int error = write_with_room(h, path, p, n, at);
         if (!error && path[0] && f->inode->kind == KIND_FILE) {
                 mount__accept();
                 error = mount__upload_advance(f, path, at, at + n);
         }
+        mount__room_note_write(f, n, began_ns);
         if (error && error != EINTR) {
                 mount__save_failed(f, path, strerror(error));
                 LOCK_SCOPE(&f->m->lock);

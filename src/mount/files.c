@@ -56,6 +56,7 @@ static void file_unref(struct file *f)
                 f->inode->file = NULL;
                 list_remove(&f->link);
                 mount__content_drop_locked(f);
+                mount__room_leave_locked(f);
         }
         mutex_unlock(&m->lock);
         if (!last)

@@ -13,6 +13,7 @@ struct lock {
         struct list link; /* in its file, or in the mount's `waiters` */
         struct mount_waiter waiter;
         int result; /* of the wait */
+        struct lock *next_granted;
 };
 
 static bool same_owner(const struct mount_lock *a, const struct mount_lock *b)
@@ -125,17 +126,18 @@ static struct lock *next_unblocked(const struct file *f)
 /* Gives waiters their locks, releases the mount's lock, and tells them. */
 static void grant_and_unlock(const struct file *f)
 {
-        struct list granted;
-        list_init(&granted);
+        struct lock *granted = NULL;
         for (struct lock *w; (w = next_unblocked(f));) {
                 list_remove(&w->link);
-                list_append(&granted, &w->link);
+                w->next_granted = granted;
+                granted = w;
                 w->result = apply(w->handle, w->l);
         }
         cond_broadcast(&f->m->changed);
         mutex_unlock(&f->m->lock);
-        LIST_FOREACH_SAFE (i, next, &granted) {
-                struct lock *w = LIST_ENTRY(i, struct lock, link);
+        while (granted) {
+                struct lock *w = granted;
+                granted = w->next_granted;
                 w->waiter.done(w->waiter.id, w->result);
                 free(w);
         }

@@ -1,9 +1,13 @@
 /* mount/main.c: orlop-mount, which `orlop mount` and mount(8) start: options, and what is said to whom. */
 #include <errno.h>
 #include <malloc.h>
+#include <spawn.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <sys/wait.h>
 #include <syslog.h>
 #include <unistd.h>
 
@@ -72,6 +76,32 @@ static int fail(int code, const char *what, const char *why)
         return code;
 }
 
+/* Only root can unmount without fusermount3. */
+static bool detach(const char *at)
+{
+        const char *const words[] = { "fusermount3", "-uzq", "--", at, NULL };
+        pid_t child;
+        int status;
+        if (umount2(at, MNT_DETACH) == 0)
+                return true;
+        return errno == EPERM && posix_spawnp(&child, words[0], NULL, NULL, (char *const *)(uintptr_t)words, environ) == 0 &&
+               waitpid(child, &status, 0) == child && status == 0;
+}
+
+/* A mount whose process has died fails every call. The kernel may have cached stat(), but never statvfs(). */
+static bool remove_dead_mounts(const char *at)
+{
+        struct statvfs s;
+        while (statvfs(at, &s) != 0 && (errno == ENOTCONN || errno == ECONNABORTED)) {
+                if (!detach(at)) {
+                        fail(0, at, "an earlier mount there has lost its process: remove it with \"umount -l\" as root, and mount again");
+                        return false;
+                }
+                fprintf(stderr, "orlop-mount: %s: removed an earlier mount that had lost its process\n", at);
+        }
+        return true;
+}
+
 static int take_word(void *arg, const char *word, int key, struct fuse_args *out)
 {
         struct settings *s = arg;
@@ -82,10 +112,12 @@ static int take_word(void *arg, const char *word, int key, struct fuse_args *out
                 return strncmp(word, "x-", 2) != 0; /* the rest is libfuse's */
         if (!s->source)
                 s->source = word;
-        else if (!s->at)
+        else if (s->at)
+                return fail(-1, word, "unexpected argument after URI and DIR");
+        else if (remove_dead_mounts(word))
                 s->at = realpath(word, NULL);
         else
-                return fail(-1, word, "unexpected argument after URI and DIR");
+                return -1;
         if (s->source != word && !s->at)
                 return fail(-1, word, strerror(errno));
         return 0;

@@ -96,6 +96,7 @@ struct draft {
                 DRAFT_REPLACES, /* any version */
         } intent;
         uint64_t id;
+        uint64_t total;    /* bytes in all writes */
         struct facts sent; /* the last attempt, which may have taken effect */
         struct upload *upload;
 };
@@ -112,6 +113,7 @@ struct file {
         int error; /* of FILE_BROKEN */
         struct draft draft;
         bool was_locked;      /* when it was last emptied, so it must not replace just any version */
+        bool was_idle;        /* room.c: as the leader */
         struct facts renamed; /* rename.c: the object under its new name, if that is known */
         int retained_fd;      /* a copy of the object, or -1 */
         /* content.c */
@@ -162,6 +164,9 @@ struct mount {
         void *names; /* a tree of search.h, by parent and leaf */
         struct list inodes, files, notes, waiters;
         struct pins pins;
+        struct file *leader; /* see room.c */
+        int64_t led_ns;      /* its last progress */
+        atomic_uint sending; /* files and parts whose scratch space is about to be free */
         uint64_t last_number;
         size_t piece_bytes;
         struct pool_task sweep;
@@ -383,6 +388,17 @@ struct body {
 /* Sets the source and the checksum. Call it before each request. */
 int mount__body_prepare(struct body *b);
 
+/* ---- room.c ---- */
+
+/* Waits until a write of n bytes leaves enough scratch space for another file's progress. */
+void mount__room_await(struct file *f, size_t n);
+/* Call after each write. */
+void mount__room_note_write(struct file *f, size_t n, int64_t began_ns);
+/* Frees the sent parts of the files that no operation is using. False: nothing was freed. */
+bool mount__room_reclaim(struct mount *m);
+/* Call when the file's scratch space is freed. */
+void mount__room_leave_locked(struct file *f);
+
 /* ---- draft.c ---- */
 
 /* Sets the size to 0. ESTALE: see mount__locks(). */
@@ -416,7 +432,9 @@ void mount__upload_revise(struct upload *u, uint64_t start, uint64_t end);
 bool mount__upload_is_evicted(const struct upload *u, uint64_t start, uint64_t end);
 /* The end of the last part that was begun. */
 uint64_t mount__upload_extent(const struct upload *u);
-/* Waits for the parts in transit, and frees their scratch space. False: nothing was freed. */
+/* Frees the scratch space of the parts that have arrived. False: nothing was freed. */
+bool mount__upload_evict(struct upload *u);
+/* The same after the parts in transit have arrived. */
 bool mount__upload_make_room(struct upload *u);
 /* Sends the rest, and creates the object that `draft.sent` describes. */
 int mount__upload_finish(struct file *f, const char *path, struct facts *ret,

@@ -231,6 +231,7 @@ void mount__draft_reset(struct file *f)
                 close(f->draft.fd);
         free(f->draft.written.v);
         LOCK_SCOPE(&f->m->lock);
+        mount__room_leave_locked(f);
         f->draft = (struct draft){ .fd = -1, .keep = f->inode->stored.size, .id = ++f->m->tick };
 }
 
@@ -259,7 +260,9 @@ int mount__store(struct file *f, const char *path)
         s.custom[0] = s.mtime;
         s.custom[1] = f->inode->kind == KIND_LINK ? FILE_LINK "=1" : NULL;
         mount__commit();
+        f->m->sending++;
         int error = send_draft(&s);
+        f->m->sending--;
         if (!error) {
                 bool lacks_etag = !s.result.etag && mount__is_ambiguous(f->m, &s.result);
                 if (lacks_etag && !s.result.unmatched) /* earlier releases do not send it */

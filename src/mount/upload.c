@@ -73,6 +73,7 @@ static void send_part(struct pool_task *task)
                 u->error = error;
         }
         u->in_transit--;
+        m->sending--;
         cond_broadcast(&m->changed);
 }
 
@@ -97,17 +98,18 @@ static int start_part(struct upload *u, unsigned index, uint64_t end)
         u->states[index] = PART_SENDING;
         u->parts = MAX(u->parts, index + 1);
         u->in_transit++;
+        u->m->sending++;
         if (!pool_submit(u->m->pool, POOL_UPLOAD, &part->task))
                 send_part(&part->task);
         return 0;
 }
 
 /* The last part may be short, and may still grow, so only whole parts leave. */
-static bool evict(struct upload *u)
+bool mount__upload_evict(struct upload *u)
 {
         bool freed = false;
         struct stat st;
-        if (u->error || fstat(u->fd, &st) != 0)
+        if (!u || u->error || fstat(u->fd, &st) != 0)
                 return false;
         for (unsigned i = 1; i < u->parts && start_of(i + 1) <= (uint64_t)st.st_size; i++)
                 if (u->states[i] == PART_SENT &&
@@ -161,7 +163,7 @@ int mount__upload_advance(struct file *f, const char *path, uint64_t start, uint
                 if (fstatvfs(d->fd, &disk) == 0 &&
                     disk.f_bavail * disk.f_frsize <
                             MIN(SCRATCH_RESERVE, disk.f_blocks * disk.f_frsize / 2))
-                        (void)evict(d->upload);
+                        (void)mount__upload_evict(d->upload);
         }
         return 0;
 }
@@ -194,7 +196,7 @@ bool mount__upload_make_room(struct upload *u)
 {
         if (u)
                 wait_for(u, 0);
-        return u && evict(u);
+        return mount__upload_evict(u);
 }
 
 static int send_rest(struct upload *u, uint64_t size, struct orlop_error *ret_error)
