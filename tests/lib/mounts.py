@@ -26,10 +26,15 @@ def require_fuse():
 
 
 @contextlib.contextmanager
-def mounted(url, bucket, *options):
+def mounted(url, bucket, *options, contained=False):
+    """A contained mount has its own PID namespace, as in a sidecar or a CSI driver's pod, and an empty /proc."""
     at = scratch("orlop-mount-")
     program = pathlib.Path(BINARY).with_name("orlop-mount")
     command = [program, bucket if "://" in bucket else f"ais://{bucket}", at, f"--endpoint={url}", "--foreground", *options]
+    if contained:
+        subprocess.run(["mount", "--bind", "--make-shared", at, at], check=True)
+        command = ["unshare", "--pid", "--fork", "--kill-child", "--mount", "--propagation=unchanged",
+                   "sh", "-ec", 'mount -t tmpfs none /proc; exec "$@"', "-", *command]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=ENV) as p:
         try:
             assert "mounted" in p.stdout.readline()
@@ -37,8 +42,10 @@ def mounted(url, bucket, *options):
             yield at
         finally:
             if subprocess.run(["umount", at], check=False).returncode:
-                p.send_signal(signal.SIGINT)
+                p.send_signal(signal.SIGKILL if contained else signal.SIGINT)
             assert p.wait(600) == 0  # the mount asserts that it has freed all names and buffers
+            if contained:
+                subprocess.run(["umount", at], check=True)
             at.rmdir()
 
 
