@@ -8,36 +8,6 @@
 #include "mount/priv.h"
 #include "os/clock.h"
 
-int mount__errno(enum orlop_code code)
-{
-        switch (code) {
-        case ORLOP_OK:
-                return 0;
-        case ORLOP_INVALID:
-                return EINVAL;
-        case ORLOP_NOT_FOUND:
-                return ENOENT;
-        case ORLOP_CONFLICT:
-                return EBUSY;
-        case ORLOP_DENIED:
-                return EACCES;
-        case ORLOP_NO_SPACE:
-                return ENOSPC;
-        case ORLOP_UNSUPPORTED:
-                return ENOTSUP;
-        case ORLOP_CONNECTION:
-        case ORLOP_TIMEOUT:
-        case ORLOP_BUSY:
-                return ETIMEDOUT;
-        case ORLOP_CANCELLED:
-                return EINTR;
-        case ORLOP_NO_MEMORY:
-                return ENOMEM;
-        default:
-                return EIO;
-        }
-}
-
 void mount__say(const struct mount *m, const char *fmt, ...)
 {
         char text[ORLOP_OBJECT_MAX + 1200];

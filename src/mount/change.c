@@ -157,6 +157,7 @@ int mount_unlink(struct mount *m, struct mount_inode *folder, const char *leaf)
 {
         AUTO_CLAIM struct claim c;
         int error = mount__claim_in(m, folder, leaf, CLAIM_EXCLUSIVE, &c);
+        mount__pins_expire(m);
         if (!error)
                 error = mount__each_file(&c, mount__retain);
         if (error)

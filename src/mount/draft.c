@@ -116,7 +116,6 @@ static int write_with_room(const struct mount_handle *h, const char *path, const
                 error = write_once(h, p, n, at);
                 if (error != ENOSPC)
                         return error;
-                mount__pins_expire(f->m);
                 if (mount__upload_make_room(f->draft.upload) || mount__room_reclaim(f->m))
                         continue;
                 if (mount__interrupted(f->m))

@@ -125,7 +125,6 @@ int mount__each_file(const struct claim *c, int (*fn)(struct file *f, const char
 
 int mount__retain(struct file *f, const char *path)
 {
-        mount__pins_expire(f->m);
         if (f->readers == 0 || f->inode->abandoned)
                 return 0;
         int error = mount__draft_recall(f, path, 0, UINT64_MAX);

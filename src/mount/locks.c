@@ -137,6 +137,7 @@ static void grant_and_unlock(const struct file *f)
         mutex_unlock(&f->m->lock);
         while (granted) {
                 struct lock *w = granted;
+                /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): a waiter is granted only once */
                 granted = w->next_granted;
                 w->waiter.done(w->waiter.id, w->result);
                 free(w);

@@ -183,6 +183,8 @@ struct mount {
 
 /* ---- wait.c: retries and signals ---- */
 
+/* ETIMEDOUT: the server is unreachable or busy. EBUSY: a conflict. */
+int mount__errno(enum orlop_code code);
 /* After ETIMEDOUT, pauses and returns true while the patience lasts. The error can become EINTR. */
 bool mount__again(struct mount *m, struct backoff *p, int *error);
 /* Starts an operation on this thread. Each claim does so. */
@@ -202,8 +204,6 @@ int mount__wait_locked(struct mount *m);
 
 /* ---- ask.c: requests ---- */
 
-/* ETIMEDOUT: the server is unreachable or busy. EBUSY: a conflict. */
-int mount__errno(enum orlop_code code);
 /* Logs a message. */
 void mount__say(const struct mount *m, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* The value of a metadata key, or "". */
@@ -362,7 +362,7 @@ int mount__pins_lookup(struct mount *m, struct mount_inode *folder, const char *
 /* As mount_open(), for a thread without an ID. */
 int mount__pins_open(struct mount *m, struct mount_inode *inode, int flags,
                      struct mount_handle **ret);
-/* Closes the pins that are too old. */
+/* Closes the pins that are too old, so that mount__retain() copies nothing for them. */
 void mount__pins_expire(struct mount *m);
 
 /* ---- scratch.c ---- */

@@ -366,6 +366,7 @@ static int prepare_rename(const struct claim *from, const struct claim *to, bool
                 error = describe(from, ret);
         if (!error)
                 error = check_saved(from);
+        mount__pins_expire(to->m);
         return error || ret->kind == KIND_FOLDER ? error : mount__each_file(to, mount__retain);
 }
 

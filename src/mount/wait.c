@@ -21,6 +21,36 @@ static _Thread_local enum {
 
 /* ---- outages ---- */
 
+int mount__errno(enum orlop_code code)
+{
+        switch (code) {
+        case ORLOP_OK:
+                return 0;
+        case ORLOP_INVALID:
+                return EINVAL;
+        case ORLOP_NOT_FOUND:
+                return ENOENT;
+        case ORLOP_CONFLICT:
+                return EBUSY;
+        case ORLOP_DENIED:
+                return EACCES;
+        case ORLOP_NO_SPACE:
+                return ENOSPC;
+        case ORLOP_UNSUPPORTED:
+                return ENOTSUP;
+        case ORLOP_CONNECTION:
+        case ORLOP_TIMEOUT:
+        case ORLOP_BUSY:
+                return ETIMEDOUT;
+        case ORLOP_CANCELLED:
+                return EINTR;
+        case ORLOP_NO_MEMORY:
+                return ENOMEM;
+        default:
+                return EIO;
+        }
+}
+
 static int64_t grace_ns(const struct mount *m)
 {
         return (int64_t)m->o.grace_ms * NS_PER_MS;
