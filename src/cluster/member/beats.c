@@ -484,6 +484,7 @@ static void beater_main(void *arg)
         struct many *m = arg;
         int64_t next = 0;
         uint64_t reported = 0;
+        cluster__await_reachable(m);
         while (!atomic_load(&m->c->ending)) {
                 uint64_t confirmed = atomic_load(&m->confirmed);
                 bool news = confirmed != reported;

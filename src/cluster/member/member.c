@@ -349,6 +349,7 @@ static struct err *routes_add(struct many *m)
         TRY(rpc_server_add(m->rpc, stream_routes, m));
         TRY(rpc_server_add(m->rpc, cluster__beat_routes, m));
         TRY(rpc_server_add(m->rpc, cluster__moved_routes, m));
+        TRY(rpc_server_add(m->rpc, cluster__reach_routes, m));
         TRY(rpc_server_add(m->rpc, cluster__watch_routes, m));
         TRY(rpc_server_add(m->rpc, cluster__join_routes, m));
         TRY(rpc_server_add(m->rpc, cluster__find_routes, m));

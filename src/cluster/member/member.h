@@ -216,6 +216,12 @@ void cluster__moved_locate(void *arg, struct rpc_peer *peer);
 MUST_CHECK struct err *cluster__address_parse(struct str address, struct rpc_peer *p);
 extern const struct rpc_route cluster__moved_routes[];
 
+/* ---- reach.c ---- */
+
+/* Waits until the other members can connect to this node's name, for 90 s at most. It returns at once for a numeric address. */
+void cluster__await_reachable(struct many *m);
+extern const struct rpc_route cluster__reach_routes[];
+
 /* ---- credentials.c ---- */
 
 /* Reads keys.json, NOT_FOUND. */
