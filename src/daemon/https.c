@@ -75,7 +75,8 @@ static void read_copy(const char *home, char path[static PATH_MAX], json_t **ret
         err_free(e != NULL ? e : json_parse(buf_str(&b), COPY_MAX, ret));
 }
 
-struct err *https_open(const struct settings *s, const char *home, struct tls_ctx **ret)
+struct err *https_open(const struct settings *s, const char *home, struct renewal *renewal,
+                       struct tls_ctx **ret)
 {
         AUTO_JSON json_t *copy = NULL;
         char path[PATH_MAX];
@@ -91,6 +92,7 @@ struct err *https_open(const struct settings *s, const char *home, struct tls_ct
                          "only with net.http.use_https or --tls-cert");
         if (h.cert.n == 0)
                 return NULL;
+        renewal_init(renewal, (struct str[]){ h.cert, h.key, h.ca });
         struct err *e = tls_server_new(h.cert.p, h.key.n > 0 ? h.key.p : "", ret);
         TRY(s->tls_cert.n > 0
                     ? e

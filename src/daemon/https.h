@@ -6,12 +6,14 @@
 #ifndef ORLOP_DAEMON_HTTPS_H
 #define ORLOP_DAEMON_HTTPS_H
 
+#include "daemon/renewal.h"
 #include "daemon/settings.h"
 #include "meta/config.h"
 #include "os/tls.h"
 
-/* *ret is null for plain HTTP. */
-MUST_CHECK struct err *https_open(const struct settings *s, const char *home, struct tls_ctx **ret);
+/* *ret is null for plain HTTP. Otherwise `renewal` is initialized with the files. */
+MUST_CHECK struct err *https_open(const struct settings *s, const char *home,
+                                  struct renewal *renewal, struct tls_ctx **ret);
 /* Updates the copy. *ret_changed: https_open() would now do something else. */
 MUST_CHECK struct err *https_save(const struct settings *s, const char *home,
                                   const struct config *c, bool *ret_changed);

@@ -67,6 +67,7 @@ struct service {
         struct pool *pool;
         struct logfile *log;
         struct tls_ctx *tls;
+        struct renewal renewal;
         struct jobs *jobs;
         struct withdrawal *withdrawal;
         struct load_monitor load;
@@ -624,7 +625,7 @@ static struct err *start(struct service *v, struct settings *s)
         for (unsigned i = 0; i < s->ndirs; i++)
                 store_make_room(s->dirs[i].p);
         TRY(find_home(v));
-        TRY(https_open(s, v->home, &v->tls));
+        TRY(https_open(s, v->home, &v->renewal, &v->tls));
         ao.tls = v->tls;
         TRY(finding_secret(s));
         ao.orchestrated = s->join_secret_text.n > 0;
@@ -696,6 +697,7 @@ static struct err *start(struct service *v, struct settings *s)
         TRY(api_provision(v->api));
         TRY(expired_sweep_start(&v->expired, v->node.cluster));
         TRY(load_monitor_start(&v->load, &v->node, v->server, v->shares.connections));
+        TRY(renewal_start(&v->renewal, v->tls));
         return http_server_start(v->server);
 }
 
@@ -729,6 +731,7 @@ static void stop(struct service *v)
         ending_begin(END_NS);
         ending_step("requests in progress");
         task_stop(&v->load.task);
+        task_stop(&v->renewal.task);
         if (v->server != NULL)
                 finish_requests(v);
         backends_end(v->node.backends);

@@ -56,7 +56,7 @@ static const struct setting table[] = {
         SWITCH("openssl-alone", "ORLOP_OPENSSL_ALONE", openssl_alone, "use only OpenSSL's TLS record layer between nodes, which takes more CPU"),
         HEADING("Security"),
         TEXT("tls-cert", "ORLOP_TLS_CERT", tls_cert, "FILE", "serve HTTPS with this PEM certificate chain"),
-        TEXT("tls-key", "ORLOP_TLS_KEY", tls_key, "FILE", "PEM private key for --tls-cert; SIGHUP reloads both"),
+        TEXT("tls-key", "ORLOP_TLS_KEY", tls_key, "FILE", "PEM private key for --tls-cert; both are reloaded when they change"),
         TEXT("tls-client-ca", "ORLOP_TLS_CLIENT_CA", tls_client_ca, "FILE",
              "authenticate clients by certificates from these CAs, in PEM (default: none)"),
         TEXT("tls-client-auth", "ORLOP_TLS_CLIENT_AUTH", tls_client_auth, "MODE",

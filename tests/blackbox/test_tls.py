@@ -13,7 +13,7 @@ import time
 import pytest
 from aistore.sdk import Client
 
-from lib.orlop import Node, make_cert
+from lib.orlop import Node, make_cert, until
 from wire import Wire
 
 pytestmark = pytest.mark.orlop_only
@@ -112,6 +112,27 @@ def test_question_without_a_body(secure, cert, tls_bucket):
     location = next(line for line in head.split("\r\n") if line.startswith("Location: "))
     assert location.startswith(f"Location: {secure.url}/v1/objects/{tls_bucket.name}/a%20b?provider=ais&pid=")
     assert "&utm=" in location
+
+
+def test_renewed_certificate_is_served(tmp_path):
+    """As kubelet renews a Secret: one link is switched, and no signal is sent. The first renewal is broken."""
+    def publish(name, broken=False):
+        (tmp_path / name).mkdir()
+        cert, key = make_cert(tmp_path / name)
+        if broken:
+            key.write_text("no key")
+        (tmp_path / "next").symlink_to(name)
+        (tmp_path / "next").rename(tmp_path / "data")
+        return tmp_path / "data" / cert.name, tmp_path / "data" / key.name
+
+    cert, key = publish("first")
+    with Node(args=["--tls-cert", cert, "--tls-key", key]) as srv:
+        first = ssl.get_server_certificate(("127.0.0.1", srv.port))
+        publish("second", broken=True)
+        until("the error", lambda: "the previous one stays in use" in srv.log())
+        assert ssl.get_server_certificate(("127.0.0.1", srv.port)) == first
+        publish("third")
+        until("the new certificate", lambda: ssl.get_server_certificate(("127.0.0.1", srv.port)).strip() == cert.read_text().strip())
 
 
 def test_new_certificate_on_sighup(tmp_path):
