@@ -262,3 +262,81 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: orlop, bucket: "ais://data" }
             exp_annotations: { summary: "The other site refuses objects of ais://data" }
+  # Release a vanishes beside release b. A pod that is replaced does not count.
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="orlop", namespace="n", service="a", instance="a"}', values: 1x5 stale }
+      - { series: 'up{job="orlop", namespace="n", service="b", instance="b"}', values: 1 1 stale }
+      - { series: 'up{job="orlop", namespace="n", service="b", instance="c"}', values: _x3 1x30 }
+    alert_rule_test:
+      - { alertname: OrlopClusterGone, eval_time: 7m }
+      - alertname: OrlopClusterGone
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: orlop, namespace: "n", service: a }
+            exp_annotations: { summary: "Prometheus finds no node of the cluster" }
+  # The only cluster has never been found.
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="other", instance="c"}', values: 1x9 }
+    alert_rule_test:
+      - alertname: OrlopClusterGone
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: orlop }
+            exp_annotations: { summary: "Prometheus finds no node of the cluster" }
+  # A healthy release hides no other, in its own namespace or under its name.
+  - interval: 1m
+    input_series:
+      - { series: 'orlop_cluster_leads{job="orlop", namespace="n", service="a", instance="a"}', values: 0x9 }
+      - { series: 'orlop_cluster_leads{job="orlop", namespace="n", service="b", instance="b"}', values: 1x9 }
+      - { series: 'orlop_cluster_leads{job="orlop", namespace="m", service="a", instance="c"}', values: 1x9 }
+    alert_rule_test:
+      - alertname: OrlopNoPrimary
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: orlop, namespace: "n", service: a }
+            exp_annotations: { summary: "The cluster has no primary" }
+  - interval: 1m
+    input_series:
+      - { series: 'orlop_health_incomplete_buckets{job="orlop", instance="a"}', values: 0 0 2x5 }
+    alert_rule_test:
+      - { alertname: OrlopObjectsUncounted, eval_time: 2m }
+      - alertname: OrlopObjectsUncounted
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: orlop }
+            exp_annotations: { summary: "2 buckets may have objects whose targets are all down; run orlop health" }
+  # The primary stops reporting after 15 minutes.
+  - interval: 1m
+    input_series:
+      - { series: 'orlop_cluster_lease_held{job="orlop", instance="a"}', values: 1x30 }
+      - { series: 'orlop_health_objects{job="orlop", instance="a", state="healthy"}', values: 0x14 stale }
+    alert_rule_test:
+      - { alertname: OrlopHealthUnknown, eval_time: 24m }
+      - alertname: OrlopHealthUnknown
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: orlop }
+            exp_annotations: { summary: "The cluster serves requests, but no primary reports the state of its objects; run orlop health" }
+  # One burst of failed writes does not count. After 20 minutes a tenth of the requests are failed reads, and after 40 a few writes fail too.
+  - interval: 1m
+    input_series:
+      - { series: 'orlop_http_requests_total{job="orlop", instance="a"}', values: 0+1000x60 }
+      - { series: 'orlop_http_requests_failed_total{job="orlop", instance="a", access="write", reason="unavailable"}', values: 0 0 900x58 }
+      - { series: 'orlop_http_requests_failed_total{job="orlop", instance="a", access="read", reason="error"}', values: 0x19 0+100x40 }
+      - { series: 'orlop_http_requests_failed_total{job="orlop", instance="a", access="write", reason="no_space"}', values: 0x39 0+1x20 }
+    alert_rule_test:
+      - { alertname: OrlopRequestsFail, eval_time: 13m }
+      - alertname: OrlopRequestsFail
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: orlop }
+            exp_annotations: { summary: "10% of the requests fail" }
+      - { alertname: OrlopWritesRefused, eval_time: 13m }
+      - { alertname: OrlopWritesRefused, eval_time: 50m }
+      - alertname: OrlopWritesRefused
+        eval_time: 51m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: orlop, reason: no_space }
+            exp_annotations: { summary: "Writes have been refused for 10 minutes: no_space" }

@@ -13,6 +13,7 @@
 #include "api/request/rate.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
+#include "api/request/traffic.h"
 #include "api/state.h"
 #include "cluster/date.h"
 #include "flow/own/limits.h"
@@ -345,6 +346,17 @@ static void durations(struct buf *b, const struct http_server_stats *s)
         }
 }
 
+static void write_failures(const struct traffic *t, struct buf *b)
+{
+        static const char *const reasons[TRAFFIC_FAILURES] = { [TRAFFIC_UNAVAILABLE] = "unavailable", [TRAFFIC_NO_SPACE] = "no_space", [TRAFFIC_ERROR] = "error" };
+        own_head(b, "http_requests_failed_total", "counter",
+                 "Reads and writes of both APIs that the server failed: unavailable (503), no_space (507, a disk or quota) or error (500, 502, 504)");
+        for (unsigned reads = 0; reads < 2; reads++)
+                for (unsigned why = 0; why < TRAFFIC_FAILURES; why++)
+                        buf_printf(b, "orlop_http_requests_failed_total{access=\"%s\",reason=\"%s\"} %llu\n", reads ? "read" : "write", reasons[why],
+                                   (unsigned long long)traffic_failed(t, reads, (enum traffic_failure)why));
+}
+
 static void write_events(struct api *a, struct buf *b)
 {
         uint64_t delivered = 0, dropped = 0, lag_s = 0;
@@ -407,6 +419,7 @@ static void own_metrics(struct api_req *r, struct buf *b)
         own(b, "http_sent_bytes_total", "counter", "Bytes sent to clients", hs.bytes_out);
         own(b, "http_tails_parked", "gauge", "Responses that are waiting for a slow client to read", hs.parked_tails);
         durations(b, &hs);
+        write_failures(r->api->traffic, b);
         if (r->api->audit != NULL)
                 own(b, "audit_lost_total", "counter", "Requests whose audit record could not be written", audit_lost(r->api->audit));
         write_events(r->api, b);
@@ -547,6 +560,27 @@ static void quotas(struct api_req *r, struct buf *b)
         own(b, "rate_limited_total", "counter", "Requests refused by the rate limit of a bucket or user", rates_refused(r->api->rates));
 }
 
+/* AIStore's counters of batches have no bucket. Series without a name come first, and are added up. */
+static void batches(const struct gathering *g, struct buf *b)
+{
+        own_head(b, "batch_bytes_total", "counter", "Bytes of a bucket's objects and archive members that this node has returned in batches");
+        for (unsigned i = 0; i < g->n;) {
+                const char *bucket = g->list[i].bucket;
+                int64_t bytes = 0;
+                for (; i < g->n && strcmp(g->list[i].bucket, bucket) == 0; i++)
+                        bytes += stat_get_of(g->list[i].of, STAT_GETBATCH_OBJ_SIZE) + stat_get_of(g->list[i].of, STAT_GETBATCH_FILE_SIZE);
+                if (bytes != 0 || bucket[0] == '\0')
+                        buf_printf(b, "orlop_batch_bytes_total{bucket=\"%s\"} %lld\n", bucket, (long long)bytes);
+        }
+}
+
+static bool may_name_id(void *arg, uint64_t bid)
+{
+        struct api_req *r = arg;
+        const struct bucket *b = snapshot_bucket_by_id(r->snap, bid);
+        return b != NULL && may_name(r, b);
+}
+
 static void cluster_metrics(struct api_req *r, struct buf *b)
 {
         const struct snapshot *s = r->snap;
@@ -561,7 +595,7 @@ static void cluster_metrics(struct api_req *r, struct buf *b)
                 down += !s->members[i].up && !((s->members[i].proxy_flags | s->members[i].target_flags) & NODE_MAINTENANCE);
         own(b, "cluster_members_down", "gauge", "Nodes that are down and not in maintenance", down);
         if (r->api->monitor != NULL)
-                report_metrics(r->api->monitor, b);
+                report_metrics(r->api->monitor, may_name_id, r, b);
 
         own(b, "cluster_members", "gauge", "Nodes in the cluster, including those that are down", s->member_count);
         own(b, "cluster_state_index", "counter", "Index of the newest change of cluster metadata that this node knows", s->index);
@@ -604,6 +638,7 @@ struct err *api__metrics_get(struct api_req *r)
         cluster_metrics(r, &b);
         removed_buckets(r, &b);
         quotas(r, &b);
+        batches(&g, &b);
         replication(r, &b);
         own_metrics(r, &b);
         TRY(job_metrics(r, &b));

@@ -339,7 +339,7 @@ static void add_row(struct report *r, const struct bucket *b, const char *uri, c
                 r->totals[k] += t->objects[k];
                 all += t->objects[k];
         }
-        if (all == 0 && r->options->brief)
+        if (all == 0 && !incomplete && r->options->brief)
                 return;
         json_t *row = json_pack("{s:s, s:o}", "bucket", uri, "redundancy", redundancy_of(r->snap, b));
         for (unsigned k = 0; k < CENSUS_CLASSES; k++)
@@ -347,6 +347,8 @@ static void add_row(struct report *r, const struct bucket *b, const char *uri, c
         json_object_set_new(row, "estimated", json_boolean(t->estimated));
         json_object_set_new(row, "incomplete", json_boolean(incomplete));
         json_object_set(row, "unavailable_names", names);
+        if (r->options->brief)
+                json_object_set_new(row, "id", json_integer((json_int_t)b->bid));
         json_array_append_new(r->buckets, row);
 }
 

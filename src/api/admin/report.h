@@ -17,7 +17,7 @@ struct report_options {
         int64_t scan_ns;     /* how long each target may examine objects; 0: it reports only how many it stores */
         const char *without; /* as in census_options */
         const bool *lost;    /* by member: it is counted as lost; null: none is */
-        bool brief;          /* the report has no rows for buckets without objects */
+        bool brief;          /* for the metrics: buckets without objects have no row, and rows have the bucket's `id` */
 };
 
 /* This node's share: {version, full, uploads, disks: [{path, state, away}], disabled: [PATH], bad_links: [NODE],
@@ -64,7 +64,7 @@ MUST_CHECK struct err *report_monitor_start(struct api *a);
 void report_monitor_stop(struct report_monitor *m);
 /* After report_monitor_stop(). Null is fine. */
 void report_monitor_free(struct report_monitor *m);
-/* Appends the metrics of the newest report; only the primary has samples. */
-void report_metrics(struct report_monitor *m, struct buf *b);
+/* Appends the metrics of the newest report; only the primary has samples. Buckets that `may_name` refuses are added up. */
+void report_metrics(struct report_monitor *m, bool (*may_name)(void *arg, uint64_t bid), void *arg, struct buf *b);
 
 #endif

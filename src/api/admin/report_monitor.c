@@ -36,26 +36,55 @@ static void gauge(struct buf *b, const char *name, const char *help, bool known,
                 buf_printf(b, "orlop_health_%s %lld\n", name, value);
 }
 
-void report_metrics(struct report_monitor *m, struct buf *b)
+static void bucket_samples(struct buf *b, const char *bucket, const long long counts[static CENSUS_CLASSES])
+{
+        for (unsigned k = 0; k < CENSUS_CLASSES; k++)
+                if (counts[k] > 0)
+                        buf_printf(b, "orlop_health_bucket_objects{bucket=\"%s\",state=\"%s\"} %lld\n", bucket, report_class_names[k], counts[k]);
+}
+
+static void by_bucket(struct buf *b, const json_t *buckets, bool (*may_name)(void *arg, uint64_t bid), void *arg)
+{
+        long long unnamed[CENSUS_CLASSES] = { 0 };
+        gauge_head(b, "bucket_objects", "Objects of a bucket by their state of redundancy, if there are any; reported by the primary");
+        for (size_t i = 0; i < json_array_size(buckets); i++) {
+                const json_t *row = json_array_get(buckets, i), *uri = json_object_get(row, "bucket");
+                uint64_t bid = (uint64_t)json_integer_value(json_object_get(row, "id"));
+                long long named[CENSUS_CLASSES] = { 0 }, *counts = may_name(arg, bid) ? named : unnamed;
+                for (unsigned k = 0; k < CENSUS_CLASSES; k++)
+                        counts[k] += json_integer_value(json_object_get(row, report_class_names[k]));
+                bucket_samples(b, json_string_value(uri), named);
+        }
+        bucket_samples(b, "", unnamed);
+}
+
+/* The caller json_decref()s. A published report does not change. */
+static json_t *newest_report(struct report_monitor *m)
 {
         LOCK_SCOPE(&m->lock);
-        const json_t *buckets = json_object_get(m->report, "buckets"), *repair = json_object_get(m->report, "repair");
+        return json_incref(m->report);
+}
+
+void report_metrics(struct report_monitor *m, bool (*may_name)(void *arg, uint64_t bid), void *arg, struct buf *b)
+{
+        AUTO_JSON json_t *report = newest_report(m);
+        const json_t *buckets = json_object_get(report, "buckets"), *repair = json_object_get(report, "repair");
         const json_t *seconds = json_object_get(repair, "seconds_left");
-        gauge_head(b, "objects", "Objects of the cluster by their state of redundancy; reported by the primary");
-        for (unsigned k = 0; k < CENSUS_CLASSES && m->report != NULL; k++)
-                buf_printf(b, "orlop_health_objects{state=\"%s\"} %lld\n", report_class_names[k],
-                           json_integer_value(json_object_get(json_object_get(m->report, "objects"), report_class_names[k])));
-        gauge_head(b, "bucket_objects", "Objects of a bucket by their state of redundancy, if there are any; reported by the primary");
+        long long incomplete = 0;
         for (size_t i = 0; i < json_array_size(buckets); i++)
-                for (unsigned k = 0; k < CENSUS_CLASSES; k++) {
-                        const json_t *row = json_array_get(buckets, i);
-                        long long n = json_integer_value(json_object_get(row, report_class_names[k]));
-                        if (n > 0)
-                                buf_printf(b, "orlop_health_bucket_objects{bucket=\"%s\",state=\"%s\"} %lld\n",
-                                           json_string_value(json_object_get(row, "bucket")), report_class_names[k], n);
-                }
+                incomplete += json_is_true(json_object_get(json_array_get(buckets, i), "incomplete"));
+        gauge_head(b, "objects", "Objects of the cluster by their state of redundancy; reported by the primary. "
+                                 "While a bucket is incomplete, unavailable is a lower bound, and is absent instead of 0");
+        for (unsigned k = 0; k < CENSUS_CLASSES && report != NULL; k++) {
+                long long n = json_integer_value(json_object_get(json_object_get(report, "objects"), report_class_names[k]));
+                if (k != CENSUS_UNAVAILABLE || n > 0 || incomplete == 0)
+                        buf_printf(b, "orlop_health_objects{state=\"%s\"} %lld\n", report_class_names[k], n);
+        }
+        gauge(b, "incomplete_buckets", "Buckets with objects that cannot be counted, because all their targets may be down; reported by the primary",
+              report != NULL, incomplete);
+        by_bucket(b, buckets, may_name, arg);
         gauge(b, "repair_blockers", "Conditions that keep a repair, rebalance or decommission from completing; reported by the primary",
-              m->report != NULL, (long long)json_array_size(json_object_get(repair, "blockers")));
+              report != NULL, (long long)json_array_size(json_object_get(repair, "blockers")));
         gauge(b, "repair_seconds_left", "Estimated time until the running repair is complete; reported by the primary",
               json_is_integer(seconds), json_integer_value(seconds));
 }
@@ -83,15 +112,16 @@ static struct err *poll_once(void *arg)
         const struct report_options o = { .scan_ns = reports ? SCAN_NS : 0, .brief = true };
         if (!leads)
                 publish(m, NULL);
-        if (reports || polls)
-                TRY(report_gather(m->api, s, &o, &shares));
+        struct err *e = reports || polls ? report_gather(m->api, s, &o, &shares) : NULL;
         if (reports) {
-                json_t *report;
+                json_t *report = NULL; /* after a failure the metrics are absent, not outdated */
                 m->report_due_ns = start + MAX(REPORT_NS, IDLE_PER_BUSY * MIN(clock_mono_ns() - start, SCAN_NS)) +
                                    (int64_t)s->bucket_count * IDLE_PER_BUCKET_NS;
-                TRY(report_build(m->api, s, &o, shares, &report));
+                if (e == NULL)
+                        e = report_build(m->api, s, &o, shares, &report);
                 publish(m, report);
         }
+        TRY(e);
         return leads ? report_counts_save(m->api->counts, s) : NULL;
 }
 

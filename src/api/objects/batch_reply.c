@@ -296,6 +296,20 @@ static struct err *judge(const struct batch_reply *b, unsigned *ret_missing)
         return NULL;
 }
 
+/* By bucket, once for each run of entries of one bucket. */
+static void count_bytes(struct flow_stats *s, const struct batch_reply *b)
+{
+        for (unsigned i = 0; i < b->m.n;) {
+                const struct bucket *bucket = b->m.items[i].bucket;
+                uint64_t bytes[2] = { 0, 0 };
+                for (; i < b->m.n && b->m.items[i].bucket == bucket; i++)
+                        bytes[b->m.in[i].archpath.n > 0] += flow_batch_size(b->content, i);
+                struct stat_series *of = stat_series(s, bucket != NULL ? bucket->bid : 0, NULL);
+                stat_add_of(s, of, STAT_GETBATCH_OBJ_SIZE, (int64_t)bytes[0]);
+                stat_add_of(s, of, STAT_GETBATCH_FILE_SIZE, (int64_t)bytes[1]);
+        }
+}
+
 /* In the node's counters, and for the job that stands for all of them. */
 static struct err *count(struct api_req *r, struct batch_reply *b, unsigned missing)
 {
@@ -309,9 +323,8 @@ static struct err *count(struct api_req *r, struct batch_reply *b, unsigned miss
         }
         stat_add(s, STAT_GETBATCH_N, 1);
         stat_add(s, STAT_GETBATCH_OBJ_N, (int64_t)n[0]);
-        stat_add(s, STAT_GETBATCH_OBJ_SIZE, (int64_t)bytes[0]);
         stat_add(s, STAT_GETBATCH_FILE_N, (int64_t)n[1]);
-        stat_add(s, STAT_GETBATCH_FILE_SIZE, (int64_t)bytes[1]);
+        count_bytes(s, b);
         stat_add(s, STAT_GETBATCH_RXWAIT_NS, work.waited_ns);
         stat_add(s, STAT_GETBATCH_GFN_N, work.again);
         stat_add(s, STAT_ERR_SOFT_GETBATCH_N, missing);

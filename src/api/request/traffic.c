@@ -26,6 +26,7 @@ struct traffic_loop {
 };
 enum mode { LOG_NONE, LOG_ERRORS, LOG_ALL };
 struct traffic {
+        _Atomic uint64_t failed[2][TRAFFIC_FAILURES]; /* [1]: of reads */
         _Atomic int mode;
         _Atomic int64_t slow_ns; /* 0: none is slow */
         struct audit *audit;     /* null: none */
@@ -187,6 +188,19 @@ const char *traffic_refusal(const struct http_req *rq)
         return "the audit log cannot be written, and --audit-required is set";
 }
 
+static void count_failure(struct traffic *t, const struct http_req *rq, int status)
+{
+        if (status == 501 || status == 505 || str_starts(rq->path, STR("/v1/health")) || str_starts(rq->path, STR("/minio/health/")))
+                return;
+        enum traffic_failure why = status == 503 ? TRAFFIC_UNAVAILABLE : status == 507 ? TRAFFIC_NO_SPACE : TRAFFIC_ERROR;
+        atomic_fetch_add_explicit(&t->failed[rq->method == HTTP_GET || rq->method == HTTP_HEAD][why], 1, memory_order_relaxed);
+}
+
+uint64_t traffic_failed(const struct traffic *t, bool reads, enum traffic_failure why)
+{
+        return atomic_load_explicit(&t->failed[reads][why], memory_order_relaxed);
+}
+
 void traffic_count(struct traffic_loop *l, const struct http_req *rq, int status, uint64_t sent,
                    bool complete)
 {
@@ -202,6 +216,8 @@ void traffic_count(struct traffic_loop *l, const struct http_req *rq, int status
                     (slow_ns > 0 && took_ns >= slow_ns))
                         log_request(l, rq, status, sent, received, took_ns, complete);
         }
+        if (UNLIKELY(status >= 500))
+                count_failure(l->t, rq, status);
         struct str client = api__bare_address(str_of(rq->peer));
         if (UNLIKELY(l->t->audit != NULL))
                 audit_note(&l->audit, rq, client, status);

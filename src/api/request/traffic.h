@@ -30,6 +30,16 @@ const char *traffic_refusal(const struct http_req *rq);
 void traffic_count(struct traffic_loop *l, const struct http_req *rq, int status, uint64_t sent,
                    bool complete);
 
+/* Why the server has failed a request. A client's own mistakes and failed health checks are not counted. */
+enum traffic_failure {
+        TRAFFIC_UNAVAILABLE, /* 503 */
+        TRAFFIC_NO_SPACE,    /* 507: a disk or a quota is full */
+        TRAFFIC_ERROR,       /* 500, 502 and 504 */
+        TRAFFIC_FAILURES,
+};
+/* How many reads (GET and HEAD) or other requests have failed in that way. Any thread. */
+uint64_t traffic_failed(const struct traffic *t, bool reads, enum traffic_failure why);
+
 #define TRAFFIC_PERIOD_NS (5 * NS_PER_SEC)
 /* Who was busy in this period of so many ns, and the one before it: in no order, with room for
  * `more`. The caller frees the list. Any thread. */

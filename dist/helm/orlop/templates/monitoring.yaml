@@ -29,7 +29,15 @@ kind: PrometheusRule
 metadata:
   name: {{ $name }}
   labels: {{- merge (include "orlop.labels" . | fromYaml) .Values.monitoring.labels | toYaml | nindent 4 }}
-spec: {{- .Files.Get "files/prometheus-rules.yml" | fromYaml | toYaml | nindent 2 }}
+{{- $rules := .Files.Get "files/prometheus-rules.yml" | fromYaml }}
+{{- if .Values.monitoring.serviceMonitor }}
+{{- /* Each release watches its own nodes. The Prometheus operator sets these two labels. */}}
+{{- $own := printf "${1}{namespace=%q,service=\"%s-nodes\",${3}}" .Release.Namespace $name }}
+{{- range $rules.groups }}{{ range .rules }}
+{{- $_ := set . "expr" (regexReplaceAll `\b(up|orlop_\w+)\b(\{([^}]*)\})?` .expr $own) }}
+{{- end }}{{ end }}
+{{- end }}
+spec: {{- toYaml $rules | nindent 2 }}
 {{- end }}
 {{- if .Values.monitoring.dashboard }}
 ---
