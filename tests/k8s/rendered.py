@@ -3,7 +3,6 @@ options that its pod has, and values that can not work are refused. Needs helm o
 
 from __future__ import annotations
 
-import base64
 import pathlib
 import re
 import subprocess
@@ -24,6 +23,9 @@ REFUSED = {
     "replicas=2": "replicas", "replicas=0": "replicas", "zones={a,b}": "zones", "disks.size=10GB": "disks/size",
     "disks.count=0": "disks/count", "options.listen=0.0.0.0:1": "listen", "nothing=1": "nothing", "image.tag=": "image/tag",
     "scaleDown.waitSeconds=1": "waitSeconds", "runAsUser=0": "runAsUser", "env[0].name=ORLOP_LISTEN": "env", "zones={a,b,c/d}": "zones",
+    "options.log_levl=debug": "options.log_levl is not", "options.log_level=degub": "cannot be degub", "options.log_format=yaml": "text|json",
+    "options.sandbox=false": "requires a string", "config.redundancy.copys=2": "config.redundancy.copys is not",
+    "config.checksum.type=md6": "cannot be md6", r"config.lru\.enabled=false": "a level of its own", "image.digest=latest": "digest", "existingSecret=": "existingSecret is required",
 }
 
 
@@ -32,7 +34,7 @@ def helm(*args: object) -> subprocess.CompletedProcess[str]:
 
 
 def render(*args: object) -> list[dict[str, Any]]:
-    done = helm("template", "store", CHART, "--namespace", "data", *args)
+    done = helm("template", "store", CHART, "--namespace", "data", "--set", "existingSecret=store-keys", *args)
     assert done.returncode == 0, done.stderr
     return [d for d in yaml.safe_load_all(done.stdout) if d]
 
@@ -56,7 +58,7 @@ def check_whole(docs: list[dict[str, Any]], values: dict[str, Any]) -> None:
         for v in pod["volumes"]:
             if "configMap" in v:
                 assert ("ConfigMap", v["configMap"]["name"]) in have
-            elif v["secret"]["secretName"] not in (values.get("existingSecret"), values.get("tls", {}).get("secretName"),
+            elif v["secret"]["secretName"] not in ("store-keys", values.get("tls", {}).get("secretName"),
                                                    values.get("cloud", {}).get("filesSecret"), values.get("provision", {}).get("filesSecret")):
                 assert ("Secret", v["secret"]["secretName"]) in have
         mounted = {m["name"] for m in pod["containers"][0]["volumeMounts"]}
@@ -85,8 +87,7 @@ def check_starts(docs: list[dict[str, Any]], logged: str = "") -> None:
     with tempfile.TemporaryDirectory() as folder:
         top = pathlib.Path(folder)
         options = next(d["data"] for d in of_kind(docs, "ConfigMap") if "options.json" in d["data"])
-        keys = {k: base64.b64decode(v).decode() for s in of_kind(docs, "Secret") for k, v in s["data"].items()}
-        files = {k: keys.get(k, "0123456789abcdef0123456789abcdef") for k in ("join", "token-key")}
+        files = dict.fromkeys(("join", "token-key", "keys"), 4 * "0123456789abcdef")
         for name, text in {**files, **options}.items(): # as kubelet does
             (top / f"..{name}").write_text(text)
             (top / f"..{name}").chmod(0o600)
@@ -94,7 +95,7 @@ def check_starts(docs: list[dict[str, Any]], logged: str = "") -> None:
         port, env = free_port(3), {}
         for e in of_kind(docs, "StatefulSet")[0]["spec"]["template"]["spec"]["containers"][0]["env"]:
             value = str(e.get("value", "0123456789abcdef"))
-            env[e["name"]] = re.sub(r"^/etc/orlop/(options|secret)", folder, value.replace("$(POD_NAME)", "store-0"))
+            env[e["name"]] = re.sub(r"^/etc/orlop/(options|secret|master-keys)", folder, value.replace("$(POD_NAME)", "store-0"))
         env |= {"ORLOP_CLUSTER_LISTEN": f"127.0.0.1:{port + 1}", "ORLOP_S3_LISTEN": f"127.0.0.1:{port + 2}", "ORLOP_EXPECT": "1",
                 "ORLOP_CLUSTER_URL": f"127.0.0.1:{port + 1}", "ORLOP_DISCOVER": f"127.0.0.1:{port + 1}",
                 "ORLOP_TLS_CERT": "", "ORLOP_TLS_KEY": ""}
@@ -140,6 +141,33 @@ def check_platforms() -> None:
     assert [r["ports"] for r in rules if "monitoring" in str(r["from"])] == [[{"port": "api"}]]
 
 
+def check_extras() -> None:
+    """The values that other charts have, options in each spelling, and the same result twice."""
+    digest = "sha256:" + 64 * "a"
+    values = ["--set", f"image.digest={digest},hostNetwork=true,masterKeys.secretName=master,sidecars[0].name=log,sidecars[0].image=log",
+              "--set", "extraVolumes[0].name=more,extraVolumes[0].emptyDir.medium=Memory,extraVolumeMounts[0].name=more,extraVolumeMounts[0].mountPath=/more",
+              "--set-json", 'options={"loops": 1, "cache_size": 67108864, "log-level": "info,store=debug", "no_ui": true}',
+              "--set-json", 'config={"space": {"highwm": 91}, "lru": {"enabled": false}, "checksum": {"type": "md5"}, "backend": {"aws": {}}}']
+    docs = render(*values)
+    assert docs == render(*values), "a second rendering differs"
+    pod = of_kind(docs, "StatefulSet")[0]["spec"]["template"]["spec"]
+    node, sidecar = pod["containers"]
+    assert node["image"] == f"localhost/orlop:latest@{digest}" and sidecar == {"name": "log", "image": "log"}
+    assert pod["hostNetwork"] and pod["dnsPolicy"] == "ClusterFirstWithHostNet"
+    assert {"more", "master-keys"} <= {v["name"] for v in pod["volumes"]} & {m["name"] for m in node["volumeMounts"]}
+    check_starts(docs)
+
+
+def check_alerts() -> None:
+    """A release's rules select only its own nodes, and Prometheus accepts them."""
+    spec = of_kind(render(*MONITORING), "PrometheusRule")[0]["spec"]
+    for rule in spec["groups"][0]["rules"]:
+        metrics = re.findall(r"\b(?:up|(?:orlop|ais)_\w+)\b({[^}]*})?", rule["expr"])
+        assert metrics and all(m.startswith('{namespace="data",service="store-orlop-nodes",') for m in metrics), rule
+    tools = pathlib.Path(subprocess.check_output([ROOT / "tests/observe/programs"], text=True).strip())
+    subprocess.run([tools / "promtool", "check", "rules", "/dev/stdin"], input=yaml.safe_dump(spec), text=True, check=True, stdout=subprocess.DEVNULL)
+
+
 def main() -> None:
     version = re.search(r"^project\(orlop VERSION ([\d.]+)", (ROOT / "CMakeLists.txt").read_text(), re.M)
     chart = yaml.safe_load((CHART / "Chart.yaml").read_text())
@@ -151,6 +179,8 @@ def main() -> None:
         check_whole(docs, yaml.safe_load(e.read_text()))
         check_founders(of_kind(docs, "StatefulSet"))
         check_starts(docs)
+    check_extras()
+    check_alerts()
     check_etl()
     check_provision()
     check_platforms()
@@ -158,7 +188,7 @@ def main() -> None:
     (scrape,) = of_kind(render("--set", "monitoring.tokenSecret=scraper", *MONITORING), "ServiceMonitor")[0]["spec"]["endpoints"]
     assert scrape["authorization"] == {"type": "Bearer", "credentials": {"name": "scraper", "key": "token"}}
     for value, reason in REFUSED.items():
-        done = helm("template", "store", CHART, "--set", value)
+        done = helm("template", "store", CHART, "--set", f"existingSecret=store-keys,{value}")
         assert done.returncode != 0 and reason in done.stderr, f"{value}: {done.stderr or 'taken'}"
     print(f"chart: {len(EXAMPLES)} examples and the defaults rendered, {len(REFUSED)} values refused")
 

@@ -10,6 +10,7 @@ zones: []
 image:
   repository: localhost/orlop   # built by ./dev image
   tag: latest
+  digest: ""                    # such as sha256:…; it takes precedence over the tag
   pullPolicy: IfNotPresent
   pullSecrets: []
 
@@ -45,6 +46,8 @@ serviceAccount:
 runAsUser: 10001
 # Listen on IPv6 as well as IPv4. Required where pods have IPv6 addresses only.
 ipv6: false
+# Use the network of the machine: one node on each, at the ports 8080, 9000 and 9080. The network policy then has no effect.
+hostNetwork: false
 
 # pods: transformers run as pods (docs/train/etl.md). Administrators of the store can then start any pod
 # in this namespace, and so read its Secrets.
@@ -52,7 +55,11 @@ etl:
   pods: false
 
 # A Secret with the keys join, token-key, access-key and secret-key. "": one is created, and retained when the chart is uninstalled.
+# It is required with Argo CD and `helm template`.
 existingSecret: ""
+# A Secret whose key "keys" has the master keys for server-side encryption (docs/secure/encryption.md).
+masterKeys:
+  secretName: ""
 tls:
   secretName: ""                # of type kubernetes.io/tls, for the names *.RELEASE-nodes.NAMESPACE.svc and RELEASE.NAMESPACE.svc
 
@@ -94,3 +101,7 @@ affinity: {}
 priorityClassName: ""
 podAnnotations: {}
 podLabels: {}
+# More `volumes` and `containers` of each pod, and more `volumeMounts` of orlopd.
+extraVolumes: []
+sidecars: []
+extraVolumeMounts: []

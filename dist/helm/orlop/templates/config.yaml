@@ -1,9 +1,15 @@
 {{- define "orlop.options" -}}
-{{ merge (dict "cluster" .Values.config) .Values.options | toJson }}
+{{- $options := dict }}
+{{- range $key, $value := .Values.options }}
+{{- $isNumber := or (kindIs "float64" $value) (kindIs "int64" $value) }}
+{{- $_ := set $options $key ($isNumber | ternary (toJson $value) $value) }}
+{{- end }}
+{{- merge (dict "cluster" .Values.config) $options | toJson }}
 {{- end -}}
 {{- define "orlop.provision" -}}
 {{- with .Values.provision }}{{ if or .buckets .roles .users }}{{ omit . "filesSecret" | toJson }}{{ end }}{{ end }}
 {{- end -}}
+{{- include "orlop.check" . }}
 {{- $name := include "orlop.name" . }}
 apiVersion: v1
 kind: ConfigMap
@@ -20,6 +26,10 @@ data:
   {{- end }}
 {{- if not .Values.existingSecret }}
 {{- $old := (lookup "v1" "Secret" .Release.Namespace $name).data | default dict }}
+{{- /* Without a cluster every lookup is empty. With one, even an empty list has members. */}}
+{{- if not (or $old (lookup "v1" "Secret" .Release.Namespace "")) }}
+{{- fail (printf "existingSecret is required when the chart is rendered without a cluster, as by Argo CD or helm template, because each rendering would generate other keys. Create a Secret with the keys join, token-key, access-key and secret-key. If this release runs already, copy them from the Secret %s to a Secret of another name. See docs/deploy/kubernetes.md" $name) }}
+{{- end }}
 ---
 apiVersion: v1
 kind: Secret

@@ -6,6 +6,7 @@
 {{- $cloud := .Values.cloud | default dict }}
 {{- $provision := include "orlop.provision" . }}
 {{- $provisionSecret := (.Values.provision | default dict).filesSecret }}
+{{- $masterKeys := (.Values.masterKeys | default dict).secretName }}
 {{- range $zone := .Values.zones | default (list "") }}
 ---
 apiVersion: apps/v1
@@ -40,6 +41,10 @@ spec:
         {{- with $.Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       serviceAccountName: {{ $name }}
+      {{- if $.Values.hostNetwork }}
+      hostNetwork: true
+      dnsPolicy: ClusterFirstWithHostNet
+      {{- end }}
       # The hook below may take long; orlopd itself ends within 30 s.
       terminationGracePeriodSeconds: {{ add $.Values.scaleDown.waitSeconds 45 }}
       securityContext:
@@ -82,7 +87,7 @@ spec:
         {{- end }}
       containers:
         - name: orlopd
-          image: "{{ $.Values.image.repository }}:{{ $.Values.image.tag }}"
+          image: "{{ $.Values.image.repository }}:{{ $.Values.image.tag }}{{ with $.Values.image.digest }}@{{ . }}{{ end }}"
           imagePullPolicy: {{ $.Values.image.pullPolicy }}
           args: {{- range $i := until ($.Values.disks.count | int) }}
             - /var/lib/orlop/disk-{{ $i }}
@@ -106,6 +111,9 @@ spec:
             {{- if $.Values.tls.secretName }}
             - {name: ORLOP_TLS_CERT, value: /etc/orlop/tls/tls.crt}
             - {name: ORLOP_TLS_KEY, value: /etc/orlop/tls/tls.key}
+            {{- end }}
+            {{- if $masterKeys }}
+            - {name: ORLOP_S3_SEAL_KEYS, value: /etc/orlop/master-keys/keys}
             {{- end }}
             {{- if $provision }}
             - {name: ORLOP_PROVISION, value: /etc/orlop/options/provision.json}
@@ -161,6 +169,11 @@ spec:
             {{- if $cloud.filesSecret }}
             - {name: cloud, mountPath: /etc/orlop/cloud}
             {{- end }}
+            {{- if $masterKeys }}
+            - {name: master-keys, mountPath: /etc/orlop/master-keys}
+            {{- end }}
+            {{- with $.Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
+        {{- with $.Values.sidecars }}{{ toYaml . | nindent 8 }}{{ end }}
       volumes:
         - name: options
           configMap: {name: {{ $name }}}
@@ -181,6 +194,11 @@ spec:
         - name: cloud
           secret: {secretName: {{ . | quote }}, defaultMode: 0440}
         {{- end }}
+        {{- with $masterKeys }}
+        - name: master-keys
+          secret: {secretName: {{ . | quote }}, defaultMode: 0440, items: [{key: keys, path: keys}]}
+        {{- end }}
+        {{- with $.Values.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
   volumeClaimTemplates:
     {{- range $i := until ($.Values.disks.count | int) }}
     - metadata: {name: disk-{{ $i }}}
