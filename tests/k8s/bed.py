@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import contextlib
 import hashlib
+import http.client
 import io
 import json
 import os
@@ -19,9 +20,10 @@ import subprocess
 import sys
 import tarfile
 import threading
+import time
 import urllib.request
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, ClassVar
 
 from lib.orlop import until
 
@@ -30,6 +32,7 @@ API = "10.0.0.1"  # of the service "kubernetes", as pods are told
 DOMAIN = "cluster.local"
 TOKEN = "of-the-bed"
 PAUSE = "bed/pause:1"
+CACHE_S, MISS_CACHE_S = 25, 5  # for which DNS repeats the address of a pod, and that it has none
 # What kubelet writes where a container may not.
 SYSCTLS = {"vm/overcommit_memory": 1, "vm/panic_on_oom": 0, "kernel/panic": 10, "kernel/panic_on_oops": 1}
 
@@ -58,6 +61,15 @@ class Names(socketserver.BaseRequestHandler):
     """Answers who asks for the address of a pod or a service: the little of DNS that this takes."""
 
     table: Mapping[str, list[str]] = {}
+    cache: ClassVar[dict[str, tuple[float, list[str] | None]]] = {}
+
+    def look_up(self, name: str) -> list[str] | None:
+        """The names of services are not cached, because they stand in for kube-proxy."""
+        expires, found = self.cache.get(name, (0.0, None))
+        if time.monotonic() >= expires or "-nodes." not in name:
+            found = self.table.get(name)
+            self.cache[name] = time.monotonic() + (CACHE_S if found else MISS_CACHE_S), found
+        return found
 
     def handle(self) -> None:
         data, sock = self.request
@@ -66,7 +78,7 @@ class Names(socketserver.BaseRequestHandler):
             labels.append(data[at + 1:at + 1 + data[at]].decode(errors="replace").lower())
             at += 1 + data[at]
         question, kind = data[12:at + 5], int.from_bytes(data[at + 1:at + 3], "big")
-        found = self.table.get(".".join(labels))
+        found = self.look_up(".".join(labels))
         answers = [bytes(map(int, a.split("."))) for a in found or []] if kind == 1 else []
         flags = b"\x84\x00" if found is not None else b"\x84\x03"
         head = data[:2] + flags + b"\0\1" + len(answers).to_bytes(2, "big") + b"\0\0\0\0"
@@ -125,6 +137,13 @@ class Bed:
         rq = urllib.request.Request(f"https://{NODE}{path}", headers={"Authorization": f"Bearer {TOKEN}"})
         with urllib.request.urlopen(rq, timeout=10, context=ssl._create_unverified_context()) as answer:
             return json.load(answer)
+
+    def post(self, path: str, body: str) -> int:
+        """The status of the response."""
+        headers = {"Authorization": f"Bearer {TOKEN}", "Content-Type": "application/json"}
+        with contextlib.closing(http.client.HTTPSConnection(NODE, timeout=30, context=ssl._create_unverified_context())) as c:
+            c.request("POST", path, body, headers)
+            return c.getresponse().status
 
     # -- life
 
@@ -277,13 +296,13 @@ disabled_plugins = [{off}]
     def apply(self, *documents: dict[str, Any]) -> None:
         self.kubectl("apply", "-f", "-", stdin=json.dumps({"apiVersion": "v1", "kind": "List", "items": documents}))
 
-    def add_volumes(self, n: int, owner: int) -> None:
-        """Folders for who claims them."""
+    def add_volumes(self, n: int) -> None:
+        """Folders that any user can write, because kubelet does not apply fsGroup to them."""
         first, self.volumes = self.volumes, self.volumes + n
         folders = [self.dir / "volumes" / str(i) for i in range(first, self.volumes)]
         for f in folders:
             f.mkdir(parents=True)
-            os.chown(f, owner, owner)
+            f.chmod(0o777)
         self.apply(*({"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": f"folder-{f.name}"},
                       "spec": {"capacity": {"storage": "1Gi"}, "accessModes": ["ReadWriteOnce"], "storageClassName": "folders",
                                "persistentVolumeReclaimPolicy": "Retain", "hostPath": {"path": str(f)}}} for f in folders))
