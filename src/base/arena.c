@@ -6,6 +6,8 @@
 
 #include <string.h>
 
+#include "base/arena_hold.h"
+
 #define ARENA_FIRST 4096u
 #define ARENA_CEILING ((size_t)16 << 20)
 #define ARENA_CHUNK_MAX ((size_t)1 << 20)
@@ -13,8 +15,14 @@
 #define ARENA_KEEP_MAX ((size_t)64 << 10)
 #define ARENA_ALIGN 16u
 
+struct hold {
+        struct hold *next;
+        void (*release)(void *arg);
+        void *arg;
+};
 struct arena_chunk {
-        struct arena_chunk *older;
+        _Alignas(ARENA_ALIGN) struct arena_chunk *older;
+        struct hold *holds; /* those that are stored in this chunk */
         size_t size; /* bytes after this header */
 };
 _Static_assert(sizeof(struct arena_chunk) % ARENA_ALIGN == 0, "chunk header keeps the alignment");
@@ -24,8 +32,16 @@ void arena_init(struct arena *a, size_t first, size_t ceiling)
         *a = (struct arena){ .ceiling = ceiling ? ceiling : ARENA_CEILING, .next = first ? first : ARENA_FIRST };
 }
 
+static void release_holds(struct arena *a)
+{
+        for (struct arena_chunk *c = a->chunks; c; c = c->older)
+                for (; c->holds; c->holds = c->holds->next)
+                        c->holds->release(c->holds->arg);
+}
+
 void arena_fini(struct arena *a)
 {
+        release_holds(a);
         for (struct arena_chunk *c = a->chunks, *older; c; c = older) {
                 older = c->older;
                 free(c);
@@ -38,6 +54,7 @@ void arena_fini(struct arena *a)
 void arena_reset(struct arena *a)
 {
         struct arena_chunk *c = a->chunks;
+        release_holds(a);
         while (c && c->older) {
                 struct arena_chunk *older = c->older;
                 free(c);
@@ -66,6 +83,7 @@ static void *arena_grow(struct arena *a, size_t n)
         if (!c)
                 return NULL;
         c->older = a->chunks;
+        c->holds = NULL;
         c->size = size;
         a->chunks = c;
         a->used += size;
@@ -104,4 +122,14 @@ char *arena_dup(struct arena *a, const void *p, size_t n)
                 memcpy(copy, p, n);
         copy[n] = '\0';
         return copy;
+}
+
+bool arena_hold(struct arena *a, void (*release)(void *arg), void *arg)
+{
+        struct hold *h = arena_alloc(a, sizeof(*h));
+        if (!h)
+                return false;
+        *h = (struct hold){ a->chunks->holds, release, arg };
+        a->chunks->holds = h;
+        return true;
 }

@@ -5,6 +5,8 @@
 bool s3__action_matches(struct str pattern, struct str action)
 {
         char p[128], a[128];
+        if (str_find(pattern, '*') < 0 && str_find(pattern, '?') < 0)
+                return str_eq_nocase(pattern, action);
         if (!str_copy(p, sizeof(p), pattern) || !str_copy(a, sizeof(a), action))
                 return false;
         for (char *c = p; *c != '\0'; c++)

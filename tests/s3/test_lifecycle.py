@@ -36,6 +36,20 @@ def test_rules_are_kept(s3, bucket):
     assert "Expiration" not in s3.head_object(Bucket=bucket, Key="a/o")
 
 
+def test_rules_at_the_limits(s3, bucket):
+    def put(count, padding=""):
+        config = rules(*({"Expiration": {"Days": 3}, "Filter": {"Prefix": f"{i}/{padding}"}} for i in range(count)))
+        s3.put_bucket_lifecycle_configuration(Bucket=bucket, LifecycleConfiguration=config)
+
+    put(1000)
+    assert 'rule-id="r999"' in s3.put_object(Bucket=bucket, Key="999/o", Body=b"x")["Expiration"]
+    assert refusal(lambda: put(1001))[1] == 400
+    put(1000, "x" * 100)
+    cors = {"CORSRules": [{"AllowedMethods": ["GET"], "AllowedOrigins": ["http://" + "x" * 500]}] * 100}
+    assert refusal(s3.put_bucket_cors, Bucket=bucket, CORSConfiguration=cors) == ("MaxMessageLengthExceeded", 400)
+    assert "Expiration" not in s3.head_object(Bucket=bucket, Key="999/o")
+
+
 def test_objects_end(fast):
     fast.create_bucket(Bucket="ends")
     for key, tags in (("a/1", ""), ("a/2", "keep=no"), ("b/1", ""), ("b/2", "keep=no")):

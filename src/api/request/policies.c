@@ -6,6 +6,7 @@
 #include "api/request/effects.h"
 #include "api/request/loop.h"
 #include "cluster/buckets.h"
+#include "cluster/parsed.h"
 #include "flow/cloud/tags.h"
 #include "flow/object/version_id.h"
 #include "meta/hub.h"
@@ -25,27 +26,39 @@ struct policies_read {
         const struct s3_policy *policy; /* null: none */
 };
 
-static struct err *read_guards(struct api_req *r, uint64_t bid, struct bucket_guards *ret)
+static struct err *parse_guards(struct arena *a, struct str body, struct str bucket, const void **ret)
 {
         AUTO_JSON json_t *doc = NULL;
         struct s3_fault unused;
-        struct str body, key = str_printf(r->arena, RULES "%016lx", (unsigned long)bid);
-        *ret = (struct bucket_guards){ .acl.canned = S3_ACL_PRIVATE };
+        struct bucket_guards *g = arena_new(a, struct bucket_guards);
+        if (g == NULL)
+                return err_static(ERR_NO_MEMORY);
+        TRY(json_parse(body, SIZE_MAX, &doc));
+        struct str owner = json_str(json_object_get(doc, "owner")), policy = json_str(json_object_get(doc, "policy")),
+                   grants = json_str(json_object_get(doc, "grants"));
+        *g = (struct bucket_guards){ .owner = str_arena(a, owner), .policy = str_arena(a, policy), .acl.grants = str_arena(a, grants),
+                                     .blocks = (unsigned)json_integer_value(json_object_get(doc, "blocks")), .parsed_for = bucket };
+        if (g->owner.n != owner.n || g->policy.n != policy.n || g->acl.grants.n != grants.n)
+                return err_static(ERR_NO_MEMORY);
+        if (!s3_acl_parse(json_str(json_object_get(doc, "acl")), &g->acl.canned))
+                g->acl.canned = S3_ACL_PRIVATE;
+        if (s3_ownership_parse(json_str(json_object_get(doc, "ownership")), &g->ownership, &unused) != S3_OK)
+                g->ownership = S3_OWNERSHIP_ENFORCED;
+        if (policy.n > 0 && s3_policy_parse_stored(a, g->policy, bucket, &g->parsed, &unused) != S3_OK)
+                g->parsed = NULL; /* find_guards() reports why */
+        *ret = g;
+        return NULL;
+}
+
+static struct err *read_guards(struct api_req *r, const struct policies_question *q, struct bucket_guards *ret)
+{
+        struct str key = str_printf(r->arena, RULES "%016lx", (unsigned long)q->bid);
+        const void *parsed;
         if (key.p == NULL)
                 return err_static(ERR_NO_MEMORY);
-        TRY(cluster_doc_first(r->node->cluster, key, r->arena, &key, &body));
-        if (key.p == NULL)
-                return NULL;
-        TRY(json_parse(body, SIZE_MAX, &doc));
-        ret->owner = str_arena(r->arena, json_str(json_object_get(doc, "owner")));
-        ret->policy = str_arena(r->arena, json_str(json_object_get(doc, "policy")));
-        ret->acl.grants = str_arena(r->arena, json_str(json_object_get(doc, "grants")));
-        ret->blocks = (unsigned)json_integer_value(json_object_get(doc, "blocks"));
-        if (!s3_acl_parse(json_str(json_object_get(doc, "acl")), &ret->acl.canned))
-                ret->acl.canned = S3_ACL_PRIVATE;
-        if (s3_ownership_parse(json_str(json_object_get(doc, "ownership")), &ret->ownership, &unused) != S3_OK)
-                ret->ownership = S3_OWNERSHIP_ENFORCED;
-        return ret->policy.n == json_string_length(json_object_get(doc, "policy")) ? NULL : err_static(ERR_NO_MEMORY);
+        TRY(cluster_doc_parsed(r->node->cluster, key, parse_guards, str_of(q->bck->name), r->arena, &parsed));
+        *ret = parsed != NULL ? *(const struct bucket_guards *)parsed : (struct bucket_guards){ .acl.canned = S3_ACL_PRIVATE };
+        return NULL;
 }
 
 /* Whether nothing that a bucket without a policy says can change the answer. */
@@ -74,8 +87,10 @@ static struct err *find_guards(struct api_req *r, const struct policies_question
         if (q->guards != NULL)
                 p->guards = *q->guards;
         else
-                TRY(read_guards(r, q->bid, &p->guards));
-        if (p->guards.policy.n > 0 &&
+                TRY(read_guards(r, q, &p->guards));
+        if (p->guards.policy.n > 0 && str_eq(p->guards.parsed_for, str_of(q->bck->name)))
+                p->policy = p->guards.parsed;
+        if (p->guards.policy.n > 0 && p->policy == NULL &&
             s3_policy_parse_stored(r->arena, p->guards.policy, str_of(q->bck->name), &p->policy, &fault) != S3_OK)
                 return err_new(ERR_CORRUPT, "the policy of bucket %s cannot be read: %s", bck_text(q->bck, text), fault.text);
         p->bid = q->bid;

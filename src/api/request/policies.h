@@ -12,6 +12,8 @@ struct bucket_guards {
         struct s3_acl_list acl;
         unsigned blocks;
         enum s3_ownership ownership;
+        const struct s3_policy *parsed; /* the policy; null: it is parsed when it is needed */
+        struct str parsed_for;          /* the bucket name with which that was done */
 };
 /* What counts of the bucket's ACL, or of an object's, under its ownership controls and public access block. */
 struct s3_acl_list policies_acl_in_force(enum s3_ownership ownership, unsigned blocks, struct s3_acl_list l);

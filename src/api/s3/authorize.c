@@ -72,7 +72,9 @@ static struct err *decide(struct s3_req *q, const struct place *at, struct auth_
                                               rules.policy,
                                               { rules.acl, rules.grants },
                                               rules.blocks,
-                                              rules.ownership };
+                                              rules.ownership,
+                                              rules.parsed_policy,
+                                              rules.parsed_for };
         struct policies_question question = { .who = principal(q), .action = action, .bid = bid,
                                               .bck = front != NULL ? &front->name : &at->bucket->bck,
                                               .guards = &guards, .closed = s3_rights_closed(at->bucket), .key = at->key,

@@ -36,12 +36,14 @@ static struct err *default_cors(struct s3_req *q, struct s3_cors *ret)
 /* The bucket's own rules, or else the default; n 0: none. */
 static struct err *load_cors(struct s3_req *q, const struct bucket *b, struct s3_cors *ret)
 {
-        struct s3_fault fault;
         struct s3_rules r;
         TRY(s3_rules_of(q, b->bid, &r));
         if (r.cors.n == 0)
                 return default_cors(q, ret);
-        return s3_cors_read(q->r->arena, r.cors, ret, &fault) == S3_OK ? NULL : err_new(ERR_CORRUPT, "the CORS rules cannot be read");
+        if (r.parsed_cors == NULL)
+                return err_new(ERR_CORRUPT, "the CORS rules cannot be read");
+        *ret = *r.parsed_cors;
+        return NULL;
 }
 
 struct err *s3__get_cors(struct s3_req *q)

@@ -9,7 +9,6 @@
 #include "api/s3/request.h"
 #include "api/s3/rules.h"
 #include "api/s3/webhook.h"
-#include "cluster/document.h"
 #include "cluster/notifications.h"
 
 struct s3_events {
@@ -49,19 +48,12 @@ static bool watches(void *arg, const struct snapshot *s, uint64_t bid)
 
 static struct err *load_rules(struct s3_events *e, uint64_t bid, struct arena *a, struct s3_notify *ret, struct str *ret_owner)
 {
-        AUTO_JSON json_t *doc = NULL;
-        struct s3_fault fault;
-        struct str body;
-        char key[32];
-        *ret = (struct s3_notify){ .n = 0 };
-        snprintf(key, sizeof(key), "s3b/%016lx", (unsigned long)bid);
-        TRY(cluster_doc_get(e->node->cluster, str_of(key), a, &body));
-        if (body.p != NULL)
-                TRY(json_parse(body, SIZE_MAX, &doc));
-        struct str text = json_str(json_object_get(doc, "notify"));
-        *ret_owner = str_arena(a, json_str(json_object_get(doc, "owner")));
-        if (text.n > 0 && s3_read_notification(a, str_arena(a, text), ret, &fault) != S3_OK)
-                return err_new(ERR_CORRUPT, "the bucket's notification configuration cannot be read: %s", fault.text);
+        struct s3_rules r;
+        TRY(s3_rules_read(e->node->cluster, bid, a, &r));
+        if (r.notify.n > 0 && r.parsed_notify == NULL)
+                return err_new(ERR_CORRUPT, "the bucket's notification configuration cannot be read");
+        *ret = r.parsed_notify != NULL ? *r.parsed_notify : (struct s3_notify){ .n = 0 };
+        *ret_owner = r.owner;
         return NULL;
 }
 
@@ -80,8 +72,10 @@ static struct err *match(void *arg, const struct object_change *c, struct arena 
         if (*ret == NULL)
                 return err_static(ERR_NO_MEMORY);
         for (unsigned i = 0; i < l.n; i++) {
+                if (!s3_notify_matches(&l.rules[i], str_of(name), c->name))
+                        continue;
                 struct webhook *h = find_hook(e, hook_name(e, l.rules[i].destination));
-                if (h != NULL && s3_notify_matches(&l.rules[i], str_of(name), c->name) && !webhook_drops(h))
+                if (h != NULL && !webhook_drops(h))
                         TRY(webhook_subscription(h, l.rules[i].id, owner, a, &(*ret)[(*ret_n)++]));
         }
         return NULL;

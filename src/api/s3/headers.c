@@ -363,17 +363,13 @@ void s3_expiration_header(struct s3_req *q, const struct obj_meta *m)
         const struct s3_life_rule *rule;
         struct s3_fault unused;
         struct s3_rules r;
-        struct s3_life l;
         struct s3_tags tags = { .n = 0 };
         int64_t day = q->r->node->day_ns > 0 ? q->r->node->day_ns : S3_LIFE_DAY_NS, when;
         char date[32];
         if (!q->r->bucket->props.lifecycle || s3_param(q, S3_P_VERSION_ID).p != NULL)
                 return;
-        struct err *e = s3_rules_load(q, &r);
-        bool known = e == NULL && r.lifecycle.n > 0 &&
-                     s3_life_read(q->r->arena, r.lifecycle, &l, &unused) == S3_OK;
-        err_free(e);
-        if (!known)
+        AUTO_ERR struct err *e = s3_rules_load(q, &r);
+        if (e != NULL || r.parsed_lifecycle == NULL)
                 return;
         struct str text = store_custom_get(m->custom, STR(S3_PAIR_TAGS));
         if (text.n > 0 &&
@@ -384,7 +380,7 @@ void s3_expiration_header(struct s3_req *q, const struct obj_meta *m)
                                           .size = s3_size(m),
                                           .modified_ns = m->mtime_ns,
                                           .latest = true };
-        if (s3_life_expiry(&l, &o, day, &when, &rule))
+        if (s3_life_expiry(r.parsed_lifecycle, &o, day, &when, &rule))
                 http_resp_headerf(q->r->rs, "x-amz-expiration",
                                   "expiry-date=\"%s\", rule-id=\"" STR_FMT "\"",
                                   clock_http_date(when, date), STR_ARG(rule->id));

@@ -6,8 +6,6 @@
 #include "api/s3/rules.h"
 #include "s3/lifecycle.h"
 
-#define RULES_MAX ((size_t)64 << 10) /* bytes as they are kept */
-
 /* It concerns only transitions, which Orlop refuses, so it has no effect. Terraform waits until it reads back. */
 #define MINIMUM "x-amz-transition-default-minimum-object-size"
 #define MINIMUM_DEFAULT "all_storage_classes_128K"
@@ -49,8 +47,6 @@ struct err *s3__put_lifecycle(struct s3_req *q)
                                                                 "upgrade all nodes, then run `orlop cluster upgrade finish`");
         s3_life_write(&b, &l);
         TRY(buf_err(&b));
-        if (b.n > RULES_MAX)
-                return s3_refuse(q, S3_MAX_MESSAGE_LENGTH, "The rules have %zu bytes; the limit is %zu", b.n, RULES_MAX);
         TRY(keep(q, buf_str(&b), minimum));
         http_resp_header(q->r->rs, MINIMUM, minimum.n > 0 ? minimum : STR(MINIMUM_DEFAULT));
         s3_reply_empty(q, 200);

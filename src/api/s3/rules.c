@@ -4,19 +4,20 @@
 #include <endian.h>
 
 #include "api/request/ask.h"
-#include "api/request/loop.h"
 #include "api/s3/keys.h"
 #include "api/s3/request.h"
 #include "base/json.h"
 #include "cluster/document.h"
 #include "cluster/encryption.h"
+#include "cluster/parsed.h"
 #include "flow/site/followed.h"
 #include "flow/site/names.h"
+#include "s3/policy.h"
 #include "s3/write.h"
 
 #define DOC_PREFIX BUCKET_CONFIG_DOC
-#define DOC_MAX ((size_t)256 << 10)
-#define LOOP_DOC_MAX ((size_t)4 << 10) /* parsing more would delay the other clients of a loop */
+#define DOC_MAX ((size_t)256 << 10) /* earlier releases cannot read more */
+#define KEY_SIZE (sizeof(DOC_PREFIX) - 1 + 16)
 
 /* ---- the document ---- */
 
@@ -64,9 +65,12 @@ static struct err *read_rules(struct arena *a, struct str body, struct s3_rules 
                 return ret->owner.p != NULL ? NULL : err_static(ERR_NO_MEMORY);
         }
         TRY(json_parse(body, DOC_MAX, &doc));
-        for (size_t i = 0; i < ARRAY_LEN(texts); i++)
-                *(struct str *)((char *)ret + texts[i].at) =
-                        str_arena(a, json_str(json_object_get(doc, texts[i].name)));
+        for (size_t i = 0; i < ARRAY_LEN(texts); i++) {
+                struct str text = json_str(json_object_get(doc, texts[i].name)), copy = str_arena(a, text);
+                if (copy.n != text.n)
+                        return err_static(ERR_NO_MEMORY);
+                *(struct str *)((char *)ret + texts[i].at) = copy;
+        }
         ret->blocks = (unsigned)json_integer_value(json_object_get(doc, "blocks"));
         ret->has_blocks = json_object_get(doc, "blocks") != NULL;
         ret->sealed = json_is_true(json_object_get(doc, "sealed"));
@@ -102,16 +106,66 @@ static bool write_rules(const struct s3_rules *r, struct buf *b)
         return b->n > start + sizeof("{}") - 1;
 }
 
+struct parsed_rules {
+        struct s3_rules rules;
+        struct s3_life lifecycle;
+        struct s3_cors cors;
+        struct s3_notify notify;
+};
+
+/* An invalid text fails only the requests that need it. A lack of memory must not be cached as that. */
+static bool is_valid(enum s3_code code, bool *no_memory)
+{
+        *no_memory |= code == S3_SLOW_DOWN;
+        return code == S3_OK;
+}
+
+static struct err *parse_rules(struct arena *a, struct str body, struct str bucket, const void **ret)
+{
+        struct parsed_rules *p = arena_new(a, struct parsed_rules);
+        const struct s3_policy *policy;
+        struct s3_fault unused;
+        bool no_memory = false;
+        if (p == NULL)
+                return err_static(ERR_NO_MEMORY);
+        struct s3_rules *r = &p->rules;
+        TRY(read_rules(a, body, r));
+        if (r->lifecycle.n > 0 && is_valid(s3_life_read(a, r->lifecycle, &p->lifecycle, &unused), &no_memory))
+                r->parsed_lifecycle = &p->lifecycle;
+        if (r->cors.n > 0 && is_valid(s3_cors_read(a, r->cors, &p->cors, &unused), &no_memory))
+                r->parsed_cors = &p->cors;
+        if (r->notify.n > 0 && is_valid(s3_read_notification(a, r->notify, &p->notify, &unused), &no_memory))
+                r->parsed_notify = &p->notify;
+        if (r->policy.n > 0 && is_valid(s3_policy_parse_stored(a, r->policy, bucket, &policy, &unused), &no_memory))
+                r->parsed_policy = policy;
+        r->parsed_for = bucket;
+        *ret = r;
+        return no_memory ? err_static(ERR_NO_MEMORY) : NULL;
+}
+
+static struct str key_of(uint64_t bid, char key[static KEY_SIZE + 1])
+{
+        memcpy(key, DOC_PREFIX, sizeof(DOC_PREFIX));
+        str_to_hex(&(uint64_t){ htobe64(bid) }, sizeof(bid), key + sizeof(DOC_PREFIX) - 1);
+        return (struct str){ key, KEY_SIZE };
+}
+
+struct err *s3_rules_read(struct cluster *c, uint64_t bid, struct arena *a, struct s3_rules *ret)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
+        const struct bucket *b = snapshot_bucket_by_id(s, bid);
+        char key[KEY_SIZE + 1];
+        const void *parsed;
+        *ret = (struct s3_rules){ .acl = S3_ACL_PRIVATE };
+        TRY(cluster_doc_parsed(c, key_of(bid, key), parse_rules, str_of(b != NULL ? b->bck.name : ""), a, &parsed));
+        if (parsed != NULL)
+                *ret = *(const struct s3_rules *)parsed;
+        return NULL;
+}
+
 struct err *s3_rules_of(struct s3_req *q, uint64_t bid, struct s3_rules *ret)
 {
-        char key[sizeof(DOC_PREFIX) + 16] = DOC_PREFIX;
-        struct str body;
-        *ret = (struct s3_rules){ .acl = S3_ACL_PRIVATE };
-        str_to_hex(&(uint64_t){ htobe64(bid) }, sizeof(bid), key + sizeof(DOC_PREFIX) - 1);
-        TRY(cluster_doc_get(q->r->node->cluster, (struct str){ key, sizeof(key) - 1 }, q->r->arena, &body));
-        if (body.n > LOOP_DOC_MAX)
-                TRY(api__needs_worker());
-        return body.p != NULL ? read_rules(q->r->arena, body, ret) : NULL;
+        return s3_rules_read(q->r->node->cluster, bid, q->r->arena, ret);
 }
 
 struct err *s3_rules_load(struct s3_req *q, struct s3_rules *ret)
@@ -147,6 +201,9 @@ struct err *s3_rules_store(struct s3_req *q, const struct s3_rules *r)
         bool lifecycle = r->lifecycle.n > 0;
         (void)write_rules(r, &b);
         TRY(buf_err(&b));
+        if (b.n > DOC_MAX)
+                return s3_refuse(q, S3_MAX_MESSAGE_LENGTH, "The bucket's policy, lifecycle, CORS and notification rules would have %zu "
+                                                           "bytes together; the limit is %zu", b.n, DOC_MAX);
         const struct cluster_bucket_doc doc = { DOC_PREFIX, buf_str(&b) };
         TRY(flow_check_own_settings(q->r->node->cluster, q->r->bucket, r->stored, doc.body));
         TRY(hold_names(q, doc.body));
@@ -169,10 +226,17 @@ struct err *s3_rules_create(struct s3_req *q, const struct bucket_props *props, 
         return cluster_bucket_create_with(q->r->node->cluster, &q->r->bck, props, &doc, 1, NULL);
 }
 
+/* A listing asks this of every bucket, so it neither parses their rules nor holds on to them. */
 struct err *s3_rules_owned(struct s3_req *q, uint64_t bid, bool *ret)
 {
-        struct s3_rules r;
-        TRY(s3_rules_of(q, bid, &r));
+        AUTO_ARENA struct arena a;
+        struct s3_rules r = { .owner = STR_NONE };
+        char key[KEY_SIZE + 1];
+        struct str body;
+        arena_init(&a, 256, 0);
+        TRY(cluster_doc_get(q->r->node->cluster, key_of(bid, key), &a, &body));
+        if (body.p != NULL)
+                TRY(read_rules(&a, body, &r));
         *ret = r.owner.n == 0 || str_eq(r.owner, q->user);
         return NULL;
 }

@@ -7,7 +7,9 @@
 #define ORLOP_API_S3_RULES_H
 
 #include "api/s3/request.h"
+#include "s3/cors.h"
 #include "s3/grants.h"
+#include "s3/lifecycle.h"
 #include "s3/read.h"
 #include "s3/write.h"
 
@@ -29,8 +31,16 @@ struct s3_rules {
         struct str encryption;   /* sealed: all of it, as S3's document; n 0: an earlier release set it */
         struct str transition_minimum; /* the header x-amz-transition-default-minimum-object-size of the lifecycle rules */
         struct str stored;       /* the document that these were read from; p null: there was none */
+        /* The parsed forms of the texts as they were read, which requests share. Null: the text is empty or invalid. */
+        const struct s3_life *parsed_lifecycle;
+        const struct s3_cors *parsed_cors;
+        const struct s3_notify *parsed_notify;
+        const struct s3_policy *parsed_policy;
+        struct str parsed_for; /* the bucket name with which the policy was parsed */
 };
-/* Reads the rules of the bucket with this id, into the arena. */
+/* Reads the rules of the bucket with this id. They are valid as long as the arena. */
+MUST_CHECK struct err *s3_rules_read(struct cluster *c, uint64_t bid, struct arena *a, struct s3_rules *ret);
+/* The same with q's arena. */
 MUST_CHECK struct err *s3_rules_of(struct s3_req *q, uint64_t bid, struct s3_rules *ret);
 /* The same of q's bucket. */
 MUST_CHECK struct err *s3_rules_load(struct s3_req *q, struct s3_rules *ret);

@@ -116,12 +116,54 @@ static void test_owners(void **state)
         assert_int_equal(r.owner.n, 0);
 }
 
+static struct str lifecycle_of(struct buf *b, unsigned rules)
+{
+        buf_clear(b);
+        buf_adds(b, STR("<LifecycleConfiguration>"));
+        for (unsigned i = 0; i < rules; i++)
+                buf_printf(b, "<Rule><ID>%u</ID><Filter/><Status>Enabled</Status><Expiration><Days>9</Days></Expiration></Rule>", i);
+        buf_adds(b, STR("</LifecycleConfiguration>"));
+        return buf_str(b);
+}
+
+/* Requests share the parsed rules until those change, and a request keeps the ones that it has read. */
+static void test_parsed_once(void **state)
+{
+        struct world *w = *state;
+        AUTO_BUF struct buf text = BUF_INIT;
+        struct s3_rules first, again, changed, in = {
+                .lifecycle = lifecycle_of(&text, S3_LIFE_RULES_MAX),
+                .policy = STR("{\"Statement\": {\"Effect\": \"Deny\", \"Principal\": \"*\", \"Action\": \"s3:*\", "
+                              "\"Resource\": \"arn:aws:s3:::b/*\"}}"),
+                .cors = STR("<CORSConfiguration><CORSRule><AllowedOrigin>*</AllowedOrigin><AllowedMethod>GET</AllowedMethod>"
+                            "</CORSRule></CORSConfiguration>"),
+                .notify = STR("<NotificationConfiguration/>")
+        };
+        assert_ok(cluster_bucket_create(w->node.cluster, &w->r.bck, NULL, NULL));
+        assert_ok(s3_rules_store(&w->q, &in));
+        assert_ok(s3_rules_load(&w->q, &first));
+        assert_ok(cluster_doc_put(w->node.cluster, STR("other/document"), STR("{}")));
+        assert_ok(s3_rules_load(&w->q, &again));
+        assert_true(first.parsed_lifecycle != NULL && again.parsed_lifecycle == first.parsed_lifecycle);
+        assert_true(first.parsed_policy != NULL && again.parsed_policy == first.parsed_policy);
+        assert_true(first.parsed_cors != NULL && again.parsed_cors == first.parsed_cors);
+        assert_true(first.parsed_notify != NULL && again.parsed_notify == first.parsed_notify);
+        assert_true(w->arena.used <= 4096);
+
+        again.lifecycle = lifecycle_of(&text, 2);
+        assert_ok(s3_rules_store(&w->q, &again));
+        assert_ok(s3_rules_load(&w->q, &changed));
+        assert_int_equal(changed.parsed_lifecycle->n, 2);
+        assert_true(str_eq(first.parsed_lifecycle->rules[S3_LIFE_RULES_MAX - 1].id, STR("999")));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup_teardown(test_comes_back, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_words_of_a_newer_version, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_owners, setup, teardown),
+                cmocka_unit_test_setup_teardown(test_parsed_once, setup, teardown),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

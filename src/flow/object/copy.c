@@ -4,7 +4,10 @@
  * put of its owner, here or on another target: all or nothing. */
 #include "flow/object/copy.h"
 
+#include <stdio.h>
+
 #include "cluster/encryption.h"
+#include "cluster/parsed.h"
 #include "flow/changes/gap.h"
 #include "flow/crypt/data_key.h"
 #include "flow/crypt/plaintext.h"
@@ -45,19 +48,31 @@ static struct err *without(struct arena *a, const char *name, struct str *custom
         return custom->n == kept.n ? NULL : err_static(ERR_NO_MEMORY);
 }
 
+static struct err *parse_encryption(struct arena *a, struct str body, struct str context, const void **ret)
+{
+        AUTO_JSON json_t *config = NULL;
+        struct s3_encryption *rule = arena_new(a, struct s3_encryption);
+        struct s3_fault fault;
+        (void)context;
+        TRY(json_parse(body, SIZE_MAX, &config));
+        struct str text = json_str(json_object_get(config, "encryption")), xml = str_arena(a, text);
+        if (rule == NULL || xml.n != text.n)
+                return err_static(ERR_NO_MEMORY);
+        if (xml.n > 0 && s3_read_encryption(a, xml, rule, &fault) != S3_OK)
+                return err_new(ERR_CORRUPT, "the bucket's encryption settings: %s", fault.text);
+        *ret = rule;
+        return NULL;
+}
+
 struct err *flow_check_customer_keys(struct node *n, const struct bucket *b)
 {
         AUTO_ARENA struct arena a;
-        AUTO_JSON json_t *config = NULL;
-        struct s3_encryption rule = { .bucket_key = false };
-        struct s3_fault fault;
+        const void *rule;
         char name[192];
         arena_init(&a, 0, 0);
-        TRY(flow__bucket_doc_get(n, BUCKET_CONFIG_DOC, b->bid, &config));
-        struct str xml = json_str(json_object_get(config, "encryption"));
-        if (xml.n > 0 && s3_read_encryption(&a, xml, &rule, &fault) != S3_OK)
-                return err_new(ERR_CORRUPT, "the bucket's encryption settings: %s", fault.text);
-        return str_eq(rule.blocked, STR("SSE-C"))
+        snprintf(name, sizeof(name), BUCKET_CONFIG_DOC "%016lx", (unsigned long)b->bid);
+        TRY(cluster_doc_parsed(n->cluster, str_of(name), parse_encryption, STR(""), &a, &rule));
+        return rule != NULL && str_eq(((const struct s3_encryption *)rule)->blocked, STR("SSE-C"))
                        ? err_new(ERR_ACCESS, "%s blocks uploads that use SSE-C",
                                  bck_text(&b->bck, name))
                        : NULL;

@@ -7,6 +7,7 @@
 #include "cluster/control.h"
 #include "cluster/document.h"
 #include "cluster/encryption.h"
+#include "cluster/parsed.h"
 #include "cluster/replication.h"
 #include "cluster/unknown.h"
 #include "cluster/unreachable.h"
@@ -36,6 +37,11 @@ bool snapshot_is_encoding(const struct snapshot *s, uint64_t bid)
 struct err *cluster_doc_get(struct cluster *c, struct str key, struct arena *a, struct str *ret)
 {
         return (void)c, (void)key, (void)a, (void)ret, err_static(ERR_NOT_FOUND);
+}
+
+struct err *cluster_doc_parsed(struct cluster *c, struct str key, doc_parse_fn *parse, struct str context, struct arena *a, const void **ret)
+{
+        return (void)c, (void)key, (void)parse, (void)context, (void)a, *ret = NULL, NULL;
 }
 
 bool cluster_doc_retry(struct cluster *c, unsigned *tries, struct err **e)
