@@ -31,6 +31,8 @@ void store_set_chunk_hooks(struct store *s, struct chunk_hooks hooks);
 
 /* Whether a chunk of the key is on a disk that is not in service, or that cannot be determined. Reads no data. */
 bool store_lacks_chunks(struct store *s, const struct obj_key *key);
+/* Appends the offset at which each chunk of the key begins, as by buf_add_u64(); nothing if it has no chunks here. */
+void store_chunk_offsets(struct store *s, const struct obj_key *key, struct buf *ret);
 /* Checks that every chunk can be opened here, or else be read elsewhere. It verifies no data that is here. */
 MUST_CHECK struct err *content_check_chunks(struct content *c);
 /* Counts the records of a bucket that lack chunks. */

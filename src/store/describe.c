@@ -22,7 +22,7 @@ struct err *store__describe(struct mountpath *mp, const struct obj_key *key, con
         return disk_set_self(mp, id, buf_str(&self), fast);
 }
 
-static bool is_described(struct mountpath *mp, const struct record *r)
+static bool is_described(struct mountpath *mp, const struct obj_key *of, const struct record *r)
 {
         AUTO_BUF struct buf self = BUF_INIT;
         struct record described;
@@ -31,7 +31,9 @@ static bool is_described(struct mountpath *mp, const struct record *r)
 
         if (!e)
                 e = record_self_decode(buf_str(&self), &key, &described);
-        return !e && str_eq(described.custom, r->custom) && str_eq(described.chunks, r->chunks);
+        return !e && key.bid == of->bid &&
+               str_eq(object_name_of(key.name), object_name_of(of->name)) &&
+               str_eq(described.custom, r->custom) && str_eq(described.chunks, r->chunks);
 }
 
 /* Checks again after writing, because it may have replaced the description of a later change. */
@@ -50,7 +52,7 @@ static struct err *refresh(struct mountpath *mp, const struct obj_key *key)
                 bool has_file = r.where == RECORD_FILE || r.where == RECORD_CHUNKS;
                 if (!has_file ||
                     (r.where == RECORD_FILE && !r.born && !store__footer_may_lack(r.custom)) ||
-                    is_described(mp, &r))
+                    is_described(mp, key, &r))
                         return NULL;
                 r.copy = false;
                 TRY(store__describe(mp, key, &r, record_first_id(&r), false));

@@ -73,6 +73,7 @@ struct mountpath {
         _Atomic unsigned reading; /* threads that read its data files now */
         struct read_queue read_queue;
         _Atomic uint64_t unrepaired; /* see mountpath_info */
+        _Atomic uint64_t postponed;  /* store_scrub_postponed() */
         _Atomic int64_t scrubbed_ns; /* the date of the last whole scrub; 0: not read yet */
         _Atomic bool closing;   /* disabled: closed when the last user leaves */
         _Atomic bool open;

@@ -41,7 +41,7 @@ struct scrub {
         struct store *store;
         struct pass *pass;
         struct scrub_report report; /* what the pass does not know yet */
-        uint64_t unrepaired;
+        uint64_t unrepaired, postponed;
         int64_t saved_ns; /* clock_mono */
         bool interrupted; /* between two objects */
 };
@@ -68,10 +68,18 @@ static struct err *repair(struct scrub *w, struct mp_set *set, struct mountpath 
         return NULL;
 }
 
+/* Whether a repair that failed with this code may succeed later. */
+static bool can_pass(enum err_code code)
+{
+        return code != ERR_CORRUPT && code != ERR_IO && code != ERR_UNSUPPORTED && code != ERR_NOT_FOUND;
+}
+
 /* No other copy is whole here. Outside of the set. */
 static void make_anew(struct scrub *w, const struct mountpath *mp, const struct obj_key *key, bool disk_away, struct err *e)
 {
-        if (mirror__made_anew(w->store, key)) {
+        enum err_code failure = mirror__make_anew(w->store, key);
+        AUTO_ERR struct err *now = failure != ERR_NONE ? store_check(w->store, key) : NULL;
+        if (!now || now->code == ERR_NOT_FOUND) { /* repaired, or replaced or deleted meanwhile */
                 err_free(e);
                 w->report.repaired++;
                 return;
@@ -79,6 +87,12 @@ static void make_anew(struct scrub *w, const struct mountpath *mp, const struct 
         AUTO_BUF struct buf text = BUF_INIT;
         if (disk_away && store_lacks_chunks(w->store, key)) { /* health must not advise deleting it */
                 log_err(LOG_WARN, LOG_FOLDER, e, "%s: %s cannot be verified until a missing disk is back", mp->path,
+                        store__object_text(w->store, key, &text));
+                return;
+        }
+        if (can_pass(failure)) {
+                w->postponed++;
+                log_err(LOG_WARN, LOG_FOLDER, e, "%s: %s is corrupt here, and its repair has to be repeated", mp->path,
                         store__object_text(w->store, key, &text));
                 return;
         }
@@ -102,7 +116,7 @@ static struct err *visit(struct scrub *w, struct mountpath *mp, struct str k, st
         struct err *e = repair(w, set, mp, &key, bad ? bad : mirror__check(mp, &key), &left);
         if (!e && !set->mixed && mirror__number(set, key.bid).most > 1 && store__set_choose(set, obj_key_digest(&key)) == mp)
                 e = mirror__arrange(set, &key); /* copies that are missing */
-        if (!e && !bad && !left && r.born)
+        if (!e && !bad && !left && (r.born || r.where == RECORD_CHUNKS))
                 store__refresh_description(mp, &key);
         bool disk_away = !bad && set->unopened;
         store__set_leave(set);
@@ -253,12 +267,14 @@ static struct err *walk_mountpath(struct pass *p, struct mountpath *mp)
         }
         if (!p->bid) {
                 TRY(walk(&w, mp, key_of_position(&position), STR_NONE));
+                atomic_store(&mp->postponed, w.postponed);
                 return note_unrepaired(mp, w.unrepaired);
         }
         TRY(walk_bucket(&w, mp, p->bid));
         TRY(walk_bucket(&w, mp, p->bid | BID_SLICES));
         TRY(walk_bucket(&w, mp, p->bid | BID_SLICES | BID_LAYOUTS));
-        uint64_t before = atomic_load(&mp->unrepaired);
+        uint64_t before = atomic_load(&mp->unrepaired), postponed = atomic_load(&mp->postponed);
+        atomic_store(&mp->postponed, MAX(w.postponed, postponed));
         return note_unrepaired(mp, MAX(w.unrepaired, before));
 }
 
@@ -349,6 +365,15 @@ struct err *store_scrub_is_due(struct store *s, bool *ret)
                 *ret = *ret || is_due(s->mp[i]);
         }
         return NULL;
+}
+
+uint64_t store_scrub_postponed(struct store *s)
+{
+        uint64_t sum = 0;
+        for (unsigned i = 0; i < atomic_load(&s->nmp); i++)
+                if (atomic_load(&s->mp[i]->state) == MOUNTPATH_ACTIVE)
+                        sum += atomic_load(&s->mp[i]->postponed);
+        return sum;
 }
 
 int64_t store_scrub_age_ns(struct store *s, unsigned index)

@@ -17,6 +17,9 @@ store_scrub_continue(struct store *s, bool (*go_on)(void *arg, const struct scru
                      void *arg, struct scrub_report *ret);
 /* Records the date on the disks that store_scrub_continue() has read to the end. */
 MUST_CHECK struct err *store_scrub_complete(struct store *s);
+/* How many corrupt objects and slices the scrubs since the start could not repair for a reason that can pass, such as a target
+ * that is down. Only a scrub of all buckets lowers it. Any thread. */
+uint64_t store_scrub_postponed(struct store *s);
 /* The age of the last whole scrub of the disk with this mountpath_info.index; 0 before the first
  * store_scrub_is_due(). Any thread. */
 int64_t store_scrub_age_ns(struct store *s, unsigned index);

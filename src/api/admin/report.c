@@ -155,6 +155,10 @@ static void add_responding_node(struct report *r, const struct cluster_member *m
         if (unrepaired > 0)
                 say(r->problems, "a scrub could not repair %lld corrupt objects on node %s, whose log names them: overwrite or "
                                  "delete them, and run \"orlop job start scrub\"", unrepaired, m->id);
+        long long postponed = json_integer_value(json_object_get(share, "postponed"));
+        if (postponed > 0)
+                say(r->problems, "%lld corrupt objects on node %s wait for their repair, and other nodes may have intact copies: run "
+                                 "\"orlop job start scrub\" when all nodes are up and have space", postponed, m->id);
         if (json_is_true(json_object_get(share, "lacks_key")))
                 say(r->problems, "node %s could not decrypt an object in the last minute: compare its --s3-seal-keys with those of the "
                                  "other nodes", m->id);

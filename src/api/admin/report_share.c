@@ -14,6 +14,7 @@
 #include "orlop_version.h"
 #include "os/clock.h"
 #include "os/date.h"
+#include "store/upkeep.h"
 #include "store/faults.h"
 #include "store/headroom.h"
 #include "store/space.h"
@@ -51,6 +52,7 @@ static struct err *add_disks(struct store *store, json_t *share)
         json_object_set_new(share, "disks", down);
         json_object_set_new(share, "disabled", disabled);
         json_object_set_new(share, "unrepaired", json_integer((json_int_t)unrepaired));
+        json_object_set_new(share, "postponed", json_integer((json_int_t)store_scrub_postponed(store)));
         json_object_set_new(share, "full", json_boolean(store_is_full(store)));
         json_object_set_new(share, "refuses_moves", json_boolean(store_refuses_moves(store)));
         return NULL;

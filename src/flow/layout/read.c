@@ -301,6 +301,24 @@ struct str flow__slices_table(const struct slice_reader *r)
         return (struct str){ r->table, r->table != NULL ? flow__table_size(r->ref.layout) : 0 };
 }
 
+struct err *flow__slices_size(struct slice_reader *r, uint64_t *ret)
+{
+        TRY(load_segments(r));
+        *ret = r->segments.slice_size;
+        return NULL;
+}
+
+struct err *flow__slices_probe(struct slice_reader *r, uint64_t offset)
+{
+        uint32_t unused;
+        ASSERT(r->segments.runs != NULL);
+        r->until = 1; /* no request reaches beyond the first stripe or the byte */
+        r->stripe = UINT64_MAX;
+        if (r->pieces == NULL)
+                TRY(start_decoding(r));
+        return gather(r, &(struct position){ .stripe = offset, .piece = 1 }, &unused);
+}
+
 static struct err *select_range(struct slice_reader *r, uint64_t offset, uint64_t length)
 {
         ASSERT(offset <= r->size && length <= r->size - offset);

@@ -19,6 +19,10 @@ MUST_CHECK struct err *flow__slices_source(struct node *n, uint64_t bid, const s
 /* Computes a range of one slice from the slices of other targets. It does not use this target's store. */
 MUST_CHECK struct err *flow__slices_compute(struct node *n, uint64_t bid, const struct layout_ref *ref, unsigned index,
                                             uint64_t offset, void *p, size_t length);
+/* The size of each of its slices. */
+MUST_CHECK struct err *flow__slices_size(struct slice_reader *r, uint64_t *ret);
+/* Reads the byte at this offset of D slices. Call flow__slices_size() first. */
+MUST_CHECK struct err *flow__slices_probe(struct slice_reader *r, uint64_t offset);
 /* The layout's table of segments after a read or a selection; empty if it has none. */
 struct str flow__slices_table(const struct slice_reader *r);
 

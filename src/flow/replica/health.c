@@ -6,11 +6,13 @@
 #include "flow/own/begin.h"
 #include "flow/replica/sync.h"
 #include "flow/replica/pass.h"
+#include "flow/replica/readable.h"
 #include "flow/replica/walk.h"
 #include "flow/work.h"
 
 #define RECENT_NS (5 * NS_PER_SEC)
 #define NOT_COUNTED UINT32_MAX
+#define INCOMPLETE (UINT32_MAX - 1) /* no copy has all data, but together they may */
 
 struct counting {
         struct node *node;
@@ -55,7 +57,7 @@ static uint64_t usual_rows(const struct replica_report *reports, unsigned n)
 }
 
 /* Of the targets with the highest revision, the one with the smallest id counts the name. Returns its
- * copies, or NOT_COUNTED. */
+ * copies, NOT_COUNTED, or INCOMPLETE. */
 static unsigned count_name(const struct counting *c, struct str name, const struct replica_report *reports, unsigned n,
                            struct replica_report *scratch)
 {
@@ -75,7 +77,9 @@ static unsigned count_name(const struct counting *c, struct str name, const stru
                         copies += !reports[i].deferred && ((order == 0 && reports[i].rows == rows) ||
                                                            (being_written && is_sound_holder(c, name, &reports[i])));
         }
-        return may_be_outdated(c, name, reports, n, scratch) ? 0 : copies;
+        if (may_be_outdated(c, name, reports, n, scratch))
+                return 0;
+        return copies == 0 && c->without == NULL ? INCOMPLETE : copies;
 }
 
 static unsigned count_found(const struct counting *c, const struct slice_survey *survey, unsigned i)
@@ -101,7 +105,11 @@ static struct err *limit_by_slices(const struct counting *c, const struct layout
                         TRY(flow__slice_survey(c->node, c->snap, c->bucket, refs, count, SURVEY_ALL, &a, &everywhere));
                 if (slices < data)
                         slices = MIN(count_found(c, &everywhere, i), data);
-                *copies[i] = MIN(*copies[i], slices >= data ? slices - data + 1 : 0);
+                bool readable = false;
+                if (slices < data && *copies[i] > 0 && c->without == NULL &&
+                    flow__slices_distinct(c->snap, &everywhere.has_some[(size_t)i * everywhere.members], NULL) >= data)
+                        TRY(flow__slices_are_readable(c->node, c->bucket, &refs[i], c->deadline, &readable));
+                *copies[i] = MIN(*copies[i], slices >= data ? slices - data + 1 : readable);
         }
         return NULL;
 }
@@ -131,8 +139,14 @@ static struct err *count_batch(void *arg, const struct walk_batch *batch)
         AUTO_FREE struct replica_report *scratch = calloc(batch->survey.targets, sizeof(*scratch));
         if (scratch == NULL)
                 return err_static(ERR_NO_MEMORY);
-        for (unsigned i = 0; i < batch->n; i++)
+        for (unsigned i = 0; i < batch->n; i++) {
+                bool readable;
                 copies[i] = count_name(c, batch->names[i], flow__reports(&batch->survey, i), batch->survey.targets, scratch);
+                if (copies[i] != INCOMPLETE)
+                        continue;
+                TRY(flow__copies_are_readable(c->node, c->bucket, batch->names[i], c->deadline, &readable));
+                copies[i] = readable;
+        }
         TRY(count_slices(c, batch, copies));
         for (unsigned i = 0; i < batch->n && c->without == NULL; i++)
                 if (copies[i] > 0 && copies[i] < flow_replicas_wanted(c->snap, c->bucket))

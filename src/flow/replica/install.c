@@ -33,6 +33,7 @@ struct installing {
         uint64_t epoch;
         bool backup;
         bool ahead;             /* a prefetch: the source may change meanwhile */
+        bool replaces;          /* the data is here, but damaged */
         struct name_state here; /* the same kind of rows as this node has them; a missing head is all zero */
         struct name_row *rows;  /* what is to be written */
         size_t n;
@@ -67,10 +68,10 @@ static struct err *copy_bytes(const struct installing *in, struct http_reply *re
         return parcel_check_sum(row, sum);
 }
 
-/* A cache makes room by eviction, and the replacement of a damaged file needs none. */
+/* A cache makes room by eviction. */
 static struct err *admit_repair(const struct installing *in, const struct parcel *row)
 {
-        if (!in->o->data.complete || in->o->damaged.n > 0 || bck_is_remote(&in->bucket->bck))
+        if (!in->o->data.complete || bck_is_remote(&in->bucket->bck))
                 return NULL;
         return store_admit_move(in->node->store, &(struct obj_key){ row->bid, row->name }, row->meta.size);
 }
@@ -83,7 +84,7 @@ static struct err *fetch(struct installing *in, const struct parcel *row, const 
         AUTO_REPLY struct http_reply *reply = NULL;
         struct put *put;
         TRY(admit_repair(in, row));
-        TRY((str_eq(row->name, in->o->damaged) ? store_put_begin_replacement : store_put_begin)(
+        TRY((in->replaces ? store_put_begin_replacement : store_put_begin)(
                 n->store, &(struct obj_key){ row->bid, row->name }, (int64_t)row->meta.size, &put));
         store_put_under_lock(put);
         struct cksum_ctx *sum = cksum_new(row->meta.cksum_type);
@@ -119,6 +120,7 @@ struct fetching {
         struct installing *in;
         const struct parcel *row;
         struct staged **ret;
+        const struct cluster_member *verified;
 };
 
 static struct err *fetch_from(void *arg, const struct cluster_member *at, const struct parcel *there)
@@ -132,12 +134,12 @@ static struct err *fetch_from(void *arg, const struct cluster_member *at, const 
 static struct err *fetch_anywhere(struct installing *in, const struct parcel *row, struct staged **ret)
 {
         struct err *e = in->o->from != NULL ? fetch(in, row, in->o->from, row, ret) : err_static(ERR_NOT_FOUND);
-        if (e == NULL || e->code == ERR_NO_SPACE || in->o->damaged.n > 0)
+        if (e == NULL || e->code == ERR_NO_SPACE)
                 return e;
         bool changed = e->code == ERR_CONFLICT;
         err_free(e);
         TRY(check_epoch(in));
-        e = flow__try_sources(in->node, row, fetch_from, &(struct fetching){ in, row, ret });
+        e = flow__try_sources(in->node, row, fetch_from, &(struct fetching){ in, row, ret, NULL });
         if (err_code(e) != ERR_UNAVAILABLE || in->ahead)
                 return e;
         if (!flow__data_is_lost(in->node, row))
@@ -214,8 +216,8 @@ static void add_removal(struct installing *in, const struct parcel *old)
 /* `old` is this node's row under the same key, or null. */
 static struct err *add_row(struct installing *in, const struct parcel *row, const struct obj_meta *old)
 {
-        bool head = row == in->state->rows, damaged = str_eq(row->name, in->o->damaged);
-        bool equal = !head && !damaged && old != NULL && stamp_cmp(old->stamp, row->meta.stamp) == 0 && old->backup == in->backup;
+        bool head = row == in->state->rows;
+        bool equal = !head && old != NULL && stamp_cmp(old->stamp, row->meta.stamp) == 0 && old->backup == in->backup;
         if (equal && !old->deferred)
                 return NULL;
         struct name_row *out = &in->rows[in->n++];
@@ -225,7 +227,7 @@ static struct err *add_row(struct installing *in, const struct parcel *row, cons
         out->meta.unconfirmed = head && in->o->unconfirmed;
         out->meta.epoch = head ? in->o->checked : 0;
         const struct obj_meta *have = old != NULL && flow__is_same_data(old, &row->meta) ? old : previous_place(in, row);
-        TRY(add_data(in, row, damaged ? NULL : have, out));
+        TRY(add_data(in, row, have, out));
         in->n -= equal && out->meta.deferred;
         return NULL;
 }
@@ -256,7 +258,7 @@ static struct err *plan_rows(struct installing *in, struct arena *a)
         in->rows = arena_alloc(a, (state->n + here->n) * sizeof(*in->rows));
         if (in->rows == NULL)
                 return err_static(ERR_NO_MEMORY);
-        if (in->o->data.complete && in->o->damaged.n == 0)
+        if (in->o->data.complete)
                 complete_chunks(in);
         TRY(add_row(in, &state->rows[0], &here->rows[0].meta));
         for (size_t i = 1; i < state->n; i++) {
@@ -342,6 +344,26 @@ struct err *flow__replica_prefetch(struct node *n, const struct snapshot *s, con
                 e = err_static(ERR_NO_MEMORY);
         free_data(&in);
         return e;
+}
+
+/* Reading a damaged copy would start its repair, which may wait for this one. */
+static struct err *fetch_verified(void *arg, const struct cluster_member *at, const struct parcel *there)
+{
+        AUTO_ARENA struct arena a;
+        struct fetching *f = arg;
+        arena_init(&a, 4096, 0);
+        if (f->verified != at)
+                TRY(flow__check_row(f->in->node, at, there->bid, there->name, &a));
+        f->verified = at;
+        return fetch_from(f, at, there);
+}
+
+struct err *flow__replica_refetch(struct node *n, const struct snapshot *s, const struct bucket *b,
+                                  const struct parcel *row, struct staged **ret)
+{
+        const struct install_options o = { .from = NULL };
+        struct installing in = { .node = n, .bucket = b, .o = &o, .epoch = s->placement.epoch, .replaces = true };
+        return flow__try_sources(n, row, fetch_verified, &(struct fetching){ &in, row, ret, NULL });
 }
 
 /* A rebalance shows what repairs and takeovers have brought to this target. */

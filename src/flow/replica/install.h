@@ -13,7 +13,6 @@ struct install_options {
         bool merge;                        /* versions that are only here stay, if the head is the same */
         bool unconfirmed;                  /* the owner is about to send the result to the holders */
         uint64_t checked;                  /* the epoch under which the owner has checked it, or 0 */
-        struct str damaged;                /* a row whose data is read again although it is here */
         struct prefetch *prefetched;       /* data that need not be read again, or null */
 };
 /* Replaces the name here with `state`, atomically, at the gate of the snapshot's epoch. Data is
@@ -28,6 +27,10 @@ MUST_CHECK struct err *flow__replica_install(struct node *n, const struct snapsh
 MUST_CHECK struct err *flow__replica_prefetch(struct node *n, const struct snapshot *s, const struct bucket *b,
                                               const struct name_state *state, const struct cluster_member *from,
                                               struct prefetch **ret);
+/* Reads the data of this node's damaged row from a target that has verified its own, and changes no record. It requires no
+ * lock. UNAVAILABLE: no target has sent it. */
+MUST_CHECK struct err *flow__replica_refetch(struct node *n, const struct snapshot *s, const struct bucket *b,
+                                             const struct parcel *row, struct staged **ret);
 /* store_name_replace() at the gate of the snapshot's epoch. CONFLICT: the name has another revision
  * than `expect`, or another epoch has begun. */
 MUST_CHECK struct err *flow__replica_replace(struct node *n, const struct snapshot *s, uint64_t bid,

@@ -14,37 +14,49 @@
 #include "store/chunks.h"
 
 #define MEND_WAIT_NS (60 * NS_PER_SEC) /* for another thread's repair of the same row */
+#define SWAP_TRIES 64u
 
-/* Reads the row's data again from a target that has the same revision. */
+/* Gives a version the data, or with null defers it, wherever the version's row is now. CONFLICT: a write came in between. */
+static struct err *swap_data(struct node *n, const struct snapshot *s, const struct parcel *version, struct staged *data)
+{
+        AUTO_ARENA struct arena a;
+        char memory[OBJECT_KEY_MAX];
+        struct str name = object_name_of(version->name);
+        struct name_row rows[] = { { .key = name }, { .key = object_version_key(name, version->meta.born, memory) } };
+        arena_init(&a, 4096, NAME_ARENA_MAX);
+        TRY(flow__local_row(n, version->bid, name, &a, &rows[0].meta));
+        struct name_row *row = &rows[!flow__is_same_data(&rows[0].meta, &version->meta)];
+        if (row != rows)
+                TRY(flow__local_row(n, version->bid, row->key, &a, &row->meta));
+        if (!flow__is_same_data(&row->meta, &version->meta))
+                return NULL; /* it was deleted or replaced */
+        row->data = data;
+        row->meta.deferred = data == NULL;
+        return flow__replica_replace(n, s, version->bid, obj_revision(&rows[0].meta), rows, (size_t)(row - rows) + 1);
+}
+
+/* Reads the row's data again from another target. Writes of the name continue meanwhile, so only the short swap is repeated.
+ * CORRUPT: no target has intact data. */
 static struct err *refetch(struct node *n, const struct snapshot *s, const struct bucket *b, struct str key,
                            struct arena *a)
 {
-        struct str name = object_name_of(key);
-        struct survey survey;
-        struct name_state state;
-        TRY(flow__survey(n, s, b, &name, 1, NULL, false, a, &survey));
-        TRY(flow__local_rows(n, b->bid, name, !object_is_older(key), a, &state));
-        state.whole = object_is_older(key); /* for the head alone, the older versions stay as they are */
-        state.flat = false;
-        const struct obj_meta *head = &state.rows[0].meta;
-        struct install_options o = { .unconfirmed = head->unconfirmed, .checked = head->epoch, .damaged = key,
-                                     .data = { .complete = true, .may_defer = s->feature_level >= FEATURE_LEVEL_7 } };
-        struct err *e = err_new(ERR_CORRUPT, "no other target has a good copy");
-        for (unsigned i = 1; i < survey.targets && e != NULL && head->stamp.hlc != 0; i++) {
-                if (stamp_cmp(survey.reports[i].revision.stamp, head->stamp) != 0)
-                        continue;
+        struct parcel row = { .bid = b->bid, .name = key };
+        struct staged *data = NULL;
+        TRY(flow__local_row(n, b->bid, key, a, &row.meta));
+        if (!flow__row_has_data(&row.meta))
+                return NULL;
+        struct err *e = flow__replica_refetch(n, s, b, &row, &data);
+        bool defers = err_code(e) == ERR_NO_SPACE && s->feature_level >= FEATURE_LEVEL_7; /* reads then go to an intact copy */
+        if (e != NULL && !defers)
+                return flow__data_is_lost(n, &row) ? err_first(err_new(ERR_CORRUPT, "no other target has a good copy"), e) : e;
+        unsigned tries = 0;
+        do {
                 err_free(e);
-                o.from = snapshot_member(s, str_of(survey.reports[i].target));
-                /* Reading a damaged copy would start its repair, which may wait for this one. */
-                e = flow__check_row(n, o.from, b->bid, key, a);
-                if (e == NULL)
-                        e = flow__replica_install(n, s, b, &state, &o);
-                if (err_code(e) == ERR_NO_SPACE && o.data.may_defer) { /* reads now go to the intact copy */
-                        flow__repair_soon(n, s, b);
-                        err_free(e);
-                        return NULL;
-                }
-        }
+                e = swap_data(n, s, &row, data);
+        } while (err_code(e) == ERR_CONFLICT && ++tries < SWAP_TRIES);
+        store_staged_free(data);
+        if (e == NULL && defers)
+                flow__repair_soon(n, s, b);
         return e;
 }
 

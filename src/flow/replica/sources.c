@@ -5,6 +5,7 @@
 #include "store/chunks.h"
 
 #define LOOKUP_WAIT_NS (2 * NS_PER_SEC)
+#define SOURCE_TRIES 8u
 #define REPAIR_WAIT_NS (600 * NS_PER_SEC)
 
 static bool is_other_target(const struct snapshot *s, const struct cluster_member *m)
@@ -33,10 +34,20 @@ static struct err *try_source(struct node *n, const struct cluster_member *at,
                               const struct parcel *row, use_source_fn *fn, void *arg)
 {
         AUTO_ARENA struct arena a;
-        struct parcel there;
+        struct parcel there, now;
         arena_init(&a, 4096, 0);
         TRY(locate(n, at, row, &a, &there));
-        return fn(arg, at, &there);
+        for (unsigned tries = 1;; tries++, there = now) {
+                struct err *e = fn(arg, at, &there);
+                if ((err_code(e) != ERR_CONFLICT && err_code(e) != ERR_NOT_FOUND) ||
+                    tries == SOURCE_TRIES)
+                        return e;
+                AUTO_ERR struct err *gone = locate(n, at, row, &a, &now);
+                if (gone != NULL || (str_eq(now.name, there.name) &&
+                                     stamp_cmp(now.meta.stamp, there.meta.stamp) == 0))
+                        return e;
+                err_free(e); /* a write has changed the version's stamp or key, but not its data */
+        }
 }
 
 struct err *flow__try_sources(struct node *n, const struct parcel *row, use_source_fn *fn,
@@ -63,7 +74,8 @@ struct err *flow__try_sources(struct node *n, const struct parcel *row, use_sour
         return err_new(ERR_UNAVAILABLE, "no target that responds has the data of this version");
 }
 
-static struct err *verify(void *node, const struct cluster_member *at, const struct parcel *there)
+static struct err *verify(struct node *node, const struct cluster_member *at,
+                          const struct parcel *there)
 {
         AUTO_ARENA struct arena a;
         struct parcel after;
@@ -91,7 +103,10 @@ bool flow__data_is_lost(struct node *n, const struct parcel *row)
                         return false;
                 if (!is_other_target(s, m))
                         continue;
-                AUTO_ERR struct err *e = try_source(n, m, row, verify, n);
+                struct parcel there;
+                AUTO_ERR struct err *e = locate(n, m, row, &a, &there);
+                if (e == NULL)
+                        e = verify(n, m, &there);
                 if (err_code(e) != ERR_NOT_FOUND)
                         return false;
         }

@@ -28,6 +28,24 @@ static struct err *commit_list(struct mountpath *home, const struct obj_key *key
         return store__commit(home, &op);
 }
 
+/* Commits `r` in place of a record with the `old` chunks, also if only its metadata has changed since. */
+static struct err *replace_list(struct mountpath *home, const struct obj_key *key, struct str old,
+                                struct record r)
+{
+        for (unsigned round = 1;; round++) {
+                AUTO_BUF struct buf b = BUF_INIT;
+                struct record now;
+                struct err *e = commit_list(home, key, &r);
+                if (err_code(e) != ERR_PRECONDITION || round == ROUNDS_MAX)
+                        return e;
+                AUTO_ERR struct err *gone = store__record_here(home, key, &b, &now);
+                if (gone || !str_eq(now.chunks, old))
+                        return e;
+                err_free(e);
+                r.stamp = now.stamp;
+        }
+}
+
 static bool is_mirrored(struct store *s, uint64_t bid)
 {
         AUTO_SET struct mp_set *set = store__set_enter(s);
@@ -45,8 +63,9 @@ static struct err *replace_chunks(struct mountpath *home, const struct obj_key *
                 &j);
         bool used = false;
         if (!e) {
+                struct str old = r.chunks;
                 joined_name(&j, &r);
-                e = commit_list(home, key, &r);
+                e = replace_list(home, key, old, r);
                 used = !e || store__may_have_happened(e);
         }
         if (!e)
@@ -76,6 +95,18 @@ bool store_lacks_chunks(struct store *s, const struct obj_key *key)
         AUTO_ERR struct err *e = find(s, key, &b, &r, &home);
         return e ? e->code != ERR_NOT_FOUND
                  : record_is_spread(&r) && chunks_are_lacking(home, r.chunks);
+}
+
+void store_chunk_offsets(struct store *s, const struct obj_key *key, struct buf *ret)
+{
+        AUTO_BUF struct buf b = BUF_INIT;
+        AUTO_MOUNTPATH struct mountpath *home = NULL;
+        struct record r;
+        struct record_chunk c;
+        AUTO_ERR struct err *e = find(s, key, &b, &r, &home);
+        for (uint64_t at = 0; !e && record_chunk_next(&r.chunks, &c); at += c.size)
+                if (c.size > 0)
+                        buf_add_u64(ret, at);
 }
 
 struct err *store_repair_chunks(struct store *s, const struct obj_key *key, bool verify)

@@ -514,6 +514,34 @@ static void test_fsck(void **state)
         clean();
         assert_content(t.s, far.name.p, data);
 }
+
+static void rebuild_all(void)
+{
+        AUTO_BUF struct buf said = BUF_INIT;
+        struct fsck_report report;
+        char path[256];
+        store_close(t.s);
+        for (unsigned i = 0; i < DISKS; i++) {
+                snprintf(path, sizeof(path), "%s/orlop/records", t.path[i]);
+                assert_ok(file_remove_tree(AT_FDCWD, path));
+        }
+        assert_ok(store_fsck(t.paths, DISKS, FSCK_REBUILD, collect, &said, &report));
+        assert_null(strstr(buf_cstr(&said), "cannot be rebuilt"));
+        test_store_open(&t);
+}
+
+/* Chunks that are not spread are copied to the new disk, so their description must name the copies. */
+static void test_fsck_of_copied_chunks(void **state)
+{
+        (void)state;
+        const struct obj_key far = far_key();
+        policy.may_spread = false;
+        assert_ok(test_put(t.s, "o", data));
+        assert_ok(store_rename(t.s, &key, &far, false));
+        await_files(CHUNKS);
+        rebuild_all();
+        assert_content(t.s, far.name.p, data);
+}
 #endif
 
 #define CASE(name) cmocka_unit_test_setup_teardown(name, begin, end)
@@ -537,6 +565,7 @@ int main(int argc, char **argv)
                 CASE(test_delete_reaches_a_returning_disk),
                 CASE(test_kill_points),
                 CASE(test_fsck),
+                CASE(test_fsck_of_copied_chunks),
 #endif
         };
         for (size_t i = 0; i < sizeof(bytes); i++)

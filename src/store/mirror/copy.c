@@ -3,6 +3,7 @@
  *
  * Copies of one write carry its stamp: an equal stamp is an equal content. */
 #include "store/bucket_names.h"
+#include "store/describe.h"
 #include "store/disks/calls.h"
 #include "store/disks/reads.h"
 #include "store/engine.h"
@@ -98,6 +99,8 @@ struct err *mirror__copy(struct mountpath *from, struct mountpath *to, const str
         if (!e)
                 e = store__place(to, key, &r, r.where == RECORD_SMALL ? content_mem(c) : STR_NONE, how);
         content_unref(c);
+        if (!e && r.where == RECORD_CHUNKS)
+                store__refresh_description(to, key);
         return e;
 }
 
@@ -179,18 +182,23 @@ bool mirror__is_bad(const struct err *e)
         return err_code(e) == ERR_CORRUPT || err_code(e) == ERR_IO || store_is_vanished(e);
 }
 
-bool mirror__made_anew(struct store *s, const struct obj_key *key)
+enum err_code mirror__make_anew(struct store *s, const struct obj_key *key)
 {
         AUTO_BUF struct buf text = BUF_INIT;
         struct err *e = s->mend ? s->mend(s->mend_arg, key) : err_static(ERR_UNSUPPORTED);
-        bool done = !e;
+        enum err_code code = err_code(e);
         if (e && err_code(e) != ERR_UNSUPPORTED)
                 log_err(LOG_WARN, LOG_FOLDER, e, "%s is corrupt and cannot be rebuilt", store__object_text(s, key, &text));
         else
                 err_free(e);
-        if (done)
+        if (code == ERR_NONE)
                 log_info("%s was corrupt and has been repaired", store__object_text(s, key, &text));
-        return done;
+        return code;
+}
+
+bool mirror__made_anew(struct store *s, const struct obj_key *key)
+{
+        return mirror__make_anew(s, key) == ERR_NONE;
 }
 
 struct err *mirror__open_other(struct mp_set *set, struct mountpath *bad, const struct obj_key *key, struct stamp stamp, struct err *e,

@@ -7,7 +7,6 @@
  * Nothing is removed before a content that stays has been read and found whole. */
 #include "store/bucket_names.h"
 #include "store/commit/commit.h"
-#include "store/describe.h"
 #include "store/disks/room.h"
 #include "store/engine.h"
 #include "store/find.h"
@@ -197,9 +196,7 @@ static struct err *gather_chunks(struct mountpath *home, const struct obj_key *k
         if (held != RECORD || !record_is_spread(&r))
                 return NULL;
         TRY(store__space_take(home, r.size));
-        TRY(mirror__copy(home, home, key, &r, false, (struct placing){ .again = true }));
-        store__refresh_description(home, key);
-        return NULL;
+        return mirror__copy(home, home, key, &r, false, (struct placing){ .again = true });
 }
 
 struct err *mirror__arrange_locked(struct mp_set *set, const struct obj_key *key)

@@ -172,7 +172,7 @@ struct err *store__move(struct mountpath *from, struct mountpath *to, const stru
                 return e;
         }
         TRY(store__place(to, key, &r, buf_str(&small), (struct placing){ .again = false }));
-        if (spread)
+        if (r.where == RECORD_CHUNKS) /* the description lists the old files */
                 store__refresh_description(to, key);
         struct obj_cond cond = { .kind = COND_STAMP, .stamp = stamp };
         struct commit_op op = { .kind = COMMIT_FORGET, .key = *key, .cond = &cond };
@@ -226,7 +226,7 @@ static struct err *try_copy_as(struct mp_set *set, const struct obj_key *from, c
         };
         e = mirror__commit(set, target, &op, NULL, 0);
         settle(target, &r, e, op.result.noop);
-        if (!e && spread)
+        if (!e && r.where == RECORD_CHUNKS)
                 store__refresh_description(target, to);
         *ret_again = op.result.noop;
         return e;
