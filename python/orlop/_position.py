@@ -20,6 +20,7 @@ a small JSON document in an anonymous file, under a POSIX lock, which a worker t
     passes              for the latest passes with workers: where they began, and which workers have joined
     markers             the loaded position counts the folder markers in `names` as samples
     audit               how many samples the workers should have delivered (_audit.py)
+    skipped             for each worker, the bad samples and all samples of the latest pass (_skipping.py)
 
 Before the document, the file has a counter of delivered samples for each worker, which needs no lock.
 """

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 from array import array
 from collections.abc import Iterator, Sequence
 from functools import cached_property
@@ -12,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 import torch
 from torch.utils.data import default_collate
 
-from . import _collation, _core, _orders
+from . import _collation, _core, _orders, _skipping
 from ._shares import Deal, Progress, progress
 from ._source import Bad, copy_out, name_of
 from .errors import Error, _add_note
@@ -54,13 +53,21 @@ class Reading:
         if collate is default_collate:
             collate = _collation.stack if data._corpus is None else _collation.by_column
         good: list[Any] = []  # the latest decoded samples
+        tally = self._tally() if data.skip_bad else None
         for item in range(cursor.taken, items):
             size = batch if item < items - 1 else len(cursor.places(item))
             if self._tokens is not None:
                 yield _collation.stack_as_int64(list(islice(samples, size)))
                 continue
-            good = self._decode(islice(samples, size)) or good[-1:] or self._substitute()
+            good = self._decode(islice(samples, size), tally) or good[-1:] or self._substitute()
+            if tally and item == items - 1:
+                tally.finish()
             yield collate(good) if data.batch_size else good[0]
+
+    def _tally(self) -> _skipping.Tally:
+        data, cursor, share = self._data, self._cursor, self._cursor.share
+        key, samples = [cursor.epoch, cursor.done, cursor.turns.workers], (share.n - cursor.done) // share.world
+        return _skipping.Tally(data._position, key, cursor.worker, samples, data.skip_bad, data.max_bad)
 
     @cached_property
     def _order(self) -> Sequence[int]:
@@ -102,33 +109,31 @@ class Reading:
             return self._data._source.read(iter(self._order[:n]), **self._options)
         return self._from_corpus([Progress([min(n, self._cursor.share.n)], [0], 1)], 0)
 
-    def _decode(self, samples: Iterator[Any], report: bool = True) -> list[Any]:
+    def _decode(self, samples: Iterator[Any], tally: _skipping.Tally | None) -> list[Any]:
         decode, skip_bad = self._data.decode, self._data.skip_bad
         if decode is copy_out and self._data._corpus is not None:
             decode = _collation.with_tensors
         good = []
         for sample in samples:
+            if tally:
+                tally.read += 1
             if type(sample) is not Bad:
                 try:
                     good.append(decode(sample))
                     continue
-                except MemoryError:
-                    raise
                 except Exception as e:
                     sample = Bad(name_of(sample), e)
                     _add_note(e, f"while decoding the sample {sample.name!r}")
-            if not skip_bad:
+            if not skip_bad or not _skipping.is_of_the_sample(sample.error):
                 raise sample.error
-            if report and callable(skip_bad):
-                skip_bad(*sample)
-            elif report:
-                logging.getLogger("orlop").warning("skipped the sample %r: %s", *sample)
+            if tally:
+                tally.skip(sample)
         return good
 
     def _substitute(self) -> list[Any]:
         """A good sample for a worker whose first step has only bad ones."""
         for sample in self._first(_SUBSTITUTE_TRIES):
-            if good := self._decode(iter([sample]), report=False):
+            if good := self._decode(iter([sample]), None):
                 return good
         tried = min(self._cursor.share.n, _SUBSTITUTE_TRIES)
         raise Error(f"none of {tried} samples could be read and decoded; see the skipped samples")

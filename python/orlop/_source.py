@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 import mmap
+import re
 import tarfile
 import tempfile
 from array import array
@@ -12,15 +13,15 @@ from contextlib import closing, suppress
 from functools import cached_property, lru_cache
 from itertools import islice
 from typing import Any, NamedTuple
-from urllib.parse import quote, urlencode
-from xml.etree import ElementTree
 
-from . import _core, _markers, shards
-from .bucket import Bucket, Name, _raw, locate
-from .errors import Changed, Denied, Error, Invalid, NotFound
+from . import _core, _markers, _versions, shards
+from .bucket import Bucket, Name, _by_position, _raw, locate
+from .errors import Changed, Error, Invalid, NotFound
 from .frozen import BLOCK_UNITS, Frozen, is_frozen, listing
 
 _WINDOW = 16_384  # samples whose names are looked up at a time
+_LONGEST_NAME, _LONGEST_MEMBER = 1024, 4096
+_NO_NAME = re.compile(r"[\0-\x1f\x7f]|/\.\.?/|^/~/")  # within "/NAME/", as src/meta/name.c has it
 
 
 class Bad(NamedTuple):
@@ -49,6 +50,29 @@ def name_of(sample: Any) -> Any:
     return sample.name if hasattr(sample, "name") else f"{sample!r:.100}"
 
 
+def _is_name(name: Any) -> bool:
+    if isinstance(name, tuple):
+        member = name[1] if len(name) == 2 else ""
+        if member is None or not isinstance(member, (str, bytes)):
+            return member is None and _is_name(name[0])
+        member = _raw(member)
+        is_member = 0 < len(member) <= _LONGEST_MEMBER and b"\0" not in member and b".." not in member.split(b"/")
+        return is_member and _is_name(name[0])
+    if not isinstance(name, (str, bytes)):
+        return False
+    return 0 < len(raw := _raw(name)) <= _LONGEST_NAME and raw != b"/" and not _NO_NAME.search(f"/{raw.decode('latin-1')}/")
+
+
+def _impossible(names: list[Any]) -> set[int]:
+    """The places of names that no object can have. One of them would fail the request for all."""
+    with suppress(TypeError):  # Most lists pass as a whole.
+        text = "/".join(["", *names, ""])
+        is_plain = text.isprintable() and "/." not in text and "/~" not in text and "//" not in text
+        if is_plain and max(map(len, names)) <= _LONGEST_NAME // 4:
+            return set()
+    return {i for i, name in enumerate(names) if not _is_name(name)}
+
+
 class Source:
     unmarked: Sequence[int] | None = None  # if the given names have folder markers: the indexes of the others
 
@@ -57,6 +81,8 @@ class Source:
     ) -> None:
         if not isinstance(where, (str, Bucket, Frozen)):
             raise TypeError(f"expected a URI, a Bucket or a Frozen, not {where!r:.100}")
+        if isinstance(names, (set, frozenset)):
+            raise TypeError("`names` is a set, whose order differs between processes: pass sorted(names)")
         if not isinstance(where, Frozen):
             self.bucket, prefix = locate(where, options)
             if isinstance(where, str) and is_frozen(self.bucket, prefix):
@@ -67,7 +93,7 @@ class Source:
             self.bucket, names = where.bucket, where
         elif names is None:
             names = [e.name for e in listing(self.bucket, prefix)]
-        elif len(names) == 0:
+        elif len(names := _by_position(names)) == 0:
             raise NotFound(f"the data set in {self.bucket.uri} has no samples: `names` is empty")
         else:
             self._learn_endpoints()
@@ -77,6 +103,13 @@ class Source:
                     raise NotFound(f"the data set in {self.bucket.uri} has no samples: `names` has only folders")
         self.names: Sequence[Name] = names
         self.has_blocks = isinstance(names, Frozen) and names.unit in BLOCK_UNITS
+
+    @classmethod
+    def of(cls, bucket: Bucket, names: list[Name]) -> Source:
+        """Without the requests that check a program's list."""
+        source = cls.__new__(cls)
+        source.bucket, source.names, source.has_blocks = bucket, names, False
+        return source
 
     def _learn_endpoints(self) -> None:
         """Workers come and go. Only what this process knows of the cluster reaches those of later epochs."""
@@ -145,6 +178,12 @@ class Source:
         core = self.bucket._core
         while window := list(islice(indexes, _WINDOW)):
             files, positions = self._files(window)
+            if skip_bad and not isinstance(self.names, Frozen) and (impossible := _impossible(files)):
+                others = (i for at, i in enumerate(window) if at not in impossible)
+                samples = self.read(others, verify=verify, skip_bad=True, **how)
+                for at, name in enumerate(files):
+                    yield Bad(name, Invalid(f"{name!r:.100} is not a valid object name")) if at in impossible else next(samples)
+                continue
             epoch = core.epoch(
                 files,
                 shuffle=False,
@@ -176,12 +215,13 @@ class Source:
                 return next(one)
 
         names = self.names
+        frozen = names if isinstance(names, Frozen) else None
         for i in indexes:
-            contents = list(zip(names.files(i) if isinstance(names, Frozen) else [i], got))
+            sample = next(got) if frozen is None else list(zip(frozen.files(i), got))
             try:
-                if isinstance(names, Frozen):
-                    sample = self._as_frozen(names, i, contents, again, verify)
-                elif (sample := contents[0][1]) is None:
+                if frozen is not None:
+                    sample = self._as_frozen(frozen, i, sample, again, verify)
+                elif sample is None:
                     sample = again(names[i], i)
             except (Changed, Invalid, NotFound) as e:
                 sample = Bad(names[i], e)
@@ -216,18 +256,9 @@ class Source:
         """Looks for the frozen checksum among the object's versions, which only the S3 API serves."""
         name = frozen.file(i, number)
         key, member = name if isinstance(name, tuple) else (name, None)
-        path = "/s3/" + self.bucket.uri.partition("://")[2]
         uri = "/".join(filter(None, (self.bucket.uri, key, member)))
-        try:
-            versions = list(self._versions(path, key)) if self.bucket.uri.startswith("ais:") else []
-        except Denied as e:
-            raise Changed(
-                f"{uri} was changed or deleted after {frozen.uri} was frozen; reading its frozen version "
-                f"requires the permissions s3:ListBucketVersions and s3:GetObjectVersion ({e})"
-            ) from e
-        for version in versions:
-            request = self.bucket, f"{path}/{quote(_raw(key))}", urlencode({"versionId": version})
-            data = _old_members(*request).get(member) if member else _fetch(*request)
+        for version in _versions.of(self.bucket, key, f"{uri} was changed or deleted after {frozen.uri} was frozen"):
+            data = _old_members(version).get(member) if member else version.fetch()
             if data is not None and _core.xxh64(data) == frozen.checksums[number]:
                 old = _OldVersion(data)
                 old.name, old.position = name, i
@@ -237,33 +268,12 @@ class Source:
             "and the bucket has no readable version with the frozen checksum"
         )
 
-    def _versions(self, path: str, key: str) -> Iterator[str]:
-        query: dict[str, Any] = {"versions": "", "prefix": _raw(key), "max-keys": 100}
-        while True:
-            page = ElementTree.fromstring(
-                bytes(self.bucket._core.fetch(path, urlencode(query, quote_via=quote)))
-            )
-            for version in page.iterfind("{*}Version"):
-                if version.findtext("{*}Key") == key:
-                    yield version.findtext("{*}VersionId", "null")
-            if (
-                page.findtext("{*}IsTruncated") != "true"
-                or page.findtext("{*}NextKeyMarker") != key
-            ):
-                return
-            query["key-marker"] = _raw(key)
-            query["version-id-marker"] = page.findtext("{*}NextVersionIdMarker")
-
-
-def _fetch(bucket: Bucket, path: str, query: str) -> bytearray:
-    return bucket._core.fetch(path, query)
-
 
 @lru_cache(maxsize=32)
-def _old_members(bucket: Bucket, path: str, query: str) -> dict[str, Any]:
+def _old_members(version: _versions.Stored) -> dict[str, Any]:
     """Nodes serve members only of a shard's current version, so an older one is kept in a temporary file."""
     with tempfile.TemporaryFile() as file:
-        if file.write(_fetch(bucket, path, query)) == 0:
+        if file.write(version.fetch()) == 0:
             return {}
         file.flush()
         try:
@@ -273,6 +283,8 @@ def _old_members(bucket: Bucket, path: str, query: str) -> dict[str, Any]:
 
 
 def _encode(name: Name) -> bytes:
+    if not isinstance(name, (str, bytes, tuple)):
+        raise Invalid(f"`names` has {name!r:.80}, which is neither an object's name nor a tuple of a shard and a member")
     if isinstance(name, tuple):
         return b"\1".join(_raw(part) for part in name if part is not None)
     return _raw(name)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from multiprocessing.context import get_spawning_popen
 from typing import TYPE_CHECKING, Any, BinaryIO, NamedTuple
@@ -43,6 +44,18 @@ def _refuse_frozen(names: object, call: str) -> None:
             f"{call}() cannot compare samples with a frozen data set's checksums: "
             "use Frozen.read() or orlop.torch.Samples, or pass list(frozen) to read the objects as they are now"
         )
+
+
+def _by_position(names: Any) -> Sequence[Name]:
+    """Names in which names[i] is the i-th. A pandas column looks up labels instead, and an Arrow array has its own scalars."""
+    if isinstance(names, (str, bytes)) or hasattr(names, "columns"):
+        raise TypeError(f"names must be a sequence, such as a list or one column of a table, not a {type(names).__name__}")
+    if isinstance(names, Sequence):
+        return names
+    if (numpy := sys.modules.get("numpy")) and isinstance(names, numpy.ndarray) and names.ndim == 1:
+        return names  # type: ignore[no-any-return]  # Forked workers share a NumPy array, but each would copy a list.
+    convert = getattr(names, "to_pylist", None) or getattr(names, "tolist", None)
+    return [tuple(name) if isinstance(name, list) else name for name in (convert() if convert else names)]
 
 
 class Entry(NamedTuple):
@@ -239,7 +252,7 @@ class Bucket:
         A missing object raises NotFound, or is returned as None with `missing_ok`. `etl` names an ETL that the nodes
         apply, or several separated by commas. `etl_args` is passed to the first."""
         _refuse_frozen(names, "get_many")
-        return self._core.get_many(names, missing_ok, etl, etl_args)
+        return self._core.get_many(_by_position(names), missing_ok, etl, etl_args)
 
     def epoch(
         self,
@@ -274,7 +287,7 @@ class Bucket:
 
         `etl` and `etl_args` are those of get_many()."""
         _refuse_frozen(names, "epoch")
-        names = names if isinstance(names, Sequence) else list(names)
+        names = _by_position(names)
         samples: Any = self._core.epoch(
             names,
             seed=seed,

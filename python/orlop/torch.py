@@ -22,7 +22,7 @@ from torch.utils.data import (
     default_collate,
 )
 
-from . import _accelerate, _audit, _dcp, _frameworks, _lightning, _passes, _streams
+from . import _accelerate, _audit, _dcp, _frameworks, _lightning, _passes, _skipping, _streams
 from ._cursors import position_of
 from ._orders import LANES, Order
 from ._position import Position
@@ -95,7 +95,8 @@ class Samples(_Data, IterableDataset[Any]):
 
     `skip_bad` is True to log, or a function of name and exception to report, samples that are missing or cannot be
     decoded, instead of raising. Such a sample is left out of its batch; where that would leave a step empty, a good sample
-    is repeated.
+    is repeated. An outage or refused credentials are raised, also from `decode`. `max_bad`, such as 0.2, stops the job when
+    more than that share of a rank's samples in this pass were bad; fewer than 1,000 samples count as 1,000 if the pass has as many.
 
     To resume, use torchdata's StatefulDataLoader, or call `advance()` after each step and save `state_dict()`. Both go on
     with exactly the next sample, also with another number of ranks. Lightning's checkpoints include the position.
@@ -106,7 +107,7 @@ class Samples(_Data, IterableDataset[Any]):
     # Data sets that were pickled by earlier releases lack these attributes.
     _corpus: Order | None = None
     _peers: Peers | None = None
-    _has_seed, split_workers = True, None
+    _has_seed, split_workers, max_bad = True, None, None
 
     def __init__(
         self,
@@ -127,6 +128,7 @@ class Samples(_Data, IterableDataset[Any]):
         rank: int | None = None,
         world: int | None = None,
         skip_bad: bool | Callable[[Name, Exception], object] = False,
+        max_bad: float | None = None,
         ahead_bytes: int = AHEAD_BYTES,
         verify: bool = True,
         columns: Sequence[str] | None = None,
@@ -142,6 +144,8 @@ class Samples(_Data, IterableDataset[Any]):
             rank is None or world is None or not 0 <= rank < world
         ):
             raise ValueError(f"rank={rank}, world={world}: give both, with 0 <= rank < world")
+        if max_bad is not None and not (skip_bad and 0 <= max_bad <= 1):
+            raise ValueError(f"max_bad={max_bad} requires skip_bad, and must be a share between 0 and 1, such as 0.2")
         if shuffle_blocks < 1:
             raise ValueError(f"shuffle_blocks must be at least 1, not {shuffle_blocks}")
         self._open(where, names, {"columns": columns, "window": window, "shuffle_bytes": shuffle_bytes}, options)
@@ -158,7 +162,7 @@ class Samples(_Data, IterableDataset[Any]):
         self.request, self.ahead, self.ahead_bytes = request, ahead, ahead_bytes
         self.etl, self.etl_args, self.verify = etl, etl_args, verify
         self.shuffle, self.drop_last, self.pad = shuffle, drop_last, pad
-        self.skip_bad = skip_bad
+        self.skip_bad, self.max_bad = skip_bad, max_bad
         self._ranks = None if rank is None or world is None else (rank, world)
         self._position, self._has_seed = Position(seed or 0), seed is not None
         self._parent = _frameworks.Parent()
@@ -217,6 +221,11 @@ class Samples(_Data, IterableDataset[Any]):
         """This rank's batches in a whole epoch, or its samples without a `batch_size`."""
         _lightning.follow(self)
         return self._share(_frameworks.calling_loader()).steps(0)
+
+    @property
+    def skipped(self) -> int:
+        """The bad samples that this rank's workers have skipped in the current or latest pass."""
+        return _skipping.totals(self._position.read())[0]
 
     def steps_left(self) -> int:
         """Like len(), for the part of this epoch that `advance()` has not counted yet."""

@@ -1,10 +1,14 @@
 """How Samples divides an epoch, when it begins the next one, and what it does with bad samples."""
 
 import copy
+import errno
 import itertools
 import pickle
 import random
 
+import numpy
+import pandas
+import pyarrow
 import pytest
 from torch.utils.data import DataLoader, IterableDataset
 from torchdata.stateful_dataloader import StatefulDataLoader
@@ -12,6 +16,7 @@ from training import number
 
 import orlop
 from orlop._shares import Share
+from orlop.corpus import load
 from orlop.torch import Objects, Samples
 
 
@@ -199,7 +204,50 @@ def test_bad_samples(bucket, caplog):
         list(Samples(bucket, skip_bad=True, **{**options, "names": ["0", "1"]}))
 
 
-@pytest.mark.parametrize("options", [{"rank": 1}, {"rank": 2, "world": 2}, {"batch_size": 0}])
+@pytest.mark.parametrize("workers", [0, 2])
+def test_any_number_of_missing_samples_is_counted(filled, workers, caplog):
+    names = [*filled.names(), *(f"gone{i}" for i in range(296)), "../a", "", "a\n", ("a", "..")]
+    options = {"names": names, "batch_size": 50, "decode": number, "skip_bad": lambda *_: None}
+    data = Samples(filled, max_bad=0.4, **options)
+    for _ in range(2):
+        assert sorted(flat(DataLoader(data, batch_size=None, num_workers=workers))) == list(range(500))
+        assert data.skipped == 300
+    assert workers or "skipped 300 of 800 samples" in caplog.text
+    with pytest.raises(orlop.Error, match="exceeds max_bad=0.3"):
+        list(DataLoader(Samples(filled, max_bad=0.3, **options), batch_size=None, num_workers=workers))
+    assert [sample is None for sample in filled.get_many(names[:-4], missing_ok=True)] == [False] * 500 + [True] * 296
+
+
+@pytest.mark.parametrize("error", [orlop.Unreachable(), orlop.Denied(), orlop.Busy(), TimeoutError(), OSError(errno.EIO, "")])
+def test_an_outage_is_no_bad_sample(filled, error):
+    def fail(sample):
+        raise error
+
+    def wrap(sample):
+        try:
+            fail(sample)
+        except OSError:
+            raise KeyError("no label") from None
+
+    for where, options in (filled, {"decode": fail}), (filled, {"decode": wrap}), (load(filled).map(fail), {}):
+        data = Samples(where, skip_bad=True, **options)
+        with pytest.raises((type(error), KeyError)):
+            next(iter(data))
+        assert data.skipped == 0
+
+
+def test_names_may_be_any_sequence(filled):
+    table = pandas.DataFrame({"name": filled.names(), "n": range(500)}).sample(50, random_state=1)
+    for names in table.name, numpy.array(list(table.name)), pyarrow.chunked_array([list(table.name)]), dict.fromkeys(table.name):
+        assert [Objects(filled, names, decode=number)[i] for i in (0, 49)] == list(table.n.iloc[[0, 49]])
+        assert list(Samples(filled, names, decode=number, shuffle=False)) == list(table.n)
+        assert list(map(number, filled.get_many(names))) == list(map(number, filled.epoch(names, shuffle=False)))
+    for names in table, set(table.name), "s0001", table.name.shift():
+        with pytest.raises((TypeError, orlop.Invalid), match="names"):
+            Samples(filled, names)
+
+
+@pytest.mark.parametrize("options", [{"rank": 1}, {"rank": 2, "world": 2}, {"batch_size": 0}, {"max_bad": 0.1}])
 def test_bad_options(filled, options):
     with pytest.raises(ValueError):
         Samples(filled, **options)

@@ -12,6 +12,7 @@
 #define BATCH_MAX ((size_t)1 << 30)
 #define PART_MIN 4u /* items of a part, on average, from which on it is worth a request of its own */
 #define AT_ONCE 16u
+#define PIECES 8u /* of a batch that lacks too much: 256 items, of which a tenth is missing, then need one more round */
 #define LOOK_NS (100 * NS_PER_MS) /* for an interruption */
 
 struct orlop_batch {
@@ -255,6 +256,41 @@ enum orlop_code orlop_batch_get_through(struct orlop *h, const struct orlop_buck
         }
 }
 
+/* Moves the archives of `piece` into x, and its items to the places from `at` on. */
+static bool adopt(struct orlop_batch *x, size_t at, struct orlop_batch *piece)
+{
+        struct buf *all = realloc(x->archives, ((size_t)x->narchives + piece->narchives) * sizeof(*all));
+        if (!all)
+                return false;
+        memcpy(all + x->narchives, piece->archives, piece->narchives * sizeof(*all));
+        memcpy(x->items + at, piece->items, piece->n * sizeof(x->items[0]));
+        x->archives = all;
+        x->narchives += piece->narchives;
+        piece->narchives = 0;
+        return true;
+}
+
+/* A node refuses a request with more than get_batch.max_soft_errs missing items. That setting is at least 1, so
+ * smaller requests succeed in the end. */
+static enum orlop_code get_in_pieces(const struct work *w, struct orlop_batch *x, const struct orlop_item *items,
+                                     struct orlop_error *ret_error)
+{
+        size_t step = (x->n + PIECES - 1) / PIECES;
+        while (x->narchives > 0)
+                client__memory_give(&x->archives[--x->narchives]);
+        for (size_t at = 0; at < x->n; at += step) {
+                struct orlop_batch *piece = NULL;
+                enum orlop_code code =
+                        client__batch_get(w->h, w->b, items + at, MIN(step, x->n - at), &w->o, &piece, ret_error);
+                if (!code && !adopt(x, at, piece))
+                        code = client__error(ret_error, ORLOP_NO_MEMORY, "out of memory");
+                orlop_batch_free(piece);
+                if (code)
+                        return code;
+        }
+        return ORLOP_OK;
+}
+
 enum orlop_code client__batch_get(struct orlop *h, const struct orlop_bucket *b,
                                   const struct orlop_item *items, size_t n,
                                   const struct client_batch_options *o, struct orlop_batch **ret,
@@ -266,6 +302,8 @@ enum orlop_code client__batch_get(struct orlop *h, const struct orlop_bucket *b,
                 return client__error(ret_error, ORLOP_NO_MEMORY, "out of memory");
         x->n = n;
         enum orlop_code code = get(&w, x, items, ret_error);
+        if (code == ORLOP_NOT_FOUND && o->missing_ok && n > 1 && strstr(w.error.message, "max_soft_errs"))
+                code = get_in_pieces(&w, x, items, ret_error);
         if (code)
                 orlop_batch_free(x);
         else

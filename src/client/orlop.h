@@ -328,7 +328,8 @@ enum orlop_code orlop_batch_archive(struct orlop *h, const struct orlop_bucket *
                                     bool missing_ok, bool (*write)(void *arg, const void *p, size_t n), void *arg, struct orlop_error *ret_error);
 struct orlop_batch;
 /* Like orlop_batch_archive(), but unpacks the result in memory (at most 1 GiB). Each target gets a request for its own objects,
- * in parallel. Whole objects are verified if the server sends their checksums (CHECKSUM). Free *ret with orlop_batch_free. */
+ * in parallel. Whole objects are verified if the server sends their checksums (CHECKSUM). With missing_ok, any number of
+ * items may be missing. Free *ret with orlop_batch_free. */
 enum orlop_code orlop_batch_get(struct orlop *h, const struct orlop_bucket *b, const struct orlop_item *items, size_t n, bool missing_ok,
                                 struct orlop_batch **ret, struct orlop_error *ret_error);
 /* Like orlop_batch_get(), with each object transformed by the nodes (docs/train/etl.md). `etl` names an ETL, or several separated by
