@@ -7,6 +7,7 @@ import json
 import sys
 import time
 
+from ._csv import QUOTINGS, TYPES
 from .errors import Invalid, NotFound, TimedOut, Unreachable
 from .frozen import UNITS, freeze
 
@@ -39,6 +40,21 @@ def _parser() -> argparse.ArgumentParser:
         metavar="yes|no|NAME,...",
         help="whether the first row of CSV has the column names, or the names for files without such a row",
     )
+    add(
+        "--delimiter",
+        type=lambda text: "\t" if text in ("tab", "\\t") else text,
+        metavar="CHARACTER",
+        help="what separates the values of CSV, such as '|' or tab; the files may then have any name",
+    )
+    add("--quoting", choices=QUOTINGS, help="how CSV escapes a quote within quotes; with none, quotes are text")
+    add(
+        "--type",
+        action="append",
+        type=lambda text: text.rpartition("=")[::2],
+        metavar="COLUMN=TYPE",
+        help=f"the type of a column of CSV: {', '.join(TYPES)}; may be repeated",
+    )
+    add("--previous", metavar="URI", help="an earlier data set, whose unchanged files are not read again (default: the replaced one)")
     add("--workers", type=int, metavar="N", help="number of processes that read files (default: all cores)")
     add("--replace", action="store_true", help="overwrite the destination if it exists")
     add("--endpoint", metavar="URL", help="address of the cluster (default: ORLOP_ENDPOINT)")
@@ -48,8 +64,8 @@ def _parser() -> argparse.ArgumentParser:
     return parser
 
 
-def main() -> int:
-    args = _parser().parse_args()
+def main(words: list[str] | None = None) -> int:
+    args = _parser().parse_args(words)
     if args.workers is not None and args.workers < 1:
         _parser().error("--workers must be at least 1")
     shown, noun = time.monotonic(), "tokens" if args.unit == "tokens" else "samples"
@@ -67,6 +83,10 @@ def main() -> int:
             unit=args.unit,
             dtype=args.dtype,
             header=args.header,
+            delimiter=args.delimiter,
+            quoting=args.quoting,
+            types=args.type and dict(args.type),
+            previous=args.previous,
             engine=args.workers,
             replace=args.replace,
             progress=progress,

@@ -9,19 +9,21 @@ from __future__ import annotations
 import copy
 import logging
 from abc import abstractmethod
-from collections.abc import Iterable, Iterator, Sequence
-from functools import lru_cache
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import cached_property, lru_cache
 from itertools import accumulate, chain, groupby, islice, repeat, starmap
 from typing import Any, NamedTuple
 
 import numpy
 
-from . import _core, _csv, _folders, _formats
+from . import _core, _csv, _folders, _formats, _keys, _splitting, _versions
+from ._access import Access
 from ._formats import Block
 from ._layouts import GOOD_BLOCKS, Groups, Layout, budget_for, count_groups, permutation
 from ._orders import Reader, Sequential, digest_of
 from ._shares import in_proportion
 from ._source import Source
+from ._splitting import Side
 from .errors import Invalid
 from .frozen import Frozen
 
@@ -32,6 +34,7 @@ _OPEN_FILE_BYTES = 1024
 _OBJECTS_PER_BLOCK = 64
 _ROW_OVERHEAD = 48  # of the arrays that shuffle a group
 _BLOCKS_PER_LOAD = 4
+_UNREAD_SHARE = 0.001
 _STRATA = range(64, 1025)
 _STRATA_BYTES = 4 << 30  # reading a small part of a split decodes about one block of each stratum
 
@@ -47,6 +50,8 @@ class Drawn(NamedTuple):
 
 
 def _rows_of(chosen: Any, block: int) -> Any:
+    if isinstance(chosen, Side):
+        return chosen.rows(block)
     if not isinstance(chosen, Drawn):
         return chosen
     indexes = numpy.sort(permutation(chosen.size, chosen.seed, -1, block, chosen.size)[chosen.start : chosen.stop])
@@ -76,7 +81,7 @@ class Selection(Sequential):
     """Samples in blocks. A subset or a split has only some blocks, or some rows of a block."""
 
     options: dict[str, Any]  # of the connection
-    method = 1  # of the frozen data set
+    splits = 0  # that have led to these samples; each draws independently
 
     def __init__(self, table: Any, digest: int) -> None:
         self._table = table  # a row for each Block
@@ -94,15 +99,31 @@ class Selection(Sequential):
         vars(self).update({"identity": state["digest"], **state})  # Earlier releases pickled no identity.
 
     @abstractmethod
+    def keys(self, by: Any) -> Any:
+        """For each sample, a hash of what split() has as `by`."""
+
+    @abstractmethod
+    def signatures(self) -> Any:
+        """For each block or object that is selected, a number that changes with its samples; 0 if that is unknown."""
+
+    @abstractmethod
+    def units(self) -> Any:
+        """For each of those signatures, the number of samples."""
+
+    @abstractmethod
+    def of_units(self, numbers: Any) -> Selection:
+        """The samples of the signatures with these ascending numbers."""
+
+    @abstractmethod
     def _decoded_bytes(self) -> Any:
         """For each whole block."""
 
-    def memory(self) -> Any:
+    def memory(self, least: int | None = None) -> Any:
         """The bytes that each block takes in a group. The lower limit bounds the requests before the first batch."""
         memory = self._decoded_bytes() + _ROW_OVERHEAD * self._table[:, 3]
         for block in self._rows:
             memory[block] = int(memory[block]) * int(self.sizes[block]) // int(self._table[block, 3])
-        numpy.maximum(memory, _formats.BLOCK_BYTES, out=memory)
+        numpy.maximum(memory, _formats.BLOCK_BYTES if least is None else least, out=memory)
         memory[self.sizes == 0] = 0
         return memory
 
@@ -124,8 +145,12 @@ class Selection(Sequential):
     def _block(self, number: int) -> Block:
         return Block(*self._table[number].tolist())
 
+    def rows_of(self, number: int) -> Any:
+        """The selected rows of a block that has some, or None for all of them."""
+        return _rows_of(self._rows.get(number), number)
+
     def chunks(self, number: int, seed: int | None, epoch: int) -> Iterator[Chunk]:
-        block, chosen = self._block(number), _rows_of(self._rows.get(number), number)
+        block, chosen = self._block(number), self.rows_of(number)
         for i, first in enumerate(range(0, block.rows if self.sizes[number] else 0, block.chunk_rows)):
             stop = min(first + block.chunk_rows, block.rows)
             if chosen is None:
@@ -165,9 +190,30 @@ class Selection(Sequential):
                 chosen, sizes[block] = indexes if chosen is None else _rows_of(chosen, block)[indexes], len(indexes)
             if chosen is not None:
                 rows[block] = chosen
+        return self._with(sizes, rows, *key)
+
+    def _with(self, sizes: Any, rows: dict[int, Any], *key: Any) -> Selection:
         narrowed = copy.copy(self)
         narrowed._select(sizes, rows, digest_of(self.identity, *key))
         return narrowed
+
+    def split_by(self, by: Any, weights: Sequence[float], seed: int) -> list[Selection]:
+        sides = _splitting.sides_of(self.keys(by), weights, digest_of(seed, self.splits))
+        parts = [numpy.flatnonzero(sides == side) for side in range(len(weights))]
+        self._require_samples(list(map(len, parts)), weights)
+        return self._counted(map(self.only, parts))
+
+    def _require_samples(self, sizes: list[int], weights: Sequence[float]) -> None:
+        if min(sizes) == 0:
+            raise Invalid(
+                f"splitting {self.size} samples by the weights {weights} leaves a part empty, because the samples or the "
+                "values of `by` are too few: choose other weights or another seed"
+            )
+
+    def _counted(self, parts: Iterable[Selection]) -> list[Selection]:
+        for part in (parts := list(parts)):
+            part.splits = self.splits + 1
+        return parts
 
     def split(self, sizes: list[int], seed: int) -> list[Selection]:
         return [self.between(seed, range(end - n, end)) for n, end in zip(sizes, accumulate(sizes))]
@@ -198,6 +244,7 @@ class Blocks(Selection):
     _nulls: dict[str, None] = {}  # the columns that a file or line may lack
     _partitions: Sequence[dict[str, Any]] = ()  # for each file
     _open_files = _OPEN_FILES
+    _arrays: Any = None  # the table of the arrays, if windows span them
 
     def __init__(
         self,
@@ -221,17 +268,26 @@ class Blocks(Selection):
             if window is None or stride is None or min(window, stride) < 1:
                 raise Invalid(f"{frozen.uri} has tokens: give a positive `window` (and `stride`), such as 2048")
             self._format = _formats.Windows(window, stride)
+            if frozen._tokenizer is not None:
+                self._arrays, table = table, numpy.array([[0, 0, (table[:, 2] - table[:, 1]).sum(), len(frozen), 1]])
+            tails = self._format.tails(table)
             if len(table := self._format.divide(table)) == 0:
                 raise Invalid(f"no file of {frozen.uri} has the {window} tokens of one window")
+            if tails >= max(window, len(frozen) * _UNREAD_SHARE):
+                logging.getLogger("orlop").warning(
+                    "%s: %.1f %% of the tokens are never read, because a window of %d does not span these files: store "
+                    "larger files, or write them again with tokenize()", frozen.uri, 100 * tails / len(frozen), window
+                )
         else:
             self._choose_columns(columns, partitions)
-            if frozen.unit != "rows":
-                self._format = (_formats.Text if frozen.unit == "text" else _formats.Lines)(self._columns)
-            elif "delimiter" in frozen._files[0]:
-                self._format = _csv.Records(self._columns, frozen._files)
-            else:
-                self._format = _formats.Rows(self._columns)
         super().__init__(table, digest_of(frozen.digest, window, stride))
+
+    def _select(self, sizes: Any, rows: dict[int, Any], digest: int) -> None:
+        vars(self).pop("_access", None)
+        super()._select(sizes, rows, digest)
+
+    def __getstate__(self) -> dict[str, Any]:
+        return {key: value for key, value in vars(self).items() if key != "_access"}
 
     def stored_tokens(self) -> Blocks | None:
         if not isinstance(self._format, _formats.Windows):
@@ -260,6 +316,21 @@ class Blocks(Selection):
             self._nulls = stored
         if keys := [key for key in folders[0] if partitions or key in (columns or ())]:
             self._partitions = [{key: folder[key] for key in keys} for folder in folders]
+        if frozen.unit != "rows":
+            self._format = (_formats.Text if frozen.unit == "text" else _formats.Lines)(self._columns)
+        elif "delimiter" in files[0]:
+            self._format = _csv.Records(self._columns, files)
+        else:
+            self._format = _formats.Rows(self._columns)
+
+    def with_columns(self, columns: Sequence[str]) -> Blocks:
+        """The same rows, for reading them in their stored order."""
+        if isinstance(self._format, _formats.Windows):
+            raise Invalid(f"{self._frozen.uri} has tokens, which have no columns")
+        other = copy.copy(self)
+        other._partitions = ()
+        other._choose_columns(columns, False)
+        return other
 
     def _stored_bytes(self) -> Any:
         """The decoded size of each block with all columns."""
@@ -324,25 +395,116 @@ class Blocks(Selection):
             for i, n in enumerate(sizes)
         ]
 
+    def split_by_place(self, weights: Sequence[float], seed: int, run: int | None) -> list[Selection]:
+        """The side of a sample follows from the name of its file and its number in that file."""
+        run = run or (self._format.run if isinstance(self._format, _formats.Windows) else 1)
+        names = [file["name"] for file in self._frozen._files]
+        if self._arrays is not None:
+            names = [""]
+            logging.getLogger("orlop").warning(
+                "the windows of %s keep their sides only while tokenize() appends to it, and a document can lie on both "
+                "sides: for a corpus that changes, split the documents and tokenize each part", self._frozen.uri
+            )
+        parts = []
+        for side in _splitting.sides_by_place(names, self._table, weights, digest_of(seed, self.splits), run):
+            sizes = numpy.where(self.sizes > 0, side.counts(), 0)
+            rows = dict.fromkeys(numpy.flatnonzero((sizes > 0) & (sizes < self.sizes)).tolist(), side)
+            for block in self._rows:
+                rows[block] = side.rows(block, self.rows_of(block))
+                sizes[block] = len(rows[block])
+            rows = {block: chosen for block, chosen in rows.items() if sizes[block]}
+            self._require_samples([int(sizes.sum())], weights)
+            parts.append(self._with(sizes, rows, side.salt, side.points.start, side.points.stop, run))
+            stored = self._stored_bytes()
+            if (read := int(stored[sizes > 0].sum())) > max(_STRATA_BYTES, 10 * (stored / self._table[:, 3] * sizes).sum()):
+                logging.getLogger("orlop").warning(
+                    "a part of %s has %d samples in blocks of %d GiB, which each pass reads: for a new model, pass "
+                    "run=%d to split()", self._frozen.uri, sizes.sum(), read >> 30, self._table[:, 3].mean()
+                )
+        return self._counted(parts)
+
+    def keys(self, by: Any) -> Any:
+        if isinstance(self._format, _formats.Windows):
+            raise Invalid(f"{self._frozen.uri} has tokens, so it cannot be split with `by`: split the documents before tokenize()")
+        return _keys.of_rows(self, by)
+
+    def whole(self, blocks: range) -> Iterator[Iterable[Any]]:
+        """The samples of each chunk of these blocks, selected or not."""
+        opened = self.opener()
+        for block in map(self._block, blocks):
+            counts = (min(block.chunk_rows, block.rows - first) for first in range(0, block.rows, block.chunk_rows))
+            for stored in self.stored(block, enumerate(map(numpy.arange, counts)), opened):
+                yield self.decoded(block.file, stored, None)
+
+    def file_signature(self, number: int) -> int:
+        """It covers the file's data and how that is read. It is 0 if the bucket does not identify the data."""
+        file = self._frozen._files[number]
+        dialect = [file.get(key) for key in ("columns", "delimiter", "quotes", "escapes", "skip")]
+        signature = _formats.signature(self._frozen.bucket, file)
+        return signature and digest_of(signature, self._frozen.unit, dialect, getattr(self._format, "_types", None))
+
+    def signatures(self) -> Any:
+        if isinstance(self._format, _formats.Windows):
+            return numpy.zeros(numpy.count_nonzero(self.sizes), "uint64")
+        of_file, found = lru_cache(1)(self.file_signature), []
+        for number in numpy.flatnonzero(self.sizes).tolist():
+            block, rows = self._block(number), self.rows_of(number)
+            chosen = None if self.sizes[number] == block.rows else _core.xxh64(rows.astype("int64").tobytes())
+            file = of_file(block.file)
+            found.append(file and digest_of(file, block[1:], chosen, self._columns, self._blank(block.file)))
+        return numpy.array(found, "uint64")
+
+    def units(self) -> Any:
+        return self.sizes[self.sizes > 0]
+
+    def of_units(self, numbers: Any) -> Selection:
+        blocks = numpy.flatnonzero(self.sizes)[numbers].tolist()
+        return self._narrowed(zip(blocks, repeat(None)), _core.xxh64(numbers.tobytes()))
+
+    def _blank(self, file: int) -> dict[str, Any]:
+        return {**self._nulls, **self._partitions[file]} if self._partitions else self._nulls
+
+    def opener(self) -> Callable[[int], Any]:
+        bucket, files, arrays = self._frozen.bucket, self._frozen._files, self._arrays
+        opened = lru_cache(self._open_files)(lambda file: _versions.FrozenFile(bucket, files[file]))
+        if arrays is None:
+            return opened
+        whole = _formats.Concatenated(arrays, opened)
+        return lambda file: whole
+
+    def stored(self, block: Block, wanted: _formats.Wanted, opened: Callable[[int], Any]) -> Iterator[Any]:
+        """Each chunk before its samples become Python objects: lines, an Arrow table, windows, or a range without columns."""
+        version, file = opened(block.file), self._frozen._files[block.file]
+        if self._frozen.unit == "rows" and _formats.present(self._columns, file) == []:
+            return (range(len(rows)) for _, rows in wanted)
+        return self._format.read(version, file, block, wanted)
+
+    def decoded(self, file: int, stored: Any, tensor: Callable[[Any], Any] | None) -> Iterable[Any]:
+        if isinstance(self._format, _formats.Windows):
+            return stored  # type: ignore[no-any-return]
+        uri, blank = f"{self._frozen.bucket.uri}/{self._frozen._files[file]['name']}", self._blank(file)
+        if isinstance(self._format, _formats.Lines):
+            return self._format.parse(uri, stored, blank)
+        if isinstance(stored, range):
+            return map(dict, repeat(blank, len(stored)))
+        from . import _columns  # which requires pyarrow
+
+        return _columns.rows(uri, stored, blank, tensor)
+
     def _load(self, chunks: Iterable[Chunk], reader: Reader) -> Iterator[Iterable[Any]]:
-        bucket, files, kind = self._frozen.bucket, self._frozen._files, self._format
-        opened = lru_cache(self._open_files)(lambda file: _formats.open_frozen(bucket, files[file]))
-        opened = reader.cache.setdefault(id(files), opened)
+        if (opened := reader.cache.get(id(self._frozen._files))) is None:
+            opened = reader.cache.setdefault(id(self._frozen._files), self.opener())
         for number, group in groupby(chunks, lambda chunk: chunk.block):
             block, wanted = self._block(number), ((chunk.number, chunk.rows) for chunk in group)
-            version, file = opened(block.file), files[block.file]
-            blank = {**self._nulls, **self._partitions[block.file]} if self._partitions else self._nulls
-            if isinstance(kind, _formats.Windows):
-                yield from kind.read(version, file, block, wanted)
-            elif isinstance(kind, _formats.Lines):
-                yield from (kind.parse(version.uri, lines, blank) for lines in kind.read(version, file, block, wanted))
-            elif _formats.present(self._columns, file) == []:
-                yield from (map(dict, repeat(blank, len(rows))) for _, rows in wanted)
-            else:
-                from . import _columns  # which requires pyarrow
+            for stored in self.stored(block, wanted, opened):
+                yield self.decoded(block.file, stored, reader.tensor)
 
-                for table in kind.read(version, file, block, wanted):
-                    yield _columns.rows(version.uri, table, blank, reader.tensor)
+    @cached_property
+    def _access(self) -> Access:
+        return Access(self, self.budget or SHUFFLE_BYTES)
+
+    def take(self, indexes: list[int]) -> list[Any]:
+        return self._access.take(indexes)
 
     def _begin_loading(self, draw: Draw | None, reader: Reader) -> Iterator[Any] | None:
         """Each chunk is loaded with its rows in the order in which they are drawn, and without its other rows."""
@@ -392,7 +554,7 @@ class Objects(Selection):
     """Objects and members of shards. They are shuffled and split one by one; only packing uses their blocks."""
 
     def __init__(self, source: Source, numbers: Any = None, budget: int | None = None) -> None:
-        self.budget = budget
+        self.budget, self.method = budget, getattr(source.names, "_method", 1)
         self._source, self._numbers, self.options = source, numbers, source.bucket._options
         n = len(source.names if numbers is None else numbers)
         first = numpy.arange(0, n, _OBJECTS_PER_BLOCK)
@@ -431,4 +593,30 @@ class Objects(Selection):
         return self.only(numpy.sort(permutation(self.size, seed, -1)[span.start : span.stop]))
 
     def only(self, numbers: Any) -> Selection:
-        return Objects(self._source, self._in_source(numbers), self.budget)
+        objects = Objects(self._source, self._in_source(numbers), self.budget)
+        objects.splits = self.splits
+        return objects
+
+    def take(self, indexes: list[int]) -> list[Any]:
+        return self._source.get(self._in_source(numpy.array(indexes, "int64")).tolist(), None, None, True)
+
+    def _all(self) -> Iterable[int]:
+        return range(self.size) if self._numbers is None else map(int, self._numbers)
+
+    def keys(self, by: Any) -> Any:
+        if not (by is None or callable(by)):
+            raise Invalid(f"objects have no column {by!r}: `by` must be a function of the name, such as os.path.dirname")
+        names = map(self._source.names.__getitem__, self._all())
+        return _splitting.keys_of(map(by, names) if by else names)
+
+    def signatures(self) -> Any:
+        if not isinstance(names := self._source.names, Frozen):
+            return numpy.zeros(self.size, "uint64")
+        signatures = (digest_of(names[i], [names.checksums[number] for number in names.files(i)]) for i in self._all())
+        return numpy.fromiter(signatures, "uint64", self.size)
+
+    def units(self) -> Any:
+        return numpy.ones(self.size, "int64")
+
+    def of_units(self, numbers: Any) -> Selection:
+        return self.only(numbers)

@@ -6,17 +6,21 @@ PyTorch's collation transposes lists, and fails on nulls and dates. Rows of Parq
 from __future__ import annotations
 
 import sys
+from itertools import chain
 from typing import Any
 
 import torch
 from torch.utils.data import default_collate, get_worker_info
 
-from ._source import copy_out
+from ._source import Row, copy_out
+
+_TEXT = {str, bytes}
+_PLAIN = {*_TEXT, int, float}
 
 
 def with_tensors(sample: Any) -> Any:
     """The default `decode` of a corpus: lists of numbers become tensors, which any DataLoader stacks."""
-    return _tensors(copy_out(sample))
+    return _tensors(sample if type(sample) is Row else copy_out(sample))
 
 
 def _exact_array(values: list[Any]) -> Any:
@@ -60,8 +64,8 @@ def _in_one_storage(values: list[Any]) -> list[Any]:
 
 
 def _tensors(value: Any) -> Any:
-    if type(value) is dict:
-        return {key: _tensors(field) for key, field in value.items()}
+    if type(value) is dict or type(value) is Row:
+        return {key: field if type(field) in _PLAIN else _tensors(field) for key, field in value.items()}
     if type(value) is sys.modules["numpy"].uint64:  # PyTorch cannot collate these scalars.
         return torch.from_numpy(sys.modules["numpy"].array(value))
     first = value
@@ -89,9 +93,11 @@ def stack_as_int64(windows: list[Any]) -> Any:
 
 def by_column(values: list[Any]) -> Any:
     """The default `collate` of a corpus. A column is a tensor if its values form one, and otherwise a list of them."""
-    first = values[0]
-    if all(isinstance(value, dict) for value in values):
-        keys = dict.fromkeys(key for row in values for key in row)
+    first, kinds = values[0], set(map(type, values))
+    if kinds <= _TEXT:
+        return values
+    if all(issubclass(kind, dict) for kind in kinds):
+        keys = dict.fromkeys(chain.from_iterable(values))
         return {key: by_column([row.get(key) for row in values]) for key in keys}
     if type(first) in (list, int, float, bool):
         column = _tensors(values)

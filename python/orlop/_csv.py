@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import codecs
 import re
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import chain, islice
-from typing import Any
+from typing import Any, NamedTuple
 
 from . import _formats
 from ._formats import Block, File, Wanted, require
@@ -21,11 +21,60 @@ _NO_FLOAT = r"^\s*[-+]?\d{16,}\s*$"
 _IDENTIFIER = r"^\s*(0\d+|\+\d{7,})\s*$|[xX]"  # such as postal codes, phone numbers and hashes
 _ADVICE = "pass header=True if it has the names, else header=False or a list of names (--header yes, no or NAME,NAME)"
 _GUESSED = "its first row is taken for the column names"
+_OFTEN_UNQUOTED = "\t|"
 _PROBED_RECORDS = 200
 _LONGEST_NAME = 100
 
+# Values that a number would not give back: -007 and 01.5, identifiers such as 12E3, more digits than numpy.savetxt()
+# writes, and exponents beyond those of a float.
+_NO_NUMBER = r"^\s*([-+]?0\d|\d+[eE]\d+\s*$|[-+]?[0.]*[1-9](\.?\d){19})|[eE][-+]?0*(3(0[89]|[1-9]\d)|[4-9]\d\d|[1-9]\d{3})"
+_PADDED = r"\.\d+0\s*$"
+QUOTINGS = "double", "backslash", "none"
+TYPES = {"str": "string", "int": "int64", "float": "double", "bool": "bool", "date": "date32[day]"}
+_TYPE_ALIASES = {"string": "str", "text": "str", "integer": "int", "int64": "int", "float64": "float", "boolean": "bool"}
+
+
+class Told(NamedTuple):
+    """The arguments of freeze() that describe a table. What is None is detected."""
+
+    header: Header = None
+    delimiter: str | None = None
+    quoting: str | None = None
+    types: dict[str, str] | None = None
+
+    def given(self) -> dict[str, Any]:
+        return {key: value for key, value in self._asdict().items() if value is not None}
+
+
+def told(header: Any, delimiter: Any, quoting: Any, types: Any) -> Told:
+    if not isinstance(header, bool | None):
+        names = list(header) if isinstance(header, (list, tuple)) else []
+        if not names or len({name for name in names if isinstance(name, str) and name}) < len(names):
+            raise Invalid(f"header must be True, False or a list of different column names, not {header!r}")
+        header = names
+    if delimiter is not None and not (isinstance(delimiter, str) and re.fullmatch(r"[\1-\t\x0b\x0c\x0e-!#-~]", delimiter)):
+        raise Invalid(f"delimiter must be one ASCII character other than a quote or a line end, not {delimiter!r}")
+    if quoting is not None and quoting not in QUOTINGS:
+        raise Invalid(f'quoting must be "double" (RFC 4180), "backslash" (Spark) or "none", not {quoting!r}')
+    if types is not None:
+        if not isinstance(types, Mapping):
+            raise Invalid(f'types must be a dict such as {{"id": str}}, not {types!r}')
+        kinds = {name: str(getattr(kind, "__name__", kind)) for name, kind in types.items()}
+        types = {name: _TYPE_ALIASES.get(kind, kind) for name, kind in kinds.items()}
+        if unknown := [kind for kind in types.values() if kind not in TYPES]:
+            raise Invalid(f"a column's type must be one of {', '.join(TYPES)}, not {unknown[0]!r}")
+    return Told(header, delimiter, quoting, types or None)
+
 
 class BadQuotes(ValueError):
+    pass
+
+
+class QuotesAreText(Exception):
+    pass
+
+
+class WrongType(ValueError):
     pass
 
 
@@ -110,45 +159,112 @@ def _parse(rows: list[bytes], file: File, **conversion: Any) -> Any:
 
 
 def common_type(a: str, b: str) -> str:
-    kinds = {a, b} - {"null"} or {"null"}
+    kinds = {a, b} - {"null", "marks"} or {a, b} - {"null"} or {"null"}
     if kinds in ({"int64", "double"}, {"int64", "long"}):
         kinds.remove("int64")
     return kinds.pop() if len(kinds) == 1 else "string"
 
 
-def _types(rows: list[bytes], file: File) -> list[str]:
-    """pyarrow's types, except that times remain text. "long" is an int64 that cannot be read exactly as a float."""
-    compute = require("pyarrow.compute", "CSV")
-    texts = _parse(rows, file, column_types=dict.fromkeys(file["columns"], "string"))
+class _Typer:
+    """Finds the types of one file's columns, block by block.
 
-    def has(name: str, pattern: str) -> bool:
-        return compute.any(compute.match_substring_regex(texts[name], pattern)).as_py()
+    They are pyarrow's, except that times remain text. "long" is an int64 that cannot be read exactly as a float, and
+    "marks" is a column that has only words such as NA. Before method 3, fewer values remained text."""
 
-    def exact(name: str, column: Any) -> str:
-        kind = str(column.type)
-        if kind in ("int64", "double") and has(name, _IDENTIFIER):
-            return "string"
-        if kind in ("int64", "double") and has(name, _NO_FLOAT):
-            return "long" if kind == "int64" else "string"
+    def __init__(self, file: File, declared: dict[str, str], method: int, notes: list[str]) -> None:
+        self._file, self._is_strict, self._notes = file, method > 2, notes
+        self._declared = {name: TYPES[kind] for name, kind in declared.items() if name in file["columns"]}
+        self._compute = require("pyarrow.compute", "CSV")
+        self._decimals: dict[str, set[int]] = {}
+        self._padded: set[str] = set()
+
+    def _has(self, texts: Any, pattern: str) -> bool:
+        return bool(self._compute.any(self._compute.match_substring_regex(texts, pattern)).as_py())
+
+    def _loses_zeros(self, name: str, texts: Any) -> bool:
+        """1.10 is a number among values with two decimals, but beside 1.9 it may be a version, and 1.200 beside 640 may be 1200."""
+        compute = self._compute
+        texts = texts.filter(compute.match_substring_regex(texts, r"\d"))
+        decimals = compute.binary_length(compute.replace_substring_regex(texts, r"^[^.]*\.?(\d*).*$", r"\1"))
+        self._decimals.setdefault(name, set()).update(compute.unique(decimals).to_pylist())
+        if self._has(texts, _PADDED):
+            self._padded.add(name)
+        return name in self._padded and len(self._decimals[name]) > 1
+
+    def _exact(self, name: str, kind: str, texts: Any) -> str:
+        if kind in ("int64", "double"):
+            if self._has(texts, _IDENTIFIER):
+                return "string"
+            if self._is_strict and (self._has(texts, _NO_NUMBER) or self._loses_zeros(name, texts)):
+                note = f"the column {name!r} remains text, because it has values such as 1.10 or 12E3 that a number would change"
+                self._notes.append(f"{note}: for numbers, pass types={{{name!r}: float}} (--type)")
+                return "string"
+            if self._has(texts, _NO_FLOAT):
+                return "long" if kind == "int64" else "string"
+        if kind == "null" and self._is_strict and self._has(texts, "."):
+            return "marks"
         return kind if kind in ("null", "bool", "int64", "double", "date32[day]") else "string"
 
-    return list(map(exact, file["columns"], _parse(rows, file).columns))
+    def add(self, rows: list[bytes]) -> None:
+        file, declared = self._file, self._declared
+        texts = _parse(rows, file, column_types=dict.fromkeys(file["columns"], "string"))
+        try:
+            table = _parse(rows, file, column_types=declared)
+        except ValueError as e:
+            raise WrongType(re.sub(r"#(\d+)(: Row #\d+)?", lambda m: repr(file["columns"][int(m[1])]), str(e), count=1)) from None
+        for i, name in enumerate(file["columns"]):
+            kind = declared.get(name) or self._exact(name, str(table[name].type), texts[name])
+            file["types"][i] = common_type(file["types"][i], kind)
 
 
-def _find_delimiter(version: Version, file: File) -> None:
-    file.update(delimiter="\t", skip=0)
+def _find_delimiter(version: Version, file: File, told: Told, method: int) -> None:
+    file.update(delimiter=told.delimiter or "\t", skip=0)
     first = [row for row, _ in islice(_records(version, {**file, "quotes": False}, 0, version.size), _PROBED_RECORDS)]
     if first and (declared := re.fullmatch(rb'"?sep=([\t !#-~])"?', first[0])):
-        file.update(delimiter=declared[1].decode(), skip=1)
-    elif kind_of(file["name"]) == "csv":
+        file.update(delimiter=told.delimiter or declared[1].decode(), skip=1)
+    elif kind_of(file["name"]) == "csv" and not told.delimiter:
         first = list(map(_masked, first)) if file["escapes"] else first
-        bare = re.sub(rb'"[^"]*("|$)', b"", b"\n".join(first)).split(b"\n")[: _PROBED_RECORDS // 10]
+        bare = re.sub(rb'"[^"]*("|$)', b"", b"\n".join(first)).split(b"\n") if told.quoting != "none" else first
 
-        def fitness(delimiter: str) -> tuple[int, int]:
-            counts = [line.count(delimiter.encode()) for line in bare]
-            return (counts.count(counts[0]), counts[0]) if counts[0] else (0, delimiter == ",")
+        def fitness(delimiter: str, lines: list[bytes] = bare) -> tuple[float, int]:
+            counts = [line.count(delimiter.encode()) for line in lines[: _PROBED_RECORDS // 10]]
+            return (counts.count(counts[0]) / len(counts), counts[0]) if counts and counts[0] else (0, delimiter == ",")
 
-        file["delimiter"] = max("\t;,", key=fitness)
+        file["delimiter"] = best = max("\t;,", key=fitness)
+        # Files with pipes seldom quote. Pipes also separate the items within a value, so a tie needs more evidence.
+        (share, count), (other_share, other_count) = max(fitness("|"), fitness("|", first)), fitness(best)
+        if method > 2 and share > 0 and share >= other_share:
+            if isinstance(told.header, list) and count != other_count:
+                is_better = count + 1 == len(told.header)
+            else:  # In sentences, a space follows each comma.
+                is_better = share > other_share or not re.search(rb"%s[^ |]" % best.encode(), b"|".join(bare))
+            file["delimiter"] = "|" if is_better else best
+
+
+def _check_rows(version: Version, file: File, notes: list[str]) -> None:
+    """A quotation can open in one sentence and close in a later one. It must not swallow the rows between them.
+
+    Values with line breaks hardly ever give every line the same number of delimiters."""
+    plain, delimiter = {**file, "quotes": False}, file["delimiter"].encode()
+    counts = (row.count(delimiter) for row, _ in _records(version, plain, 0, version.size))
+    first = next(counts, 0)
+    if all(count == first for count in counts):
+        if first and file["delimiter"] in _OFTEN_UNQUOTED:
+            raise QuotesAreText
+        notes.append('a quoted value spans lines that look like rows: if quotes are text, pass quoting="none" (--quoting)')
+
+
+def _checked_records(version: Version, file: File, told: Told, notes: list[str]) -> Iterator[tuple[bytes, int]]:
+    is_checked = told.quoting is not None
+    for record in _records(version, file, 0, version.size):
+        if not is_checked and (b"\n" in record[0] or b"\r" in record[0]):
+            _check_rows(version, file, notes)
+            is_checked = True
+        yield record
+
+
+def guess_note(names: list[str]) -> str:
+    return f"{_GUESSED} ({names!r:.100}): {_ADVICE}"
 
 
 def _find_columns(first: list[bytes], file: File, header: Header, notes: list[str]) -> None:
@@ -164,33 +280,35 @@ def _find_columns(first: list[bytes], file: File, header: Header, notes: list[st
         if any(_NUMBER.fullmatch(n) or len(n) > _LONGEST_NAME or n in c[1:] for n, c in zip(names, columns)):
             raise ValueError(f"its first row looks like data, not like column names ({names!r:.100}): {_ADVICE}")
         if not any(c[0] and any(c[1:]) and all(map(_NUMBER.fullmatch, filter(None, c[1:]))) for c in columns):
-            notes.append(f"{_GUESSED} ({names!r:.100}): {_ADVICE}")
+            notes.append(guess_note(names))
     if len(set(names)) < len(names):
         raise ValueError(f"two columns have the same name ({names!r:.100}): rename one, or pass header=False")
     file.update(columns=names, skip=file["skip"] + 1)
 
 
 def _scan(
-    version: Version, file: File, target: int, header: Header, found: Callable[[int], object], notes: list[str]
+    version: Version, file: File, target: int, told: Told, method: int, found: Callable[[int], object], notes: list[str]
 ) -> Iterator[tuple[Block, int]]:
     file.update(columns=[], types=[])
-    _find_delimiter(version, file)
-    if not (first := [row for row, _ in islice(_records(version, file, 0, version.size), _PROBED_RECORDS)]):
+    _find_delimiter(version, file, told, method)
+    rest, skipped = _checked_records(version, file, told, notes), file["skip"]
+    if not (first := list(islice(rest, _PROBED_RECORDS))):
         return
-    _find_columns(first, file, header, notes)
+    _find_columns([row for row, _ in first], file, told.header, notes)
+    typer = _Typer(file, told.types or {}, method, notes)
     file["types"] = ["null"] * len(file["columns"])
 
     def block(start: int, stop: int, rows: int, size: int) -> tuple[Block, int]:
         size += 8 * rows * len(file["columns"])
         return Block(0, start, stop, rows, _formats._chunk_rows(rows, size)), size
 
-    rest, start, total = _records(version, file, 0, version.size), 0, 0
+    rest, start, total = chain(first[file["skip"] - skipped :], rest), 0, 0
     for row, stop in rest:
         rows = [row]
         while stop - start < target and (following := next(rest, None)):
             row, stop = following
             rows.append(row)
-        file["types"] = list(map(common_type, file["types"], _types(rows, file)))
+        typer.add(rows)
         if file["codec"] is None:
             yield block(start, stop, len(rows), stop - start)
         start, total = stop, total + len(rows)
@@ -226,30 +344,40 @@ def check_headers(bucket: str, results: Iterable[Any]) -> Iterator[Any]:
 
 
 def index(
-    version: Version, file: File, target: int, header: Header, found: Callable[[int], object], notes: list[str]
+    version: Version, file: File, target: int, told: Told, method: int, found: Callable[[int], object], notes: list[str]
 ) -> list[tuple[Block, int]]:
     """Parses the whole file. Appends to `notes` what it had to guess."""
-    file.update(codec=_formats._compression(version), encoding="utf-8", quotes=True, escapes=False)
+    file.update(codec=_formats._compression(version), encoding="utf-8")
+    file.update(quotes=told.quoting != "none", escapes=told.quoting == "backslash")
     while True:
         try:
-            blocks = list(_scan(version, file, target, header, found, notes))
-            if file["escapes"]:
+            blocks = list(_scan(version, file, target, told, method, found, notes))
+            if file["escapes"] and not told.quoting:
                 notes.append("a backslash within quotes is read as an escape character, as Spark writes it")
+            if method > 2 and guess_note(file["columns"]) in notes:
+                file["guessed"] = True
             return blocks
         except Invalid:
             raise
+        except QuotesAreText:
+            file.update(quotes=False, escapes=False)
+            notes.append('quotes are read as text, because each line is a whole row: otherwise pass quoting="double" (--quoting)')
         except ValueError as e:
             if isinstance(e, UnicodeError) and file["encoding"] == "utf-8":
                 _refuse_damaged_utf8(version, file)
                 file["encoding"] = "cp1252"
                 notes.append("it is not UTF-8, and is read as Windows-1252: convert any other encoding to UTF-8")
-            elif isinstance(e, BadQuotes) and not file["escapes"]:
+            elif isinstance(e, BadQuotes) and not file["escapes"] and not told.quoting:
                 file["escapes"] = True
-            elif file["escapes"] and file["delimiter"] == "\t":
+            elif file["escapes"] and file["delimiter"] in _OFTEN_UNQUOTED and not told.quoting:
                 file.update(quotes=False, escapes=False)  # Many programs write TSV without quoting.
             else:
                 why = "it is neither UTF-8 nor Windows-1252" if isinstance(e, UnicodeError) else str(e)
                 why = "".join(c if c.isprintable() else " " for c in why)
+                if isinstance(e, WrongType):
+                    why += "; correct the value, or `types`"
+                elif not isinstance(e, UnicodeError) and _ADVICE not in why:
+                    why += f"; it was read with the delimiter {file['delimiter']!r} (see `delimiter`, `quoting` and `header`)"
                 raise Invalid(f"{version.uri} cannot be read as a table: {why}") from None
 
 
@@ -263,7 +391,8 @@ class Records:
         for file in files:
             for name, kind in zip(file["columns"], file["types"]):
                 self._types[name] = common_type(self._types.get(name, "null"), kind)
-        self._types.update({name: "int64" for name, kind in self._types.items() if kind == "long"})
+        read_as = {"long": "int64", "marks": "string"}
+        self._types = {name: read_as.get(kind, kind) for name, kind in self._types.items()}
 
     def read(self, version: Version, file: File, block: Block, wanted: Wanted) -> Iterator[Any]:
         rows = (row for row, _ in _records(version, file, block.start, block.stop))

@@ -19,9 +19,9 @@ import threading
 import time
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
-from concurrent.futures import ProcessPoolExecutor
+from concurrent.futures import Future, ProcessPoolExecutor, wait
 from concurrent.futures.process import BrokenProcessPool
-from contextlib import AbstractContextManager, closing, contextmanager, nullcontext
+from contextlib import AbstractContextManager, closing, contextmanager, nullcontext, suppress
 from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -33,6 +33,7 @@ from .errors import Error, Invalid
 Function = Callable[[Any], Any]
 
 _QUEUED_PER_WORKER = 3
+_IDLE_SECONDS = 60
 _log = logging.getLogger("orlop")
 _worker = threading.local()
 
@@ -78,6 +79,7 @@ def _adopt(function: Function, parent: int) -> None:
 
     _worker.function = function
     threading.Thread(target=exit_with_parent, daemon=True).start()
+    os.environ["TOKENIZERS_PARALLELISM"] = "false"  # Hugging Face's tokenizers would wait for the parent's threads.
     if torch := sys.modules.get("torch"):
         torch.set_num_threads(1)  # OpenMP's threads do not survive a fork.
 
@@ -86,12 +88,34 @@ def _call_adopted(task: Any) -> Any:
     return _worker.function(task)
 
 
+def _children_seconds() -> float:
+    ticks = 0
+    for child in multiprocessing.active_children():
+        with suppress(OSError):
+            ticks += sum(map(int, Path(f"/proc/{child.pid}/stat").read_text().rpartition(")")[2].split()[11:13]))
+    return ticks / os.sysconf("SC_CLK_TCK")
+
+
+def _watched(future: Future[Any]) -> Any:
+    """Any library can hang in a fork, but a worker may also be waiting for a slow server."""
+    used = None
+    while not wait([future], _IDLE_SECONDS / 2).done:
+        before, used = used, _children_seconds()
+        if before is not None and used - before < 0.01 * _IDLE_SECONDS:
+            _log.warning(
+                "the worker processes are idle. A library that has started threads in this process can hang after a "
+                "fork: interrupt the call and repeat it with engine=1, which resumes"
+            )
+            break
+    return future.result()
+
+
 @contextmanager
 def _processes(function: Function, count: int) -> Iterator[_Workers]:
     """They are forked, so that a lambda works, and a script does not require a __main__ guard."""
     pool = ProcessPoolExecutor(count, multiprocessing.get_context("fork"), _adopt, (function, os.getpid()))
     try:
-        yield _Workers(lambda task: pool.submit(_call_adopted, task).result, lambda: count)
+        yield _Workers(lambda task: partial(_watched, pool.submit(_call_adopted, task)), lambda: count)
     except BrokenProcessPool as e:
         raise Error("a worker process died, perhaps out of memory: call again to resume, or pass engine=1") from e
     finally:

@@ -22,7 +22,7 @@ _LEFT_OUT = {
 _ARRAYS = {".npy", ".bin", ".raw"}
 _SPARK_MARKER = re.compile(r"(^|/)_(SUCCESS|started|committed|metadata|common_metadata)([_.][^/]*)?$|_\$folder\$$")
 _SPLIT = re.compile(r"(?<![a-z])(train|test|validation|valid|val|dev|eval)(?:ing)?(?![a-z])")
-_TOKENIZED = re.compile(r"\.tokens/[0-9a-f]{16}/\d+\.npy$")
+_TOKENIZED = re.compile(r"\.tokens/[0-9a-f]{16}/\d+(-[0-9a-f]{16})?\.npy$")
 _NULL_PARTITION = "__HIVE_DEFAULT_PARTITION__"
 
 _log = logging.getLogger("orlop")
@@ -58,7 +58,7 @@ def _warn_of_splits(where: str, names: list[str]) -> None:
         )
 
 
-def data_files(bucket: str, prefix: str, names: list[str], unit: str, earlier: Container[str]) -> list[str]:
+def data_files(bucket: str, prefix: str, names: list[str], unit: str, earlier: Container[str], is_delimited: bool) -> list[str]:
     """`earlier` has the files of the data set that is replaced. Leaving out one of them would change its splits."""
     where = f"{bucket}/{prefix}"
     if unit == "rows" and any("/_delta_log/" in f"/{name}" for name in names):
@@ -68,7 +68,7 @@ def data_files(bucket: str, prefix: str, names: list[str], unit: str, earlier: C
         )
     if unit == "tokens":
         names = [name for name in names if not name.endswith(".idx")]  # read with their .bin
-    endings = (*_LEFT_OUT.get(unit, _NOT_SHARDS), ".counts")
+    endings = (*_LEFT_OUT.get("text" if is_delimited else unit, _NOT_SHARDS), ".counts")
     others = {n for n in names if n.lower().endswith(endings) or (unit in _LEFT_OUT and _is_hidden(n, prefix))}
     others |= {n for n in names if _SPARK_MARKER.search(n) and n not in earlier}
     others |= {n for n in names if unit != "tokens" and _TOKENIZED.search(n)}

@@ -21,8 +21,8 @@ from typing import Any, NamedTuple
 
 from . import _core, _footers
 from ._streams import Version, _Ranges
-from .bucket import Bucket
-from .errors import Changed, Error, Invalid
+from .bucket import Bucket, Info
+from .errors import Error, Invalid
 
 BLOCK_BYTES = 256 << 10
 CHUNK_BYTES = 2 << 20
@@ -31,10 +31,12 @@ _PROBE_BYTES = 4096
 _LINE_OVERHEAD = 48  # of a bytes object in a list
 _MOST_KEYS = 1000
 _MOST_REQUESTS = 4  # for the windows of one block
+_RUN_WINDOWS = 8
 _CHUNK_ROWS = 65_536
 _READ_BYTES = 256 << 10
 _INFLATE_BYTES = 16 << 10  # the input of one call, which bounds its output
 
+_IDENTITY = "size", "checksum_type", "checksum", "etag", "version"
 _MEGATRON = struct.Struct("<9sQBQQ")  # magic, version, type, sequences, documents
 _MEGATRON_TYPES = {1: "u1", 2: "i1", 3: "<i2", 4: "<i4", 5: "<i8", 8: "<u2"}
 _LLMC_TYPES = {struct.pack("<ii", 20240520, 1): "<u2", struct.pack("<ii", 20240801, 7): "<u4"}  # by magic and version
@@ -74,32 +76,36 @@ def _chunk_rows(rows: int, size: int) -> int:
     return max(min(rows * CHUNK_BYTES // max(size, 1), rows, _CHUNK_ROWS), 1)
 
 
-def _fingerprint(version: Version) -> str:
-    starts = 0, version.size // 2, max(version.size - _PROBE_BYTES, 0)
-    return f"{_core.xxh64(b''.join(version.read(at, at + _PROBE_BYTES) for at in starts)):016x}"
+def fingerprint(version: Any, size: int) -> str:
+    """Of the first `size` bytes."""
+    starts = 0, size // 2, max(size - _PROBE_BYTES, 0)
+    return f"{_core.xxh64(b''.join(version.read(at, min(at + _PROBE_BYTES, size)) for at in starts)):016x}"
+
+
+def identity(info: Info) -> File:
+    return {key: getattr(info, key) for key in _IDENTITY}
 
 
 def describe(name: str, version: Version) -> File:
-    keys = "size", "checksum_type", "checksum", "etag", "version"
-    return {"name": name, "fingerprint": _fingerprint(version), **{key: getattr(version.info, key) for key in keys}}
+    return {"name": name, "fingerprint": fingerprint(version, version.size), **identity(version.info)}
 
 
 def is_same(file: File, version: Version) -> bool:
     info = version.info
     if info.checksum and file["checksum"]:
         if info.checksum_type != file["checksum_type"]:  # as in a copy of a multipart upload
-            return (info.size, _fingerprint(version)) == (file["size"], file["fingerprint"])
+            return (info.size, fingerprint(version, info.size)) == (file["size"], file["fingerprint"])
         key = "checksum"
     else:
         key = "etag" if info.etag and file["etag"] else "version"
     return (info.size, getattr(info, key)) == (file["size"], file[key])
 
 
-def open_frozen(bucket: Bucket, file: File) -> Version:
-    version = Version(bucket, file["name"])
-    if not is_same(file, version):
-        raise Changed(f"{version.uri} was changed after it was frozen: restore it, or freeze again")
-    return version
+def signature(bucket: Bucket, file: File) -> int:
+    """Equal for two files only if their names and data are. It is 0 if the bucket does not tell."""
+    # A cloud's object has a checksum only while it is cached.
+    tag = file["checksum"] if file["checksum"] and bucket.uri.startswith("ais:") else file["etag"].strip('"')
+    return _core.xxh64(json.dumps([file["name"], file["size"], tag]).encode()) if tag else 0
 
 
 def present(columns: Sequence[str] | None, file: File) -> list[str] | None:
@@ -417,6 +423,22 @@ def index_tokens(version: Version, file: File, bucket: Bucket, raw: str | None) 
     yield Block(0, start, version.size, count, 1)
 
 
+class Concatenated:
+    """The arrays that tokenize() has written, as one array. `opened` returns a file by its number."""
+
+    def __init__(self, arrays: Any, opened: Callable[[int], Version]) -> None:
+        self._arrays, self._opened = arrays, opened
+        self._ends = (arrays[:, 2] - arrays[:, 1]).cumsum()
+
+    def read_into(self, start: int, view: memoryview) -> None:
+        while view:
+            i = int(self._ends.searchsorted(start, "right"))
+            file, _, stop = self._arrays[i, :3].tolist()
+            left = int(self._ends[i]) - start
+            self._opened(file).read_into(stop - left, view[:left])
+            start, view = start + left, view[left:]
+
+
 class Windows:
     def __init__(self, window: int, stride: int, widen: bool = True) -> None:
         self._window, self._stride, self._widen = window, stride, widen
@@ -430,6 +452,17 @@ class Windows:
 
         widths = numpy.array([numpy.dtype(file["dtype"]).itemsize for file in files])
         return blocks[:, 3] * self._stride * widths[blocks[:, 0]]
+
+    @property
+    def run(self) -> int:
+        """The neighbours that a split keeps together, so that its parts share few tokens."""
+        return _RUN_WINDOWS * -(-self._window // self._stride) if self.overlap > 1 else 1
+
+    def tails(self, arrays: Any) -> int:
+        """The tokens after the last window of each array."""
+        tokens = arrays[:, 3]
+        rest = (tokens - self._window) % self._stride
+        return int(rest[tokens >= self._window].sum() + tokens[tokens < self._window].sum()) if self.overlap >= 0 else 0
 
     def as_stored(self) -> Windows:
         return Windows(self._window, self._stride, widen=False)
@@ -447,7 +480,7 @@ class Windows:
             tables.append(numpy.stack(numpy.broadcast_arrays(*columns), axis=1))
         return numpy.concatenate(tables)
 
-    def read(self, version: Version, file: File, block: Block, wanted: Wanted) -> Iterator[Any]:
+    def read(self, version: Any, file: File, block: Block, wanted: Wanted) -> Iterator[Any]:
         """Fetches only the wanted windows, unless that takes many requests."""
         import numpy
 

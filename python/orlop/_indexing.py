@@ -10,19 +10,18 @@ from dataclasses import dataclass
 from typing import Any
 
 from . import _core, _csv, _formats, shards
-from ._streams import Uncached, Version
-from .bucket import Bucket, Entry
+from ._streams import Buffered, Uncached, Version
+from .bucket import Bucket, Info
 from .errors import Invalid
 
 
-def checksums(bucket: Bucket, entries: list[Entry]) -> list[tuple[str, int]]:
-    """Objects whose listing has no XXH64 checksum are read."""
-    return [(e.name, int(e.checksum, 16) if len(e.checksum) == 16 else _core.xxh64(bucket.get(e.name))) for e in entries]
+def checksums(bucket: Bucket, objects: list[tuple[str, int | None, int]]) -> list[tuple[str, int, int]]:
+    """Each object has a name, an XXH64 checksum and a signature. Those without a checksum are read."""
+    return [(name, _core.xxh64(bucket.get(name)) if known is None else known, signature) for name, known, signature in objects]
 
 
-def task_of(bucket: Bucket, name: str) -> list[Any]:
+def task_of(name: str, info: Info) -> list[Any]:
     """A file that has changed is another task."""
-    info = bucket.info(name)
     return [name, info.size, info.etag or info.checksum, info.version, info.last_modified]
 
 
@@ -67,18 +66,18 @@ class Indexer:
     method: int
     target: int  # the size of a block
     dtype: str | None
-    header: _csv.Header
+    told: _csv.Told
     found: Reporter
 
     def __call__(self, task: list[Any]) -> dict[str, Any]:
         """The file's entry in the header, its blocks with their memory, and notes for the user."""
         name, notes = task[0], list[str]()
-        is_csv = self.unit == "rows" and _csv.kind_of(name)
+        is_csv = self.unit == "rows" and (self.told.delimiter or _csv.kind_of(name))
         reads_all = is_csv or self.unit in ("lines", "text")
-        version = (Version if reads_all or self.bucket.uri.startswith("ais:") else Uncached)(self.bucket, name)
+        version = (Buffered if reads_all else Version if self.bucket.uri.startswith("ais:") else Uncached)(self.bucket, name)
         file = _formats.describe(name, version)
         if is_csv:
-            blocks = _csv.index(version, file, self.target, self.header, self.found, notes)
+            blocks = _csv.index(version, file, self.target, self.told, self.method, self.found, notes)
         elif reads_all:
             blocks = list(_formats.index_lines(version, file, self.target, self.found, self.unit == "text"))
             if self.method == 1:

@@ -19,6 +19,7 @@ from typing import Any, NamedTuple
 from . import _core
 from ._shares import Progress, Spans, after_round_robin, cut, in_proportion, length
 from ._source import Bad, name_of
+from .errors import Invalid
 
 LANES = 16
 _LANE_BYTES = 8 << 20
@@ -72,6 +73,14 @@ class Order(ABC):
     def advice(self) -> list[str]:
         """Why this order is far from a full shuffle, and the remedy."""
 
+    @abstractmethod
+    def distinct(self, seen: set[int]) -> Order:
+        """This order with another shuffle for each corpus whose digest is in `seen`. Its digests are added to `seen`."""
+
+    def take(self, indexes: list[int]) -> list[Any]:
+        """The samples at these positions of the unshuffled order; a Bad for each that cannot be read."""
+        raise Invalid("a packed or mixed corpus has no random access: index it before pack() and mix(), or use tokenize()")
+
     def warn(self) -> None:
         for text in dict.fromkeys(self.advice()):
             logging.getLogger("orlop").warning("%s", text)
@@ -108,6 +117,8 @@ class Sequential(Order):
 
     budget: int | None = None  # shuffle_bytes; None with method 1
     groups = 0  # of blocks that are shuffled together (_layouts.py); 0 if the blocks are streamed
+    method = 1  # of the frozen data set
+    _repeat = 0  # how often the same corpus comes earlier in a mix
 
     @abstractmethod
     def samples(self, epoch: int, span: range, reader: Reader) -> Iterator[Any]:
@@ -123,6 +134,17 @@ class Sequential(Order):
     def corpora(self) -> list[Sequential]:
         return [self]
 
+    def distinct(self, seen: set[int]) -> Order:
+        own = self
+        while own.digest in seen and self.method > 2:
+            own = copy.copy(own)
+            own.digest, own._repeat = digest_of(own.digest, "repeat"), own._repeat + 1
+        seen.add(own.digest)
+        return own
+
+    def _reseeded(self, reader: Reader) -> Reader:
+        return reader._replace(seed=digest_of(reader.seed, self._repeat)) if self._repeat and reader.seed is not None else reader
+
     def continued(self, unread: list[Unread]) -> Order:
         for i, own in enumerate(unread):
             if own.digest == self.digest:
@@ -136,6 +158,7 @@ class Sequential(Order):
         return [Unread(self.digest, reader.seed, [*self.unread_spans([span], deals, reader), range(span.stop, _END)])]
 
     def read_spans(self, spans: Spans, deals: list[Progress], reader: Reader) -> Iterator[Any]:
+        reader = self._reseeded(reader)
         for stage, (*earlier, deal) in self._stages(spans, deals, reader):
             rest = self._rest(stage, earlier, reader)
             part, taken = cut(rest, deal.given)[reader.number], deal.delivered[reader.number]
@@ -145,6 +168,7 @@ class Sequential(Order):
                 yield from map(next, active)
 
     def unread_spans(self, spans: Spans, deals: list[Progress], reader: Reader) -> Spans:
+        reader = self._reseeded(reader)
         rest = chain.from_iterable(self._rest(*stage, reader) for stage in self._stages(spans, deals, reader))
         joined: Spans = []
         for span in sorted(rest, key=lambda span: span.start):
@@ -220,6 +244,10 @@ class Continued(Order):
     def continued(self, unread: list[Unread]) -> Order:
         return self._inner.continued(unread)
 
+    def distinct(self, seen: set[int]) -> Order:
+        seen.add(self._inner.digest)
+        return self
+
     def read(self, span: range, deals: list[Progress], reader: Reader) -> Iterator[Any]:
         _, spans, _ = cut(self._unread.spans, [span.start, len(span)])
         return self._inner.read_spans(spans, deals, reader._replace(seed=self._unread.seed))
@@ -230,10 +258,16 @@ class Continued(Order):
         return [self._unread._replace(spans=rest + later)]
 
 
-class Mapped(Order):
-    def __init__(self, inner: Order, function: Callable[[Any], Any]) -> None:
-        self._inner, self._function = inner, function
-        self.size, self.digest = inner.size, inner.digest
+class Wrapper(Order):
+    """Another order's samples, each in another form."""
+
+    def __init__(self, inner: Order) -> None:
+        self._inner, self.size, self.digest = inner, inner.size, inner.digest
+
+    def around(self, inner: Order) -> Wrapper:
+        wrapper = copy.copy(self)
+        Wrapper.__init__(wrapper, inner)
+        return wrapper
 
     def corpora(self) -> list[Sequential]:
         return self._inner.corpora()
@@ -242,20 +276,33 @@ class Mapped(Order):
         return self._inner.advice()
 
     def continued(self, unread: list[Unread]) -> Order:
-        return Mapped(self._inner.continued(unread), self._function)
+        return self.around(self._inner.continued(unread))
+
+    def distinct(self, seen: set[int]) -> Order:
+        return self.around(self._inner.distinct(seen))
 
     def unread(self, span: range, deals: list[Progress], reader: Reader) -> list[Unread]:
         return self._inner.unread(span, deals, reader)
 
+
+class Mapped(Wrapper):
+    def __init__(self, inner: Order, function: Callable[[Any], Any]) -> None:
+        super().__init__(inner)
+        self._function = function
+
+    def _apply(self, sample: Any) -> Any:
+        try:
+            return sample if type(sample) is Bad else self._function(sample)
+        except MemoryError:
+            raise
+        except Exception as e:
+            return Bad(name_of(sample), e)
+
     def read(self, span: range, deals: list[Progress], reader: Reader) -> Iterator[Any]:
-        for sample in self._inner.read(span, deals, reader._replace(tensor=None)):
-            try:
-                result = sample if type(sample) is Bad else self._function(sample)
-            except MemoryError:
-                raise
-            except Exception as e:
-                result = Bad(name_of(sample), e)
-            yield result
+        return map(self._apply, self._inner.read(span, deals, reader._replace(tensor=None)))
+
+    def take(self, indexes: list[int]) -> list[Any]:
+        return list(map(self._apply, self._inner.take(indexes)))
 
 
 class Mixed(Order):
@@ -280,6 +327,11 @@ class Mixed(Order):
 
     def warn(self) -> None:
         super().warn()
+        if len({corpus.digest for corpus in self.corpora()}) < len(self.corpora()):
+            logging.getLogger("orlop").warning(
+                "this mix has the same corpus twice in the same order, so its samples come twice in a batch: "
+                "name it once with the sum of its weights"
+            )
         if not self._by_epoch and self._crosses_epochs():
             logging.getLogger("orlop").warning(
                 "this mix keeps the order of earlier releases, in which samples can repeat while others are unseen: "
@@ -294,6 +346,14 @@ class Mixed(Order):
         mixed = copy.copy(self)
         mixed._sides, mixed._by_epoch, mixed.paused = [side.continued(unread) for side in self._sides], True, ()
         mixed.digest = digest_of(self.digest, [side.digest for side in mixed._sides])
+        return mixed
+
+    def distinct(self, seen: set[int]) -> Mixed:
+        sides = [side.distinct(seen) for side in self._sides]
+        if all(new.digest == old.digest for new, old in zip(sides, self._sides)):
+            return self
+        mixed = copy.copy(self)
+        mixed._sides, mixed.digest = sides, digest_of(self.digest, [side.digest for side in sides])
         return mixed
 
     def _of_side(self, side: int, span: range) -> range:

@@ -51,7 +51,7 @@ class Packed(Sequential):
         documents = self._documents = tokenizer.documents
         self._tokenize, self._eos = tokenizer.function, tokenizer.eos
         self._length, self._pad, self._boundaries = length, pad, boundaries
-        self.budget, self.groups = documents.budget, documents.groups
+        self.budget, self.groups, self.method = documents.budget, documents.groups, documents.method
         key = tokenizer.key()
         stored = self._load(where, key) if where else None
         stored = stored or self._count(tokenizer, key, where, engine, progress)
@@ -97,7 +97,7 @@ class Packed(Sequential):
         # A plain call shows every document to the tokenizer, which may build its vocabulary from them.
         documents, journal = self._documents, tokenizer.journal("count", key, where) if where or engine else NoJournal()
         strands = min(_MOST_STRANDS, _MOST_COUNTS // len(documents.sizes), documents.size // _DOCUMENTS_PER_STRAND)
-        counts = tokenizer.count(max(strands, 1) if documents.method > 1 else 1, journal, engine or 1, progress)
+        counts = tokenizer.count(max(strands, 1) if documents.method > 1 and not isinstance(documents, Objects) else 1, journal, engine or 1, progress)
         if where:
             bucket, name = locate_object(where, documents.options)
             bucket.put(name, json.dumps({"format": _FORMAT, "key": key, **counts}).encode())

@@ -31,6 +31,13 @@ class Bad(NamedTuple):
     error: Exception
 
 
+class Row(dict[str, Any]):
+    """A row of a manifest, with the data of its objects. `name` is that of the first object, for messages."""
+
+    __slots__ = ("name",)
+    name: Any
+
+
 class _OldVersion(bytearray):
     name: Name
     position: int
@@ -38,6 +45,8 @@ class _OldVersion(bytearray):
 
 def copy_out(sample: Any) -> Any:
     """The default of `decode`: bytes, or for a WebDataset sample a dict with bytes. Rows and tokens are unchanged."""
+    if type(sample) is Row:
+        return dict(sample)
     if isinstance(sample, dict) and "__key__" in sample:
         return {k: copy_out(v) for k, v in sample.items()}
     return bytes(sample) if isinstance(sample, (_core.Sample, bytearray, memoryview)) else sample
@@ -137,7 +146,7 @@ class Source:
     def digest(self) -> int:
         """Tells data sets apart; fits a signed 64-bit integer."""
         if isinstance(self.names, Frozen):
-            return int(self.names.digest >> 1)
+            return int(self.names._identity >> 1)
         digest, names = 0, iter(self.names)
         while chunk := list(islice(names, _WINDOW)):
             digest = _core.xxh64(b"%d\0" % digest + b"\0".join(map(_encode, chunk)))

@@ -255,6 +255,20 @@ class Uncached(Version):
         view[:] = data
 
 
+class Buffered(Version):
+    """For a reader that probes an object and then reads all of it. A small object is transferred once."""
+
+    _data: bytearray | None = None
+
+    def _fill(self, start: int, view: memoryview) -> None:
+        if self.size > PART:
+            return super()._fill(start, view)
+        if self._data is None:
+            super()._fill(0, memoryview(data := bytearray(self.size)))
+            self._data = data
+        view[:] = memoryview(self._data)[start : start + len(view)]
+
+
 class _Ranges(io.RawIOBase):
     def __init__(self, version: Version) -> None:
         self._version, self._at = version, 0

@@ -2,31 +2,33 @@
 
 from __future__ import annotations
 
+import logging
 import tempfile
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain
-from types import CodeType
 from typing import Any
 
 import numpy
 
-from . import _core, _engines, _formats, frozen
+from . import _core, _engines, _formats, _reuse, frozen
 from ._blocks import Chunk, Selection
+from ._functions import code_of, settings_of
 from ._indexing import Reporter
 from ._layouts import permutation
 from ._orders import Reader, digest_of
 from ._source import Bad, name_of
 from ._streams import Version
 from .bucket import Bucket
-from .errors import Exists, Invalid, NotFound, _add_note
+from .errors import Invalid, NotFound, _add_note
 
 TASK_BYTES = 4 << 20
 _LARGEST_TASK_BYTES = 256 << 20
 _TASKS = 1024
 _PROBED_DOCUMENTS = 4
+_MOST_PROBES, _ARRAYS_PER_PROBE = 8, 64
 
 Task = tuple[int, int]  # a range of blocks
 
@@ -37,11 +39,8 @@ def strands_of(chunk: Chunk, strands: int) -> Any:
     return (permutation(len(chunk.rows), 0, -4, chunk.block, chunk.number) + first) % strands
 
 
-def _code(value: Any) -> Any:
-    """What identifies the source of a function in another process."""
-    if isinstance(value, CodeType):
-        return value.co_code.hex(), value.co_names, [_code(constant) for constant in value.co_consts]
-    return sorted(map(repr, value)) if isinstance(value, frozenset) else repr(value)
+def _digest(documents: Iterable[Any]) -> int:
+    return digest_of([_core.xxh64(tokens.astype("int64").tobytes()) for tokens in documents])
 
 
 @dataclass
@@ -90,7 +89,7 @@ class Tokenizer:
                 found(done := done + len(chunk.rows))
 
     def journal(self, *job: Any) -> _engines.Journal:
-        return _engines.Journal(self.documents.identity, _code(getattr(self.function, "__code__", None)), self.eos, job)
+        return _engines.Journal(self.documents.identity, code_of(getattr(self.function, "__code__", None)), self.eos, job)
 
     def _run(
         self, work: Callable[..., Any], journal: _engines.Journal, engine: Any, progress: Callable[[int], object], **how: Any
@@ -125,7 +124,7 @@ class Tokenizer:
         return counts
 
     def _write(self, bucket: Bucket, folder: str, dtype: Any, found: Reporter, task: Task) -> dict[str, Any]:
-        name, limits, count, digest = f"{folder}/{task[0]:09}.npy", numpy.iinfo(dtype), 0, 0
+        limits, count, digest, probe = numpy.iinfo(dtype), 0, 0, None
         with tempfile.TemporaryFile() as file:
 
             def write_header() -> int:
@@ -135,8 +134,9 @@ class Tokenizer:
                 return file.tell()
 
             start = write_header()
-            for _, documents in self._read(task, found):
-                tokens = numpy.concatenate(list(documents), dtype="int64", casting="unsafe")
+            for _, chunk in self._read(task, found):
+                tokens = numpy.concatenate(documents := list(chunk), dtype="int64", casting="unsafe")
+                probe = _digest(documents) if probe is None else probe
                 if len(wrong := tokens[(tokens < limits.min) | (tokens > limits.max)]):
                     raise Invalid(f"the token {wrong[0]} does not fit the type {dtype}: choose another dtype")
                 file.write(data := tokens.astype(dtype).tobytes())
@@ -144,37 +144,82 @@ class Tokenizer:
             padded = write_header()
             assert padded == start, "NumPy pads the header to 128 bytes"
             file.seek(0)
-            bucket.put(name, file)
+            # The digest in the name keeps the arrays of other data sets from being overwritten.
+            bucket.put(name := f"{folder}/{task[0]:09}-{digest:016x}.npy", file)
         version = Version(bucket, name)
-        entry = {**_formats.describe(name, version), "dtype": dtype.str}
+        entry = {**_formats.describe(name, version), "dtype": dtype.str, "probe": probe}
         # A cloud's object has a checksum only while it is cached.
         if entry["checksum"] and bucket.uri.startswith("ais:") and "source" not in version.info.metadata:
             entry.update(etag="", version="")  # They differ each time the task runs.
         block = _formats.Block(0, start, entry["size"], count, 1)
         return {"file": entry, "blocks": [(block, entry["size"])], "digest": digest}
 
-    def write(self, to: str, dtype: str, engine: Any, progress: Callable[[int], object]) -> frozen.Frozen:
+    def _probe(self, units: Any) -> int:
+        """The digest of the first chunk of these units, as _write() has stored it."""
+        documents = self.documents.of_units(units)
+        first = next(documents.chunks(int(numpy.flatnonzero(documents.sizes)[0]), None, 0))
+        with ThreadPoolExecutor(1) as pool:
+            return _digest(map(self.tokens, next(documents.fetch(iter([first]), Reader(0, None, pool, {}, {})))))
+
+    def _reusable(self, earlier: frozen.Frozen, key: int, signatures: Any, bucket: Bucket) -> list[tuple[int, Any]]:
+        """The arrays whose documents are all still there, each with the numbers of its signatures."""
+        kept, order, at = [], signatures.argsort(), 0
+        for i, file in enumerate(earlier._files if earlier._tokenizer == key else ()):
+            own, at = numpy.array(earlier._signatures[at : at + file["signatures"]], "uint64"), at + file["signatures"]
+            units = order[signatures.searchsorted(own, sorter=order) % len(signatures)]
+            if own.all() and (signatures[units] == own).all() and _is_stored(bucket, file):
+                kept.append((i, units))
+        probes = kept[:: max(_ARRAYS_PER_PROBE, -(-len(kept) // _MOST_PROBES))]
+        if earlier._tokenizer != key or any(self._probe(numpy.sort(u)) != earlier._files[i]["probe"] for i, u in probes):
+            why = "has another tokenizer, eos or dtype, or was not written by this release's tokenize()"
+        elif not signatures.any():
+            why = "can be reused only for a frozen data set of documents"
+        else:
+            return kept
+        logging.getLogger("orlop").warning("%s %s, so all documents are tokenized again", earlier.uri, why)
+        return []
+
+    def write(
+        self, to: str, dtype: str, overwrite: bool, previous: Any, engine: Any, progress: Callable[[int], object]
+    ) -> frozen.Frozen:
+        """Arrays that are reused come first, so that the windows of a corpus that only grows stay the same."""
         if str(dtype) not in (names := ("uint8", "uint16", "int16", "uint32", "int32", "int64")):
             raise Invalid(f"dtype must be one of {', '.join(names)}, not {dtype!r}")
-        bucket, name = frozen._destination(to, True, self.documents.options)
-        if name in bucket:
-            raise Exists(f"{to} exists: read it, or choose another name")
-
-        def is_stored(result: dict[str, Any]) -> bool:
-            try:
-                return _formats.is_same(result["file"], Version(bucket, result["file"]["name"]))
-            except NotFound:
-                return False
-
-        # The key in the folder's name keeps the arrays of other corpora and tokenizers from being overwritten.
-        folder = f"{name.removesuffix(frozen.SUFFIX)}.tokens/{digest_of(self.key(), str(dtype)):016x}"
-        journal, builder = self.journal(bucket.uri, folder), frozen._BlockBuilder(bucket, "tokens", frozen._METHOD)
-        work = partial(self._write, bucket, folder, numpy.dtype(dtype))
-        for result in self._run(work, journal, engine, progress, is_valid=is_stored):
-            builder.add(result["file"], result["blocks"])
+        bucket, name = frozen._destination(to, overwrite, self.documents.options)
+        key, signatures = digest_of(settings_of(self.function), self.eos, str(dtype)), self.documents.signatures()
+        builder = frozen._BlockBuilder(bucket, "tokens", frozen._METHOD, tokenizer=key)
+        is_new = numpy.ones(len(signatures), bool)
+        if (earlier := frozen._previous(previous, bucket, name, "tokens")) is not None:
+            for i, units in self._reusable(earlier, key, signatures, bucket):
+                builder.add(earlier._files[i], _reuse.blocks_of(earlier, i))
+                builder.signatures.frombytes(signatures[units].tobytes())
+                is_new[units] = False
+        journal: _engines.Journal = _engines.NoJournal()
+        if is_new.any():
+            rest = self if is_new.all() else replace(self, documents=self.documents.of_units(numpy.flatnonzero(is_new)))
+            folder = f"{name.removesuffix(frozen.SUFFIX)}.tokens/{rest.documents.identity:016x}"
+            journal, reused = rest.journal(bucket.uri, folder, key), self.documents.size - rest.documents.size
+            work = partial(rest._write, bucket, folder, numpy.dtype(dtype))
+            results = rest._run(
+                work, journal, engine, lambda n: progress(reused + n), is_valid=lambda r: _is_stored(bucket, r["file"])
+            )
+            for result, own in zip(results, rest._by_task(signatures[is_new]), strict=True):
+                builder.add({**result["file"], "signatures": len(own)}, result["blocks"])
+                builder.signatures.frombytes(own.tobytes())
         if len(builder) == 0:
             journal.remove()
             raise Invalid(f"tokenize returned no tokens for any of the {self.documents.size} documents")
         stored = frozen._store(builder, bucket, name)
         journal.remove()
         return stored
+
+    def _by_task(self, signatures: Any) -> list[Any]:
+        before = numpy.cumsum(self.documents.sizes)[[stop - 1 for _, stop in self._tasks()[:-1]]]
+        return numpy.split(signatures, numpy.cumsum(self.documents.units()).searchsorted(before, "right"))
+
+
+def _is_stored(bucket: Bucket, file: _formats.File) -> bool:
+    try:
+        return _formats.is_same(file, Version(bucket, file["name"]))
+    except NotFound:
+        return False

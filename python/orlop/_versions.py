@@ -2,12 +2,19 @@
 
 from __future__ import annotations
 
+import mmap
+import re
+import tempfile
+import time
 from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any, NamedTuple
 from urllib.parse import quote, urlencode
 from xml.etree import ElementTree
 
+from . import _core, _formats
+from ._formats import File
+from ._streams import PART, Version
 from .bucket import Bucket, _raw
 from .errors import Changed, Denied, NotFound
 
@@ -18,6 +25,7 @@ class Stored(NamedTuple):
     id: str
     size: int
     etag: str
+    modified: str  # ISO 8601, in UTC
 
     def fetch(self, header: str | None = None) -> bytearray:
         request = f"{_path(self.bucket)}/{quote(_raw(self.key))}", urlencode({"versionId": self.id})
@@ -39,7 +47,8 @@ def _listed(bucket: Bucket, key: str) -> Iterator[Stored]:
         for version in page.iterfind("{*}Version"):
             if version.findtext("{*}Key") == key:
                 size, etag = int(version.findtext("{*}Size", "0")), version.findtext("{*}ETag", "").strip('"')
-                yield Stored(bucket, key, version.findtext("{*}VersionId", "null"), size, etag)
+                number, modified = version.findtext("{*}VersionId", "null"), version.findtext("{*}LastModified", "")
+                yield Stored(bucket, key, number, size, etag, modified)
         if page.findtext("{*}IsTruncated") != "true" or page.findtext("{*}NextKeyMarker") != key:
             return
         query["key-marker"] = _raw(key)
@@ -57,3 +66,55 @@ def of(bucket: Bucket, key: str, change: str) -> list[Stored]:
             f"{change}; reading its frozen version requires the permissions s3:ListBucketVersions and "
             f"s3:GetObjectVersion ({e})"
         ) from e
+
+
+def _checksum(version: Stored) -> str:
+    with tempfile.TemporaryFile() as file:
+        file.writelines(version.read(at, at + PART) for at in range(0, version.size, PART))
+        file.flush()
+        with mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as data:
+            return f"{_core.xxh64(data):016x}"
+
+
+def _frozen_among(versions: list[Stored], file: File) -> Stored | None:
+    """A listing of versions has no native checksums. Unless the ETag or the time of writing decides, a version is read whole."""
+    alike = [v for v in versions if v.size == file["size"] and _formats.fingerprint(v, v.size) == file["fingerprint"]]
+    etag = file["etag"].strip('"')
+    same = [v for v in alike if v.etag and v.etag in (etag, file["checksum"])][:1]
+    if not same and (native := re.fullmatch(r"v1-\w*-([0-9a-z]+)", etag)):
+        second = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(int(native[1], 36) // 10**9))
+        same = [v for v in alike if v.modified.startswith(second)]
+    if len(same) == 1:
+        return same[0]
+    return next((v for v in alike if file["checksum_type"] == "xxhash2" and _checksum(v) == file["checksum"]), None)
+
+
+class FrozenFile(Version):
+    """A file as it was frozen: the current object while that is the same, and otherwise an earlier version."""
+
+    def __init__(self, bucket: Bucket, file: File) -> None:
+        self._bucket, self._name, self._file = bucket, file["name"], file
+        self.size, self.uri, self.parsed = file["size"], f"{bucket.uri}/{file['name']}", None
+        self._old: Stored | None = None
+        try:
+            self._current = Version(bucket, self._name)
+        except NotFound as e:
+            self._find(e)
+            return
+        if not _formats.is_same(file, self._current):
+            self._find(Changed(f"{self.uri} was changed after it was frozen: restore it, or freeze again"))
+
+    def _find(self, otherwise: Exception) -> None:
+        versions = of(self._bucket, self._name, f"{self.uri} was changed or deleted after it was frozen")
+        if (old := _frozen_among(versions, self._file)) is None:
+            raise otherwise from None
+        self._old = old
+
+    def _fill(self, start: int, view: memoryview) -> None:
+        if self._old is None:
+            try:
+                return self._current._fill(start, view)
+            except Changed as e:
+                self._find(e)
+        assert self._old is not None
+        view[:] = self._old.read(start, start + len(view))

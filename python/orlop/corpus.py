@@ -20,10 +20,11 @@ import numpy
 from . import _engines, _orders
 from ._blocks import Blocks, Objects, Selection
 from ._cursors import are_level, furthest, position_of
+from ._manifests import Joined, Manifest
 from ._packing import Packed
 from ._shares import Deal, Progress
 from ._shares import progress as _progress
-from ._source import Bad, Source
+from ._source import Bad, Source, copy_out
 from ._tokenizing import Tokenizer
 from .bucket import Bucket, Name
 from .errors import Invalid
@@ -33,7 +34,9 @@ from .frozen import Frozen
 class Corpus:
     """An immutable set of samples, made by `load()` or `mix()`. `len()` is the number of samples in an epoch.
 
-    Give it to `orlop.torch.Samples`, which holds the position. Iterating over it yields the samples without shuffling."""
+    Give it to `orlop.torch.Samples`, which holds the position. Iterating over it yields the samples without shuffling.
+    Unless it is packed or mixed, `corpus[i]` is the i-th of those, and `corpus[[i, j]]` is a list whose objects come with one
+    request. It is thus a data set for PyTorch's samplers and a source for Grain. Each process caches `shuffle_bytes` of rows."""
 
     def __init__(self, order: _orders.Order) -> None:
         self._order = order
@@ -46,6 +49,26 @@ class Corpus:
 
     def __iter__(self) -> Iterator[Any]:
         return self.read(shuffle=False)
+
+    def __getitem__(self, index: Any) -> Any:
+        if isinstance(index, slice):
+            return self.__getitems__(range(len(self))[index])
+        is_many = isinstance(index, (list, range)) or getattr(index, "ndim", 0) > 0
+        return self.__getitems__(index) if is_many else self.__getitems__([index])[0]
+
+    def __getitems__(self, indexes: Iterable[int]) -> list[Any]:
+        every = range(len(self))
+        samples = self._order.take(wanted) if (wanted := [every[i] for i in indexes]) else []
+        for sample in samples:
+            if type(sample) is Bad:
+                raise sample.error
+        return list(map(copy_out, samples))
+
+    def column(self, name: str) -> list[Any]:
+        """A column's value for each sample, such as the weights or lengths for a sampler. No objects are read."""
+        if not isinstance(table := self._selection("column"), Blocks):
+            raise Invalid("column() requires rows or lines, but this corpus has objects")
+        return [row[name] for row in Corpus(table.with_columns([name]))]
 
     def read(self, *, seed: int = 0, epoch: int = 0, start: int = 0, shuffle: bool = True) -> Iterator[Any]:
         """Yields an epoch, except for its first `start` samples. It does not require PyTorch."""
@@ -60,9 +83,18 @@ class Corpus:
             yield sample
 
     def _selection(self, call: str) -> Selection:
-        if not isinstance(self._order, Selection):
+        order = self._order._inner if isinstance(self._order, Joined) else self._order
+        if not isinstance(order, Selection):
             raise Invalid(f"call {call}() before map(), pack() and mix()")
-        return self._order
+        return order
+
+    def _documents(self, call: str) -> Selection:
+        if isinstance(self._order, Joined):
+            raise Invalid(f"{call}() cannot read a manifest's objects: load them with load(bucket, names=manifest.column(...))")
+        return self._selection(call)
+
+    def _of(self, part: Selection) -> Corpus:
+        return Corpus(self._order.around(part) if isinstance(self._order, Joined) else part)
 
     def subset(self, indexes: Iterable[int]) -> Corpus:
         """The samples with these numbers, such as `range(1000)`. They keep the order that they have in the corpus."""
@@ -70,17 +102,45 @@ class Corpus:
         if isinstance(indexes, range) and indexes.step == 1:
             if not 0 <= indexes.start < indexes.stop <= len(self):
                 raise Invalid(f"{indexes} is empty, or is not within the {len(self)} samples")
-            return Corpus(whole.between(None, indexes))
+            return self._of(whole.between(None, indexes))
         numbers = numpy.sort(numpy.fromiter(map(operator.index, indexes), "int64"))
         if not (len(numbers) and 0 <= numbers[0] <= numbers[-1] < len(self) and numpy.diff(numbers).all()):
             raise Invalid(f"a subset requires one or more different numbers from 0 to {len(self) - 1}")
-        return Corpus(whole.only(numbers))
+        return self._of(whole.only(numbers))
 
-    def split(self, weights: Sequence[float], *, seed: int = 0) -> list[Corpus]:
-        """Divides the samples at random into parts of these relative sizes. Each part comes from all over the corpus."""
-        whole = self._selection("split")
-        sizes = _apportion(len(self), _checked(weights))
-        return [Corpus(part) for part in whole.split(sizes, seed)]
+    def split(
+        self,
+        weights: Sequence[float],
+        *,
+        seed: int = 0,
+        by: str | Callable[[Any], Any] | None = None,
+        run: int | None = None,
+    ) -> list[Corpus]:
+        """Divides the samples at random into parts of about these relative sizes. A sample keeps its side as the data grows.
+
+        Samples with the same `by` stay together, also if files are rewritten. It is a column such as "id" or "speaker", or a
+        function of the row or of the object's name. This call then reads the table; a column is read once per file and machine.
+        Without `by`, the side follows from the object's name, from a manifest's first object, or else from the file's name
+        and the sample's number in it. `run` then keeps so many neighbours together, so that a small part has few blocks to read.
+
+        Without `by`, objects that are not frozen and the frozen data sets of earlier releases keep the splits of those
+        releases, which change with the data."""
+        whole, weights = self._selection("split"), _checked(weights)
+        key = self._order.manifest.identity() if by is None and isinstance(self._order, Joined) else by
+        by_place = key is None and isinstance(whole, Blocks) and whole.method > 2
+        if run is not None and not (by_place and type(run) is int and 0 < run < 1 << 32):
+            raise Invalid("run must be a positive number, and requires rows, lines or tokens of this release, without `by` or `objects`")
+        if by_place and isinstance(whole, Blocks):
+            parts = whole.split_by_place(weights, seed, run)
+        elif key is not None or whole.method > 2:
+            parts = whole.split_by(key, weights, seed)
+        else:
+            if isinstance(whole, Objects) and not isinstance(whole._source.names, Frozen):
+                logging.getLogger("orlop").warning(
+                    "split() moves these objects between the parts when others are added: for a new model, freeze them or pass by=str"
+                )
+            parts = whole.split(_apportion(len(self), weights), seed)
+        return [self._of(part) for part in parts]
 
     def map(self, function: Callable[[Any], Any]) -> Corpus:
         """Applies a function to each sample when it is read, for example to give the parts of a mix the same form."""
@@ -114,7 +174,7 @@ class Corpus:
         _engines.check(engine)
         hint = '; engine="local" uses all cores' if engine is None else ""
         progress = progress or _engines.log_progress(f"pack: counted the tokens of %d of {len(self)} documents{hint}")
-        tokenizer = Tokenizer(self._selection("pack"), tokenize, eos)
+        tokenizer = Tokenizer(self._documents("pack"), tokenize, eos)
         return Corpus(Packed(tokenizer, length, pad, boundaries, counts, engine, progress))
 
     def tokenize(
@@ -124,16 +184,21 @@ class Corpus:
         *,
         eos: int | None = None,
         dtype: str = "uint32",
+        replace: bool = False,
+        previous: str | Frozen | None = None,
         engine: Any = None,
         progress: Callable[[int], object] | None = None,
     ) -> Frozen:
         """Stores the documents' tokens as .npy files, and freezes them as `to`. Read that with `load(to, window=...)`.
 
         For "ais://text/a.frozen", the files are below "ais://text/a.tokens/". `tokenize`, `eos` and `progress` are those of
-        `pack()`. `engine` is that of `orlop.freeze()`, and defaults to all cores. A call that was interrupted resumes."""
+        `pack()`. `engine` is that of `orlop.freeze()`, and defaults to all cores. A call that was interrupted resumes.
+
+        `previous` is the result of an earlier call, and defaults to the one that `replace` overwrites. Its files are reused
+        where their documents are unchanged, so keep them. Windows span the files."""
         _engines.check(engine)
         progress = progress or _engines.log_progress(f"tokenize: %d of {len(self)} documents")
-        return Tokenizer(self._selection("tokenize"), tokenize, eos).write(to, dtype, engine, progress)
+        return Tokenizer(self._documents("tokenize"), tokenize, eos).write(to, dtype, replace, previous, engine, progress)
 
 
 def load(
@@ -141,6 +206,7 @@ def load(
     names: Sequence[Name] | None = None,
     *,
     columns: Sequence[str] | None = None,
+    objects: Any = None,
     window: int | None = None,
     stride: int | None = None,
     partitions: bool = False,
@@ -152,6 +218,10 @@ def load(
     A row or line is a dict, with only the `columns` if they are given. Token arrays require `window`: a sample is an int64
     array of that many tokens, and one begins every `stride` tokens (default: `window`). The `options` are those of `Bucket`.
 
+    `objects` makes a table a manifest: a row then has the bytes of the objects that it names. It is a column, a list of
+    columns, or a dict from the key in the row to a column, a template such as "wavs/{id}.wav", a pair of those for a shard
+    and a member, or a function of the row. A name is relative to the table's bucket, or is a URI.
+
     Folders such as lang=en become columns if `columns` names them, or with `partitions`. `shuffle_bytes` is the memory in
     which each worker shuffles this corpus (default: 256 MiB); 0 streams files that are already shuffled. Without
     `shuffle_bytes`, objects and the frozen data sets of earlier releases keep the order of those releases."""
@@ -159,12 +229,20 @@ def load(
         raise Invalid(f"shuffle_bytes must be a number of bytes, such as 256 << 20, not {shuffle_bytes!r}")
     source = Source(where, names, options)
     unit = getattr(source.names, "unit", "objects")
-    if (columns is not None or partitions) and unit not in ("rows", "lines", "text"):
-        raise Invalid(f'`columns` and `partitions` require a frozen data set with the unit "rows", "lines" or "text", not {unit}')
+    if (columns is not None or objects is not None or partitions) and unit not in ("rows", "lines", "text"):
+        raise Invalid(
+            f'`columns`, `objects` and `partitions` require a frozen data set with the unit "rows", "lines" or "text", not {unit}'
+        )
     if (window, stride) != (None, None) and unit != "tokens":
         raise Invalid(f'`window` and `stride` require a data set that was frozen with the unit "tokens", not {unit}')
     if isinstance(source.names, Frozen) and source.has_blocks:
-        return Corpus(Blocks(source.names, columns, window, stride, partitions, shuffle_bytes))
+        manifest = None if objects is None else Manifest(objects, source.bucket)
+        if manifest and columns and not isinstance(columns, str):
+            columns = [*columns, *manifest.columns]
+        table = Blocks(source.names, columns, window, stride, partitions, shuffle_bytes)
+        if manifest and manifest.columns:
+            table.with_columns(manifest.columns)  # which refuses unknown columns
+        return Corpus(Joined(table, manifest) if manifest else table)
     source.warn_of_markers()
     return Corpus(Objects(source, None, shuffle_bytes))
 
@@ -179,7 +257,7 @@ def mix(
     """Interleaves corpora evenly. `weights` are their shares of the samples; by default, each sample is read once per epoch.
 
     An epoch has `samples` samples. By default it ends when the first corpus is used up. In the next epoch, each corpus
-    continues where it stopped, and it is shuffled again whenever it is used up.
+    continues where it stopped, and it is shuffled again whenever it is used up. A corpus that occurs twice has two shuffles.
 
     `after` is an earlier corpus or mix, and the state of the Samples or StatefulDataLoader that read it. Each corpus then
     begins with the samples that this run has left, in the order of its seed. A corpus that it lacked begins at its start."""
@@ -193,7 +271,7 @@ def mix(
         sizes = [max(round(scale * weight), 1) for weight in weights]
     else:
         sizes = _apportion(samples, weights)
-    mixed = _orders.Mixed([corpus._order for corpus in corpora], sizes)
+    mixed = _orders.Mixed([corpus._order for corpus in corpora], sizes).distinct(set())
     return Corpus(mixed if after is None else _continued(mixed, after))
 
 

@@ -14,7 +14,7 @@ import os
 import re
 import struct
 from array import array
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from functools import partial
@@ -22,7 +22,7 @@ from itertools import islice
 from pathlib import Path
 from typing import Any
 
-from . import _core, _csv, _engines, _folders, _formats, _indexing, _streams, shards
+from . import _core, _csv, _engines, _folders, _formats, _indexing, _reuse, _streams, shards
 from .bucket import AHEAD_BYTES, Bucket, Entry, Name, _raw, locate
 from .errors import Damaged, Denied, Error, Exists, Invalid, NotFound
 
@@ -33,9 +33,9 @@ UNITS = ("objects", "members", "samples", *BLOCK_UNITS)
 _PROBES = 8
 _PARALLEL_BYTES = 8 << 20  # less is indexed faster than processes start
 _SHARD_BYTES = 2 << 30  # each process holds a whole shard
-_METHOD = 2  # how a new data set of blocks is shuffled and split; a stored one keeps its method
+_METHOD = 3  # how a new data set is shuffled and split; a stored one keeps its method
 _MAGIC, _FORMAT = b"ORLOPSET", 1
-_BLOCK_FORMATS = {1: 2, 2: 3}  # by method
+_BLOCK_FORMATS = {1: 2, 2: 3, 3: 4}  # by method; with method 3, objects have that format too
 _START = struct.Struct("<8sIIQ")  # magic, format, length of the header, XXH64 of all that follows
 
 
@@ -121,9 +121,6 @@ class Frozen(Sequence[Name]):
         self._samples, self._files = int(header["samples"]), list(header["files"])
         self._blocks = memoryview(self._map)[at:].cast("q")
         width = len(_formats.Block._fields)
-        self._method: int = header.get("method", 1)
-        if self._method not in _BLOCK_FORMATS:
-            raise ValueError(f"its method {self._method} requires a newer version of orlop")
         if self._method > 1:
             end = len(self._blocks) // (width + 1) * width
             self._blocks, self._memory = self._blocks[:end], self._blocks[end:]
@@ -141,6 +138,14 @@ class Frozen(Sequence[Name]):
         at = _START.size + length
         header = json.loads(self._map[_START.size : at])
         self.unit: str = header["unit"]
+        self._method: int = header.get("method", 1)
+        if self._method not in _BLOCK_FORMATS:
+            raise ValueError(f"its method {self._method} requires a newer version of orlop")
+        self._told: dict[str, Any] = header.get("table", {})
+        self._tokenizer: int | None = header.get("tokenizer")
+        self._identity: int = header.get("identity", self.digest)  # of the samples, whatever their signatures
+        self._signatures = memoryview(self._map)[at : at + 8 * header.get("signatures", 0)].cast("Q")
+        at += self._signatures.nbytes
         self.bucket = Bucket(header["bucket"], **self._home._options)
         if self.unit in BLOCK_UNITS:
             self._parse_blocks(header, at)
@@ -276,8 +281,9 @@ def _download(bucket: Bucket, name: str, digest: int, path: Path) -> None:
 
 
 class _Builder:
-    def __init__(self, bucket: Bucket, unit: str, prefix: str) -> None:
-        self.bucket, self.unit, self.prefix = bucket, unit, prefix
+    def __init__(self, bucket: Bucket, unit: str, prefix: str, method: int) -> None:
+        self.bucket, self.unit, self.prefix, self._method = bucket, unit, prefix, method
+        self.signatures = array("Q")
         self.names, self.starts, self.checksums = bytearray(), array("Q", [0]), array("Q")
         self.first_files, self.shard_of = array("I"), array("I")
         self.shards: list[str] = []
@@ -290,9 +296,11 @@ class _Builder:
         self.starts.append(len(self.names))
         self.checksums.append(checksum)
 
-    def add_objects(self, objects: list[tuple[str, int]]) -> None:
-        for name, checksum in objects:
+    def add_objects(self, objects: list[tuple[str, int, int]]) -> None:
+        for name, checksum, signature in objects:
             self._add_file(name[len(self.prefix) :], checksum)
+            if signature:
+                self.signatures.extend((signature, checksum))
 
     def add_shard(self, name: str, groups: list[list[tuple[str, int]]]) -> None:
         for group in groups:
@@ -313,12 +321,17 @@ class _Builder:
         }
         ends = array("I", [len(self.checksums)] if self.unit != "objects" else [])
         tables = self.starts, self.checksums, self.first_files, ends, self.shard_of
-        return _encode(_FORMAT, header, *tables, self.names)
+        start, rest = _encode(_FORMAT, header, *tables, self.names)
+        if self._method < 3:
+            return start, rest
+        header.update(method=self._method, identity=_START.unpack(start)[3], signatures=len(self.signatures))
+        return _encode(_BLOCK_FORMATS[self._method], header, self.signatures, *tables, self.names)
 
 
 class _BlockBuilder:
-    def __init__(self, bucket: Bucket, unit: str, method: int) -> None:
-        self.bucket, self._unit, self._method = bucket, unit, method
+    def __init__(self, bucket: Bucket, unit: str, method: int, **more: Any) -> None:
+        self.bucket, self._unit, self._method, self._more = bucket, unit, method, more
+        self.signatures = array("Q")
         self._files: list[_formats.File] = []
         self._blocks, self._memory, self._samples = array("q"), array("q"), 0
 
@@ -337,7 +350,9 @@ class _BlockBuilder:
         header = {"bucket": self.bucket.uri, "unit": self._unit, "samples": len(self), "files": self._files}
         if self._method == 1:
             return _encode(_BLOCK_FORMATS[1], header, self._blocks)
-        return _encode(_BLOCK_FORMATS[self._method], {**header, "method": self._method}, self._blocks, self._memory)
+        more = {**self._more, "signatures": len(self.signatures)}
+        header.update(method=self._method, **{key: value for key, value in more.items() if value})
+        return _encode(_BLOCK_FORMATS[self._method], header, self.signatures, self._blocks, self._memory)
 
 
 def _encode(number: int, header: dict[str, Any], *tables: Any) -> tuple[bytes, bytes]:
@@ -358,7 +373,7 @@ def _matching(bucket: Bucket, pattern: str) -> list[str]:
     raise NotFound(f"no object matches {bucket.uri}/{pattern}")
 
 
-def _shards(bucket: Bucket, prefix: str, unit: str, earlier: set[str]) -> list[str]:
+def _shards(bucket: Bucket, prefix: str, unit: str, earlier: set[str], is_delimited: bool) -> list[str]:
     names = shards.expand(prefix)
     if prefix.endswith("*") or ("*" in prefix and not bucket._has_prefix(names[0])):
         names = sorted({name for pattern in names for name in _matching(bucket, pattern)})
@@ -368,7 +383,7 @@ def _shards(bucket: Bucket, prefix: str, unit: str, earlier: set[str]) -> list[s
         names = [e.name for e in listing(bucket, prefix)]
     if unit in BLOCK_UNITS and prefix in names:
         return [prefix]
-    return _folders.data_files(bucket.uri, prefix, names, unit, earlier)
+    return _folders.data_files(bucket.uri, prefix, names, unit, earlier, is_delimited)
 
 
 def _destination(to: str, replace: bool, options: dict[str, Any]) -> tuple[Bucket, str]:
@@ -386,26 +401,25 @@ def _store(builder: _Builder | _BlockBuilder, home: Bucket, name: str) -> Frozen
     return Frozen(f"{home.uri}/{name}", bucket=builder.bucket.uri, **home._options)
 
 
-def _replaced(home: Bucket, name: str, unit: str) -> tuple[int, set[str]]:
-    """The method and the files of the data set that is replaced. A program that freezes at each start keeps its splits."""
+def _previous(previous: str | Frozen | None, home: Bucket, name: str, unit: str) -> Frozen | None:
+    """The data set that a new one succeeds: the given one, or else the one that it replaces."""
+    if previous is not None:
+        earlier = previous if isinstance(previous, Frozen) else Frozen(previous, **home._options)
+        if earlier.unit != unit:
+            raise Invalid(f"`previous` must have the unit {unit}, but {earlier.uri} has {earlier.unit}")
+        return earlier
     if is_frozen(home, name):
         with suppress(Damaged, Invalid):
             earlier = Frozen(f"{home.uri}/{name}", bucket=home.uri, **home._options)
             if earlier.unit == unit:
-                return earlier._method, {file["name"] for file in earlier._files}
-    return _METHOD, set()
+                return earlier
+    return None
 
 
-def _tasks(bucket: Bucket, names: list[str], unit: str, engine: Any) -> tuple[list[list[Any]], int, Any]:
-    """The task of each file, the size of all files, and the engine for them."""
-    with ThreadPoolExecutor(_streams.PARALLEL) as pool:
-        tasks = list(pool.map(partial(_indexing.task_of, bucket), names))
-    size = sum(task[1] for task in tasks)
-    if engine is None and size < _PARALLEL_BYTES:
-        engine = 1
-    elif engine is None and unit not in BLOCK_UNITS:
-        engine = max(min(_engines.cores(), _SHARD_BYTES // max(task[1] for task in tasks)), 1)
-    return tasks, size, engine
+def _engine_for(tasks: list[list[Any]], unit: str) -> int | None:
+    if sum(task[1] for task in tasks) < _PARALLEL_BYTES:
+        return 1
+    return None if unit in BLOCK_UNITS else max(min(_engines.cores(), _SHARD_BYTES // max(task[1] for task in tasks)), 1)
 
 
 def _add_files(builder: _BlockBuilder, results: Iterator[Any], report: Callable[[int], object]) -> None:
@@ -419,15 +433,14 @@ def _add_files(builder: _BlockBuilder, results: Iterator[Any], report: Callable[
         report(len(builder))
 
 
-def _checked_header(header: _csv.Header, unit: str) -> _csv.Header:
-    if header is not None and unit != "rows":
-        raise Invalid('header requires CSV or TSV files and the unit "rows"')
-    if isinstance(header, bool | None):
-        return header
-    names = list(header) if isinstance(header, (list, tuple)) else []
-    if not names or len({name for name in names if isinstance(name, str) and name}) < len(names):
-        raise Invalid(f"header must be True, False or a list of different column names, not {header!r}")
-    return names
+def _check_tables(where: str, names: list[str], told: _csv.Told) -> bool:
+    """Whether the files are CSV."""
+    kinds = {bool(_csv.kind_of(name) or (told.delimiter and not name.lower().endswith(".parquet"))) for name in names}
+    if len(kinds) > 1:
+        raise Invalid(f"{where} has CSV and other files: choose the tables with a pattern such as *.parquet or *.csv")
+    if True not in kinds and (given := list(told.given())):
+        raise Invalid(f"{given[0]} requires CSV or TSV files, and {where} has none; files with other names require `delimiter`")
+    return True in kinds
 
 
 def freeze(
@@ -437,7 +450,11 @@ def freeze(
     unit: str = "objects",
     dtype: str | None = None,
     header: bool | Sequence[str] | None = None,
+    delimiter: str | None = None,
+    quoting: str | None = None,
+    types: Mapping[str, Any] | None = None,
     replace: bool = False,
+    previous: str | Frozen | None = None,
     engine: Any = None,
     progress: Callable[[int], object] | None = None,
     **options: Any,
@@ -449,8 +466,14 @@ def freeze(
     files; the "lines" of JSON Lines files; the lines of plain "text";
     or "tokens" in .npy, Megatron or raw files. Raw files require a `dtype` such as "uint16".
     Except for objects, `where` may be a pattern such as "ais://data/train-{000..127}.tar" or "ais://data/**/*.jsonl".
-    Of Parquet and tokens, only footers and headers are read. `header` says whether the first row of CSV has the column
-    names, or it is the names for files without such a row. A data set that is replaced keeps its method of shuffling.
+    Of Parquet and tokens, only footers and headers are read.
+
+    Four arguments describe CSV, and are detected if they are not given. `header` says whether the first row has the column
+    names, or it is the names for files without such a row. With a `delimiter`, files may have any name. `quoting` is "double",
+    "backslash" or "none". `types` gives columns the type str, int, float, bool or "date", as in `{"id": str}`.
+
+    Files that are unchanged since the data set `previous` are not read again, and its method of shuffling and splitting is
+    kept. With `replace`, `previous` defaults to the data set that is replaced.
 
     `engine` is a number of local processes, "local" for all cores, "ray", "dask" or a Dask Client. By default, files are
     indexed on all cores, and objects are listed in this process. A repeated call skips the files that are finished.
@@ -460,41 +483,51 @@ def freeze(
     if unit not in UNITS:
         raise Invalid(f"unit must be one of {', '.join(UNITS)}, not {unit!r}")
     _engines.check(engine)
-    header = _checked_header(header, unit)
+    told = _csv.told(header, delimiter, quoting, types)
+    if unit != "rows" and (given := list(told.given())):
+        raise Invalid(f'{given[0]} requires CSV or TSV files and the unit "rows"')
     (bucket, prefix), (home, name) = locate(where, options), _destination(to, replace, options)
     report = progress or _engines.log_progress(f"freeze: %d {'lines' if unit == 'text' else unit} so far")
+    # A program that freezes at each start keeps its order and its splits.
+    earlier = _previous(previous, home, name, unit)
+    method = _METHOD if earlier is None else earlier._method
     builder: _Builder | _BlockBuilder
     if unit == "objects":
-        builder, entries = _Builder(bucket, unit, prefix), listing(bucket, prefix)
-        pages = iter(lambda: list(islice(entries, 1000)), [])
-        for objects in _engines.run(partial(_indexing.checksums, bucket), pages, engine or 1):
-            builder.add_objects(objects)
+        builder, objects = _Builder(bucket, unit, prefix, method), _reuse.objects(earlier, listing(bucket, prefix))
+        pages = iter(lambda: list(islice(objects, 1000)), [])
+        for page in _engines.run(partial(_indexing.checksums, bucket), pages, engine or 1):
+            builder.add_objects(page)
             report(len(builder))
-        return _store(builder, home, name)
-    method, earlier = _replaced(home, name, unit) if replace and unit in BLOCK_UNITS else (_METHOD, set())
-    names = _shards(bucket, prefix, unit, earlier)
-    if unit == "rows" and (kinds := {_csv.kind_of(name) for name in names}) - {None}:
-        if None in kinds:
-            raise Invalid(f"{where} has CSV and other files: choose the tables with a pattern such as *.parquet or *.csv")
+        return _reuse.warn_of_splits(earlier, _store(builder, home, name))
+
+    listed = {file["name"] for file in earlier._files} if earlier is not None and unit in BLOCK_UNITS else set()
+    names = _shards(bucket, prefix, unit, listed, delimiter is not None)
+    if unit == "rows" and _check_tables(where, names, told) and method == 1:
         method = _METHOD  # Format 2 has no CSV.
-    elif header is not None:
-        raise Invalid(f"header requires CSV or TSV files, and {where} has none")
-    tasks, size, engine = _tasks(bucket, names, unit, engine)
-    target = _formats.block_bytes(size)
-    journal = _engines.Journal(bucket.uri, to, unit, method, target, str(dtype), header)
+    with ThreadPoolExecutor(_streams.PARALLEL) as pool:
+        infos = dict(zip(names, pool.map(bucket.info, names)))
+    files = [{"name": name, **_formats.identity(infos[name])} for name in names]
+    known = _reuse.Index(earlier, bucket, told, dtype)
+    tasks = [_indexing.task_of(file["name"], infos[file["name"]]) for file in files if not known.has(file)]
+    engine, target = engine or _engine_for(tasks, unit), _formats.block_bytes(sum(file["size"] for file in files))
+    journal = _engines.Journal(bucket.uri, to, unit, method, target, str(dtype), told)
     if unit in BLOCK_UNITS:
-        builder = _BlockBuilder(bucket, unit, method)
+        builder = _BlockBuilder(bucket, unit, method, table=told.given() if method > 2 else None)
         found = _indexing.Reporter(lambda samples: report(len(builder) + samples))
-        indexer = _indexing.Indexer(bucket, unit, method, target, dtype, header, found)
-        _add_files(builder, journal.run(indexer, tasks, engine), report)
+        results = journal.run(_indexing.Indexer(bucket, unit, method, target, dtype, told, found), tasks, engine)
+        _add_files(builder, known.merged(files, results), report)
+        columns = dict.fromkeys(column for file in builder._files for column in file.get("columns", ()))
+        if unknown := [column for column in told.types or () if column not in columns]:
+            raise Invalid(f"`types` has the column {unknown[0]!r}, but the columns of {where} are {list(columns)}")
     else:
-        builder = _Builder(bucket, unit, "")
-        for i, groups in enumerate(journal.run(partial(_indexing.shard, bucket, unit), tasks, engine)):
+        builder, results = _Builder(bucket, unit, "", method), journal.run(partial(_indexing.shard, bucket, unit), tasks, engine)
+        for i, groups in enumerate(known.merged(files, results)):
             builder.add_shard(names[i], groups)
+            builder.signatures.append(_formats.signature(bucket, files[i]))
             report(len(builder))
     if len(builder) == 0:
-        hint = ": a table must be Parquet, or be named *.csv or *.tsv" if unit == "rows" and not names else ""
+        hint = ": a table must be Parquet, be named *.csv or *.tsv, or have a `delimiter`" if unit == "rows" and not names else ""
         raise NotFound(f"the shards of {where} have no {unit}{hint}")
     stored = _store(builder, home, name)
     journal.remove()
-    return stored
+    return _reuse.warn_of_splits(earlier, stored)

@@ -80,7 +80,7 @@ class Samples(_Data, IterableDataset[Any]):
                 ...
 
     `where` is a bucket, a folder, a frozen data set or an `orlop.corpus.Corpus`. `names` (objects, or pairs of archive and
-    member) replace the listing. `columns`, `window` and `shuffle_bytes` are those of `orlop.corpus.load()`. Each worker
+    member) replace the listing. `columns`, `objects`, `window` and `shuffle_bytes` are those of `orlop.corpus.load()`. Each worker
     interleaves `shuffle_blocks` blocks of a corpus that is streamed.
     `seed` defaults to Trainer's `data_seed`, else to 0.
 
@@ -132,6 +132,7 @@ class Samples(_Data, IterableDataset[Any]):
         ahead_bytes: int = AHEAD_BYTES,
         verify: bool = True,
         columns: Sequence[str] | None = None,
+        objects: Any = None,
         window: int | None = None,
         shuffle_blocks: int = LANES,
         shuffle_bytes: int | None = None,
@@ -148,7 +149,8 @@ class Samples(_Data, IterableDataset[Any]):
             raise ValueError(f"max_bad={max_bad} requires skip_bad, and must be a share between 0 and 1, such as 0.2")
         if shuffle_blocks < 1:
             raise ValueError(f"shuffle_blocks must be at least 1, not {shuffle_blocks}")
-        self._open(where, names, {"columns": columns, "window": window, "shuffle_bytes": shuffle_bytes}, options)
+        how = {"columns": columns, "objects": objects, "window": window, "shuffle_bytes": shuffle_bytes}
+        self._open(where, names, how, options)
         if self._corpus is None:
             self._source.check_options(etl, verify)
         elif etl or not verify:
@@ -172,7 +174,7 @@ class Samples(_Data, IterableDataset[Any]):
         how = {key: value for key, value in how.items() if value is not None}
         if isinstance(getattr(where, "_order", None), Order):
             if options or how or names is not None:
-                raise ValueError("give names, columns, window, shuffle_bytes and connection options to orlop.corpus.load()")
+                raise ValueError("give names, columns, objects, window, shuffle_bytes and connection options to orlop.corpus.load()")
             self._corpus = where._order
             return
         self._source = Source(where, names, options)
@@ -361,7 +363,9 @@ def _chained(*both: Any) -> ChainDataset:
 
 
 class Objects(_Data, Dataset[Any]):
-    """A map-style data set, for custom samplers. Each batch of a DataLoader is read with one request."""
+    """A map-style data set, for custom samplers. Each batch of a DataLoader is read with one request.
+
+    For tables and manifests, give the DataLoader the result of `orlop.corpus.load()` instead."""
 
     def __init__(
         self,

@@ -6,6 +6,7 @@ import json
 import os
 import random
 import struct
+import tarfile
 import urllib.request
 
 import numpy
@@ -50,9 +51,26 @@ def frozen(bucket, unit, files, folder="f", **options):
     return orlop.freeze(where, f"{where}.frozen", unit=unit, replace=True, **bucket._options, **options)
 
 
-def bytes_sent(node):
+def metric(node, name):
     metrics = urllib.request.urlopen(f"{node.url}/metrics").read().decode().splitlines()
-    return sum(float(line.split()[-1]) for line in metrics if line.startswith("ais_target_get_bytes"))
+    return sum(float(line.split()[-1]) for line in metrics if line.startswith(name))
+
+
+def bytes_sent(node):
+    return metric(node, "ais_target_get_bytes")
+
+
+def keep_versions(node, bucket):
+    wire, document = node.wire(), b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
+    wire.expect(wire.request("PUT", f"/s3/{bucket.uri[6:]}?versioning", document))
+
+
+def tar(files):
+    with tarfile.open(fileobj=(file := io.BytesIO()), mode="w") as archive:
+        for name, data in files.items():
+            (info := tarfile.TarInfo(name)).size = len(data)
+            archive.addfile(info, io.BytesIO(data))
+    return file.getvalue()
 
 
 def rows(start, stop):
@@ -70,7 +88,7 @@ def numbers(sample):
     return [sample["n"] if isinstance(sample, dict) else int(bytes(sample))]
 
 
-def build(bucket, method=2):
+def build(bucket, method=3):
     """Corpora of many small blocks and chunks, each with the numbers that an epoch has."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(_formats, "BLOCK_BYTES", 100)
@@ -87,7 +105,7 @@ def build(bucket, method=2):
         a, b, c = numpy.arange(1000, 1360, dtype="uint16").reshape(3, -1)
         files = {"a.npy": npy(a), "b.raw": b.tobytes(), "c.bin": c.tobytes(), "c.idx": megatron_index([50, 70])}
         tokens = load(frozen(bucket, "tokens", files, "tokens", dtype="uint16"), window=4)
-    objects = load(frozen(bucket, "objects", {str(n): b"%d" % n for n in range(400, 470)}, "objects"))
+        objects = load(frozen(bucket, "objects", {str(n): b"%d" % n for n in range(400, 470)}, "objects"))
     chosen, part = sorted(random.Random(1).sample(range(101), 60)), table.split([3, 1])[0]
     found = {
         "lines": (lines, range(101)),

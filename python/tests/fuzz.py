@@ -33,8 +33,9 @@ def footer(data):
 def table(data):
     """Whatever is accepted can be read, block by block."""
     version, file = Memory(data), {"name": "a.csv"}
+    told = _csv.Told([None, True, False][len(data) % 3], None, [None, None, *_csv.QUOTINGS][len(data) % 5])
     try:
-        blocks = _csv.index(version, file, 16, [None, True, False][len(data) % 3], int, [])
+        blocks = _csv.index(version, file, 16, told, 3, int, [])
     except Invalid:
         return
     for block, _ in blocks:
@@ -45,7 +46,7 @@ def table(data):
 
 def main():
     file = parquet(rows(0, 4), row_group_size=2)
-    seeds = b"P" + file[-8 - int.from_bytes(file[-8:-4], "little") : -8], b'Ca,b\r\n1,"x\n""y"\n2.5,z\n,true\n', b"Csep=\t\na\tb\n1\t2"
+    seeds = b"P" + file[-8 - int.from_bytes(file[-8:-4], "little") : -8], b'Ca,b\r\n1,"x\n""y"\n2.5,z\n,true\n', b"Csep=\t\na\tb\n1\t2", b'Ca|b\n"x|1.10\ny"|1.9'
     for i, seed in enumerate(seeds):
         pathlib.Path(sys.argv[1], str(i)).write_bytes(seed)
     atheris.Setup(sys.argv, lambda data: (footer if data[:1] == b"P" else table)(data[1:]))

@@ -1,9 +1,15 @@
-"""Preparation on a real local Ray and a real Dask cluster. python/tests/engines runs this file in its own environment."""
+"""Preparation on a real local Ray and a real Dask cluster, and the recipes for Ray Data and Grain.
+
+python/tests/engines runs this file in its own environment.
+"""
+
+import runpy
 
 import pytest
 from preparing import check_engine
 
 import orlop
+from lib.orlop import ROOT
 
 pytestmark = pytest.mark.usefixtures("small_tasks")
 
@@ -14,6 +20,21 @@ def check(engine, node, bucket, tmp_path, monkeypatch):
     check_engine(orlop.Bucket(bucket.uri), engine, tmp_path / "log")
 
 
+@pytest.fixture
+def recipe(node, monkeypatch, capsys):
+    def run(name):
+        monkeypatch.setenv("ORLOP_ENDPOINT", node.url)
+        monkeypatch.syspath_prepend(ROOT / "examples/training")
+        runpy.run_path(ROOT / f"examples/training/{name}.py", run_name="__main__")
+        assert "90 pictures" in capsys.readouterr().out
+
+    return run
+
+
+def test_grain(recipe):
+    recipe("with_grain")
+
+
 def test_dask(node, bucket, tmp_path, monkeypatch):
     from distributed import Client, LocalCluster
 
@@ -22,7 +43,7 @@ def test_dask(node, bucket, tmp_path, monkeypatch):
         check(client, node, bucket, tmp_path, monkeypatch)
 
 
-def test_ray(node, bucket, tmp_path, monkeypatch):
+def test_ray(node, bucket, tmp_path, monkeypatch, recipe):
     import ray
 
     # Ray's dashboard process contacts the metadata addresses of clouds, even if it and the usage statistics are off.
@@ -30,5 +51,6 @@ def test_ray(node, bucket, tmp_path, monkeypatch):
     ray.init("local", num_cpus=2, num_gpus=0, include_dashboard=False, object_store_memory=80 << 20)
     try:
         check("ray", node, bucket, tmp_path, monkeypatch)
+        recipe("with_ray_data")
     finally:
         ray.shutdown()

@@ -73,7 +73,8 @@ def test_the_order_stays_what_saved_positions_refer_to(earlier_corpora):
     assert _core.xxh64(repr(flat(read_by_all(both, deals, 60, len(both)))).encode()) == 13935683369087232515
 
 
-def test_the_order_of_method_2_stays_too(bucket):
+def test_the_order_of_method_2_stays_too(bucket, monkeypatch):
+    monkeypatch.setattr(orlop.frozen, "_METHOD", 2)
     table = frozen(bucket, "lines", {f"{i:02}": jsonl(rows(30 * i, 30 * i + 30)) for i in range(50)})
     train, held_out = load(table, shuffle_bytes=10 << 20).split([9, 1])
     both = mix([train.pack(9, tokenize), held_out, load(table, shuffle_bytes=0)], [2, 2, 1], samples=500)
@@ -197,12 +198,14 @@ def test_columns_and_windows(bucket):
         list(load(tokens, window=4))
 
 
-def test_splits_and_subsets(corpora):
+@pytest.mark.parametrize("fixture,tolerance", [("corpora", 8), ("earlier_corpora", 0)])
+def test_splits_and_subsets(request, fixture, tolerance):
+    corpora = request.getfixturevalue(fixture)
     for name in "lines", "tokens", "objects", "subset":
         corpus, expected = corpora[name]
         parts = corpus.split([0.8, 0.1, 0.1], seed=3)
         assert sorted(n for part in parts for n in flat(part)) == expected
-        assert len(parts[0]) == round(0.8 * len(corpus))
+        assert abs(len(parts[0]) - round(0.8 * len(corpus))) <= tolerance
         assert flat(parts[0]) != flat(corpus.split([0.8, 0.1, 0.1], seed=4)[0])
         assert flat(parts[0].subset(range(5, 40, 3))) == flat(list(parts[0])[5:40:3])
         for indexes in [], [1, 1], [-1], range(1000):

@@ -1,6 +1,5 @@
 """Frozen data sets."""
 
-import io
 import json
 import os
 import pathlib
@@ -9,10 +8,10 @@ import random
 import struct
 import subprocess
 import sys
-import tarfile
 
 import pytest
 import torch
+from corpora import keep_versions, tar
 from torch.utils.data import DataLoader
 
 import orlop
@@ -20,27 +19,10 @@ from lib.orlop import Node
 from orlop import _streams
 from orlop.torch import Objects, Samples
 
-VERSIONING = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
-
 
 @pytest.fixture(autouse=True)
 def endpoint(node, monkeypatch):
     monkeypatch.setenv("ORLOP_ENDPOINT", node.url)
-
-
-def keep_versions(node, bucket):
-    wire = node.wire()
-    wire.expect(wire.request("PUT", f"/s3/{bucket.uri[6:]}?versioning", VERSIONING))
-
-
-def tar(files):
-    out = io.BytesIO()
-    with tarfile.open(fileobj=out, mode="w") as t:
-        for name, data in files.items():
-            info = tarfile.TarInfo(name)
-            info.size = len(data)
-            t.addfile(info, io.BytesIO(data))
-    return out.getvalue()
 
 
 def freeze_objects(bucket):

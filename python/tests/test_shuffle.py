@@ -106,8 +106,9 @@ def test_a_poor_shuffle_is_reported_and_the_remedy_works(bucket, caplog, monkeyp
     assert list(poor.split([9, 1])[1]) == list(good.split([9, 1])[1])
 
 
-@pytest.mark.parametrize("budget", [0, 100_000, None])
-def test_strands_and_strata_have_each_sample_once(bucket, monkeypatch, budget):
+@pytest.mark.parametrize("method,budget", [(2, 0), (3, 100_000), (3, None)])
+def test_strands_and_strata_have_each_sample_once(bucket, monkeypatch, method, budget):
+    monkeypatch.setattr(orlop.frozen, "_METHOD", method)
     monkeypatch.setattr(_formats, "BLOCK_BYTES", 100)
     monkeypatch.setattr(orlop._blocks, "_STRATA", range(7, 8))
     corpus = load(frozen(bucket, "lines", {"a": jsonl(range(2000))}), shuffle_bytes=budget)

@@ -17,6 +17,7 @@ from corpora import bytes_sent, frozen, jsonl, parquet
 import orlop
 from lib.orlop import ROOT, Node
 from orlop import _formats
+from orlop.__main__ import main
 from orlop.corpus import load
 
 TEXTS = 'say "é"', "a,b;c\td", "two\r\n\nlines", "", "NA"
@@ -98,6 +99,56 @@ def test_identifiers_in_csv_remain_text(bucket):
 def test_csv_that_would_be_misread_is_refused(bucket, files, message):
     with pytest.raises(orlop.Error, match=message):
         frozen(bucket, "rows", files)
+
+
+SPEECH = [["LJ1", '"Printing, in', "printing, in"], ["LJ2", 'an art," he', "an art, he"], ["LJ3", 'says, "no"', "says, no"]]
+
+
+@pytest.mark.parametrize("table", [SPEECH, SPEECH[2:], [SPEECH[0], ["LJ2", 'an art."', "art"]]])
+@pytest.mark.parametrize("name,delimiter", [("a.csv", "|"), ("a.tsv", "\t")])
+def test_sentences_with_quotes_keep_their_rows(bucket, table, name, delimiter):
+    data = "\n".join(map(delimiter.join, table)).encode()
+    for header in ["id", "raw", "text"], False:
+        assert [list(row.values()) for row in load(frozen(bucket, "rows", {name: data}, header=header))] == table
+
+
+def test_the_reader_can_be_told(bucket, caplog):
+    def read(data, **how):
+        return [list(row.values()) for row in load(frozen(bucket, "rows", {"a.csv": data}, **how))]
+
+    assert read(b"1,a|b|c\n2,d|e|f\n", header=False) == [[1, "a|b|c"], [2, "d|e|f"]]
+    assert read(data := b'n,t\n1,"a\n2,b"\n') == [[1, "a\n2,b"]] and 'quoting="none"' in caplog.text
+    assert read(data, quoting="none") == [[1, '"a'], [2, 'b"']]
+    assert read(data.replace(b",", b"\t"), quoting="double") == [[1, "a\n2\tb"]]
+    assert read(b'n,t\n1,"a\\\\b"\n', quoting="backslash") == [[1, "a\\b"]]
+    assert read(data := b"a,b,c\n1,007,1\n", types={"a": str, "b": "int", "c": float}) == [["1", 7, 1.0]]
+    assert read(data) == [[1, "007", 1]]
+    for how, message in (
+        ({"types": {"d": int}}, "column 'd'"),
+        ({"types": {"b": bool}}, "column 'b'.*007"),
+        ({"types": {"a": list}}, "one of str"),
+        ({"delimiter": "||"}, "one ASCII"),
+        ({"quoting": 3}, "quoting must"),
+    ):
+        with pytest.raises(orlop.Invalid, match=message):
+            read(data, **how)
+    bucket.put("g/a.txt", b'1:"2\n')
+    words = "--unit=rows --delimiter=: --quoting=none --header=a,b --type=a=str --endpoint".split()
+    assert main(["freeze", *words, bucket._options["endpoint"], f"{bucket.uri}/g", f"{bucket.uri}/g.frozen"]) == 0
+    table = orlop.Frozen(f"{bucket.uri}/g.frozen", **bucket._options)
+    assert list(load(table)) == [{"a": "1", "b": '"2'}]
+    assert table._told == {"header": ["a", "b"], "delimiter": ":", "quoting": "none", "types": {"a": "str"}}
+
+
+def test_values_that_a_number_would_change_remain_text(bucket, monkeypatch):
+    texts = [["1.9", "1.10"], ["1.200", "640"], ["1", "12E3"], ["1", "-007"], ["1", "1e+999"], ["1.5", "0." + "123" * 7], ["NA", "null"]]
+    numeric = [["2.50", "1.25"], ["1.0", "1.25"], ["1e-05", "1.000000000000000056e-01"], ["NA", "3"], ["0", "0.001"]]
+    data = "\n".join(map(",".join, zip(*texts, *numeric))).encode()
+    for block_bytes in 1, 1000:
+        monkeypatch.setattr(_formats, "BLOCK_BYTES", block_bytes)
+        table = load(frozen(bucket, "rows", {"a.csv": data}, str(block_bytes), header=False))
+        columns = [list(column) for column in zip(*map(dict.values, table))]
+        assert columns == [*texts, [2.5, 1.25], [1, 1.25], [1e-5, 0.1], [None, 3], [0, 0.001]]
 
 
 def test_plain_text(bucket, monkeypatch):

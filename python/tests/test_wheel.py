@@ -22,9 +22,9 @@ def run(*command):
 def test_wheel(node, bucket, tmp_path):
     bucket.put("x", b"from a wheel")
     wheel = run(ROOT / "python/wheel", tmp_path).splitlines()[-1]
-    run(sys.executable, "-m", "venv", tmp_path / "new")
+    run(sys.executable, "-m", "venv", "--without-pip", tmp_path / "new")
     python = tmp_path / "new/bin/python"
-    run(python, "-m", "pip", "install", "--quiet", "--no-index", wheel)
+    run(sys.executable, "-m", "pip", "--python", python, "install", "--quiet", "--no-index", wheel)
     assert run(python, "-c", READ, bucket.uri, node.url) == "from a wheel\n"
 
 

@@ -259,6 +259,7 @@ enum orlop_code orlop_batch_get_through(struct orlop *h, const struct orlop_buck
 /* Moves the archives of `piece` into x, and its items to the places from `at` on. */
 static bool adopt(struct orlop_batch *x, size_t at, struct orlop_batch *piece)
 {
+        ASSERT(piece && piece->narchives > 0);
         struct buf *all = realloc(x->archives, ((size_t)x->narchives + piece->narchives) * sizeof(*all));
         if (!all)
                 return false;

@@ -1,0 +1,234 @@
+"""Data sets that grow and change: their splits, what a new day reads, and earlier versions. These tests do not import PyTorch."""
+
+import os
+import random
+import time
+from collections import Counter
+
+import numpy
+import pytest
+from corpora import SEED, bytes_sent, frozen, jsonl, keep_versions, metric, npy, parquet, rows, tar
+
+import orlop
+from orlop import _core, _engines, _formats, _tokenizing
+from orlop.corpus import load, mix
+
+WEIGHTS = [0.7, 0.2, 0.1]
+
+
+def as_csv(table):
+    return b"n,speaker\n" + b"".join(b"%d,%d\n" % (row["n"], row["speaker"]) for row in table)
+
+
+FORMATS = {"jsonl": ("lines", jsonl), "parquet": ("rows", parquet), "csv": ("rows", as_csv)}
+
+
+def pytest_generate_tests(metafunc):
+    if "suffix" in metafunc.fixturenames:
+        metafunc.parametrize("suffix", FORMATS if metafunc.config.getoption("--long") else ["jsonl"])
+
+
+def test_no_sample_changes_sides_in_30_days(bucket, monkeypatch, caplog, suffix):
+    """Files are added, extended, deleted, rewritten and renamed. A sample that was moved keeps its side only with `by`."""
+    unit, write = FORMATS[suffix]
+    rng, files, numbers, sides, moved = random.Random(SEED), {}, iter(range(10**6)), {}, set()
+
+    def new_rows():
+        return [{"n": next(numbers), "speaker": rng.randrange(60)} for _ in range(rng.randint(20, 60))]
+
+    def put(table, name=None):
+        files[name := name or f"{rng.choice('abc')}/{rng.random():.6}.{suffix}"] = table
+        bucket.put(f"f/{name}", write(table))
+
+    for _ in range(4):
+        put(new_rows())
+    for day in range(30):
+        monkeypatch.setattr(_formats, "BLOCK_BYTES", 700 + 20 * day)
+        name, change = rng.choice(sorted(files)), ["add", "extend", "delete", "add", "rewrite", "rename"][day % 6]
+        table = files[name]
+        if change in ("delete", "rename"):
+            bucket.delete(f"f/{name}")
+            del files[name]
+        if change in ("rewrite", "rename"):
+            moved.update(row["n"] for row in table)
+            put(rng.sample(table, len(table) - 3), name if change == "rewrite" else None)
+        elif change != "delete":
+            put(table + new_rows(), name) if change == "extend" else put(new_rows())
+        caplog.clear()
+        today = frozen(bucket, unit, {})
+        if day % 7 == 6:  # Nothing depends on the history.
+            today = orlop.freeze(f"{bucket.uri}/f", f"{bucket.uri}/{day}.frozen", unit=unit, **bucket._options)
+        is_moved = change in ("rewrite", "rename") or (change, suffix) == ("extend", "parquet")
+        assert ("can change sides" in caplog.text) == is_moved
+        for by in None, "n", "speaker":
+            train, *others = load(today).split(WEIGHTS, by=by, seed=SEED)
+            parts = [list(part) for part in (*train.split([1, 1], by=by, seed=SEED), *others)]
+            assert sorted(row["n"] for part in parts for row in part) == sorted(row["n"] for t in files.values() for row in t)
+            for side, part in enumerate(parts):
+                for row in part:
+                    assert sides.setdefault((by, row[by or "n"]), side) == side or (by is None and row["n"] in moved)
+    for by in None, "n":
+        counts = Counter(side for (own, _), side in sides.items() if own == by)
+        assert [counts[side] / counts.total() for side in range(4)] == pytest.approx([0.35, 0.35, 0.2, 0.1], abs=0.07)
+
+
+def test_objects_keep_their_sides(bucket, caplog):
+    def sides(corpus, **how):
+        return {sample.name: side for side, part in enumerate(corpus.split([2, 1], **how)) for sample in part}
+
+    days = []
+    for day in range(2):
+        listed = frozen(bucket, "objects", {f"{n % 20}/{n}": b"x" for n in range(day, 100, 2)})
+        days.append((sides(load(listed)), sides(load(f"{bucket.uri}/f", **bucket._options), by=os.path.dirname)))
+    assert all(before.items() < after.items() for before, after in zip(*days))
+    assert len({(os.path.dirname(name), side) for name, side in days[1][1].items()}) == 20
+    assert not caplog.records
+    load(bucket).split([2, 1])
+    assert "freeze them or pass by=" in caplog.text
+
+
+def test_runs_and_mistakes_of_a_split(bucket, monkeypatch, caplog):
+    monkeypatch.setattr(_formats, "BLOCK_BYTES", 500)
+    monkeypatch.setattr(orlop._blocks, "_STRATA_BYTES", 0)
+    corpus = load(frozen(bucket, "lines", {"a": jsonl(rows(0, 3000))}))
+    corpus.split([99, 1])
+    assert "pass run=" in caplog.text
+    parts = corpus.split([9, 1], run=30)
+    assert [len(part) for part in parts] == [len(list(part)) for part in parts]
+    assert set(Counter(row["n"] // 30 for row in parts[1]).values()) == {30}
+    for how, message in ({"by": "m"}, "no column"), ({"by": lambda row: 1}, "too few"), ({"by": set}, "gives"), ({"by": "n", "run": 2}, "run"):
+        with pytest.raises(orlop.Invalid, match=message):
+            corpus.split([9, 1], **how)
+
+
+def test_an_earlier_method_is_kept_and_reported(bucket, monkeypatch, caplog):
+    with monkeypatch.context() as patch:
+        patch.setattr(orlop.frozen, "_METHOD", 2)
+        before = frozen(bucket, "rows", {"b.csv": b"n,v\n1,1.10\n2,1.9\n"})
+    assert frozen(bucket, "rows", {}).digest == before.digest and not caplog.records
+    list(mix([load(before)] * 2).read())
+    assert "same corpus twice" in caplog.text
+    assert frozen(bucket, "rows", {"a.csv": b"n,v\n3,1\n"})._method == 2
+    assert "split() moves samples" in caplog.text
+
+
+def documents(day):
+    return [{"n": 20 * day + n, "text": "x" * 4000} for n in range(20)]
+
+
+@pytest.mark.parametrize("unit,write", [
+    ("lines", jsonl),
+    ("rows", lambda table: "\n".join(["n,text", *(f"{row['n']},{row['text']}" for row in table)]).encode()),
+    ("samples", lambda table: tar({"a.json": jsonl(table)})),
+    ("objects", jsonl),
+], ids=["lines", "csv", "shards", "objects"])
+def test_freezing_one_per_cent_more_reads_at_most_three(node, bucket, unit, write):
+    source = orlop.Bucket(f"{bucket.uri}-md5", endpoint=node.url).create(checksum={"type": "md5"})
+    ending = ".csv" if unit == "rows" else ""
+    first = frozen(source, unit, {f"{day}{ending}": write(documents(day)) for day in range(100)}, engine=1)
+    source.put(f"f/50a{ending}", data := write(documents(100)))
+    how, before = {"unit": unit, "engine": 1, **bucket._options}, bytes_sent(node)
+    second = orlop.freeze(f"{source.uri}/f", f"{bucket.uri}/2.frozen", previous=first, **how)
+    assert 1 <= (bytes_sent(node) - before) / len(data) < 3
+    assert second.digest == orlop.freeze(f"{source.uri}/f", f"{bucket.uri}/again.frozen", **how).digest
+    source.destroy()
+
+
+@pytest.mark.parametrize("unit", ["lines", "objects"])
+def test_tokenizing_reuses_unchanged_files(node, bucket, monkeypatch, caplog, unit):
+    monkeypatch.setattr(_tokenizing, "TASK_BYTES", 1 << 20)
+    monkeypatch.setattr(orlop._blocks, "_OBJECTS_PER_BLOCK", 1)
+    left_out = -1
+
+    def tokenize(sample):
+        n = sample["n"] if unit == "lines" else int(bytes(sample)[6:].partition(b",")[0])
+        return None if n == left_out else [n, n]
+
+    def sent():
+        return bytes_sent(node) + metric(node, "ais_target_getbatch_obj_bytes")
+
+    def day(files):
+        corpus = load(frozen(bucket, unit, files))
+        corpus = corpus.split([9, 1])[0] if unit == "lines" else corpus
+        before = sent()
+        tokens = corpus.tokenize(f"{bucket.uri}/t.frozen", tokenize, replace=True, engine=1)
+        read, found = sent() - before, [int(n) for (n,) in load(tokens, window=1)]
+        assert sorted(found) == sorted(n for sample in corpus for n in tokenize(sample) or ())
+        return found, read / len(jsonl(documents(0)))
+
+    first, _ = day({i: jsonl(documents(i)) for i in range(100)})
+    second, read = day({"50a": jsonl(documents(100))})
+    assert second[: len(first)] == first != second and read < 3
+    bucket.delete("f/7")
+    assert day({33: jsonl(documents(101))})[1] < 12
+    assert "tokenized again" not in caplog.text
+    left_out = second[len(second) // 2]
+    assert day({})[1] > 90 and "tokenized again" in caplog.text
+
+
+def test_a_changed_vocabulary_is_not_reused(bucket):
+    corpus, vocabulary = load(frozen(bucket, "lines", {"a": jsonl(rows(0, 9))})), numpy.array([1])
+    for token in 1, 2:
+        vocabulary[0] = token
+        tokens = corpus.tokenize(f"{bucket.uri}/t.frozen", lambda row: vocabulary, replace=True)
+        assert next(iter(load(tokens, window=9))).tolist() == [token] * 9
+
+
+def test_windows_span_the_files_of_tokenize(bucket, small_tasks, caplog):
+    corpus = load(frozen(bucket, "lines", {f"{i:02}": jsonl(rows(10 * i, 10 * i + 10)) for i in range(20)}))
+    stream = [n for n in range(200) if n % 30 < 13 for _ in range(3)]
+    tokens = corpus.tokenize(f"{bucket.uri}/t.frozen", lambda row: [row["n"]] * 3 * (row["n"] % 30 < 13), engine=1)
+    for window, stride in (7, 7), (65, 64), (20, 3):
+        expected = [stream[at : at + window] for at in range(0, len(stream) - window + 1, stride)]
+        windows = load(tokens, window=window, stride=stride)
+        assert [w.tolist() for w in windows] == sorted(w.tolist() for w in windows.read()) == expected
+        assert windows[-1].tolist() == expected[-1]
+    assert not caplog.records
+    load(frozen(bucket, "tokens", dict.fromkeys("abc", npy(numpy.arange(15))), "own"), window=10)
+    assert "33.3 % of the tokens are never read" in caplog.text
+
+
+def test_a_forked_tokenizer_does_not_hang_in_silence(bucket, small_tasks, monkeypatch, caplog):
+    def tokenize(row):
+        assert os.environ["TOKENIZERS_PARALLELISM"] == "false"
+        while row["n"] and "idle" not in bucket:
+            time.sleep(0.1)
+        return [1]
+
+    monkeypatch.setenv("TOKENIZERS_PARALLELISM", "true")
+    monkeypatch.setattr(_engines, "_IDLE_SECONDS", 0.1)
+    monkeypatch.setattr(_engines._log, "warning", lambda text: "engine=1" in text and bucket.put("idle", b""))
+    corpus = load(frozen(bucket, "lines", {"a": jsonl(rows(0, 1)), "b": jsonl(rows(1, 2))}))
+    assert len(corpus.tokenize(f"{bucket.uri}/t.frozen", tokenize, engine=2)) == 2
+
+
+@pytest.mark.parametrize("unit,write", [("lines", jsonl), ("rows", parquet)])
+def test_a_corpus_reads_the_versions_that_it_froze(node, bucket, monkeypatch, unit, write):
+    monkeypatch.setattr(_formats, "BLOCK_BYTES", 5000)
+    table = [{"n": n, "text": "x" * 99} for n in range(100, 400)]
+    edited = [{**row, "n": 999} if row["n"] == 170 else row for row in table]  # in none of the fingerprint's ranges
+    bucket.put("f/b", write(table))
+    keep_versions(node, bucket)
+    bucket.put("f/a", write(edited))
+    corpus = load(frozen(bucket, unit, dict.fromkeys("ac", write(table))))
+    begun = iter(corpus)
+    first = next(begun)
+    for name in "ab":
+        bucket.put(f"f/{name}", write(edited))
+    bucket.delete("f/c")
+    assert [first, *begun] == list(corpus) == table * 3
+
+
+def test_a_corpus_that_is_twice_in_a_mix_has_two_orders(corpora, caplog):
+    lines, table = corpora["lines"][0], corpora["rows"][0]
+    drawn = [row["n"] for row in mix([mix([table, lines]), lines.map(dict)]).read()]
+    assert Counter(drawn) == Counter([*range(200, 283), *range(101), *range(101)])
+    assert sum(8 - len(set(drawn[at : at + 8])) for at in range(0, 280, 8)) < 10
+    assert not caplog.records
+
+
+def test_the_splits_of_method_3_stay(corpora):
+    lines, objects = corpora["lines"][0], corpora["objects"][0]
+    parts = [*lines.split(WEIGHTS)[0].split([1, 1]), *lines.split([1, 1], by="text", seed=2), lines.split([1, 1], run=3)[0]]
+    found = [[row["n"] for row in part] for part in parts], [s.name for s in objects.split(WEIGHTS)[1]]
+    assert _core.xxh64(repr((found, list(mix([lines, lines]).read()))).encode()) == 7457348541365652846

@@ -1,0 +1,115 @@
+"""Tables that name objects, and random access."""
+
+import pickle
+import random
+import runpy
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from corpora import SEED, frozen, jsonl, metric, numbers, parquet, rows, tar
+from torch.utils.data import DataLoader, WeightedRandomSampler
+
+import orlop
+from lib.orlop import ROOT
+from orlop import _formats, _manifests
+from orlop.corpus import load, mix
+from orlop.torch import Samples
+
+TABLE = [{"n": n, "image": f"ais://filled/s{n:04}"} for n in range(500)]
+CSV = "\n".join(["n,image", *(f"{n},ais://filled/s{n:04}" for n in range(500))]).encode()
+
+
+def checked(row):
+    assert row["image"] == b"s%04d" % row["n"] * (row["n"] % 50 + 1)
+    return row["n"]
+
+
+@pytest.mark.parametrize("unit,files", [("lines", {"a": jsonl(TABLE)}), ("rows", {"a": parquet(TABLE)}), ("rows", {"a.csv": CSV})])
+def test_a_manifest_has_the_order_of_its_table(node, bucket, filled, monkeypatch, unit, files):
+    monkeypatch.setattr(_manifests, "_FIRST_WINDOW", 100)
+    table, options = frozen(bucket, unit, files), {"batch_size": 10, "seed": 3, "collate": list}
+    expected, before = list(Samples(table, decode=lambda row: row["n"], **options)), metric(node, "ais_target_getbatch_count")
+    data = Samples(table, objects="image", decode=checked, **options)
+    assert list(data) == expected
+    assert 0 < metric(node, "ais_target_getbatch_count") - before < 20
+    data.set_epoch(0)
+    data.advance(7)
+    resumed = Samples(pickle.loads(pickle.dumps(load(table, objects="image"))), decode=checked, **options)
+    resumed.load_state_dict(data.state_dict())
+    assert sorted(sum(expected[:7] + list(DataLoader(resumed, batch_size=None, num_workers=2)), [])) == list(range(500))
+
+
+def test_the_forms_of_names(bucket):
+    bucket.put("s-0.tar", tar({"a.wav": b"member"}))
+    bucket.put("wavs/7.wav", b"seven")
+    table = frozen(bucket, "lines", {"a": jsonl([{"id": 7, "shard": 0, "member": "a.wav", "all": ["./wavs/7.wav"] * 2}])})
+    objects = {"a": "wavs/{id}.wav", "b": ("s-{shard}.tar", "member"), "all": "all", "c": lambda row: f"wavs/{row['id']}.wav"}
+    (batch,) = Samples(table, objects=objects, columns=["id"], batch_size=1)
+    assert [batch[key] for key in objects] == [[b"seven"], [b"member"], [[b"seven"] * 2], [b"seven"]]
+    for wrong in "imag", {"a": "{imag}.jpg"}, "{id}.wav", {}, {"a": 1}:
+        with pytest.raises(orlop.Invalid, match="no column 'imag'|objects"):
+            load(table, objects=wrong)
+
+
+def test_bad_rows(bucket):
+    names = ["a", None, "", "../a", "gone", 1.5, "http://example.org/a", ["a", "gone"], "a", "broken"]
+    bucket.put("a", b"1")
+    bucket.put("broken", b"x")
+    table = frozen(bucket, "lines", {"a": jsonl({"image": name} for name in names)})
+    manifest, bad = load(table, objects="image"), []
+    data = Samples(manifest, batch_size=10, shuffle=False, decode=lambda row: int(row["image"]), skip_bad=lambda n, _: bad.append(n))
+    assert [batch.tolist() for batch in data] == [[1, 1]]
+    assert data.skipped == 8 and (bad[3], bad[-1]) == ("gone", "broken")
+    with pytest.raises(orlop.NotFound, match="gone"):
+        manifest[4]
+    with pytest.raises(orlop.NotFound, match="bucket"):
+        list(Samples(table, objects={"image": lambda row: "ais://mistyped/a"}, skip_bad=True))
+
+
+def test_a_sorted_manifest_keeps_its_sides(bucket, filled):
+    def held_out(table):
+        return set(map(checked, load(frozen(bucket, "lines", {"a": jsonl(table)}), objects="image").split([4, 1])[1]))
+
+    assert held_out(TABLE[::2]) == {n for n in held_out(TABLE[::-1]) if n % 2 == 0}
+
+
+def test_random_access_gives_the_stored_order(corpora):
+    rng = random.Random(SEED)
+    for name, (corpus, _) in corpora.items():
+        if name in ("packed", "mixed"):
+            with pytest.raises(orlop.Invalid, match="no random access"):
+                corpus[0]
+            continue
+        stored, indexes = list(map(numbers, corpus)), rng.choices(range(-len(corpus), len(corpus)), k=40)
+        with ThreadPoolExecutor(4) as pool:
+            assert list(pool.map(corpus.map(numbers).__getitem__, indexes)) == [stored[i] for i in indexes]
+        assert list(map(numbers, pickle.loads(pickle.dumps(corpus))[indexes])) == [stored[i] for i in indexes]
+        assert list(map(numbers, corpus.subset(range(5, 9))[1:])) == stored[6:9]
+        with pytest.raises(IndexError):
+            corpus[len(corpus)]
+
+
+def test_random_access_to_more_than_the_budget(bucket, monkeypatch, caplog):
+    monkeypatch.setattr(_formats, "CHUNK_BYTES", 500)
+    corpus = load(frozen(bucket, "rows", {"a": parquet(rows(0, 300))}), shuffle_bytes=5000)
+    indexes = random.Random(SEED).sample(range(300), 30)
+    assert [corpus[i]["n"] for i in indexes] == indexes
+    assert corpus._order._access._used <= 5000 and caplog.text.count("pass shuffle_bytes=") == 1
+
+
+def test_a_sampler_makes_one_request_for_a_batch(node, bucket, filled):
+    manifest = load(frozen(bucket, "rows", {"a": parquet(TABLE)}), objects="image").split([4, 1])[0]
+    sampler = WeightedRandomSampler([n % 2 for n in manifest.column("n")], 200)
+    before = metric(node, "ais_target_getbatch_count")
+    batches = list(DataLoader(manifest.map(checked), batch_size=50, sampler=sampler))
+    assert [int((batch % 2).sum()) for batch in batches] == [50] * 4
+    assert metric(node, "ais_target_getbatch_count") - before == 4
+    assert len(list(map(checked, mix([manifest, manifest], samples=20).read()))) == 20
+
+
+@pytest.mark.parametrize("recipe", ["image_text", "audio"])
+def test_recipe(node, monkeypatch, capsys, recipe):
+    monkeypatch.setenv("ORLOP_ENDPOINT", node.url)
+    runpy.run_path(ROOT / f"examples/training/{recipe}.py", run_name="__main__")
+    *parts, total = (int(word) for word in capsys.readouterr().out.split() if word.isdigit())
+    assert sum(parts) == total > 30 and all(parts)
