@@ -11,8 +11,6 @@ import multiprocessing.forkserver
 import os
 import runpy
 import signal
-import subprocess
-import sys
 import warnings
 from collections import Counter
 
@@ -276,10 +274,10 @@ def test_example(pictures, example, tmp_path):
 
 
 def test_example_under_torchrun(pictures):
-    torchrun = [sys.executable, "-m", "torch.distributed.run", "--nproc-per-node=2"]
+    from torch.distributed.run import main as torchrun  # A third process would import PyTorch once more.
+
     address = ["--master-addr=127.0.0.1", f"--master-port={free_port()}"]
-    environment = {**os.environ, "GLOO_SOCKET_IFNAME": "lo"}
-    subprocess.run([*torchrun, *address, EXAMPLES / "with_ddp.py"], env=environment, check=True)
+    on_ranks(1, lambda _: torchrun(["--nproc-per-node=2", *address, str(EXAMPLES / "with_ddp.py")]), launcher=False)
     assert orlop.torch.load("ais://pictures/runs/ddp.pt")["data"]["epoch"] == 2
 
 
