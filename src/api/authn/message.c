@@ -1,11 +1,13 @@
 /* api/authn/message.c: what the handlers of this room share: messages in and out, and names. */
 #include "api/authn/authn.h"
+#include "api/request/message.h"
 #include "api/request/reply.h"
 
 struct err *authn_body(struct api_req *r)
 {
         if (r->env.doc != NULL)
                 return NULL;
+        TRY(api_reserve(r, api__json_cost(r->body)));
         TRY_WRAP(json_parse_file(r->body, CONTROL_BODY_MAX, &r->env.doc), "failed to unmarshal the request's message");
         return json_is_object(r->env.doc) ? NULL : err_new(ERR_MALFORMED, "expecting an object");
 }

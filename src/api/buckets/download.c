@@ -6,6 +6,7 @@
 #include "api/buckets/jobs.h"
 #include "api/request/access.h"
 #include "api/request/bucket_find.h"
+#include "api/request/message.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "api/route.h"
@@ -18,6 +19,7 @@ static struct err *read_body(struct api_req *r, json_t **ret)
         TRY(http_req_read_all(r->rq, CONTROL_BODY_MAX, &body));
         if (str_trim(body).n == 0)
                 return err_new(ERR_MALFORMED, "failed to unmarshal the download request: EOF (the body is empty)");
+        TRY(api_reserve(r, api__json_cost(body)));
         TRY_WRAP(json_parse_file(body, CONTROL_BODY_MAX, ret),
                  "failed to unmarshal the download request");
         return NULL;

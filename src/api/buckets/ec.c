@@ -7,6 +7,7 @@
 #include "api/buckets/buckets.h"
 #include "api/buckets/jobs.h"
 #include "api/request/ask.h"
+#include "api/request/message.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "jobs/kinds/kinds.h"
@@ -27,6 +28,7 @@ static struct err *read_message(struct api_req *r, struct ec_msg *ret)
 
         if (!json_is_string(r->env.value)) /* wire: JSON inside a string */
                 return err_new(ERR_MALFORMED, "failed to unmarshal ec-encode: expecting a text with JSON inside");
+        TRY(api_reserve(r, api__json_cost(json_str(r->env.value))));
         TRY_WRAP(json_parse(json_str(r->env.value), CONTROL_BODY_MAX, &doc), "failed to unmarshal ec-encode");
         if (!json_is_object(doc))
                 return err_new(ERR_MALFORMED, "failed to unmarshal ec-encode: expecting an object");

@@ -3,6 +3,7 @@
  * The record of an ETL is a document of the cluster's state, its life a job (jobs/kinds/etl.c). A request that makes or
  * starts one is answered when it is ready on every target, which may take minutes. */
 #include "api/buckets/jobs.h"
+#include "api/request/message.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "api/route.h"
@@ -160,6 +161,7 @@ static struct err *put_etl(struct api_req *r)
         TRY(api__etl_is_on(r));
         if (r->body.p == NULL)
                 TRY(http_req_read_all(r->rq, CONTROL_BODY_MAX, &r->body));
+        TRY(api_reserve(r, api__json_cost(r->body)));
         record.message = str_trim(r->body);
         TRY(etl_check(r->node->etl, &record, r->arena, &patience_ns));
         struct err *e = etl_record_get(r->node->etl, record.name, r->arena, &known);

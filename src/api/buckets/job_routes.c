@@ -4,6 +4,7 @@
 
 #include "api/buckets/jobs.h"
 #include "api/request/access.h"
+#include "api/request/message.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "jobs/kinds/kinds.h"
@@ -144,6 +145,7 @@ static struct err *decode_query(struct api_req *r, struct job_query *ret)
         TRY(http_req_read_all(r->rq, CONTROL_BODY_MAX, &body));
         if (str_trim(body).n == 0)
                 return err_new(ERR_MALFORMED, "failed to unmarshal the job query: EOF (the body is empty)");
+        TRY(api_reserve(r, api__json_cost(body)));
         TRY_WRAP(json_parse(body, CONTROL_BODY_MAX, &doc), "failed to unmarshal the job query");
         if (!json_is_object(doc))
                 return err_new(ERR_MALFORMED, "failed to unmarshal the job query: expecting an object");

@@ -3,6 +3,7 @@
 #include "api/buckets/jobs.h"
 #include "api/request/access.h"
 #include "api/request/ask.h"
+#include "api/request/message.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
 #include "api/route.h"
@@ -73,6 +74,7 @@ static struct err *post_sort(struct api_req *r)
         TRY(http_req_read_all(r->rq, CONTROL_BODY_MAX, &body));
         if (str_trim(body).n == 0)
                 return err_new(ERR_MALFORMED, "failed to unmarshal dsort request: EOF (the body is empty)");
+        TRY(api_reserve(r, api__json_cost(body)));
         TRY_WRAP(json_parse_file(body, CONTROL_BODY_MAX, &doc),
                  "failed to unmarshal dsort request");
         TRY_WRAP(job_dsort_check(doc, &b), "dsort");

@@ -1,6 +1,7 @@
 /* api/hub/metadata.c: the routes below /hf/api: a repository's description, files, branches and commits. */
 #include "api/hub/hub.h"
 
+#include "api/request/message.h"
 #include "api/request/reply.h"
 
 #define QUERY_MAX 1024u
@@ -161,6 +162,7 @@ struct err *hub__serve_paths(struct hub_req *q)
         struct json_w w;
         struct str body;
         TRY(http_req_read_all(q->r->rq, CONTROL_BODY_MAX, &body));
+        TRY(api_reserve(q->r, api__json_cost(body)));
         TRY(read_tree(q));
         jw_init(&w, &b, false);
         jw_array(&w, NULL);

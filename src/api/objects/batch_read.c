@@ -1,9 +1,11 @@
 /* api/objects/batch_read.c: the message of a get-batch request, judged. The wire's rules: keys in any case, unknown ones are
  * ignored, base64 in either alphabet. Errors are INVALID, MALFORMED, INVALID_NAME and name the item. */
 #include "api/objects/batch.h"
+#include "api/request/message.h"
 #include "api/request/request.h"
 
 #define MEMBER_MAX 4096u
+#define UNCOUNTED_MAX ((size_t)16 << 10) /* bytes of a request */
 
 static struct err *check_member(struct str path)
 {
@@ -100,6 +102,7 @@ static bool read_plain(struct api_req *r, struct batch_msg *m)
 
 static struct err *read_tree(struct api_req *r, struct batch_msg *m)
 {
+        TRY(api_reserve(r, api__json_cost(r->body)));
         TRY_WRAP(json_parse_file(r->body, LIST_BODY_MAX, &m->doc),
                  "failed to unmarshal the get-batch request");
         TRY(json_decode(m->doc, fields, ARRAY_LEN(fields), false, "get-batch request", m));
@@ -122,12 +125,24 @@ static struct err *read_tree(struct api_req *r, struct batch_msg *m)
         return NULL;
 }
 
+/* Short entries take more memory than API_MESSAGE_COST allows for. */
+static struct err *reserve_entries(struct api_req *r)
+{
+        size_t most = 0;
+        if (r->body.n <= UNCOUNTED_MAX)
+                return NULL;
+        for (size_t i = 0; i < r->body.n; i++)
+                most += r->body.p[i] == '{';
+        return api_reserve(r, MIN(most, FLOW_BATCH_MAX) * (sizeof(struct batch_in) + sizeof(struct flow_batch_item)));
+}
+
 struct err *api__batch_read(struct api_req *r, struct batch_msg *ret)
 {
         struct batch_msg *m = ret;
         *m = (struct batch_msg){ .doc = NULL };
         if (str_trim(r->body).n == 0)
                 return err_new(ERR_MALFORMED, "failed to unmarshal the get-batch request: EOF (the body is empty)");
+        TRY(reserve_entries(r));
         if (!read_plain(r, m)) {
                 *m = (struct batch_msg){ .doc = NULL };
                 TRY(read_tree(r, m));

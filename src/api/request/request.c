@@ -10,6 +10,7 @@
 #include "api/request/body.h"
 #include "api/request/count.h"
 #include "api/request/effects.h"
+#include "api/request/message.h"
 #include "api/request/rates.h"
 #include "api/request/reply.h"
 #include "api/request/traffic.h"
@@ -222,7 +223,7 @@ struct err *api__reserve(struct api *a, struct http_resp *rs, size_t n)
 
 struct err *api_reserve(struct api_req *r, size_t n)
 {
-        if (r->internal) /* the node that passed it on has done so */
+        if (n == 0 || r->internal) /* the node that passed it on has done so */
                 return NULL;
         return api__reserve(r->api, r->rs, n);
 }
@@ -260,6 +261,7 @@ struct err *api__read_envelope(struct api_req *r, size_t max)
         r->body = body;
         if (str_trim(body).n == 0)
                 return NULL;
+        TRY(api_reserve(r, api__json_cost(body)));
         TRY_WRAP(json_parse_file(body, max, &r->env.doc),
                  "failed to unmarshal the request's message");
         if (!json_is_object(r->env.doc))

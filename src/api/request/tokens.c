@@ -17,6 +17,7 @@
 #include "api/request/browser.h"
 #include "api/request/issuers.h"
 #include "api/request/loop.h"
+#include "api/request/message.h"
 #include "api/request/policies.h"
 #include "api/request/redirect_sign.h"
 #include "api/request/reply.h"
@@ -803,6 +804,7 @@ static struct err *revoke_tokens(struct api_req *r)
         struct str body;
         enum auth_fault unused;
         TRY(http_req_read_all(r->rq, CONTROL_BODY_MAX, &body));
+        TRY(api_reserve(r, api__json_cost(body)));
         TRY_WRAP(json_parse_file(body, CONTROL_BODY_MAX, &doc),
                  "failed to unmarshal the list of tokens");
         const json_t *list = json_get_nocase(doc, "tokens");

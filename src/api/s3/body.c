@@ -7,6 +7,7 @@
 #include "api/s3/body.h"
 
 #include "api/request/body.h"
+#include "api/request/message.h"
 #include "api/request/request.h"
 #include "api/s3/request.h"
 #include "s3/post.h"
@@ -52,7 +53,10 @@ struct err *s3_read_all(struct s3_req *q, size_t max, struct str *ret)
                         break;
                 if (b.n > max)
                         return s3_refuse(q, S3_MAX_MESSAGE_LENGTH, NULL);
+                if (b.n > MAX(q->r->rq->collect, (size_t)16384)) /* a collected body is counted already */
+                        TRY(api_reserve(q->r, n * API_MESSAGE_COST));
         }
+        TRY(api_reserve(q->r, api__xml_cost(buf_str(&b))));
         char *text = arena_dup(q->r->arena, b.p, b.n);
         if (text == NULL)
                 return err_static(ERR_NO_MEMORY);

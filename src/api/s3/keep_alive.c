@@ -80,6 +80,7 @@ struct err *s3_keep_alive_during(struct s3_req *q, s3_handler_fn *fn)
         if (rq->body_length != 0 && rq->body_mem.p == NULL) {
                 if (rq->body_length < 0 || (uint64_t)rq->body_length > S3_READ_COMPLETE_MAX)
                         return fn(q);
+                TRY(api_reserve(q->r, (size_t)rq->body_length));
                 TRY(http_req_read_all(rq, S3_READ_COMPLETE_MAX, &rq->body_mem));
         }
         struct waiter w = { .rq = rq, .lines = BUF_INIT, .due_ns = clock_mono_ns() + FIRST_NS };

@@ -13,6 +13,7 @@
 
 #include "api/request/access.h"
 #include "api/request/author.h"
+#include "api/request/message.h"
 #include "api/request/reply.h"
 #include "api/route.h"
 #include "api/s3/authorize.h"
@@ -116,6 +117,7 @@ static struct err *receive_message(struct s3_req *q)
         const struct site_sender by = { is_admin(q), sender_may, q };
         struct str text;
         TRY(s3_read_all(q, SITE_MESSAGE_MAX, &text));
+        TRY(api_reserve(q->r, api__json_cost(text)));
         TRY(json_parse(text, SITE_MESSAGE_MAX, &message));
         TRY(flow_site_receive(q->r->node, q->r->bucket, &by, s3_header(q, SITE_SOURCE),
                               s3_header(q, SITE_MESSAGE), message, &response));
