@@ -274,7 +274,8 @@ def test_example(pictures, example, tmp_path):
 
 
 def test_example_under_torchrun(pictures):
-    from torch.distributed.run import main as torchrun  # A third process would import PyTorch once more.
+    """The launcher is forked, so that only its ranks import PyTorch."""
+    from torch.distributed.run import main as torchrun
 
     address = ["--master-addr=127.0.0.1", f"--master-port={free_port()}"]
     on_ranks(1, lambda _: torchrun(["--nproc-per-node=2", *address, str(EXAMPLES / "with_ddp.py")]), launcher=False)
