@@ -88,12 +88,18 @@ static void convert_first_name(void)
         require(histories->n == 3, "the version was not converted");
 }
 
+/* The first lock is the rename's own, which it takes before it reads the object. */
+static void convert_before_next_lock(void)
+{
+        sim.before_lock = convert_first_name;
+}
+
 static void test_conversion_during_a_rename(void **state)
 {
         (void)state;
         start(3, 2, 0, false);
         must_write(PUT_SLICED);
-        sim.before_lock = convert_first_name;
+        sim.before_lock = convert_before_next_lock;
         must_write(RENAME);
         end();
 }
