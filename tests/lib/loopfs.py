@@ -3,13 +3,14 @@
 import ctypes
 import errno
 import fcntl
-import functools
 import os
 import pathlib
 import shutil
 import struct
 import subprocess
 import time
+
+from lib.namespaces import own_mounts
 
 # FS_IOC_SHUTDOWN of ext4 and XFS_IOC_GOINGDOWN are one number: _IOR('X', 125, __u32); 2: nothing more is written, not even the log.
 SHUTDOWN = 0x8004587D
@@ -34,14 +35,6 @@ def why_not(fs):
     if os.geteuid() != 0:
         return "mounting loop file systems needs root"
     return None if shutil.which(f"mkfs.{fs}") else f"no mkfs.{fs}"
-
-
-@functools.cache
-def own_mounts():
-    """A namespace of mounts for this process and its children: whoever makes one meanwhile (ip netns does) would get a copy of ours, and hold file systems that were cut off."""
-    new_ns, recursive, private = 0x00020000, 1 << 14, 1 << 18
-    if libc.unshare(new_ns) == 0:
-        libc.mount(b"none", b"/", None, recursive | private, None)  # fails below a chroot, where they are private mostly
 
 
 def loop_attach(image):

@@ -1,7 +1,18 @@
-"""Whether ETL transformers can get namespaces here. A chroot and many containers forbid that."""
+"""A test's own mount namespace, and whether ETL transformers can get namespaces. A chroot and many containers forbid that."""
 
+import ctypes
+import functools
 import subprocess
 import sys
+
+
+@functools.cache
+def own_mounts():
+    """A namespace of mounts for this process and its children: whoever makes one meanwhile (ip netns does) would get a copy of ours, and hold file systems that were cut off."""
+    libc = ctypes.CDLL(None)
+    new_ns, recursive, private = 0x00020000, 1 << 14, 1 << 18
+    if libc.unshare(new_ns) == 0:
+        libc.mount(b"none", b"/", None, recursive | private, None)  # fails below a chroot, where they are private mostly
 
 
 def available():

@@ -139,13 +139,6 @@ def scratch_until_exit(prefix: str) -> pathlib.Path:
     return folder
 
 
-def is_nearly_empty(folder: pathlib.Path) -> bool:
-    """Whether its disk can not be taken for a full one: marks of the configuration begin at 1 %."""
-    disk = os.statvfs(folder)
-    used = disk.f_blocks - disk.f_bfree
-    return used * 100 < 4 * (used + disk.f_bavail)
-
-
 def make_cert(folder: pathlib.Path, ips: Iterable[str] = ("127.0.0.1",)) -> tuple[pathlib.Path, pathlib.Path]:
     """A certificate for this machine, that signs itself, and its key."""
     cert, key = folder / "cert.pem", folder / "key.pem"
