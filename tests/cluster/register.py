@@ -21,7 +21,8 @@ SPARE = "spare-"  # names that only one client uses
 class Recorder:
     """What the clients did. Values are generation numbers; the bytes follow from key and number."""
 
-    def __init__(self, seed: int, keys: list[str]):
+    def __init__(self, seed: int, keys: list[str], bucket: str = BUCKET):
+        self.bucket = bucket
         self.content = Bytes(seed)
         self.keys = keys
         self.lock = threading.Lock()
@@ -83,10 +84,10 @@ class Recorder:
                     h[0] == key and (key, h[4]) not in self.sums for h in heads
                 ):
                     self.learn(
-                        key, gen, wire.expect(wire.put(BUCKET, "probe", self.bytes_of(key, gen)))[1]
+                        key, gen, wire.expect(wire.put(self.bucket, "probe", self.bytes_of(key, gen)))[1]
                     )
         if heads:
-            wire.expect(wire.delete(BUCKET, "probe"), 200, 204, 404)
+            wire.expect(wire.delete(self.bucket, "probe"), 200, 204, 404)
         self.heads = []
         for key, t0, t1, client, value in heads:
             gen = self.sums.get((key, value))
@@ -179,7 +180,7 @@ class Client(threading.Thread):
     def step(self) -> None:
         key = self.rng.choice(self.r.keys)
         dice = self.rng.random()
-        path = f"/v1/objects/{BUCKET}/{key}"
+        path = f"/v1/objects/{self.r.bucket}/{key}"
         t0 = time.monotonic()
         if dice < 0.04:
             self.from_elsewhere(key, dice < 0.02)
@@ -224,7 +225,7 @@ class Client(threading.Thread):
         the key: to the key's readers that is a put."""
         gen = self.r.new_gen(key)
         spare = f"{SPARE}{self.number}-{key}-{gen}"
-        path = f"/v1/objects/{BUCKET}/{spare}"
+        path = f"/v1/objects/{self.r.bucket}/{spare}"
         status, _, _ = self.request("PUT", path, self.r.bytes_of(key, gen))
         if status != 200:
             return self.failed(status)
@@ -237,7 +238,7 @@ class Client(threading.Thread):
                 {"Content-Type": "application/json"},
             )
         else:
-            status, _, _ = self.request("PUT", f"{path}?object_to=ais/@%23/{BUCKET}/{key}")
+            status, _, _ = self.request("PUT", f"{path}?object_to=ais/@%23/{self.r.bucket}/{key}")
         self.note(key, t0, "put" if status == 200 else "put?", gen, status)
         if rename and status == 200:
             self.r.renamed.append(spare)
@@ -274,7 +275,7 @@ class Client(threading.Thread):
         gen, (tag, old) = self.r.new_gen(key), self.r.tags.get(key, ("", 0))
         wanted = {"If-Match": tag} if tag and self.rng.random() < 0.6 else {"If-None-Match": "*"}
         status, head, _ = self.request(
-            "PUT", f"/s3/{BUCKET}/{key}", self.r.bytes_of(key, gen), wanted
+            "PUT", f"/s3/{self.r.bucket}/{key}", self.r.bytes_of(key, gen), wanted
         )
         swap = "If-Match" in wanted
         if status == 200:
@@ -315,7 +316,7 @@ def final_reads(c: Cluster, r: Recorder) -> None:
 
         def read() -> tuple[float, int, bytes]:
             t0 = time.monotonic()
-            status, _, data = w.request("GET", f"/v1/objects/{BUCKET}/{key}")
+            status, _, data = w.request("GET", f"/v1/objects/{r.bucket}/{key}")
             if status not in (200, 404):
                 raise OSError(f"{key}: {status} {data[:200]!r}")
             return t0, status, data
@@ -331,7 +332,7 @@ def check_versions(c: Cluster, r: Recorder) -> None:
     """No client deletes a version, so each one that was acknowledged is still there."""
     with c.wire(timeout=30) as w:
         for key, version, gen in r.versions:
-            path = f"/s3/{BUCKET}/{key}?versionId={version}"
+            path = f"/s3/{r.bucket}/{key}?versionId={version}"
             status, _, data = until(f"a read of {path}", lambda path=path: w.expect(w.request("GET", path), 200, 404))
             if status != 200 or data != r.bytes_of(key, gen):
                 r.complain(f"{key}: version {version} should be generation {gen}: status {status}, {data[:60]!r}")
@@ -343,7 +344,7 @@ def check_listing(c: Cluster, r: Recorder) -> None:
 
     def once() -> tuple[list[str]]:
         with c.wire(timeout=30) as w:
-            return (w.names(BUCKET, 100),)
+            return (w.names(r.bucket, 100),)
 
     names = set(until("a whole listing", once)[0])
     listed = {n for n in names if not n.startswith(SPARE)}

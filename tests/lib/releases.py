@@ -1,0 +1,18 @@
+"""The daemons of earlier releases."""
+
+from __future__ import annotations
+
+import subprocess
+
+from lib.node import ROOT, skip
+
+PREVIOUS = (ROOT / "tests/released/previous").read_text().strip()
+
+
+def released(commit: str) -> str:
+    """The path of that commit's daemon, which is built from the history of this clone once."""
+    built = subprocess.run([ROOT / "tests/released/build", commit], stdout=subprocess.PIPE, text=True, check=False)
+    if built.returncode == 77:
+        skip(built.stdout.strip())
+    built.check_returncode()
+    return built.stdout.strip()
