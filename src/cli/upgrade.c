@@ -38,7 +38,7 @@ static void print_status(const struct cli *c, json_t *status)
                 ready = ready && up && !old;
         }
         if (finished)
-                cli__say(c, "The upgrade is finished. Earlier releases cannot run in this cluster.\n");
+                cli__say(c, "The upgrade is finished. Releases with a lower feature level cannot run in this cluster.\n");
         else
                 cli__say(c, "The upgrade is not finished: nodes can still be rolled back.\n%s\n",
                          ready ? "\"orlop cluster upgrade finish\" enables the new features."
