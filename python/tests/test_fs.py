@@ -324,7 +324,13 @@ def test_another_writer_is_not_erased(fs: OrlopFileSystem, size: int) -> None:
     fs.rm("fs/race", recursive=True)
 
 
-@pytest.fixture(params=["current", "released"])
+def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
+    """Only --long builds the release that lacks conditional deletes."""
+    if "any_node" in metafunc.fixturenames:
+        metafunc.parametrize("any_node", ["current", "released"][:1 + metafunc.config.getoption("long")], indirect=True)
+
+
+@pytest.fixture
 def any_node(request: pytest.FixtureRequest) -> Iterator[Node]:
     binary = BINARY
     if request.param == "released":

@@ -25,7 +25,7 @@ def line_of(result: Result) -> str:
         note = f"status {result.attempts[-1].status}; log: {result.attempts[-1].log}"
     else:
         note = "".join(result.attempts[-1].lines()[-1:])[:100] if result.outcome == "ok" else "; ".join(result.attempts[-1].skips)
-    times = f"{sum(a.wall for a in result.attempts):4.0f} s {result.cpu:4.0f} s CPU"
+    times = f"{result.wall:4.0f} s {result.cpu:4.0f} s CPU"
     return f"{result.outcome:5} {result.script.name:30} {times}   {note}".rstrip()
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import math
 import os
 import pathlib
 import shutil
@@ -11,11 +12,14 @@ import sys
 import time
 from collections.abc import Callable, Collection
 
-from runner import verdict
+from runner import times, verdict
 from runner.table import Script
 
 WATCH = pathlib.Path(__file__).with_name("watch.py")
 SKIPPED, TIMED_OUT = 77, 124
+# The share of the cores that foreground scripts leave to background scripts, while there are any.
+# It is about the background's share of all CPU time, so that both kinds finish together.
+BACKGROUND_SHARE = 0.3
 
 
 @dataclasses.dataclass
@@ -56,6 +60,10 @@ class Result:
         return {0: "ok", SKIPPED: "skip"}.get(status, "FAIL")
 
     @property
+    def wall(self) -> float:
+        return sum(a.wall for a in self.attempts)
+
+    @property
     def cpu(self) -> float:
         return sum(a.cpu for a in self.attempts)
 
@@ -63,18 +71,32 @@ class Result:
 def next_to_start(ready: list[Script], running: Collection[Script], cores: float) -> Script | None:
     """The first ready script that fits beside the running ones.
 
-    Foreground and background scripts each have a budget of `cores`. A script that lacks only CPU
+    Foreground and background scripts each have a budget of cores. A script that lacks only CPU
     holds back the later ones of its kind, because light scripts would otherwise starve it."""
     locked = {lock for script in running for lock in script.locks}
+    reserved = BACKGROUND_SHARE * sum(times.weight(s) for s in running if s.background)
     full = set()
     for script in ready:
         if script.background in full or locked.intersection(script.locks):
             continue
-        beside = [s.cpu for s in running if s.background == script.background]
-        if not beside or sum(beside) + script.cpu <= cores + 1e-6:
+        beside = [times.weight(s) for s in running if s.background == script.background]
+        budget = cores if script.background else cores - reserved
+        if not beside or sum(beside) + times.weight(script) <= budget + 1e-6:
             return script
         full.add(script.background)
     return None
+
+
+def longest_first(scripts: list[Script]) -> list[Script]:
+    """Orders the scripts by their time plus that of the longest chain of scripts that need them.
+
+    Scripts that run alone are last, unless others need them, so that the cores drain only once."""
+    chain: dict[str, float] = {}
+    for script in reversed(scripts):  # A script needs only earlier ones.
+        later = max((chain[s.name] for s in scripts if script.name in s.needs), default=0)
+        own = 0 if script.cpu == math.inf else times.seconds(script)[0]
+        chain[script.name] = own + later
+    return sorted(scripts, key=lambda s: -chain[s.name])
 
 
 class Run:
@@ -82,7 +104,7 @@ class Run:
 
     def __init__(self, scripts: list[Script], cores: int, long: bool, logs: pathlib.Path,
                  finished: Callable[[Result], None]):
-        self.waiting, self.cores, self.long, self.logs = list(scripts), cores, long, logs
+        self.waiting, self.cores, self.long, self.logs = longest_first(scripts), cores, long, logs
         self.finished = finished
         self.results: dict[str, Result] = {}
         self.running: dict[int, tuple[Result, subprocess.Popen[bytes], float]] = {}

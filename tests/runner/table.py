@@ -8,8 +8,9 @@ import re
 from collections.abc import Iterable
 
 MAIN_BUILD = "build-gcc"
+PERIPHERAL = "peripheral"  # the only group whose scripts take turns
 FORMER_NAMES = {"cluster-days": "cluster-losses"}
-FLAGS = ("background", "smoke", "long", "short")
+FLAGS = ("background", "cached", "smoke", "long", "short")
 # A change to one of these can affect every script.
 SHARED = ("dev", "cmake", "CMakeLists.txt", "CMakePresets.json", "src/base", "src/os", "tests/lib",
           "tests/run", "tests/runner", "tests/steps.txt")
@@ -19,22 +20,32 @@ class TableError(Exception):
     """The table, or a name given on the command line, is wrong."""
 
 
+@dataclasses.dataclass(frozen=True)
+class Group:
+    """A section of the table, and the minutes that its scripts may take on two cores."""
+
+    name: str = ""
+    minutes: float = math.inf
+
+
 @dataclasses.dataclass(eq=False)
 class Script:
     """One line of the table. tests/steps.txt describes the options."""
 
     name: str
     command: str
-    cpu: float = 0.6
+    group: Group = Group()
+    cpu: float = 0
     timeout: float = 0
     needs: tuple[str, ...] = (MAIN_BUILD,)
     locks: tuple[str, ...] = ()
     covers: tuple[str, ...] = ("src",)
     background: bool = False
+    cached: bool = False
     smoke: bool = False
     long: bool = False
     short: bool = False
-    turn: tuple[int, int] = (0, 1)  # the remainder of the seed, and the divisor
+    seconds: tuple[float, float] | None = None  # the wall time and the CPU time of tests/times.txt
 
     @property
     def step(self) -> str:
@@ -66,17 +77,21 @@ def _set_option(script: Script, option: str) -> None:
         script.locks = words
     elif key == "for" and value:
         script.covers = words
-    elif key == "turn" and (m := re.fullmatch(r"(\d)/(\d)", value)) and m[1] < m[2]:
-        script.turn = int(m[1]), int(m[2])
     else:
         raise ValueError(f"unknown option '{option}'")
 
 
-def _parse_line(line: str, earlier: dict[str, Script]) -> Script:
+def _parse_group(line: str) -> Group:
+    if not (m := re.fullmatch(r"\[(\w+): (\S+) minutes\]", line)):
+        raise ValueError("expected '[GROUP: N minutes]'")
+    return Group(m[1], _positive(m[2]))
+
+
+def _parse_line(line: str, group: Group, earlier: dict[str, Script]) -> Script:
     fields = [field.strip() for field in line.split("|", 2)]
     if len(fields) != 3 or not re.fullmatch(r"[\w-]+(/[\w-]+)?", fields[0]) or not fields[2]:
         raise ValueError("expected 'STEP[/SCRIPT] | OPTIONS | COMMAND'")
-    script = Script(fields[0], fields[2])
+    script = Script(fields[0], fields[2], group)
     if script.name in earlier:
         raise ValueError(f"'{script.name}' is already in the table")
     if script.name == MAIN_BUILD:
@@ -91,13 +106,16 @@ def _parse_line(line: str, earlier: dict[str, Script]) -> Script:
 
 def parse(text: str, source: str) -> list[Script]:
     scripts: dict[str, Script] = {}
-    for number, line in enumerate(text.splitlines(), 1):
-        if line.strip() and not line.lstrip().startswith("#"):
-            try:
-                script = _parse_line(line, scripts)
-            except ValueError as error:
-                raise TableError(f"{source}:{number}: {error}") from None
-            scripts[script.name] = script
+    group = Group()
+    for number, line in enumerate(map(str.strip, text.splitlines()), 1):
+        try:
+            if line.startswith("["):
+                group = _parse_group(line)
+            elif line and not line.startswith("#"):
+                script = _parse_line(line, group, scripts)
+                scripts[script.name] = script
+        except ValueError as error:
+            raise TableError(f"{source}:{number}: {error}") from None
     return list(scripts.values())
 
 

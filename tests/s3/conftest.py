@@ -1,4 +1,6 @@
-"""Three servers, and a client of each: one node's S3 port, /s3 of its public port, and /s3 of a proxy whose cluster has two targets."""
+"""Three servers, and a client of each: one node's S3 port, /s3 of its public port, and /s3 of a proxy whose cluster has two targets.
+
+The two endpoints of the single node share all but their routing, so the seed selects one of them. LONG=1 selects both."""
 
 import http.server
 import json
@@ -13,6 +15,9 @@ from botocore import UNSIGNED
 from botocore.config import Config
 from botocore.exceptions import ClientError
 
+ON_ONE_NODE = ["mounted", "port"]
+if os.environ.get("LONG") != "1":
+    ON_ONE_NODE = [ON_ONE_NODE[int(os.environ.get("SEED") or 1) % 2]]
 ACCESS, SECRET = "AKTESTTESTTEST", "a-secret/of+tests"
 os.environ.update(ORLOP_ACCESS_KEY=ACCESS, ORLOP_SECRET_KEY=SECRET)
 
@@ -93,7 +98,7 @@ def proxy(cluster):
     return f"http://127.0.0.1:{cluster.proxies[1].port}"
 
 
-@pytest.fixture(scope="session", params=["port", "mounted", "cluster"])
+@pytest.fixture(scope="session", params=[*ON_ONE_NODE, "cluster"])
 def endpoint(request):
     if request.param == "cluster":
         return request.getfixturevalue("proxy") + "/s3"
