@@ -29,7 +29,6 @@ def _parser() -> argparse.ArgumentParser:
     add(
         "--unit",
         choices=UNITS,
-        default="objects",
         help="what a sample is: an object (default), a member of a shard, a WebDataset sample, "
         "a row of Parquet, CSV or TSV, a line of JSON Lines, a line of text, or tokens in .npy, Megatron or raw files",
     )

@@ -267,9 +267,12 @@ def guess_note(names: list[str]) -> str:
     return f"{_GUESSED} ({names!r:.100}): {_ADVICE}"
 
 
-def _find_columns(first: list[bytes], file: File, header: Header, notes: list[str]) -> None:
+def _find_columns(first: list[bytes], file: File, header: Header, method: int, notes: list[str]) -> None:
     if not isinstance(header, bool | None):
         file["columns"] = list(header)
+        (row,) = _parse(first[:1], file, column_types=dict.fromkeys(header, "string")).to_pylist()
+        if method > 2 and list(row.values()) == file["columns"]:
+            file["skip"] += 1
         return
     numbered = file["columns"] = _parse(first[:1], file).column_names
     if header is False:
@@ -294,7 +297,7 @@ def _scan(
     rest, skipped = _checked_records(version, file, told, notes), file["skip"]
     if not (first := list(islice(rest, _PROBED_RECORDS))):
         return
-    _find_columns([row for row, _ in first], file, told.header, notes)
+    _find_columns([row for row, _ in first], file, told.header, method, notes)
     typer = _Typer(file, told.types or {}, method, notes)
     file["types"] = ["null"] * len(file["columns"])
 

@@ -275,7 +275,7 @@ def _footer(version: Version) -> bytes:
     end = version.read(max(version.size - 8, 0), version.size)
     start = version.size - 8 - int.from_bytes(end[:4], "little")
     if end[4:] != b"PAR1" or start < 4:
-        raise Invalid(f"{version.uri} is not a Parquet file, or is truncated or encrypted")
+        raise Invalid(f'{version.uri} is not a Parquet file, or is truncated or encrypted; JSON Lines require the unit "lines"')
     return version.read(start, version.size - 8)
 
 

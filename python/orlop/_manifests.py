@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import string
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
@@ -13,6 +14,7 @@ from typing import Any
 from ._keys import By
 from ._orders import Order, Reader, Wrapper
 from ._shares import Progress
+from ._skipping import is_of_the_sample
 from ._source import Bad, Row, Source, name_of
 from .bucket import AHEAD_BYTES, Bucket
 from .errors import Invalid
@@ -64,10 +66,24 @@ class Manifest:
         self._others: dict[str, Bucket] = {}
 
     def identity(self) -> By:
-        """What identifies a row in a split: the name of its first object."""
+        """What identifies a row in a split: the name of its first object, however the row spells it."""
         forms, columns = self._first if isinstance(self._first, (tuple, list)) else [self._first], list[str]()
-        namer = _namer(self._first, columns)
-        return By(namer) if any(map(callable, forms)) else By(namer, columns, repr(list(forms)))
+        namer, has_warned = _namer(self._first, columns), False
+
+        def identify(row: Any) -> Any:
+            nonlocal has_warned
+            try:
+                name = namer(row)
+                return [self._located(each)[1] for each in name] if type(name) is list else self._located(name)[1]
+            except Exception as e:
+                if not is_of_the_sample(e):
+                    raise
+                if not has_warned:
+                    logging.getLogger("orlop").warning("split: rows without a valid name are kept in one part; the first: %r", e)
+                    has_warned = True
+                return None
+
+        return By(identify) if any(map(callable, forms)) else By(identify, columns, f"name of {list(forms)!r}")
 
     def _located(self, name: Any) -> tuple[Bucket, Any]:
         if type(name) is tuple and len(name) == 2:

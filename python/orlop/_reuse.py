@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import re
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator
 from contextlib import closing, suppress
@@ -30,6 +31,16 @@ def objects(earlier: Frozen | None, entries: Iterable[Entry]) -> Iterator[tuple[
         else:
             signature = _core.xxh64(_raw(f"{e.name}\0{e.size}\0{e.checksum}")) if e.checksum else 0
             yield e.name, known.get(signature), signature
+
+
+def told_again(earlier: Frozen, bucket: Bucket, prefix: str, told: _csv.Told, keeps_types: bool) -> _csv.Told:
+    """Adds the arguments for CSV that only the previous call had, if one of the files that they describe is still there."""
+    kept = {key: value for key, value in earlier._told.items() if key not in told.given() and (keeps_types or key != "types")}
+    start = re.split(r"[*{]", prefix)[0]
+    if not kept or not any(file["name"].startswith(start) and file["name"] in bucket for file in earlier._files):
+        return told
+    _log.warning("freeze: using %s, as recorded in %s", ", ".join(f"{key}={value!r}" for key, value in kept.items()), earlier.uri)
+    return told._replace(**kept)
 
 
 def _has_blocks(frozen: Frozen) -> bool:

@@ -92,7 +92,9 @@ class Source:
             raise TypeError(f"expected a URI, a Bucket or a Frozen, not {where!r:.100}")
         if isinstance(names, (set, frozenset)):
             raise TypeError("`names` is a set, whose order differs between processes: pass sorted(names)")
-        if not isinstance(where, Frozen):
+        if isinstance(where, Frozen):
+            where = where._with_options(options) if options else where
+        else:
             self.bucket, prefix = locate(where, options)
             if isinstance(where, str) and is_frozen(self.bucket, prefix):
                 where = Frozen(where, **options)

@@ -189,7 +189,7 @@ class Tokenizer:
         key, signatures = digest_of(settings_of(self.function), self.eos, str(dtype)), self.documents.signatures()
         builder = frozen._BlockBuilder(bucket, "tokens", frozen._METHOD, tokenizer=key)
         is_new = numpy.ones(len(signatures), bool)
-        if (earlier := frozen._previous(previous, bucket, name, "tokens")) is not None:
+        if (earlier := frozen._previous(previous, bucket, name, "tokens", "choose another name")) is not None:
             for i, units in self._reusable(earlier, key, signatures, bucket):
                 builder.add(earlier._files[i], _reuse.blocks_of(earlier, i))
                 builder.signatures.frombytes(signatures[units].tobytes())

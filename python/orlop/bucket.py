@@ -318,7 +318,8 @@ def locate(where: str | Bucket, options: Mapping[str, Any]) -> tuple[Bucket, str
             f"unknown argument {', '.join(unknown)}; the connection options are {', '.join(_OPTIONS)}"
         )
     if isinstance(where, Bucket):
-        return where, ""
+        given = {key: value for key, value in options.items() if value is not None}
+        return Bucket(where.uri, **{**where._options, **given}) if given else where, ""
     scheme, _, path = where.partition("://") if "://" in where else ("ais", "", where)
     parts = 2 if path.startswith(("@", "#")) else 1
     words = path.split("/", parts)

@@ -58,7 +58,7 @@ class Corpus:
 
     def __getitems__(self, indexes: Iterable[int]) -> list[Any]:
         every = range(len(self))
-        samples = self._order.take(wanted) if (wanted := [every[i] for i in indexes]) else []
+        samples = self._order.take(wanted) if (wanted := [every[_number(i)] for i in indexes]) else []
         for sample in samples:
             if type(sample) is Bad:
                 raise sample.error
@@ -103,7 +103,7 @@ class Corpus:
             if not 0 <= indexes.start < indexes.stop <= len(self):
                 raise Invalid(f"{indexes} is empty, or is not within the {len(self)} samples")
             return self._of(whole.between(None, indexes))
-        numbers = numpy.sort(numpy.fromiter(map(operator.index, indexes), "int64"))
+        numbers = numpy.sort(numpy.fromiter(map(_number, indexes), "int64"))
         if not (len(numbers) and 0 <= numbers[0] <= numbers[-1] < len(self) and numpy.diff(numbers).all()):
             raise Invalid(f"a subset requires one or more different numbers from 0 to {len(self) - 1}")
         return self._of(whole.only(numbers))
@@ -126,6 +126,8 @@ class Corpus:
         Without `by`, objects that are not frozen and the frozen data sets of earlier releases keep the splits of those
         releases, which change with the data."""
         whole, weights = self._selection("split"), _checked(weights)
+        if not (by is None or isinstance(by, str) or callable(by)):
+            raise Invalid(f"`by` must be one column, or a function that returns a value or a tuple of values, not {by!r:.80}")
         key = self._order.manifest.identity() if by is None and isinstance(self._order, Joined) else by
         by_place = key is None and isinstance(whole, Blocks) and whole.method > 2
         if run is not None and not (by_place and type(run) is int and 0 < run < 1 << 32):
@@ -305,6 +307,12 @@ def _continued(mixed: _orders.Mixed, after: tuple[Corpus, dict[str, Any]]) -> _o
             "the same samples, packing, columns and shuffle_bytes", len(unread), new
         )
     return mixed
+
+
+def _number(index: Any) -> int:
+    if isinstance(index, (bool, numpy.bool_)) or str(getattr(index, "dtype", "")) == "torch.bool":
+        raise Invalid("samples are selected by their numbers, not by True and False: pass numpy.flatnonzero(mask)")
+    return operator.index(index)
 
 
 def _checked(weights: Sequence[float]) -> Sequence[float]:

@@ -98,6 +98,11 @@ class Frozen(Sequence[Name]):
             if found == 1 or found > self._found_in(self.bucket):
                 self.bucket = home
 
+    def _with_options(self, options: dict[str, Any]) -> Frozen:
+        other = Frozen.__new__(Frozen)
+        other._open(locate(self._home, options)[0], self._name, self.digest, self.bucket.uri)
+        return other
+
     def _found_in(self, bucket: Bucket) -> float:
         """The fraction of a few evenly spread samples that a bucket has unchanged."""
         n = len(self._files if self.unit in BLOCK_UNITS else self)
@@ -401,19 +406,24 @@ def _store(builder: _Builder | _BlockBuilder, home: Bucket, name: str) -> Frozen
     return Frozen(f"{home.uri}/{name}", bucket=builder.bucket.uri, **home._options)
 
 
-def _previous(previous: str | Frozen | None, home: Bucket, name: str, unit: str) -> Frozen | None:
-    """The data set that a new one succeeds: the given one, or else the one that it replaces."""
-    if previous is not None:
-        earlier = previous if isinstance(previous, Frozen) else Frozen(previous, **home._options)
-        if earlier.unit != unit:
-            raise Invalid(f"`previous` must have the unit {unit}, but {earlier.uri} has {earlier.unit}")
-        return earlier
+def _previous(previous: str | Frozen | None, home: Bucket, name: str, unit: str, advice: str | None) -> Frozen | None:
+    """The data set that a new one succeeds: the given one, or else the one that it replaces.
+
+    With `advice`, replacing a data set of another unit is refused: its splits and frozen versions would be lost."""
+    replaced = None
     if is_frozen(home, name):
         with suppress(Damaged, Invalid):
-            earlier = Frozen(f"{home.uri}/{name}", bucket=home.uri, **home._options)
-            if earlier.unit == unit:
-                return earlier
-    return None
+            replaced = Frozen(f"{home.uri}/{name}", bucket=home.uri, **home._options)
+    if replaced is not None and replaced.unit != unit:
+        if advice:
+            raise Invalid(f'{replaced.uri} has the unit "{replaced.unit}", and would be replaced by {unit}: {advice}')
+        replaced = None
+    if previous is None:
+        return replaced
+    earlier = previous if isinstance(previous, Frozen) else Frozen(previous, **home._options)
+    if earlier.unit != unit:
+        raise Invalid(f"`previous` must have the unit {unit}, but {earlier.uri} has {earlier.unit}")
+    return earlier
 
 
 def _engine_for(tasks: list[list[Any]], unit: str) -> int | None:
@@ -447,7 +457,7 @@ def freeze(
     where: str,
     to: str,
     *,
-    unit: str = "objects",
+    unit: str | None = None,
     dtype: str | None = None,
     header: bool | Sequence[str] | None = None,
     delimiter: str | None = None,
@@ -461,8 +471,8 @@ def freeze(
 ) -> Frozen:
     """Stores the list of the samples in `where`, with their checksums, as the object `to`, whose name ends in ".frozen".
 
-    `where` is a bucket or a folder. `unit` says what a sample is: each of the "objects"; each of the "members" of the
-    shards; WebDataset's "samples", the members of a shard that differ only in their extension; the "rows" of Parquet, CSV or TSV
+    `where` is a bucket or a folder. `unit` says what a sample is: each of the "objects" (default); each of the "members" of
+    the shards; WebDataset's "samples", the members of a shard that differ only in their extension; the "rows" of Parquet, CSV or TSV
     files; the "lines" of JSON Lines files; the lines of plain "text";
     or "tokens" in .npy, Megatron or raw files. Raw files require a `dtype` such as "uint16".
     Except for objects, `where` may be a pattern such as "ais://data/train-{000..127}.tar" or "ais://data/**/*.jsonl".
@@ -473,11 +483,12 @@ def freeze(
     "backslash" or "none". `types` gives columns the type str, int, float, bool or "date", as in `{"id": str}`.
 
     Files that are unchanged since the data set `previous` are not read again, and its method of shuffling and splitting is
-    kept. With `replace`, `previous` defaults to the data set that is replaced.
+    kept. So are its arguments for CSV, unless they are given. With `replace`, `previous` defaults to the data set that is replaced.
 
     `engine` is a number of local processes, "local" for all cores, "ray", "dask" or a Dask Client. By default, files are
     indexed on all cores, and objects are listed in this process. A repeated call skips the files that are finished.
     `progress` is called with the number of samples so far. The `options` are those of `Bucket`."""
+    unit, advice = ("objects", "pass `unit` (--unit)") if unit is None else (unit, None)
     if dtype is not None and unit != "tokens":
         raise Invalid('dtype requires the unit "tokens"')
     if unit not in UNITS:
@@ -489,7 +500,7 @@ def freeze(
     (bucket, prefix), (home, name) = locate(where, options), _destination(to, replace, options)
     report = progress or _engines.log_progress(f"freeze: %d {'lines' if unit == 'text' else unit} so far")
     # A program that freezes at each start keeps its order and its splits.
-    earlier = _previous(previous, home, name, unit)
+    earlier = _previous(previous, home, name, unit, advice)
     method = _METHOD if earlier is None else earlier._method
     builder: _Builder | _BlockBuilder
     if unit == "objects":
@@ -501,7 +512,9 @@ def freeze(
         return _reuse.warn_of_splits(earlier, _store(builder, home, name))
 
     listed = {file["name"] for file in earlier._files} if earlier is not None and unit in BLOCK_UNITS else set()
-    names = _shards(bucket, prefix, unit, listed, delimiter is not None)
+    if earlier is not None:
+        told = _reuse.told_again(earlier, bucket, prefix, told, keeps_types=types is None)
+    names = _shards(bucket, prefix, unit, listed, told.delimiter is not None)
     if unit == "rows" and _check_tables(where, names, told) and method == 1:
         method = _METHOD  # Format 2 has no CSV.
     with ThreadPoolExecutor(_streams.PARALLEL) as pool:

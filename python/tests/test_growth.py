@@ -1,8 +1,11 @@
 """Data sets that grow and change: their splits, what a new day reads, and earlier versions. These tests do not import PyTorch."""
 
+import argparse
+import functools
 import os
 import random
 import time
+import types
 from collections import Counter
 
 import numpy
@@ -11,6 +14,7 @@ from corpora import SEED, bytes_sent, frozen, jsonl, keep_versions, metric, npy,
 
 import orlop
 from orlop import _core, _engines, _formats, _tokenizing
+from orlop._functions import settings_of
 from orlop.corpus import load, mix
 
 WEIGHTS = [0.7, 0.2, 0.1]
@@ -99,6 +103,8 @@ def test_runs_and_mistakes_of_a_split(bucket, monkeypatch, caplog):
     for how, message in ({"by": "m"}, "no column"), ({"by": lambda row: 1}, "too few"), ({"by": set}, "gives"), ({"by": "n", "run": 2}, "run"):
         with pytest.raises(orlop.Invalid, match=message):
             corpus.split([9, 1], **how)
+    with pytest.raises(orlop.Invalid, match="one column"):
+        corpus.split([9, 1], by=["n", "text"])
 
 
 def test_an_earlier_method_is_kept_and_reported(bucket, monkeypatch, caplog):
@@ -172,6 +178,51 @@ def test_a_changed_vocabulary_is_not_reused(bucket):
         vocabulary[0] = token
         tokens = corpus.tokenize(f"{bucket.uri}/t.frozen", lambda row: vocabulary, replace=True)
         assert next(iter(load(tokens, window=9))).tolist() == [token] * 9
+
+
+def test_the_settings_of_a_tokenizer_are_found_wherever_they_are(monkeypatch):
+    def functions(least, day):
+        args = argparse.Namespace(least=least, day=day, data=types.SimpleNamespace(shortest=least))
+        filters = types.ModuleType("filters")
+        exec(f"LEAST = {least}\ndef keep(n): return n > LEAST\ndef passes(n, given): return n > given.least", vars(filters))
+        cached = functools.cache(filters.keep)
+        monkeypatch.setenv("LEAST", str(least))
+        monkeypatch.setenv("DAY", str(day))
+
+        class Filter:
+            __slots__ = ("own",)
+
+            def keep(self, n):
+                return n > self.own
+
+            @property
+            def model(self):
+                pytest.fail("a property was called")
+
+        (instance := Filter()).own = least
+        return map(settings_of, [
+            lambda n: n > args.least,
+            lambda n: n > args.data.shortest,
+            lambda n: n > filters.LEAST,
+            lambda n: filters.keep(n),
+            lambda n: filters.passes(n, args),
+            lambda n: cached(n),
+            lambda n: instance.keep(n) and instance.model,
+            lambda n: n > int(os.environ["LEAST"]),
+        ])
+
+    for first, next_day, stricter in zip(*(list(functions(*how)) for how in [(5, 1), (5, 2), (6, 1)])):
+        assert first == next_day != stricter
+
+
+def test_a_data_set_of_another_unit_is_not_replaced_by_mistake(bucket):
+    lines, how = frozen(bucket, "lines", {"a": jsonl(rows(0, 9))}), {"replace": True, **bucket._options}
+    with pytest.raises(orlop.Invalid, match='unit "lines".*another name'):
+        load(lines).tokenize(lines.uri, lambda row: [1], replace=True)
+    with pytest.raises(orlop.Invalid, match='unit "lines".*--unit'):
+        orlop.freeze(f"{bucket.uri}/f", lines.uri, **how)
+    assert orlop.Frozen(lines.uri, **bucket._options).digest == lines.digest
+    assert orlop.freeze(f"{bucket.uri}/f", lines.uri, unit="objects", **how).unit == "objects"
 
 
 def test_windows_span_the_files_of_tokenize(bucket, small_tasks, caplog):

@@ -5,7 +5,9 @@ import random
 import runpy
 from concurrent.futures import ThreadPoolExecutor
 
+import numpy
 import pytest
+import torch
 from corpora import SEED, frozen, jsonl, metric, numbers, parquet, rows, tar
 from torch.utils.data import DataLoader, WeightedRandomSampler
 
@@ -71,6 +73,31 @@ def test_a_sorted_manifest_keeps_its_sides(bucket, filled):
         return set(map(checked, load(frozen(bucket, "lines", {"a": jsonl(table)}), objects="image").split([4, 1])[1]))
 
     assert held_out(TABLE[::2]) == {n for n in held_out(TABLE[::-1]) if n % 2 == 0}
+
+
+def test_a_split_takes_any_spelling_of_a_name_and_bad_rows(bucket, caplog):
+    def held_out(start, objects, bad):
+        table = [*({"n": n, "image": f"{start}{n}"} for n in range(50)), {"n": -1, "image": bad}]
+        return load(frozen(bucket, "lines", {"a": jsonl(table)}), objects={"image": objects}).split([1, 1])[1].column("n")
+
+    assert held_out("", "image", None) == held_out("./", "image", {}) == held_out("ais://b/", lambda row: row["image"].lower(), None)
+    assert "no attribute 'lower'" in caplog.text
+
+
+def test_options_apply_to_an_opened_data_set(bucket, filled, silent):
+    table = frozen(bucket, "lines", {"a": jsonl(TABLE)})
+    for opened in table, bucket:
+        with pytest.raises(orlop.TimedOut):
+            load(opened, endpoint=silent, timeout=0.1, patience=0)[0]
+    assert checked(load(table, objects="image")[0]) == 0
+
+
+def test_a_mask_is_not_taken_for_indexes(corpora):
+    corpus = corpora["lines"][0]
+    for mask in [False, True], numpy.array([False, True]), torch.tensor([False, True]):
+        for select in corpus.__getitem__, corpus.subset:
+            with pytest.raises(orlop.Invalid, match="flatnonzero"):
+                select(mask)
 
 
 def test_random_access_gives_the_stored_order(corpora):

@@ -56,7 +56,7 @@ def test_no_first_row_is_lost_silently(bucket, caplog):
     for header, keys, n in (False, ["f0", "f1"], 2), (["a", "b"], ["a", "b"], 2), (True, ["ham", "hi"], 1):
         assert [list(row) for row in load(frozen(bucket, "rows", {}, header=header))] == [keys] * n
     assert not caplog.records
-    frozen(bucket, "rows", {"a.csv": b"cat,chat\ndog,chien\n"})
+    frozen(bucket, "rows", {"a.csv": b"cat,chat\ndog,chien\n"}, "g")
     assert "first row is taken for the column names (['cat', 'chat'])" in caplog.text
 
 
@@ -93,6 +93,7 @@ def test_identifiers_in_csv_remain_text(bucket):
 @pytest.mark.parametrize("files,message", [
     ({"part-0.csv": b"a,b\nc,d\n", "part-1.csv": b"a,f\ng,h\n"}, "first row differs.*header=False"),
     ({"a.csv": "n,text\n1,äö\n".encode() + b"2,\xc3\n"}, "line 3 is not valid UTF-8"),
+    ({"a.jsonl": jsonl(TABLE)}, 'unit "lines"'),
     ({"a.csv.bz2": bz2.compress(b"n\n1\n")}, "bzip2"),
     ({"a.txt": "n\tm\n1\t2\n".encode("utf-16")}, "be named.*tsv"),
 ])
@@ -114,6 +115,7 @@ def test_sentences_with_quotes_keep_their_rows(bucket, table, name, delimiter):
 
 def test_the_reader_can_be_told(bucket, caplog):
     def read(data, **how):
+        bucket.delete("f.frozen", missing_ok=True)
         return [list(row.values()) for row in load(frozen(bucket, "rows", {"a.csv": data}, **how))]
 
     assert read(b"1,a|b|c\n2,d|e|f\n", header=False) == [[1, "a|b|c"], [2, "d|e|f"]]
@@ -138,6 +140,16 @@ def test_the_reader_can_be_told(bucket, caplog):
     table = orlop.Frozen(f"{bucket.uri}/g.frozen", **bucket._options)
     assert list(load(table)) == [{"a": "1", "b": '"2'}]
     assert table._told == {"header": ["a", "b"], "delimiter": ":", "quoting": "none", "types": {"a": "str"}}
+
+
+def test_freezing_again_keeps_what_the_reader_was_told(bucket, caplog):
+    frozen(bucket, "rows", {"a.txt": b"x 1\n"}, delimiter=" ", header=["a", "b"], types={"b": str})
+    assert list(load(frozen(bucket, "rows", {"b.txt": b"a b\ny 2\n"}))) == [{"a": "x", "b": "1"}, {"a": "y", "b": "2"}]
+    assert "using header=['a', 'b'], delimiter=' '" in caplog.text
+    assert load(frozen(bucket, "rows", {}, types={})).column("b") == [1, 2]
+    for name in "ab":
+        bucket.delete(f"f/{name}.txt")
+    assert list(load(frozen(bucket, "rows", {"a": parquet([{"n": 1}])}))) == [{"n": 1}]
 
 
 def test_values_that_a_number_would_change_remain_text(bucket, monkeypatch):
