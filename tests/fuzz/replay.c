@@ -57,7 +57,9 @@ static struct input read_file(const char *path)
 static struct input variant_of(struct input from)
 {
         size_t kind = from.n == 0 ? 0 : below(3);
-        struct input in = allocate(kind == 0 ? from.n + below(GROWTH_MAX) : kind == 1 ? below(from.n) : from.n);
+        struct input in = allocate(kind == 0   ? from.n + below(GROWTH_MAX)
+                                   : kind == 1 ? below(from.n)
+                                               : from.n);
         for (size_t i = 0; i < in.n; i++)
                 in.p[i] = i < from.n ? from.p[i] : (uint8_t)below(256);
         for (size_t edits = in.n > 0 ? below(EDITS_MAX) : 0; edits > 0; edits--) {
