@@ -35,7 +35,7 @@ struct report {
         const struct report_options *options;
         const json_t *shares;
         const json_t *down_shares; /* of report_gather_down(), or null */
-        json_t *nodes, *disks, *buckets, *problems, *blockers, *notes; /* arrays */
+        json_t *nodes, *disks, *buckets, *problems, *blockers, *warnings, *notes; /* arrays */
         json_t *recalled; /* by member: the last known counts of a target that gave no share; null if there are none */
         uint64_t totals[CENSUS_CLASSES];
         unsigned targets_lost; /* down, not responding or with a disk down, and with objects that may be nowhere else */
@@ -98,9 +98,12 @@ static void add_disks(struct report *r, const struct cluster_member *m, const js
                 say(r->problems, "mountpath %s of node %s: %s", text(d, "path"), m->id, text(d, "state"));
                 add_disk_blocker(r, m, d);
         }
-        for (size_t i = 0; i < json_array_size(disabled); i++)
-                say(r->notes, "mountpath " STR_FMT " of node %s is disabled: replace, enable or detach it",
-                    STR_ARG(json_str(json_array_get(disabled, i))), m->id);
+        for (size_t i = 0; i < json_array_size(disabled); i++) {
+                struct str path = json_str(json_array_get(disabled, i));
+                say(r->warnings, "mountpath " STR_FMT " of node %s is disabled and is not used: enable or detach it, or if its disk was "
+                                 "replaced, run \"orlop mountpath attach --anew " STR_FMT " --node %s\"",
+                    STR_ARG(path), m->id, STR_ARG(path), m->target);
+        }
 }
 
 static void add_links(struct report *r, const struct cluster_member *m, const json_t *bad)
@@ -254,6 +257,7 @@ static void add_nodes(struct report *r)
 struct tally {
         uint64_t objects[CENSUS_CLASSES];
         bool estimated;
+        bool stale; /* the only copies are on a target or disk that did not report, so recent writes are not counted */
 };
 
 /* Whether this target was an owner at some time in the bucket's life that is not settled yet. */
@@ -276,6 +280,7 @@ static void add_missing_shares(const struct report *r, const struct bucket *b, c
                         continue;
                 uint64_t n = json_is_object(known) ? number(known, id) : average;
                 bool gone = !json_is_object(share) || flow_is_listed(r->options->without, m->target);
+                t->stale = t->stale || (gone && flow_census_is_unprotected(b));
                 if (flow_census_is_unprotected(b))
                         t->objects[gone ? CENSUS_UNAVAILABLE : CENSUS_UNPROTECTED] += n;
                 else if (m->up) /* otherwise the next owners have counted them */
@@ -284,6 +289,16 @@ static void add_missing_shares(const struct report *r, const struct bucket *b, c
                         continue;
                 t->estimated = t->estimated || n > 0;
         }
+}
+
+/* Whether the target lacks enough disks to have lost every copy of an object that no other target stores. */
+static bool lacks_disks_of(const json_t *share, const struct bucket *b)
+{
+        const json_t *disks = json_object_get(share, "disks");
+        int64_t away = 0;
+        for (size_t i = 0; i < json_array_size(disks); i++)
+                away += json_is_true(json_object_get(json_array_get(disks, i), "away"));
+        return flow_census_is_unprotected(b) && away >= (b->props.mirror.enabled ? b->props.mirror.copies : 1);
 }
 
 static void add_shares(const struct report *r, const struct bucket *b, const char *uri, struct tally *t, json_t *names)
@@ -297,6 +312,7 @@ static void add_shares(const struct report *r, const struct bucket *b, const cha
                 for (unsigned k = 0; k < CENSUS_CLASSES; k++)
                         t->objects[k] += number(counts, report_class_names[k]);
                 t->estimated = t->estimated || json_is_true(json_object_get(counts, "estimated"));
+                t->stale = t->stale || lacks_disks_of(share, b);
                 json_array_extend(names, json_object_get(counts, "names"));
                 error = error[0] != '\0' ? error : text(counts, "error");
                 held += number(json_object_get(share, "held"), id);
@@ -365,7 +381,7 @@ static void add_bucket(struct report *r, const struct bucket *b, struct roll_cal
         bck_text(&b->bck, uri);
         add_shares(r, b, uri, &t, names);
         bool incomplete = may_hide_losses(r, b, uri, roll);
-        add_row(r, b, uri, &t, names, incomplete);
+        add_row(r, b, uri, &t, names, incomplete || t.stale);
         if (needed > 1 && r->snap->placement.n < needed)
                 say(r->blockers, "%s requires %u targets and %u are in service: start or add a node%s", uri, needed, r->snap->placement.n,
                     api__uploads_are_unused(r->snap, b) ? ", or finish the uploads and appends that began with this redundancy" : "");
@@ -373,6 +389,8 @@ static void add_bucket(struct report *r, const struct bucket *b, struct roll_cal
                 r->delay_ns = MAX(r->delay_ns, flow_repair_begins_in(r->api->node, r->snap, b));
         if (incomplete)
                 say(r->notes, "more targets have failed than %s tolerates: objects of which nothing is left are not counted", uri);
+        if (t.stale)
+                say(r->problems, "more objects of %s may be unavailable than are counted: it has one copy, and a target or disk did not report", uri);
 }
 
 static void add_buckets(struct report *r)
@@ -445,14 +463,14 @@ static json_t *repair_of(const struct report *r)
 struct err *report_build(struct api *a, const struct snapshot *s, const struct report_options *o, const json_t *shares, json_t **ret)
 {
         AUTO_JSON json_t *nodes = json_array(), *disks = json_array(), *buckets = json_array(), *problems = json_array(),
-                         *blockers = json_array(), *notes = json_array(), *recalled = json_array(), *totals = json_object();
+                         *blockers = json_array(), *notes = json_array(), *recalled = json_array(), *totals = json_object(),
+                         *warnings = json_array();
         struct report r = { .api = a, .snap = s, .options = o, .shares = shares, .nodes = nodes, .disks = disks, .buckets = buckets,
-                            .problems = problems, .blockers = blockers, .notes = notes, .recalled = recalled };
+                            .problems = problems, .blockers = blockers, .warnings = warnings, .notes = notes, .recalled = recalled };
         bool detailed = o->scan_ns > 0 && !o->brief;
         AUTO_JSON json_t *down_shares = detailed ? report_gather_down(a, s) : NULL;
         r.down_shares = down_shares;
         add_nodes(&r);
-        AUTO_JSON json_t *warnings = json_array();
         for (size_t i = 0; i < json_array_size(nodes); i++)
                 report_time_judge(json_array_get(shares, i), json_array_get(nodes, i), problems, warnings);
         AUTO_JSON json_t *majority = o->lost != NULL ? add_majority(&r) : NULL;

@@ -74,7 +74,7 @@ void report_metrics(struct report_monitor *m, bool (*may_name)(void *arg, uint64
         for (size_t i = 0; i < json_array_size(buckets); i++)
                 incomplete += json_is_true(json_object_get(json_array_get(buckets, i), "incomplete"));
         gauge_head(b, "objects", "Objects of the cluster by their state of redundancy; reported by the primary. "
-                                 "While a bucket is incomplete, unavailable is a lower bound, and is absent instead of 0");
+                                 "While a bucket is incomplete, unavailable can be too low, and is absent instead of 0");
         for (unsigned k = 0; k < CENSUS_CLASSES && report != NULL; k++) {
                 long long n = json_integer_value(json_object_get(json_object_get(report, "objects"), report_class_names[k]));
                 if (k != CENSUS_UNAVAILABLE || n > 0 || incomplete == 0)

@@ -35,7 +35,7 @@ function verdict({ healthy, serving, objects, nodes, buckets }) {
   if (serving === false) return ['bad', 'The cluster is unavailable', `${up} This node cannot reach a majority of the voters, so it serves no reads or writes.`];
   if (!objects) return [healthy ? 'good' : 'warn', healthy ? 'All nodes and disks are up' : 'The cluster needs attention', isAdmin() ? `${up} The state of the objects is not known yet.` : 'Administrators also see the state of the objects.'];
   if (objects.unavailable) return ['bad', 'Some data is unavailable', `${up} Unavailable objects can be read again when their node or disk returns.`];
-  if (buckets.some(row => row.incomplete)) return ['bad', 'Some data may be unavailable', `${up} More nodes have failed than a bucket tolerates.`];
+  if (buckets.some(row => row.incomplete)) return ['bad', 'Some data may be unavailable', `${up} More nodes or disks have failed than a bucket tolerates.`];
   if (objects.at_risk) return ['bad', 'Some data is at risk', `${up} The loss of one more node can make it unreadable.`];
   if (objects.degraded) return ['warn', 'Redundancy is reduced', `${up} Degraded objects survive the loss of at least one more node.`];
   if (!healthy) return ['warn', 'The cluster needs attention', up];

@@ -44,7 +44,7 @@ const CancelDecommission = ({ node }) => html`
 function Losses({ objects, buckets }) {
   const unchecked = objects.unchecked > 0 && ` ${count(objects.unchecked)} objects were not checked.`;
   if (!objects.unavailable && !buckets.some(row => row.incomplete)) return html`<${Notice} tone="warn">No object was found that only this node stores.${unchecked}<//>`;
-  const lost = row => `${row.incomplete ? 'at least ' : row.estimated ? 'about ' : ''}${plural(row.unavailable, 'object')}`;
+  const lost = row => `${row.estimated ? 'about ' : ''}${plural(row.unavailable, 'object')}${row.incomplete ? ' or more' : ''}`;
   return html`
     <${Notice} tone="warn">
       These objects will be lost for good.${unchecked}
