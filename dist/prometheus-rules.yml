@@ -78,6 +78,11 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations: { summary: "The certificate of {{ $labels.instance }} for {{ $labels.of }} expires in {{ $value | humanizeDuration }}" }
+      - alert: OrlopScrapeTokenRefused
+        expr: max by (job, namespace, service) (orlop_scrape_token_refused) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: "The token of Prometheus is refused, so the metrics name no buckets" }
       - alert: OrlopClockWrong
         expr: orlop_clock_skew_seconds > 30
         for: 5m

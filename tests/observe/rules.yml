@@ -307,6 +307,16 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: orlop }
             exp_annotations: { summary: "2 buckets may have objects whose targets are all down; run orlop health" }
+  - interval: 1m
+    input_series:
+      - { series: 'orlop_scrape_token_refused{job="orlop", instance="a"}', values: 0 0 1x15 }
+    alert_rule_test:
+      - { alertname: OrlopScrapeTokenRefused, eval_time: 11m }
+      - alertname: OrlopScrapeTokenRefused
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: orlop }
+            exp_annotations: { summary: "The token of Prometheus is refused, so the metrics name no buckets" }
   # The primary stops reporting after 15 minutes.
   - interval: 1m
     input_series:

@@ -607,16 +607,28 @@ static void cluster_metrics(struct api_req *r, struct buf *b)
         own(b, "cluster_lease_held", "gauge", "1 if this node has a lease from the primary and can serve requests", cluster_has_lease(r->node->cluster, clock_mono_ns()));
 }
 
+/* A scraper whose token is refused gets the public metrics, because a 401 would make every node appear to be down. */
+static struct err *identify_scraper(struct api_req *r, bool *ret_refused)
+{
+        struct err *e = api__token_grant(r, &r->grant);
+        *ret_refused = err_code(e) == ERR_UNAUTHORIZED;
+        if (!*ret_refused)
+                return e;
+        err_free(e);
+        return NULL;
+}
+
 struct err *api__metrics_get(struct api_req *r)
 {
         AUTO_BUF struct buf b = BUF_INIT;
         const struct snapshot *s = r->snap;
         struct gathering g;
+        bool refused = false;
 
         if (r->internal || r->api->public_bucket_metrics || !api__tokens_asked(r->api->tokens, s))
                 r->may = ACCESS_ALL;
         else if (http_req_header(r->rq, STR("Authorization")).n > 0)
-                TRY(api__token_grant(r, &r->grant));
+                TRY(identify_scraper(r, &refused));
         TRY(series(r, &g));
         if (s->primary) {
                 api__metric_head(&b, "node", "primary_info", "gauge");
@@ -635,6 +647,7 @@ struct err *api__metrics_get(struct api_req *r)
                 clouds(&target);
                 TRY(disks(&target));
         }
+        own(&b, "scrape_token_refused", "gauge", "1 if the token of this request was refused, so that the metrics name no buckets", refused);
         cluster_metrics(r, &b);
         removed_buckets(r, &b);
         quotas(r, &b);
