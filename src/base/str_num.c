@@ -128,7 +128,8 @@ bool str_size(struct str s, uint64_t *ret_bytes)
                 if (u) {
                         shift = 10 * (unsigned)(u - units + 1);
                         s = str_skip(s, 1);
-                        if (s.n && !str_eq_nocase(s, STR("b")) && !str_eq_nocase(s, STR("ib")))
+                        if (s.n && !str_eq_nocase(s, STR("b")) && !str_eq_nocase(s, STR("ib")) &&
+                            !str_eq(s, STR("i"))) /* Kubernetes writes 512Mi */
                                 return false;
                 } else if (!str_eq_nocase(s, STR("b"))) {
                         return false;

@@ -191,12 +191,9 @@ static struct err *read_memory(const struct message *m, uint64_t *memory)
         const json_t *limits = json_get_nocase(m->resources, "limits");
         struct str text = json_str(json_get_nocase(limits, "memory"));
         uint64_t asked;
-        char iec[32];
         if (text.n == 0)
                 return NULL;
-        /* Kubernetes writes 512Mi */
-        snprintf(iec, sizeof(iec), STR_FMT "%s", STR_ARG(text), str_ends(text, STR("i")) ? "B" : "");
-        if (!str_size(str_of(iec), &asked) || asked == 0)
+        if (!str_size(text, &asked) || asked == 0)
                 return err_new(ERR_INVALID, "resources.limits.memory: \"" STR_FMT "\"", STR_ARG(text));
         *memory = MIN(*memory, asked);
         return NULL;

@@ -23,9 +23,13 @@ REFUSED = {
     "replicas=2": "replicas", "replicas=0": "replicas", "zones={a,b}": "zones", "disks.size=10GB": "disks/size",
     "disks.count=0": "disks/count", "options.listen=0.0.0.0:1": "listen", "nothing=1": "nothing", "image.tag=": "image/tag",
     "scaleDown.waitSeconds=1": "waitSeconds", "runAsUser=0": "runAsUser", "env[0].name=ORLOP_LISTEN": "env", "zones={a,b,c/d}": "zones",
-    "options.log_levl=debug": "options.log_levl is not", "options.log_level=degub": "cannot be degub", "options.log_format=yaml": "text|json",
-    "options.sandbox=false": "requires a string", "config.redundancy.copys=2": "config.redundancy.copys is not",
-    "config.checksum.type=md6": "cannot be md6", r"config.lru\.enabled=false": "a level of its own", "image.digest=latest": "digest", "existingSecret=": "existingSecret is required",
+    "options.log_levl=debug": "options.log_levl is not", "options.log_level=degub": 'cannot be "degub"', "options.log_format=yaml": "text|json",
+    "options.sandbox=false": "in quotes", "config.redundancy.copys=2": "config.redundancy.copys is not",
+    "config.checksum.type=md6": 'cannot be "md6"', r"config.lru\.enabled=false": "a level of its own", "image.digest=latest": "digest", "existingSecret=": "existingSecret is required",
+    "options.memory=1GiBB": "a size", "options.log_format=JSON": "text|json", "options.weight=equall": "size, equal", "options.tls-cert=/a": "tls-cert",
+    "options.s3_domain={a,b}": "text in quotes", "config.log.requests=false": "off|errors|all", "config.redundancy.repair_delay=600": "a duration",
+    "config.redundancy.repair_delay=10min": "a duration", "config.lru.enabled=no": "true or false", "config.checksum.type=SHA256": "sha256",
+    "config.auth.required_claims.aud=store": "a list",
 }
 
 
@@ -147,6 +151,7 @@ def check_extras() -> None:
     values = ["--set", f"image.digest={digest},hostNetwork=true,masterKeys.secretName=master,sidecars[0].name=log,sidecars[0].image=log",
               "--set", "extraVolumes[0].name=more,extraVolumes[0].emptyDir.medium=Memory,extraVolumeMounts[0].name=more,extraVolumeMounts[0].mountPath=/more",
               "--set-json", 'options={"loops": 1, "cache_size": 67108864, "log-level": "info,store=debug", "no_ui": true}',
+              "--set", "options.memory=1Gi,options.weight=4Ti,options.audit=null,options.log_dir=,config.log.max_size=8Mi,config.redundancy.repair_delay=1m30s",
               "--set-json", 'config={"space": {"highwm": 91}, "lru": {"enabled": false}, "checksum": {"type": "md5"}, "backend": {"aws": {}}}']
     docs = render(*values)
     assert docs == render(*values), "a second rendering differs"

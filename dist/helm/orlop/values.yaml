@@ -20,7 +20,8 @@ disks:
   size: 10Gi
   storageClass: ""              # "": the cluster's default
 
-# Initial values of the cluster configuration (orlop config show), such as redundancy.copies for new buckets.
+# Initial values of the cluster configuration (orlop config show), such as redundancy: {copies: 2} for new buckets.
+# They apply only to a new cluster. Change a running one with `orlop config set`.
 config: {}
 # Options of orlopd with _ for - (orlopd --help), such as log_level: debug.
 options: {}

@@ -1,5 +1,5 @@
 {{/* Refuses options and configuration keys with which a node would not start. `./dev doc` generates files/settings.json, which has
-     a pattern for the values of each. */}}
+     the type or the choices of each. */}}
 {{- define "orlop.check" -}}
 {{- $known := .Files.Get "files/settings.json" | fromJson }}
 {{- range $key, $value := .Values.options }}
@@ -7,27 +7,26 @@
 {{- if not (hasKey $known.options $name) }}
 {{- fail (printf "options.%s is not an option of orlopd: see docs/reference/orlopd.md" $key) }}
 {{- end }}
-{{- if or (kindIs "map" $value) (kindIs "slice" $value) (and (kindIs "bool" $value) (not (contains "true" (get $known.options $name)))) }}
-{{- fail (printf "options.%s requires a string: put its value in quotes" $key) }}
+{{- $isNumber := or (kindIs "float64" $value) (kindIs "int64" $value) }}
+{{- include "orlop.checkValue" (list $known (print "options." $key) ($isNumber | ternary (toJson $value) $value) (get $known.options $name)) }}
 {{- end }}
-{{- include "orlop.checkValue" (list (print "options." $key) $value (get $known.options $name)) }}
-{{- end }}
-{{- include "orlop.checkConfig" (list $known.config "" .Values.config) }}
+{{- include "orlop.checkConfig" (list $known "" .Values.config) }}
 {{- if and (.Values.masterKeys | default dict).secretName (or .Values.options.s3_seal_keys (get .Values.options "s3-seal-keys")) }}
 {{- fail "masterKeys.secretName and options.s3_seal_keys cannot be combined" }}
 {{- end }}
 {{- end }}
 
-{{/* Takes the name, the value and the pattern. */}}
+{{/* Takes the settings, the name, the value, and its type or choices. */}}
 {{- define "orlop.checkValue" -}}
-{{- $value := index . 1 }}
-{{- $text := kindIs "string" $value | ternary $value (toJson $value) }}
-{{- if and $value (last .) (not (regexMatch (printf "(?i)^(%s)$" (last .)) $text)) }}
-{{- fail (printf "%s cannot be %s: expected %s" (first .) $text (last .)) }}
+{{- $json := toJson (index . 2) }}
+{{- $choices := dict "pattern" (printf "\"(%s)?\"" (last .)) "expected" (printf "one of %s, in quotes" (last .)) }}
+{{- $type := get (first .).types (last .) | default $choices }}
+{{- if and (last .) (ne $json "null") (not (regexMatch (printf "^(%s)$" $type.pattern) $json)) }}
+{{- fail (printf "%s cannot be %s: expected %s" (index . 1) $json $type.expected) }}
 {{- end }}
 {{- end }}
 
-{{/* Takes the known keys, the prefix of a section, and the section. */}}
+{{/* Takes the settings, the prefix of a section, and the section. */}}
 {{- define "orlop.checkConfig" -}}
 {{- $known := first . }}
 {{- $prefix := index . 1 }}
@@ -35,8 +34,8 @@
 {{- $path := print $prefix (lower $key) }}
 {{- if contains "." $key }}
 {{- fail (printf "config.%s: write each part of the key as a level of its own" $path) }}
-{{- else if hasKey $known $path }}
-{{- include "orlop.checkValue" (list (print "config." $path) $value (get $known $path)) }}
+{{- else if hasKey $known.config $path }}
+{{- include "orlop.checkValue" (list $known (print "config." $path) $value (get $known.config $path)) }}
 {{- else if kindIs "map" $value }}
 {{- include "orlop.checkConfig" (list $known (print $path ".") $value) }}
 {{- else if not (kindIs "invalid" $value) }}

@@ -2,7 +2,9 @@
 {{- $options := dict }}
 {{- range $key, $value := .Values.options }}
 {{- $isNumber := or (kindIs "float64" $value) (kindIs "int64" $value) }}
+{{- if not (has (toJson $value) (list "null" "\"\"")) }}
 {{- $_ := set $options $key ($isNumber | ternary (toJson $value) $value) }}
+{{- end }}
 {{- end }}
 {{- merge (dict "cluster" .Values.config) $options | toJson }}
 {{- end -}}
