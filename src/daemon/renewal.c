@@ -34,14 +34,19 @@ void renewal_init(struct renewal *r, const struct str paths[static RENEWAL_FILES
         r->loaded = r->seen = fingerprint(r);
 }
 
-/* The files must be the same at two polls, because the certificate and its key may be replaced one after the other. A failed
- * reload is repeated, and the task reports its error. */
+/* The files must be the same at two polls, because they may be replaced one after the other. */
+static bool is_changing(struct renewal *r)
+{
+        uint64_t before = r->seen;
+        r->seen = fingerprint(r);
+        return r->seen != before;
+}
+
+/* A failed reload is repeated, and the task reports its error. */
 static struct err *poll_once(void *arg)
 {
         struct renewal *r = arg;
-        uint64_t before = r->seen;
-        r->seen = fingerprint(r);
-        if (r->seen != before)
+        if (is_changing(r))
                 return TASK_SKIPPED;
         if (r->seen == r->loaded && !tls_server_stale(r->tls))
                 return NULL;
@@ -55,4 +60,30 @@ struct err *renewal_start(struct renewal *r, struct tls_ctx *tls)
 {
         r->tls = tls;
         return tls != NULL ? task_start(&r->task, "tls-files", POLL_NS, poll_once, r) : NULL;
+}
+
+/* The value is NEW,OLD, or one name, which may contain a comma. */
+void renewal_init_token_key(struct renewal *r, struct str files)
+{
+        struct str former = files, first = files.n > 0 ? str_cut(&former, ',') : files;
+        renewal_init(r, (struct str[]){ files, first, former });
+}
+
+static struct err *poll_token_key(void *arg)
+{
+        struct renewal *r = arg;
+        if (is_changing(r) || r->seen == r->loaded)
+                return NULL;
+        log_info("%s has changed: reloading the keys", r->paths[0]);
+        api_reload_keys(r->api);
+        r->loaded = r->seen;
+        return NULL;
+}
+
+struct err *renewal_start_token_key(struct renewal *r, struct api *api)
+{
+        r->api = api;
+        if (r->paths[0][0] == '\0')
+                return NULL;
+        return task_start(&r->task, "token-key", POLL_NS, poll_token_key, r);
 }

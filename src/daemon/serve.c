@@ -67,7 +67,7 @@ struct service {
         struct pool *pool;
         struct logfile *log;
         struct tls_ctx *tls;
-        struct renewal renewal;
+        struct renewal renewal, key_renewal;
         struct jobs *jobs;
         struct withdrawal *withdrawal;
         struct load_monitor load;
@@ -599,6 +599,7 @@ static struct err *start(struct service *v, struct settings *s)
                                   .memory = v->shares.requests,
                                   .uploads = v->shares.uploads };
         ao.token_key = s->token_key.n > 0 ? s->token_key.p : NULL;
+        renewal_init_token_key(&v->key_renewal, s->token_key);
         ao.token_secret = environment(NODE_FILES_SECRET);
         ao.s3_keys = s->s3_keys.n > 0 ? s->s3_keys.p : NULL;
         if (s->s3_seal_keys.n > 0)
@@ -698,6 +699,7 @@ static struct err *start(struct service *v, struct settings *s)
         TRY(expired_sweep_start(&v->expired, v->node.cluster));
         TRY(load_monitor_start(&v->load, &v->node, v->server, v->shares.connections));
         TRY(renewal_start(&v->renewal, v->tls));
+        TRY(renewal_start_token_key(&v->key_renewal, v->api));
         return http_server_start(v->server);
 }
 
@@ -732,6 +734,7 @@ static void stop(struct service *v)
         ending_step("requests in progress");
         task_stop(&v->load.task);
         task_stop(&v->renewal.task);
+        task_stop(&v->key_renewal.task);
         if (v->server != NULL)
                 finish_requests(v);
         backends_end(v->node.backends);

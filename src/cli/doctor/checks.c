@@ -241,10 +241,10 @@ void doctor_check_machine(struct doctor *d, const json_t *machine)
         check_features(d, json_object_get(machine, "missing"));
         if (is_true(machine, "clock_adrift"))
                 doctor_say(d, DOCTOR_WARNING, "clock", "Run a time service such as systemd-timesyncd or chrony.", "the clock is not synchronized");
-        check_certificate(d, machine, "clients", "Install a new certificate, then run `orlop tls load`.");
+        check_certificate(d, machine, "clients", "Replace the certificate's files. The node loads them within 5 seconds.");
         check_certificate(d, machine, "nodes", "The node works regardless, and renews it within minutes. If it does not, see `orlop log`.");
         if (is_true(json_object_get(machine, "certificates"), "reload_failed"))
-                doctor_say(d, DOCTOR_ERROR, "certificate", "Repair the files of --tls-cert and --tls-key, then run `orlop tls load`.",
+                doctor_say(d, DOCTOR_ERROR, "certificate", "Repair the files of --tls-cert and --tls-key. The node loads them within 5 seconds.",
                            "the certificate files cannot be loaded, so the next start will fail");
         check_ports(d, json_object_get(machine, "ports"));
         check_tasks(d, json_object_get(machine, "tasks"));

@@ -3,11 +3,13 @@
     cmd: |
       set -e
       PATH=$PATH:/usr/local/bin
-      ORLOP_TOKEN=$(orlop token make --key /etc/orlop/token.key --user ansible --admin --expires 10m)
+      ORLOP_TOKEN=$(sh -c "$MAY_STOP" orlop-may-stop --token "$URL" --user ansible --admin --expires 10m)
       export ORLOP_TOKEN
       orlop --endpoint "$URL" --json cluster show
   environment:
     URL: "{{ orlop_url }}"
+    MAY_STOP: "{{ lookup('ansible.builtin.file', 'orlop-may-stop') }}"
+    ORLOP_TOKEN_KEY: /etc/orlop/token.key
   vars:
     orlop_url: "{{ 'https' if 'tls_cert' in orlop_options else 'http' }}://{{ orlop_address }}:{{ orlop_port }}"
   register: orlop_cluster
