@@ -130,6 +130,7 @@ struct err *flow_set_custom_of(struct node *n, const struct bucket *b, struct st
 
 #define RENAME_TRIES 4u
 #define RENAME_AGAIN_NS (50 * NS_PER_MS)
+#define SLOWEST_COPY_BYTES_PER_S (UINT64_C(2) << 20) /* a slower copy probably waits for a hung disk */
 
 /* Both names are this node's under one epoch, and settled; then the gate. NOT_OWNER: one of them is not. */
 static struct err *begin_both(struct node *n, const struct bucket *b, struct str from, struct str to,
@@ -217,9 +218,10 @@ static struct err *delete_renamed_in_cloud(struct node *n, const struct bucket *
         return NULL;
 }
 
-static struct err *rename_away(struct node *n, const struct bucket *b, struct str from, const struct obj_cond *from_is, struct str to,
-                               const struct obj_cond *to_is, struct stamp *ret_stamp)
+static struct err *rename_away(struct node *n, const struct bucket *b, struct flow_claim *claim, const struct obj_cond *from_is,
+                               struct str to, const struct obj_cond *to_is, struct stamp *ret_stamp)
 {
+        struct str from = claim->name;
         AUTO_ARENA struct arena a;
         struct flow_written written = { .size = 0 };
         arena_init(&a, 512, 0);
@@ -233,8 +235,11 @@ static struct err *rename_away(struct node *n, const struct bucket *b, struct st
         struct err *e = meant ? NULL : err_static(ERR_PRECONDITION);
         if (e == NULL && in_cloud)
                 e = backend_check_delete_if(n->backends, b, from);
+        flow__claim_allow_revoking(claim, FLOW_WAIT_NS + (int64_t)(old.meta.size / SLOWEST_COPY_BYTES_PER_S) * NS_PER_SEC);
         if (e == NULL)
                 e = write_renamed(n, b, from, &old, to, to_is, &a, &written);
+        if (!flow__claim_retain(claim) && e == NULL)
+                e = err_new(ERR_UNAVAILABLE, "another request took over the old name while it was copied, so both names may exist");
         if (e == NULL)
                 e = in_cloud ? delete_renamed_in_cloud(n, b, from, &old.meta,
                                                        snapshot_owners_epoch(s), &a)
@@ -245,9 +250,10 @@ static struct err *rename_away(struct node *n, const struct bucket *b, struct st
         return e;
 }
 
-static struct err *rename_claimed(struct node *n, const struct bucket *b, struct str from, const struct obj_cond *from_is, struct str to,
-                                  const struct obj_cond *to_is, struct stamp *ret_stamp)
+static struct err *rename_claimed(struct node *n, const struct bucket *b, struct flow_claim *claim, const struct obj_cond *from_is,
+                                  struct str to, const struct obj_cond *to_is, struct stamp *ret_stamp)
 {
+        struct str from = claim->name;
         /* Else a new version there and a delete marker here, or slices of the new name, as by
          * any write. The change log, too, knows a rename as a copy and a delete. */
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
@@ -257,7 +263,7 @@ static struct err *rename_claimed(struct node *n, const struct bucket *b, struct
         struct err *e = plain && !conditional ? rename_here(n, b, from, to) : err_static(ERR_NOT_OWNER);
         if (err_code(e) == ERR_NOT_OWNER) {
                 err_free(e);
-                e = rename_away(n, b, from, from_is, to, to_is, ret_stamp);
+                e = rename_away(n, b, claim, from_is, to, to_is, ret_stamp);
         }
         return err_code(e) == ERR_NOT_FOUND ? flow__object_err(e, b, from) : e;
 }
@@ -270,7 +276,7 @@ struct err *flow_rename_if(struct node *n, const struct bucket *b, struct str fr
                 struct flow_claim claim;
                 TRY(flow__check_owner(n, b, from));
                 TRY(flow__claim(n, b->bid | BID_RENAMES, from, retry.deadline_ns, &claim));
-                struct err *e = rename_claimed(n, b, from, from_is, to, to_is, ret_stamp);
+                struct err *e = rename_claimed(n, b, &claim, from_is, to, to_is, ret_stamp);
                 flow__unclaim(n, &claim);
                 if (err_code(e) != ERR_CONFLICT)
                         return e;

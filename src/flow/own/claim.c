@@ -3,6 +3,7 @@
 
 #include "flow/work.h"
 #include "net/rpc_bulk.h"
+#include "os/clock.h"
 
 static struct flow_stripe *stripe_of(struct node *n, uint64_t bid, struct str name)
 {
@@ -16,8 +17,13 @@ static bool claim_locked(struct flow_stripe *stripe, uint64_t bid, struct str na
         LIST_FOREACH(at, &stripe->claims)
         {
                 struct flow_claim *c = LIST_ENTRY(at, struct flow_claim, link);
-                if (c->bid == bid && str_eq(c->name, name))
+                if (c->bid != bid || !str_eq(c->name, name))
+                        continue;
+                if (c->revocable_ns == 0 || clock_mono_ns() < c->revocable_ns)
                         return false;
+                c->revoked = true;
+                list_remove(&c->link);
+                break;
         }
         *ret = (struct flow_claim){ .in = stripe, .bid = bid, .name = name };
         list_append(&stripe->claims, &ret->link);
@@ -46,10 +52,25 @@ bool flow__try_claim(struct node *n, uint64_t bid, struct str name, struct flow_
         return claim_locked(stripe, bid, name, ret);
 }
 
+void flow__claim_allow_revoking(struct flow_claim *c, int64_t patience_ns)
+{
+        LOCK_SCOPE(&c->in->lock);
+        ASSERT(!c->revoked && c->revocable_ns == 0);
+        c->revocable_ns = clock_mono_ns() + patience_ns;
+}
+
+bool flow__claim_retain(struct flow_claim *c)
+{
+        LOCK_SCOPE(&c->in->lock);
+        c->revocable_ns = 0;
+        return !c->revoked;
+}
+
 void flow__unclaim(struct node *n, struct flow_claim *c)
 {
         (void)n;
         LOCK_SCOPE(&c->in->lock);
-        list_remove(&c->link);
+        if (!c->revoked)
+                list_remove(&c->link);
         cond_broadcast(&c->in->ended);
 }
