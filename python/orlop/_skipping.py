@@ -7,11 +7,13 @@ import logging
 import socket
 import ssl
 from collections.abc import Callable
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
-from ._position import Position, State
 from ._source import Bad
 from .errors import Changed, Error, Invalid, NotFound
+
+if TYPE_CHECKING:  # That module imports PyTorch, which corpora do not require.
+    from ._position import Position, State
 
 _FEWEST_JUDGED = 1000  # so that a few bad samples at the start do not exceed the share
 _LONGEST_CHAIN = 20

@@ -220,6 +220,7 @@ n = int(groups._ends[3])
 del groups
 print(sum(1 for _ in orlop._orders.read(rows, 7, 0, [orlop._shares.Progress([n], [0], 16)], 0, {})))
 print(re.search(r"VmHWM:\\s+(\\d+)", open("/proc/self/status").read())[1])
+assert "torch" not in sys.modules
 """
 
 
