@@ -90,9 +90,11 @@ struct cluster_mountpath {
 #define FEATURE_LEVEL_REDUNDANCY 6
 /* The feature level of weights and streamed writes. */
 #define FEATURE_LEVEL_7 7
-/* The newest level. Formats and calls that earlier releases do not know may be used only at this level. A new cluster starts
- * with it; an existing one reaches it when the operator finishes the upgrade. */
+/* The level of the previous release. */
 #define FEATURE_LEVEL_8 8
+/* The newest level. Formats and calls that the previous release does not know may be used only at this level. A new cluster
+ * starts with it; an existing one reaches it when the operator finishes the upgrade. */
+#define FEATURE_LEVEL_9 9
 
 /* One state of the cluster: immutable. Everything reachable from it lives as long as a reference to it is held. */
 struct cluster_key;

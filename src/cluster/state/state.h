@@ -8,7 +8,7 @@
 #include "cluster/state/docs.h"
 
 /* What this program can do with the state: raised with each kind of document that an older one would not understand. */
-#define FEATURE_LEVEL FEATURE_LEVEL_8
+#define FEATURE_LEVEL FEATURE_LEVEL_9
 #define LEVEL_FIRST_BID 2 /* from this level on placements have first_bid */
 #define LEVEL_LABELS 3    /* and members labels */
 #define LEVEL_CODING 4    /* and buckets a coding of their own */
