@@ -6,7 +6,7 @@
 
 #include "api/api.h"
 #include "api/s3/sums.h"
-#include "flow/site/orphans.h"
+#include "flow/accounts/orphans.h"
 #include "os/background.h"
 
 #define API_VERSION "5.0.0" /* what the wire calls ais_version: major.minor.build, must parse */

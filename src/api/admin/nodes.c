@@ -7,7 +7,7 @@
 #include "api/request/request.h"
 #include "api/request/tokens.h"
 #include "base/log.h"
-#include "flow/site/holders.h"
+#include "flow/accounts/holders.h"
 
 struct err *api__common_what(struct api_req *r, struct str what, bool *ret_done)
 {

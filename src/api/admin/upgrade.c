@@ -1,14 +1,14 @@
 /* api/admin/upgrade.c: the state of an upgrade, and the request that finishes it.
  *
  *   GET  /v1/orlop/upgrade            {feature_level, supported_level, finished, rebalancing, members: [{id, up, feature_level}]}
- *                                     and objects_searched during the search of flow/site/orphans.h
+ *                                     and objects_searched during the search of flow/accounts/orphans.h
  *   POST /v1/orlop "finish-upgrade"   raises the cluster's feature level; the response is that of the GET */
 #include "cluster/upgrade.h"
 
 #include "api/admin/admin.h"
 #include "api/request/ask.h"
 #include "api/request/reply.h"
-#include "flow/site/holders.h"
+#include "flow/accounts/holders.h"
 
 struct err *api__upgrade_get(struct api_req *r)
 {

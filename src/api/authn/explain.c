@@ -6,8 +6,8 @@
 #include "api/request/tokens.h"
 #include "api/users/external.h"
 #include "api/users/people.h"
-#include "flow/site/holders.h"
-#include "flow/site/issuers.h"
+#include "flow/accounts/holders.h"
+#include "flow/accounts/issuers.h"
 #include "os/date.h"
 
 struct explanation {

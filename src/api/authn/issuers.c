@@ -9,10 +9,10 @@
 #include "api/users/external.h"
 #include "api/users/rights.h"
 #include "cluster/document.h"
-#include "flow/site/denials.h"
-#include "flow/site/holders.h"
-#include "flow/site/issuers.h"
-#include "flow/site/names.h"
+#include "flow/accounts/denials.h"
+#include "flow/accounts/holders.h"
+#include "flow/accounts/issuers.h"
+#include "flow/accounts/names.h"
 #include "os/date.h"
 
 #define ISSUERS_MAX 64u

@@ -6,9 +6,9 @@
 #include "api/users/external.h"
 #include "api/users/people.h"
 #include "auth/role.h"
+#include "flow/accounts/names.h"
 #include "flow/own/limits.h"
 #include "flow/own/teams.h"
-#include "flow/site/names.h"
 
 bool authn_by_admin(struct api_req *r)
 {

@@ -10,8 +10,8 @@
 #include "api/users/last_use.h"
 #include "api/users/people.h"
 #include "api/users/s3_keys.h"
-#include "flow/site/holders.h"
-#include "flow/site/names.h"
+#include "flow/accounts/holders.h"
+#include "flow/accounts/names.h"
 #include "os/clock.h"
 #include "os/date.h"
 #include "os/password.h"
@@ -394,7 +394,7 @@ struct err *authn_user_set(struct api_req *r)
         if (password.n > 0) {
                 TRY(password_hash(password, text));
                 json_object_set_new(user, "password", json_string(text));
-                if (json_object_get(user, "created") == NULL) /* see flow/site/removals.c */
+                if (json_object_get(user, "created") == NULL) /* see flow/accounts/removals.c */
                         json_object_set(user, "created", json_object_get(user, "since"));
                 json_object_set_new(user, "since", json_integer(date_now_ns() / NS_PER_SEC));
         }

@@ -5,10 +5,10 @@
 
 #include "api/users/credentials.h"
 #include "api/users/external.h"
-#include "flow/site/accounts.h"
-#include "flow/site/denials.h"
-#include "flow/site/issuers.h"
-#include "flow/site/removals.h"
+#include "flow/accounts/accounts.h"
+#include "flow/accounts/denials.h"
+#include "flow/accounts/issuers.h"
+#include "flow/accounts/removals.h"
 #include "os/random.h"
 
 /* A name stands for the account alone: a user's keys may have been deleted because they had leaked. */

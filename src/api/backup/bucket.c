@@ -12,8 +12,8 @@
 #include "api/request/reply.h"
 #include "api/route.h"
 #include "cluster/document.h"
+#include "flow/accounts/names.h"
 #include "flow/own/limits.h"
-#include "flow/site/names.h"
 #include "os/clock.h"
 
 #define PAGE 5000u

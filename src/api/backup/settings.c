@@ -4,9 +4,9 @@
 
 #include "api/backup/backup.h"
 #include "api/request/reply.h"
+#include "flow/accounts/denials.h"
+#include "flow/accounts/names.h"
 #include "flow/crypt/data_key.h"
-#include "flow/site/denials.h"
-#include "flow/site/names.h"
 
 struct err *api__backup_check_key(struct node *n, struct str custom)
 {

@@ -7,10 +7,10 @@
 #include "api/backup/backup.h"
 #include "api/request/ask.h"
 #include "api/request/reply.h"
-#include "flow/site/accounts.h"
-#include "flow/site/issuers.h"
-#include "flow/site/names.h"
-#include "flow/site/removals.h"
+#include "flow/accounts/accounts.h"
+#include "flow/accounts/issuers.h"
+#include "flow/accounts/names.h"
+#include "flow/accounts/removals.h"
 
 struct err *api__backup_state_get(struct api_req *r)
 {

@@ -21,7 +21,7 @@
 MUST_CHECK struct err *s3_acl_of_request(struct s3_req *q, struct s3_acl_list *ret, bool *ret_any);
 /* InvalidArgument for a grant to nobody who is known. */
 MUST_CHECK struct err *s3_grants_check(struct s3_req *q, struct str grants);
-/* Reserves the names in an object's ACL (flow/site/holders.h), before it is stored. */
+/* Reserves the names in an object's ACL (flow/accounts/holders.h), before it is stored. */
 MUST_CHECK struct err *s3_acl_hold(struct s3_req *q, const struct s3_acl_list *l);
 /* As a pair keeps it; p null: private. */
 struct str s3_acl_text(const struct s3_acl_list *l);

@@ -14,7 +14,7 @@
 #include "api/s3/sts_xml.h"
 #include "api/users/s3_keys.h"
 #include "cluster/document.h"
-#include "flow/site/names.h"
+#include "flow/accounts/names.h"
 #include "os/date.h"
 #include "os/random.h"
 

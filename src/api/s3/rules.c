@@ -10,8 +10,8 @@
 #include "cluster/document.h"
 #include "cluster/encryption.h"
 #include "cluster/parsed.h"
+#include "flow/accounts/names.h"
 #include "flow/site/followed.h"
-#include "flow/site/names.h"
 #include "s3/policy.h"
 #include "s3/write.h"
 

@@ -8,8 +8,8 @@
 #include "api/users/people.h"
 #include "base/log.h"
 #include "cluster/document.h"
-#include "flow/site/holders.h"
-#include "flow/site/issuers.h"
+#include "flow/accounts/holders.h"
+#include "flow/accounts/issuers.h"
 #include "s3/policy.h"
 
 static struct str text(const json_t *object, const char *member)

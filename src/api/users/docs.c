@@ -2,8 +2,8 @@
 #include "api/users/docs.h"
 
 #include "cluster/document.h"
+#include "flow/accounts/removals.h"
 #include "flow/site/followed.h"
-#include "flow/site/removals.h"
 
 /* No '/' before the name: a document that ends in one and a number goes with the bucket of that
  * number. */

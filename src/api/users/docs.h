@@ -34,7 +34,7 @@ MUST_CHECK struct err *users_has(struct cluster *c, enum users_kind kind, struct
 MUST_CHECK struct err *users_all(struct cluster *c, enum users_kind kind, json_t **ret);
 /* ACCESS if another site replicates the document here. The functions that change it check this too. */
 MUST_CHECK struct err *users_check_own(struct cluster *c, enum users_kind kind, struct str name);
-/* Makes or replaces a document; doc null: removes it, and records that (flow/site/removals.h). */
+/* Makes or replaces a document; doc null: removes it, and records that (flow/accounts/removals.h). */
 MUST_CHECK struct err *users_put(struct cluster *c, enum users_kind kind, struct str name, const json_t *doc);
 /* The same, if the document still equals `old` (null: there is none); otherwise the error of cluster_doc_swap(). Whatever
  * depends on an earlier read uses this. */

@@ -9,12 +9,12 @@
 #include "api/users/people.h"
 #include "cluster/document.h"
 #include "cluster/encryption.h"
+#include "flow/accounts/denials.h"
+#include "flow/accounts/holders.h"
+#include "flow/accounts/issuers.h"
+#include "flow/accounts/names.h"
 #include "flow/site/config.h"
-#include "flow/site/denials.h"
 #include "flow/site/followed.h"
-#include "flow/site/holders.h"
-#include "flow/site/issuers.h"
-#include "flow/site/names.h"
 #include "s3/policy.h"
 
 struct person {

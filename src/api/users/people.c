@@ -3,10 +3,10 @@
 
 #include "api/users/external.h"
 #include "cluster/document.h"
+#include "flow/accounts/denials.h"
+#include "flow/accounts/issuers.h"
+#include "flow/accounts/names.h"
 #include "flow/own/teams.h"
-#include "flow/site/denials.h"
-#include "flow/site/issuers.h"
-#include "flow/site/names.h"
 #include "os/clock.h"
 #include "os/date.h"
 

@@ -9,9 +9,9 @@
 #include "flow/site/failback.h"
 
 #include "cluster/replication.h"
+#include "flow/accounts/names.h"
 #include "flow/site/checkpoint.h"
 #include "flow/site/message.h"
-#include "flow/site/names.h"
 #include "flow/site/sites.h"
 #include "flow/site/start.h"
 #include "flow/site/sync.h"

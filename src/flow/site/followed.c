@@ -5,7 +5,7 @@
 
 #include "cluster/document.h"
 #include "cluster/replication.h"
-#include "flow/site/accounts.h"
+#include "flow/accounts/accounts.h"
 #include "flow/site/config.h"
 #include "flow/site/settings.h"
 

@@ -4,8 +4,8 @@
 #include <fcntl.h>
 #include <stdlib.h>
 
+#include "flow/accounts/accounts.h"
 #include "flow/own/owner.h"
-#include "flow/site/accounts.h"
 #include "flow/site/message.h"
 #include "os/file.h"
 

@@ -10,10 +10,10 @@
 
 #include "base/log.h"
 #include "cluster/date.h"
+#include "flow/accounts/names.h"
 #include "flow/changes/gap.h"
 #include "flow/site/checkpoint.h"
 #include "flow/site/message.h"
-#include "flow/site/names.h"
 #include "flow/site/sync.h"
 #include "flow/site/unanswered.h"
 #include "flow/work.h"

@@ -6,10 +6,10 @@
 
 #include <stdio.h>
 
+#include "flow/accounts/names.h"
 #include "flow/own/ask.h"
 #include "flow/own/begin.h"
 #include "flow/own/cause.h"
-#include "flow/site/names.h"
 #include "flow/site/version.h"
 #include "os/backoff.h"
 #include "os/clock.h"

@@ -1,5 +1,5 @@
 /* The input is a home, a newline and a path. A user's name is always a part of the path. */
-#include "flow/site/rights.h"
+#include "flow/accounts/rights.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

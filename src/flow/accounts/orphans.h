@@ -1,10 +1,10 @@
-/* flow/site/orphans.h: reserves the names that have rights from before feature level 8, but no known
+/* flow/accounts/orphans.h: reserves the names that have rights from before feature level 8, but no known
  * holder (docs/design/access.md).
  *
  * An identity provider that was removed before that level has left no record. After the upgrade, the
  * primary therefore searches all bucket settings and objects once. Threads: workers. */
-#ifndef ORLOP_FLOW_SITE_ORPHANS_H
-#define ORLOP_FLOW_SITE_ORPHANS_H
+#ifndef ORLOP_FLOW_ACCOUNTS_ORPHANS_H
+#define ORLOP_FLOW_ACCOUNTS_ORPHANS_H
 
 #include "flow/flow.h"
 #include "os/background.h"

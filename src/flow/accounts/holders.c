@@ -1,12 +1,12 @@
-/* flow/site/holders.c: see holders.h. */
-#include "flow/site/holders.h"
+/* flow/accounts/holders.c: see holders.h. */
+#include "flow/accounts/holders.h"
 
 #include <stdio.h>
 
 #include "cluster/document.h"
+#include "flow/accounts/issuers.h"
+#include "flow/accounts/names.h"
 #include "flow/own/teams.h"
-#include "flow/site/issuers.h"
-#include "flow/site/names.h"
 
 #define HOLDER_DOC "authn/held:"
 #define NAME_BYTES_MAX 255 /* no user has a longer name */

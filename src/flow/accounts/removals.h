@@ -1,10 +1,10 @@
-/* flow/site/removals.h: permanent records of removed users, roles, issuers and access keys.
+/* flow/accounts/removals.h: permanent records of removed users, roles, issuers and access keys.
  *
  * A record is a hash of the account's name and time of creation, so it does not affect a later
  * account of the same name. Records are only ever added, and sites and backups exchange them in any
  * order. They require feature level 8. Threads: workers. */
-#ifndef ORLOP_FLOW_SITE_REMOVALS_H
-#define ORLOP_FLOW_SITE_REMOVALS_H
+#ifndef ORLOP_FLOW_ACCOUNTS_REMOVALS_H
+#define ORLOP_FLOW_ACCOUNTS_REMOVALS_H
 
 #include "base/json.h"
 #include "flow/flow.h"

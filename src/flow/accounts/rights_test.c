@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "flow/site/rights.h"
+#include "flow/accounts/rights.h"
 
 static void the_user_of_a_home(void **state)
 {

@@ -1,16 +1,16 @@
-/* flow/site/names.c: see names.h. */
-#include "flow/site/names.h"
+/* flow/accounts/names.c: see names.h. */
+#include "flow/accounts/names.h"
 
 #include <stdio.h>
 
 #include "cluster/document.h"
 #include "cluster/replication.h"
+#include "flow/accounts/denials.h"
+#include "flow/accounts/holders.h"
+#include "flow/accounts/issuers.h"
+#include "flow/accounts/rights.h"
 #include "flow/own/teams.h"
 #include "flow/site/config.h"
-#include "flow/site/denials.h"
-#include "flow/site/holders.h"
-#include "flow/site/issuers.h"
-#include "flow/site/rights.h"
 #include "s3/policy.h"
 
 #define NOBODY "https://withheld.invalid#" /* before a name; no issuer has this address */

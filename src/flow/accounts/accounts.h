@@ -1,7 +1,7 @@
-/* flow/site/accounts.h: users, roles and keys as documents that another cluster can take, for
+/* flow/accounts/accounts.h: users, roles and keys as documents that another cluster can take, for
  * replication and backups. Threads: workers. */
-#ifndef ORLOP_FLOW_SITE_ACCOUNTS_H
-#define ORLOP_FLOW_SITE_ACCOUNTS_H
+#ifndef ORLOP_FLOW_ACCOUNTS_ACCOUNTS_H
+#define ORLOP_FLOW_ACCOUNTS_ACCOUNTS_H
 
 #include "base/json.h"
 #include "flow/flow.h"

@@ -1,10 +1,10 @@
-/* flow/site/holders.h: permanent records of who was meant by a name that has been given rights.
+/* flow/accounts/holders.h: permanent records of who was meant by a name that has been given rights.
  *
  * Object ACLs have no index, so the name stays reserved for that holder until an administrator
  * releases it (docs/design/access.md). A holder is JSON true for a local user, or an issuer's outline
  * (issuers.h). The records require feature level 8. Threads: workers. */
-#ifndef ORLOP_FLOW_SITE_HOLDERS_H
-#define ORLOP_FLOW_SITE_HOLDERS_H
+#ifndef ORLOP_FLOW_ACCOUNTS_HOLDERS_H
+#define ORLOP_FLOW_ACCOUNTS_HOLDERS_H
 
 #include "base/json.h"
 #include "cluster/control.h"

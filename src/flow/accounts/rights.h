@@ -1,6 +1,6 @@
-/* flow/site/rights.h: finds the names to which stored settings give rights. Threads: workers. */
-#ifndef ORLOP_FLOW_SITE_RIGHTS_H
-#define ORLOP_FLOW_SITE_RIGHTS_H
+/* flow/accounts/rights.h: finds the names to which stored settings give rights. Threads: workers. */
+#ifndef ORLOP_FLOW_ACCOUNTS_RIGHTS_H
+#define ORLOP_FLOW_ACCOUNTS_RIGHTS_H
 
 #include "base/json.h"
 #include "cluster/control.h"

@@ -1,7 +1,7 @@
-/* flow/site/names.h: keeps the rights that settings, roles and object ACLs give to a name from somebody else who has that
+/* flow/accounts/names.h: keeps the rights that settings, roles and object ACLs give to a name from somebody else who has that
  * name in the receiving cluster (docs/design/access.md). Threads: workers. */
-#ifndef ORLOP_FLOW_SITE_NAMES_H
-#define ORLOP_FLOW_SITE_NAMES_H
+#ifndef ORLOP_FLOW_ACCOUNTS_NAMES_H
+#define ORLOP_FLOW_ACCOUNTS_NAMES_H
 
 #include "base/json.h"
 #include "flow/flow.h"

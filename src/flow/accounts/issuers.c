@@ -1,5 +1,5 @@
-/* flow/site/issuers.c: see issuers.h. */
-#include "flow/site/issuers.h"
+/* flow/accounts/issuers.c: see issuers.h. */
+#include "flow/accounts/issuers.h"
 
 #include "flow/own/teams.h"
 

@@ -1,4 +1,4 @@
-/* flow/site/orphans.c: see orphans.h.
+/* flow/accounts/orphans.c: see orphans.h.
  *
  * Each target first reads its own uploads. The primary waits for that, because uploads become objects.
  * Its first step reads the bucket settings. Further steps list all versions, in the order of the
@@ -6,19 +6,19 @@
  * primary can continue there. A listing fails rather than omit objects; the step is then repeated.
  * An ACL cannot move behind the position, because copies and renames drop it. */
 #define LOG_FOLDER "flow"
-#include "flow/site/orphans.h"
+#include "flow/accounts/orphans.h"
 
 #include <stdio.h>
 
 #include "base/log.h"
 #include "cluster/document.h"
 #include "cluster/replication.h"
+#include "flow/accounts/denials.h"
+#include "flow/accounts/holders.h"
+#include "flow/accounts/names.h"
+#include "flow/accounts/rights.h"
 #include "flow/own/teams.h"
 #include "flow/site/config.h"
-#include "flow/site/denials.h"
-#include "flow/site/holders.h"
-#include "flow/site/names.h"
-#include "flow/site/rights.h"
 #include "meta/hub.h"
 #include "meta/version.h"
 #include "os/clock.h"

@@ -1,11 +1,11 @@
-/* flow/site/rights.c: see rights.h. */
-#include "flow/site/rights.h"
+/* flow/accounts/rights.c: see rights.h. */
+#include "flow/accounts/rights.h"
 
 #include "cluster/encryption.h"
 #include "cluster/replication.h"
+#include "flow/accounts/denials.h"
 #include "flow/own/teams.h"
 #include "flow/site/config.h"
-#include "flow/site/denials.h"
 
 #define RESOURCE_ARN "arn:aws:s3:::"
 

@@ -1,14 +1,14 @@
-/* flow/site/removals.c: see removals.h. */
-#include "flow/site/removals.h"
+/* flow/accounts/removals.c: see removals.h. */
+#include "flow/accounts/removals.h"
 
 #include <stdio.h>
 
 #include "base/hash.h"
+#include "flow/accounts/accounts.h"
+#include "flow/accounts/denials.h"
+#include "flow/accounts/holders.h"
+#include "flow/accounts/issuers.h"
 #include "flow/own/teams.h"
-#include "flow/site/accounts.h"
-#include "flow/site/denials.h"
-#include "flow/site/holders.h"
-#include "flow/site/issuers.h"
 
 #define REMOVAL_DOC "authn/gone:"
 #define ID_CHARS 16

@@ -1,7 +1,7 @@
-/* flow/site/denials.h: keeps a policy's restrictions from missing a person whose issuer gets another name
+/* flow/accounts/denials.h: keeps a policy's restrictions from missing a person whose issuer gets another name
  * (docs/design/access.md). Threads: workers. */
-#ifndef ORLOP_FLOW_SITE_DENIALS_H
-#define ORLOP_FLOW_SITE_DENIALS_H
+#ifndef ORLOP_FLOW_ACCOUNTS_DENIALS_H
+#define ORLOP_FLOW_ACCOUNTS_DENIALS_H
 
 #include "base/json.h"
 #include "cluster/control.h"

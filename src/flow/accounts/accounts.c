@@ -1,14 +1,14 @@
-/* flow/site/accounts.c: see accounts.h. The documents are described in docs/format/control.md. */
-#include "flow/site/accounts.h"
+/* flow/accounts/accounts.c: see accounts.h. The documents are described in docs/format/control.md. */
+#include "flow/accounts/accounts.h"
 
 #include <stdio.h>
 
 #include "cluster/document.h"
+#include "flow/accounts/holders.h"
+#include "flow/accounts/issuers.h"
 #include "flow/crypt/data_key.h"
 #include "flow/crypt/master_keys.h"
 #include "flow/own/limits.h"
-#include "flow/site/holders.h"
-#include "flow/site/issuers.h"
 
 #define HERE "this cluster" /* replaces the UUID in a role */
 

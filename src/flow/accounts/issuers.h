@@ -1,7 +1,7 @@
-/* flow/site/issuers.h: keeps the people of one identity provider from getting the rights of another's, when issuers and
+/* flow/accounts/issuers.h: keeps the people of one identity provider from getting the rights of another's, when issuers and
  * roles are added, restored or replicated. Sets of accounts are those of accounts.h. */
-#ifndef ORLOP_FLOW_SITE_ISSUERS_H
-#define ORLOP_FLOW_SITE_ISSUERS_H
+#ifndef ORLOP_FLOW_ACCOUNTS_ISSUERS_H
+#define ORLOP_FLOW_ACCOUNTS_ISSUERS_H
 
 #include "base/json.h"
 #include "flow/flow.h"

@@ -1,15 +1,15 @@
-/* flow/site/denials.c: see denials.h. */
-#include "flow/site/denials.h"
+/* flow/accounts/denials.c: see denials.h. */
+#include "flow/accounts/denials.h"
 
 #include <stdio.h>
 
 #include "cluster/document.h"
+#include "flow/accounts/holders.h"
+#include "flow/accounts/issuers.h"
+#include "flow/accounts/names.h"
+#include "flow/accounts/rights.h"
 #include "flow/own/teams.h"
 #include "flow/site/config.h"
-#include "flow/site/holders.h"
-#include "flow/site/issuers.h"
-#include "flow/site/names.h"
-#include "flow/site/rights.h"
 
 /* ---- the names in a policy ---- */
 
