@@ -124,11 +124,14 @@ class Link:
             self.carry(client, server)
             back.join()
 
+    def alter(self, data: bytes) -> bytes:
+        return data
+
     def carry(self, a: socket.socket, b: socket.socket) -> None:
         with contextlib.suppress(OSError):
             b.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             while data := a.recv(1 << 16):
                 self.open.wait()
-                b.sendall(data)
+                b.sendall(self.alter(data))
         with contextlib.suppress(OSError):
             b.shutdown(socket.SHUT_WR)

@@ -1,4 +1,6 @@
-"""Rights and restrictions stay with their people when a provider was removed before feature level 8, or had an unusual name claim."""
+"""Rights and restrictions stay with their people when a provider was removed before feature level 8, or had an unusual name claim.
+
+The old state is made by the last daemon that could run at level 7."""
 import contextlib
 import json
 import time
@@ -7,19 +9,21 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 import test_people
-from lib.node import until
+from lib.node import BINARY, until
 from lib.orlop import Cluster, Node
+from lib.releases import released
 from test_identity import add, explain, own_key
 from test_people import allow_issuers, denial, id_token, login, put_policy, rows, status
 from test_teams import Site, policy, says
 
 issuer, other, alone = test_people.issuer, test_people.other, test_people.alone
 HOME = says("Allow", "s3:GetObject", "data/home/${aws:username}/*")
+OLD_RELEASE, OLD_LEVEL = "faf25c53", ["--feature-level", 7]
 
 
 @pytest.fixture
 def old(tmp_path):
-    with Node(args=["--feature-level", 7]) as node:
+    with Node(args=OLD_LEVEL, binary=released(OLD_RELEASE)) as node:
         site = Site(node.port, folder=tmp_path).close()
         site.node = node
         site.bucket("data", "o")
@@ -28,8 +32,24 @@ def old(tmp_path):
 
 def restart(site, fault=""):
     site.node.stop()
-    site.node.args, site.node.env = [], {"ORLOP_FAULT": fault}
+    site.node.binary, site.node.args, site.node.env = BINARY, [], {"ORLOP_FAULT": fault}
     site.node.start()
+
+
+def old_cluster(targets):
+    c = Cluster(1, targets, copies=1, args=OLD_LEVEL)
+    for member in c.members:
+        member.binary = released(OLD_RELEASE)
+    return c
+
+
+def restart_all(c):
+    c.args = []
+    for member in c.members:
+        member.stop()
+        member.binary = BINARY
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(lambda member: member.start(), c.members))
 
 
 def is_searching(site):
@@ -118,6 +138,27 @@ def test_present_holders_keep_their_rights(old, issuer, other):
     assert "repo:org has rights" in add(old, "repo", issuer, check=False).stderr
 
 
+def test_an_upgrade_reserves_the_names_in_older_acls(old, issuer, other):
+    allow_issuers(old, issuer.cert, issuer)
+    give(old, "object ACL", "leo", leo(issuer))
+    upgrade(old)
+    assert status(old, leo(issuer)) == 200
+    old.user("bob")
+    assert "orlop user release" in old.orlop("user", "add", "leo", check=False).stderr
+    allow_issuers(old, issuer.cert, other)
+    finish(old)
+    assert status(old, leo(other)) == 403
+    said = add(old, "corp", issuer).stderr
+    assert "before feature level 8" in said and "corp:" in said, said
+    old.orlop("user", "release", "*")
+    assert status(old, leo(other)) == 200 and add(old, "partner", other).stderr == ""
+
+
+def test_an_old_cluster_is_not_restored_into(old, tmp_path):
+    old.orlop("backup", "--all", tmp_path / "saved")
+    assert "upgrade the cluster" in old.orlop("restore", tmp_path / "saved", check=False).stderr
+
+
 @pytest.mark.parametrize("end", ["restart", "release"])
 def test_new_providers_wait_for_the_search(old, issuer, other, end):
     add(old, "corp", issuer)
@@ -138,7 +179,7 @@ def test_new_providers_wait_for_the_search(old, issuer, other, end):
 
 
 def test_a_cluster_searches_all_pages_and_deleted_buckets(issuer, other, tmp_path):
-    with Cluster(1, 2, copies=1, args=["--feature-level", 7]) as c, ThreadPoolExecutor(8) as pool:
+    with old_cluster(2) as c, ThreadPoolExecutor(8) as pool:
         c.rebalanced()
         site = Site(c.proxies[0].port, folder=tmp_path).close()
         for bucket, name in ("data", "corp"), ("gone", "acme"):
@@ -155,10 +196,7 @@ def test_a_cluster_searches_all_pages_and_deleted_buckets(issuer, other, tmp_pat
             site.orlop("issuer", "rm", bucket)
         assert set(pool.map(lambda i: site.ask(site.root, "PUT", f"/s3/data/{i}", b"")[0], range(2100))) == {200}
         site.orlop("bucket", "rm", "--force", "ais://gone")
-        c.args = []
-        for member in c.members:
-            member.stop()
-            member.start()
+        restart_all(c)
         until("the upgrade", lambda: site.orlop("cluster", "upgrade", "finish", check=False).returncode == 0)
         finish(site)
         for name in "corp", "acme", "two", "data":
@@ -166,7 +204,7 @@ def test_a_cluster_searches_all_pages_and_deleted_buckets(issuer, other, tmp_pat
 
 
 def test_the_search_waits_for_each_target(issuer, other, tmp_path, monkeypatch):
-    with Cluster(1, 1, copies=1, args=["--feature-level", 7]) as c:
+    with old_cluster(1) as c:
         proxy, target = c.rebalanced().members
         site = Site(proxy.port, folder=tmp_path).close()
         site.bucket("data", "o")
@@ -174,12 +212,9 @@ def test_the_search_waits_for_each_target(issuer, other, tmp_path, monkeypatch):
         own_key(site, leo(issuer))
         site.owner.create_multipart_upload(Bucket="data", Key="unfinished", GrantRead='id="corp:leo"')
         site.orlop("issuer", "rm", "corp")
-        c.args = []
         with monkeypatch.context() as patch:
             patch.setenv("ORLOP_FAULT", "point:flow.orphans.uploads:1+:EIO")
-            for member in c.members:
-                member.stop()
-                member.start()
+            restart_all(c)
         until("the upgrade", lambda: site.orlop("cluster", "upgrade", "finish", check=False).returncode == 0)
         assert "upgrade status" in add(site, "corp", other, check=False).stderr
         target.stop()

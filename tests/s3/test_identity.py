@@ -196,18 +196,11 @@ def test_a_terminal_is_asked_about_an_unknown_name(site, answer):
     assert (done.returncode, b"secret key" in done.stdout) == ((0, True) if answer == "y" else (1, False))
 
 
-def test_issuers_of_the_configuration_and_level_6(tmp_path, issuers):
+def test_issuers_of_the_configuration(tmp_path, issuers):
     first, second, _ = issuers
-    with Node(args=["--feature-level", 6]) as node:
+    with Node() as node:
         site = Site(node.port, folder=tmp_path).close()
         settings = [f"auth.oidc.allowed_iss={json.dumps([first.url, second.url])}", f"auth.oidc.issuer_ca_bundle={first.cert}"]
-        for words in (["config", "set", *settings], ["issuer", "add", "a", first.url, "--audience", "x"], ["user", "disable", "root"],
-                      ["s3", "key", "disable", site.key("root")[0]], ["role", "add", "r", "--policy", site.file(policy(says("Allow", "s3:*", "b/${jwt:sub}")))]):
-            assert "level 7" in site.orlop(*words, check=False).stderr, words
-        node.stop()
-        node.args = []
-        node.start()
-        site.orlop("cluster", "upgrade", "finish")
         site.orlop("config", "set", *settings)
         names = [explain(site, token(*who))["user"] for who in ((first, "al"), (first, "root"), (first, "main"), (second, "al"))]
         assert names == ["al", f"{first.url}#root", f"{first.url}#main", f"{second.url}#al"]

@@ -999,32 +999,6 @@ def test_a_restored_group_keeps_its_denial(alone, issuer, other, tmp_path):
     assert leo_and_mia(alone, issuer) == [403, 200]
 
 
-def test_an_upgrade_reserves_the_names_in_older_acls(issuer, other, tmp_path):
-    def reads_as_ann(provider):
-        return site.ask(id_token(provider, "ann", sub="ann"), "GET", "/s3/data/o")[0] == 200
-
-    with Node(args=["--feature-level", 7]) as node:
-        site = Site(node.port, folder=tmp_path).close()
-        site.bucket("data", "o")
-        allow_issuers(site, issuer.cert, issuer)
-        own_key(site, id_token(issuer, "ann", sub="ann"))
-        site.owner.put_object_acl(Bucket="data", Key="o", GrantRead='id="ann"')
-        node.stop()
-        node.args = []
-        node.start()
-        site.orlop("cluster", "upgrade", "finish")
-        assert reads_as_ann(issuer)
-        site.user("bob")
-        assert "orlop user release" in site.orlop("user", "add", "ann", check=False).stderr
-        allow_issuers(site, issuer.cert, other)
-        site.orlop("cluster", "upgrade", "finish")
-        assert not reads_as_ann(other)
-        said = add(site, "corp", issuer).stderr
-        assert "before feature level 8" in said and "corp:" in said, said
-        site.orlop("user", "release", "*")
-        assert reads_as_ann(other) and add(site, "partner", other).stderr == ""
-
-
 def test_the_only_administrators_cannot_remove_their_issuer(issuer, tmp_path):
     with Node() as node:
         site = Site(node.port, folder=tmp_path)

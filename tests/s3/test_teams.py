@@ -452,15 +452,6 @@ def test_the_client_behind_a_proxy(trusted, tmp_path):
     assert ('"client":"192.0.2.7"' in audit.read_text()) == trusted
 
 
-def test_what_older_nodes_cannot_read_waits_for_the_upgrade():
-    with Node(args=["--feature-level", "5"]) as node:
-        s3 = client(node.url + "/s3")
-        s3.create_bucket(Bucket="old")
-        assert "feature level 6" in Site(node.port).orlop("config", "set", "net.http.cors_origins=https://app.example", check=False).stderr
-        newer = says("Deny", "s3:*", "old/*", Principal="*", Condition={"NumericLessThan": {"s3:TlsVersion": "1.2"}})
-        assert refusal(s3.put_bucket_policy, Bucket="old", Policy=json.dumps(policy(newer))) == ("NotImplemented", 501)
-
-
 def test_default_cors(site):
     site.bucket("pages")
 

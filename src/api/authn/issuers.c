@@ -2,7 +2,6 @@
 #include <stdio.h>
 
 #include "api/authn/authn.h"
-#include "api/request/policies.h"
 #include "api/request/reply.h"
 #include "api/request/tokens.h"
 #include "api/users/disabled.h"
@@ -68,10 +67,8 @@ static struct err *apply(struct api_req *r, json_t *doc)
         if (str_find_str(json_str(json_object_get(doc, "ca")), STR("PRIVATE KEY")) >= 0)
                 return err_new(ERR_INVALID,
                                "the CA bundle contains a private key: give only certificates");
-        if (json_object_get(r->env.doc, "keys") != NULL)
-                TRY(policies_need_level_8(r, "key files of issuers"));
-        else if (json_object_get(r->env.doc, "url") == NULL &&
-                 json_object_get(r->env.doc, "ca") == NULL)
+        if (json_object_get(r->env.doc, "keys") == NULL &&
+            json_object_get(r->env.doc, "url") == NULL && json_object_get(r->env.doc, "ca") == NULL)
                 return NULL;
         struct err *e = api__tokens_probe_issuer(r->api->tokens, doc);
         return e == NULL ? NULL
@@ -144,7 +141,6 @@ struct err *authn_issuer_add(struct api_req *r)
         struct cluster *c = r->node->cluster;
         struct str name = r->items[2];
         bool exists;
-        TRY(policies_need_level_7(r, "named issuers"));
         TRY(authn_check_name("issuer", name));
         if (external_is_never_issuer(name))
                 return err_new(ERR_INVALID, "the name " STR_FMT " is reserved", STR_ARG(name));
@@ -163,8 +159,7 @@ struct err *authn_issuer_add(struct api_req *r)
         bool reserved;
         TRY(flow_holder_excludes(c, HELD_GROUPS, STR(""), doc, &reserved));
         json_object_set_new(doc, "default", json_boolean(first && !reserved));
-        if (r->snap->feature_level >= FEATURE_LEVEL_8)
-                json_object_set(doc, ISSUER_RESERVES, json_true());
+        json_object_set(doc, ISSUER_RESERVES, json_true());
         TRY(flow_holders_check_issuer(c, name, doc));
         TRY(flow_denials_check_issuer(c, name, doc));
         if (!users_any(c, USERS_KEY)) /* auth.client_auth_required needs one */

@@ -102,11 +102,9 @@ static struct err *choose_listing(struct api_req *r, const json_t *old, json_t *
         AUTO_JSON json_t *roles = NULL;
         json_t *wish = json_object_get(r->env.doc, "own_buckets"), *other;
         const char *name;
-        if (json_is_true(wish))
-                TRY(policies_need_level_8(r, "roles that list only their own buckets"));
         json_object_set(role, "own_buckets",
                         json_is_boolean(wish) ? wish : json_object_get(old, "own_buckets"));
-        if (old != NULL || !json_is_null(wish) || r->snap->feature_level < FEATURE_LEVEL_8)
+        if (old != NULL || !json_is_null(wish))
                 return NULL;
         TRY(users_all(r->node->cluster, USERS_ROLE, &roles));
         bool own = json_object_size(roles) == 0;

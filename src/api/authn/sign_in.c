@@ -1,7 +1,6 @@
 /* api/authn/sign_in.c: tells clients where people sign in, and exchanges an issuer's short-lived ID token
  * for a token of the cluster. That token carries a description of the person, and no rights. */
 #include "api/authn/authn.h"
-#include "api/request/policies.h"
 #include "api/request/tokens.h"
 #include "api/users/external.h"
 #include "api/users/last_use.h"
@@ -47,7 +46,7 @@ static struct err *check_exchangeable(struct api_req *r, struct str token, const
                 if (json_object_get(person, rights[i]) != NULL)
                         return err_new(ERR_CONFLICT,
                                        "this token carries its own permissions, which end with it");
-        return policies_need_level_8(r, "logins that outlast the issuer's token");
+        return NULL;
 }
 
 static struct err *read_life(struct api_req *r, const json_t *person, int64_t *ret_ns)

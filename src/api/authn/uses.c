@@ -14,8 +14,7 @@ struct err *authn_last_uses(struct api_req *r, json_t **ret)
         AUTO_JSON json_t *times = last_use_recent(api__tokens_uses(r->api->tokens));
         struct api_ask *nodes = NULL;
         unsigned n = 0;
-        if (r->snap->feature_level >= FEATURE_LEVEL_8)
-                TRY(api__other_members(r, &nodes, &n));
+        TRY(api__other_members(r, &nodes, &n));
         /* Keys must be listed during an outage too. Then the last ten minutes may be missing. */
         AUTO_ERR struct err *silent =
                 n > 0 ? api__ask(r, "GET", STR("/v1/authn/recent-uses"), STR_NONE, nodes, n) : NULL;

@@ -70,12 +70,10 @@ static struct err *check_issuers(struct cluster *c, json_t *saved, json_t *have)
 }
 
 /* Earlier releases gave users no time of creation, so a new password made them another account. */
-static bool had_name(struct cluster *c, const json_t *have, const char *key, const json_t *doc)
+static bool had_name(const json_t *have, const char *key, const json_t *doc)
 {
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
         char note[256];
-        if (s->feature_level < FEATURE_LEVEL_8 || !str_starts(str_of(key), STR(USER_DOC)) ||
-            json_object_get(doc, "created") != NULL)
+        if (!str_starts(str_of(key), STR(USER_DOC)) || json_object_get(doc, "created") != NULL)
                 return false;
         snprintf(note, sizeof(note), "authn/removed:%.200s", key + strlen(USER_DOC));
         return json_object_get(have, note) != NULL;
@@ -100,7 +98,7 @@ struct err *backup_accounts_choose(struct cluster *c, json_t *saved, json_t *hav
                 bool orphan = flow_account_depends(key, doc, withheld) ||
                               json_object_get(withheld, issuer) != NULL;
                 bool removed = flow_removals_have(removals, key, doc) ||
-                               had_name(c, have, key, doc) ||
+                               had_name(have, key, doc) ||
                                (unrecorded && flow_account_gives_access(key));
                 if (!orphan && !removed)
                         continue;

@@ -120,8 +120,7 @@ static struct err *show(struct api_req *r)
         jw_object(&w, NULL);
         jw_int(&w, "now", cluster_time_ns(r->node->cluster));
         bucket_props_json(&w, "props", r->bucket);
-        if (r->snap->feature_level >= FEATURE_LEVEL_8)
-                jw_json(&w, "names", names);
+        jw_json(&w, "names", names);
         if (found.p != NULL)
                 jw_raw(&w, "s3", str_trim(rules));
         if (quota.p != NULL)

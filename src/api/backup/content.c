@@ -157,10 +157,10 @@ static struct err *begin(struct writing *v)
                                    .marker = json_is_true(json_object_get(doc, "marker")),
                                    .mtime_ns = json_integer_value(json_object_get(doc, "time")) };
         const json_t *born = json_object_get(doc, "born");
-        if (r->snap->feature_level < FEATURE_LEVEL_7 || api__backup_is_foreign(&r->bucket->bck) ||
+        if (api__backup_is_foreign(&r->bucket->bck) ||
             (born != NULL && !str_hex64(json_str(born), &v->as.born)))
-                return err_new(ERR_INVALID, "an exact restore requires a valid version ID, a "
-                                            "finished upgrade and a bucket of this cluster");
+                return err_new(ERR_INVALID, "an exact restore requires a valid version ID and a "
+                                            "bucket of this cluster");
         return flow_version_restore(r->node, r->bucket, r->object, &v->as, &o, &v->put);
 }
 

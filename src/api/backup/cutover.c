@@ -12,8 +12,6 @@ static struct err *swap(struct api_req *r, struct str key, struct str *ret)
         TRY(cluster_doc_get(r->node->cluster, key, r->arena, ret));
         if (json_object_size(r->env.value) == 0)
                 return NULL;
-        if (r->snap->feature_level < FEATURE_LEVEL_7)
-                return err_new(ERR_UNSUPPORTED, "import-digests requires a finished upgrade");
         TRY(json_parse(ret->p != NULL ? *ret : STR("{}"), SIZE_MAX, &doc));
         json_object_foreach (r->env.value, name, digest)
                 if (!json_is_integer(digest) && !json_is_null(digest))

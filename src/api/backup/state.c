@@ -37,8 +37,7 @@ struct err *api__backup_state_get(struct api_req *r)
         jw_json(&w, "config", doc);
         AUTO_JSON json_t *removals = NULL;
         TRY(flow_removals_get(r->node->cluster, &removals));
-        if (r->snap->feature_level >= FEATURE_LEVEL_8)
-                jw_json(&w, "removals", removals);
+        jw_json(&w, "removals", removals);
         AUTO_JSON json_t *names = NULL;
         TRY(flow_names_of(r->node->cluster, true, &names));
         jw_json(&w, "names", names);

@@ -12,7 +12,6 @@
 #include "api/request/access.h"
 #include "api/request/ask.h"
 #include "api/request/author.h"
-#include "api/request/policies.h"
 #include "api/request/reply.h"
 #include "api/users/people.h"
 #include "cluster/document.h"
@@ -199,7 +198,6 @@ static struct err *key_of_team(struct api_req *r, const char *kind, char ret[sta
 {
         struct str name = json_str(json_object_get(r->env.value, kind));
         bool exists = true;
-        TRY(policies_need_level_8(r, "quotas of roles and groups"));
         if (name.n == 0 || name.n > 200)
                 return err_new(ERR_INVALID, "the name of a %s has 1 to 200 bytes", kind);
         if (json_integer_value(json_object_get(r->env.value, "requests")) != 0 ||

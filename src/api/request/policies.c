@@ -288,33 +288,6 @@ struct err *policies_decide(struct api_req *r, const struct policies_question *q
 
 /* ---- new policies ---- */
 
-struct err *policies_need_level_6(const struct api_req *r, const char *what)
-{
-        if (r->snap->feature_level >= FEATURE_LEVEL_REDUNDANCY)
-                return NULL;
-        return err_new(ERR_CONFLICT, "%s require feature level 6: upgrade all nodes, then run `orlop cluster upgrade finish`", what);
-}
-
-struct err *policies_need_level_7(const struct api_req *r, const char *what)
-{
-        if (r->snap->feature_level >= FEATURE_LEVEL_7)
-                return NULL;
-        return err_new(ERR_CONFLICT,
-                       "%s require feature level 7: upgrade all nodes, then run `orlop cluster "
-                       "upgrade finish`",
-                       what);
-}
-
-struct err *policies_need_level_8(const struct api_req *r, const char *what)
-{
-        if (r->snap->feature_level >= FEATURE_LEVEL_8)
-                return NULL;
-        return err_new(ERR_CONFLICT,
-                       "%s require feature level 8: upgrade all nodes, then run "
-                       "`orlop cluster upgrade finish`",
-                       what);
-}
-
 struct err *policies_check_identity(struct api_req *r, const json_t *policy)
 {
         AUTO_FREE char *text = json_dumps(policy, JSON_COMPACT | JSON_ENCODE_ANY);
@@ -324,7 +297,5 @@ struct err *policies_check_identity(struct api_req *r, const json_t *policy)
                 return err_static(ERR_NO_MEMORY);
         if (s3_policy_parse_identity(r->arena, str_of(text), &p, &fault) != S3_OK || s3_policy_check(p, STR_NONE, &fault) != S3_OK)
                 return err_new(ERR_INVALID, "invalid policy: %s", fault.text);
-        if (s3_policy_needs_level_7(p))
-                TRY(policies_need_level_7(r, "jwt: keys and s3:ObjectCreationOperation"));
-        return policies_need_level_6(r, "policies of users, roles, keys and sessions");
+        return NULL;
 }

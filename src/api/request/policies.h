@@ -39,14 +39,7 @@ MUST_CHECK struct err *policies_decide(struct api_req *r, const struct policies_
                                        bool *ret_absent);
 /* Whether a bucket policy that was read for this request has a role as a principal. */
 bool policies_name_roles(const struct api_req *r);
-/* Checks the policy that a user, role, key or session is to get. INVALID. CONFLICT: the upgrade is not finished. */
+/* Checks the policy that a user, role, key or session is to get. INVALID. */
 MUST_CHECK struct err *policies_check_identity(struct api_req *r, const json_t *policy);
-/* CONFLICT: older nodes may still join, and would not enforce `what`. */
-MUST_CHECK struct err *policies_need_level_6(const struct api_req *r, const char *what);
-
-/* The same for feature level 7. */
-MUST_CHECK struct err *policies_need_level_7(const struct api_req *r, const char *what);
-/* As policies_need_level_7(). */
-MUST_CHECK struct err *policies_need_level_8(const struct api_req *r, const char *what);
 
 #endif

@@ -18,7 +18,6 @@
 #include "api/request/issuers.h"
 #include "api/request/loop.h"
 #include "api/request/message.h"
-#include "api/request/policies.h"
 #include "api/request/redirect_sign.h"
 #include "api/request/reply.h"
 #include "api/request/request.h"
@@ -626,7 +625,7 @@ struct err *api__describe_bearer(struct api_req *r, json_t **ret)
                 return describe_key(r, str_cut(&token, ':'), ret);
         if (r->grant->external != NULL) {
                 *ret = json_deep_copy(r->grant->external);
-                return credentials_add_old_roles(r->node->cluster, *ret);
+                return credentials_add_roles(r->node->cluster, *ret);
         }
         if (!auth_token_parse(r->arena, token, &p))
                 return err_static(ERR_NO_MEMORY);
@@ -694,8 +693,6 @@ struct err *api__tokens_judge_config(struct api_req *r, bool asked, bool admin, 
 {
         AUTO_SIGNING_KEY struct signing_key *key = NULL;
         bool oidc = config_str_at(c, CONFIG_O_AUTH_OIDC_ALLOWED_ISS)[0] != '\0';
-        if (oidc && config_str_at(c, CONFIG_O_AUTH_SIGNATURE_METHOD)[0] != '\0' && !is_told(r))
-                TRY(policies_need_level_7(r, "auth.oidc.allowed_iss and auth.signature together"));
         if (strcmp(config_str_at(c, CONFIG_O_AUTH_OIDC_ALLOWED_ISS),
                    config_str_at(r->snap->config, CONFIG_O_AUTH_OIDC_ALLOWED_ISS)) != 0 &&
             asked && !is_told(r))

@@ -260,7 +260,6 @@ static struct err *bind_to_issuer(struct api_req *r, struct wanted *w)
 {
         AUTO_JSON json_t *issuers = NULL;
         char text[32];
-        TRY(policies_need_level_7(r, "access keys for users of an issuer"));
         TRY(external_issuers(r->node->cluster, &issuers));
         const json_t *set = json_object_get(external_issuer_of(issuers, w->external), "key_lifetime");
         int64_t most_ns = set != NULL ? json_integer_value(set) : EXTERNAL_LIFE_NS;
@@ -323,8 +322,6 @@ static struct err *create(struct api_req *r, struct str user, struct wanted w)
                 TRY(policies_check_identity(r, w.policy));
         if (w.life_ns < 0 || w.life_ns > LIFE_MOST_NS)
                 return err_new(ERR_INVALID, "expires_in: expecting nanoseconds, at most 100 years");
-        if (w.life_ns != 0)
-                TRY(policies_need_level_6(r, "keys that expire"));
         struct err *e;
         unsigned tries = 0;
         do {
@@ -402,7 +399,6 @@ static struct err *rotate(struct api_req *r)
         int64_t grace_ns = json_integer_value(grace);
         if ((grace != NULL && !json_is_integer(grace)) || grace_ns < 0 || grace_ns > LIFE_MOST_NS)
                 return err_new(ERR_INVALID, "grace: expecting nanoseconds, at most 100 years");
-        TRY(policies_need_level_7(r, "rotated keys"));
         TRY(find(r, r->env.name, &old));
         if (json_object_get(old.doc, "external") != NULL && !is_own(r, old.doc))
                 return err_new(ERR_FORBIDDEN, "users of an issuer rotate their keys themselves; "
@@ -441,7 +437,6 @@ struct err *api__s3_key_disable(struct api_req *r, struct str access, bool disab
         if (!admin && str_eq(json_str(json_object_get(s.doc, "disabled")), STR("administrator")))
                 return err_new(ERR_FORBIDDEN, "an administrator has disabled this key");
         if (disabled) {
-                TRY(policies_need_level_7(r, "disabled keys"));
                 json_object_set_new(s.doc, "disabled",
                                     json_string(admin ? "administrator" : "user"));
         } else {
@@ -476,9 +471,6 @@ struct err *api__s3_key_request(struct api_req *r)
                                                                            : "iam:UpdateAccessKey",
                                   named_user(r));
         TRY(permit(r));
-        if (!by_admin(
-                    r)) /* an earlier primary would refuse the request with a less helpful message */
-                TRY(policies_need_level_7(r, "keys that users manage themselves"));
         TRY(api__relay_primary(r, &done));
         if (done)
                 return NULL;

@@ -173,7 +173,7 @@ static struct err *describe_external(struct s3_req *q, const struct s3_sts *ask,
         if (json_object_update_new(description, json_deep_copy(q->r->grant->external)) != 0)
                 return err_static(ERR_NO_MEMORY);
         TRY(people_record(q->r->node->cluster, description, PEOPLE_KEY));
-        TRY(credentials_add_old_roles(q->r->node->cluster, description));
+        TRY(credentials_add_roles(q->r->node->cluster, description));
         return choose_role(q, ask, description, ret_own);
 }
 

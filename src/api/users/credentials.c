@@ -227,7 +227,7 @@ struct err *credentials_add_rights(struct cluster *c, json_t *description, size_
         return json_object_update(description, claims) == 0 ? NULL : err_static(ERR_NO_MEMORY);
 }
 
-struct err *credentials_add_old_roles(struct cluster *c, json_t *description)
+struct err *credentials_add_roles(struct cluster *c, json_t *description)
 {
         AUTO_JSON json_t *roles = json_array();
         TRY(external_add_roles(c, description, roles));

@@ -38,8 +38,8 @@ MUST_CHECK struct err *credentials_check_enabled(struct cluster *c, struct str n
 /* Adds the present rights as AIStore's claims, for other clusters and for nodes of earlier releases. They are left out if
  * the credential would become too large for a header. */
 MUST_CHECK struct err *credentials_add_rights(struct cluster *c, json_t *description, size_t max);
-/* Adds orlop_roles to the description of an issuer's user, for nodes below feature level 7. */
-MUST_CHECK struct err *credentials_add_old_roles(struct cluster *c, json_t *description);
+/* Adds the present roles of an issuer's user as orlop_roles, from which a session's role is chosen. */
+MUST_CHECK struct err *credentials_add_roles(struct cluster *c, json_t *description);
 /* Checks a credential of an earlier release, which has only a name and rights. UNAUTHORIZED: the user is gone, or was
  * created or given a password after issued_s. */
 MUST_CHECK struct err *credentials_check_unbound(struct cluster *c, const json_t *description, int64_t issued_s);

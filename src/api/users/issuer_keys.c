@@ -34,10 +34,9 @@ struct err *issuer_keys_load(struct cluster *c, const json_t *issuer, json_t **r
 
 struct err *issuer_keys_save(struct cluster *c, const json_t *issuer, json_t *keys)
 {
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
         AUTO_JSON json_t *stored = NULL;
         struct str name = json_str(json_object_get(issuer, "name"));
-        if (name.n == 0 || s->feature_level < FEATURE_LEVEL_8)
+        if (name.n == 0)
                 return NULL;
         TRY(load_within(c, issuer, RENEW_NS, &stored));
         if (json_equal(stored, keys))

@@ -5,7 +5,7 @@
 
 #include "api/users/docs.h"
 
-/* Stores a key set that has just been fetched. Does nothing below feature level 8. */
+/* Stores a key set that has just been fetched. */
 MUST_CHECK struct err *issuer_keys_save(struct cluster *c, const json_t *issuer, json_t *keys);
 /* *ret is null if no recent key set is stored. The caller json_decref()s. */
 MUST_CHECK struct err *issuer_keys_load(struct cluster *c, const json_t *issuer, json_t **ret);

@@ -152,12 +152,11 @@ static struct err *store(struct cluster *c, const json_t *recent)
 static struct err *end_period(void *arg)
 {
         struct last_use *u = arg;
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(u->cluster);
         AUTO_JSON json_t *recent = last_use_recent(u);
         unsigned tries = 0;
         struct err *e;
         char text[17];
-        if (json_object_size(recent) == 0 || s->feature_level < FEATURE_LEVEL_8)
+        if (json_object_size(recent) == 0)
                 return TASK_SKIPPED;
         do
                 e = store(u->cluster, recent);

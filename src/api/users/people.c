@@ -155,15 +155,13 @@ static bool differs_only_in_time(json_t *a, json_t *b)
 }
 
 static struct err *swap_record(struct cluster *c, const json_t *description,
-                               enum people_occasion occasion, bool everybody)
+                               enum people_occasion occasion)
 {
         AUTO_JSON json_t *old = NULL, *issuers = NULL;
         const json_t *claims = json_object_get(description, AUTH_CLAIM_JWT);
         TRY(users_get(c, USERS_GROUPS, text(description, "sub"), &old));
         TRY(external_issuers(c, &issuers));
         json_t *known = json_object_get(old, client_of(claims));
-        if (known == NULL && occasion != PEOPLE_KEY && !everybody)
-                return NULL;
         AUTO_JSON json_t *next = known == NULL || issued(claims) > issued(known)
                                          ? new_entry(issuers, description)
                                          : json_copy(known);
@@ -183,14 +181,13 @@ static struct err *swap_record(struct cluster *c, const json_t *description,
 struct err *people_record(struct cluster *c, const json_t *description,
                           enum people_occasion occasion)
 {
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
         struct str id = text(description, "sub");
         unsigned tries = 0;
         struct err *e;
-        if (s->feature_level < FEATURE_LEVEL_7 || !is_printable(id))
+        if (!is_printable(id))
                 return NULL;
         do
-                e = swap_record(c, description, occasion, s->feature_level >= FEATURE_LEVEL_8);
+                e = swap_record(c, description, occasion);
         while (cluster_doc_retry(c, &tries, &e));
         return e;
 }

@@ -6,6 +6,8 @@
 
 #include "cli/backup/calls.h"
 
+#define LEVEL_MIN 8 /* the feature level of the previous release */
+
 /* ---- which backup ---- */
 
 /* The newest that was begun in time and has the first bucket that is asked for. */
@@ -245,20 +247,17 @@ static int restore_state(struct restoring *r, const struct manifest *m, bool las
                 cli__error("backup %s does not include the configuration, users and keys", m->id);
                 return CLI_NOT_FOUND;
         }
-        if (r->dry_run && !r->upgraded)
-                return CLI_OK;
         json_object_foreach (json_object_get(m->state, "documents"), key, doc)
                 if (last || !str_starts(str_of(key), STR("quota/")))
                         json_object_set(documents, key, doc);
         AUTO_JSON json_t *value = json_pack(
                 "{s:O*, s:O, s:O*}", "config", last ? NULL : json_object_get(m->state, "config"),
                 "documents", documents, "dry_run", r->dry_run ? json_true() : NULL);
-        if (json_object_set(value, "revive", r->revive) == 0)
-                json_object_set(value, "removals", json_object_get(m->state, "removals"));
-        if (r->revive != NULL && json_object_get(m->state, "removals") == NULL)
+        json_object_set(value, "revive", r->revive);
+        json_object_set(value, "removals", json_object_get(m->state, "removals"));
+        if (json_object_get(m->state, "removals") == NULL)
                 json_object_set(value, "cluster", json_object_get(m->state, "cluster"));
-        if (r->checks_names)
-                json_object_set(value, "names", json_object_get(m->state, "names"));
+        json_object_set(value, "names", json_object_get(m->state, "names"));
         if (call_state(r->cli->h, NULL, value, &answer, &error))
                 return cli__fail(&error, "the configuration, users and keys");
         ret->state_made = (r->dry_run ? 0 : ret->state_made) + cli__number(answer, "made");
@@ -307,20 +306,24 @@ static void add_issuers(const struct manifest *m)
                                             json_pack("{s:O}", "issuers", issuers));
 }
 
+/* An older cluster would give the saved rights to whoever has their names there. */
+static int check_level(struct cli *c)
+{
+        AUTO_JSON json_t *status = NULL;
+        int code = cli__get_json(c, "/v1/orlop/upgrade", NULL, NULL, NULL, &status);
+        if (code || cli__number(status, "feature_level") >= LEVEL_MIN)
+                return code;
+        return cli__fail_err(err_new(ERR_UNSUPPORTED,
+                                     "a restore requires feature level %d: upgrade the cluster, "
+                                     "and run `orlop cluster upgrade finish`",
+                                     LEVEL_MIN));
+}
+
 static int restore_backup(struct cli *c, struct restoring *r, const struct manifest *m,
                           const struct pair *pairs, const struct restore_wanted *w,
                           struct restore_result *ret)
 {
-        AUTO_JSON json_t *status = NULL;
-        int code = cli__get_json(c, "/v1/orlop/upgrade", NULL, NULL, NULL, &status);
-        r->upgraded = cli__number(status, "feature_level") >= 7;
-        r->checks_names = cli__number(status, "feature_level") >= 8;
-        if (!code && cli__number(status, "feature_level") < 8) {
-                if (json_array_size(r->revive) > 0)
-                        return cli__fail_err(
-                                err_new(ERR_UNSUPPORTED, "--revive requires feature level 8"));
-                r->revive = NULL;
-        }
+        int code = check_level(c);
         if (!code && w->state)
                 code = restore_state(r, m, false, ret);
         if (code)

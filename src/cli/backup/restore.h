@@ -10,14 +10,12 @@
 #include "cli/priv.h"
 
 struct restoring {
-        json_t *revive; /* the names of --revive; null below feature level 8 */
+        json_t *revive; /* the names of --revive */
         const struct cli *cli;
         struct vault *vault;
         struct cli_work work;
         struct manifest reader;
         bool overwrite, dry_run, settings, state;
-        bool upgraded;        /* the cluster has feature level 7 */
-        bool checks_names;    /* it can check what saved names mean */
         uint64_t differences; /* reported by the main thread */
         struct str prefix; /* only names that begin so */
         unsigned threads;

@@ -20,7 +20,7 @@ static int ask_settings(struct restoring *r, const char *name, json_t *checks, j
                 json_object_del(json_object_get(about, "s3"), "kms");
         AUTO_JSON json_t *value =
                 json_pack("{s:O, s:O*}", "about", about, "apply", r->dry_run ? NULL : apply);
-        if (r->checks_names && !r->dry_run)
+        if (!r->dry_run)
                 json_object_set_new(value, "hold", json_true());
         if (checks != NULL && json_object_update(value, checks) != 0)
                 return cli__fail_err(err_static(ERR_NO_MEMORY));
@@ -36,8 +36,7 @@ static int check_keys(struct restoring *r, const char *name)
         for (size_t i = 0; !code && i < r->from->n; i++) {
                 AUTO_LIST struct list l;
                 AUTO_JSON json_t *keys = json_array(), *acls = json_array();
-                AUTO_JSON json_t *checks = json_pack("{s:O, s:O*}", "keys", keys, "acls",
-                                                     r->checks_names ? acls : NULL);
+                AUTO_JSON json_t *checks = json_pack("{s:O, s:O}", "keys", keys, "acls", acls);
                 bool hurt;
                 list_init(&l);
                 if (str_cmp(r->from->lists[i].last, r->prefix) < 0)
@@ -53,7 +52,7 @@ static int check_keys(struct restoring *r, const char *name)
                                 json_array_append(keys, key);
                         json_t *acl =
                                 json_object_get(json_object_get(l.e[k].record, "custom"), "s3:acl");
-                        if (acl != NULL && r->checks_names && str_starts(l.e[k].name, r->prefix))
+                        if (acl != NULL && str_starts(l.e[k].name, r->prefix))
                                 json_array_append(acls, acl);
                 }
                 bool asks = json_array_size(keys) + json_array_size(acls) > 0;
@@ -150,7 +149,7 @@ int restore__open(struct restoring *r, const char *name)
         r->adds_quota = false;
         if (shown && !r->is_new)
                 return cli__fail(&error, "%s", name);
-        bool checks = r->upgraded && strcmp(r->to.provider, "ais") == 0;
+        bool checks = strcmp(r->to.provider, "ais") == 0;
         int code = checks ? ask_settings(r, name, NULL, NULL, &compared) : CLI_OK;
         if (!code && checks)
                 code = check_keys(r, name);

@@ -107,12 +107,10 @@ static struct err *swap(struct cluster *c, const char *kind, struct str name, co
 struct err *flow_holder_put(struct cluster *c, const char *kind, struct str name,
                             const json_t *holder, struct str from)
 {
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
         AUTO_JSON json_t *utf8 = json_stringn(name.n > 0 ? name.p : "", name.n);
         unsigned tries = 0;
         struct err *e;
-        if (holder == NULL || s->feature_level < FEATURE_LEVEL_8 || utf8 == NULL ||
-            name.n > NAME_BYTES_MAX || str_find(name, '\0') >= 0)
+        if (holder == NULL || utf8 == NULL || name.n > NAME_BYTES_MAX || str_find(name, '\0') >= 0)
                 return NULL;
         do
                 e = swap(c, kind, name, holder, from);
@@ -253,7 +251,7 @@ struct err *flow_holders_claims(struct cluster *c, struct str url, json_t **ret)
         return NULL;
 }
 
-/* ---- the upgrade to feature level 8 ---- */
+/* ---- the migration of a store from before feature level 8 ---- */
 
 struct err *flow_holders_searched(struct cluster *c, int64_t *ret)
 {

@@ -2,7 +2,7 @@
  *
  * Object ACLs have no index, so the name stays reserved for that holder until an administrator
  * releases it (docs/design/access.md). A holder is JSON true for a local user, or an issuer's outline
- * (issuers.h). The records require feature level 8. Threads: workers. */
+ * (issuers.h). Threads: workers. */
 #ifndef ORLOP_FLOW_ACCOUNTS_HOLDERS_H
 #define ORLOP_FLOW_ACCOUNTS_HOLDERS_H
 
@@ -59,7 +59,8 @@ MUST_CHECK struct err *flow_holders_claims(struct cluster *c, struct str url, js
 MUST_CHECK struct err *flow_holders_searched(struct cluster *c, int64_t *ret);
 /* UNAVAILABLE: that search is in progress, so a provider cannot get new names yet. */
 MUST_CHECK struct err *flow_holders_check_complete(struct cluster *c);
-/* The records that appear when the feature level rises to 8, for cluster_upgrade_finish(). The caller json_decref()s. */
+/* The documents that must be stored in the same change that raises the feature level; none from level 8 on.
+ * They start the search of orphans.h. The caller json_decref()s. */
 MUST_CHECK struct err *flow_holders_at_upgrade(struct cluster *c, json_t **ret);
 /* EXISTS: a new local user, or a first access key, of this name would get a person's rights. */
 MUST_CHECK struct err *flow_holders_check_user(struct cluster *c, struct str name);

@@ -26,7 +26,7 @@
 #include "s3/grants.h"
 
 #define LOOK_EVERY_NS (5 * NS_PER_SEC)
-#define LOOK_SOON_NS (NS_PER_SEC / 2) /* `upgrade finish` waits for the search to begin and end */
+#define LOOK_SOON_NS (NS_PER_SEC / 2) /* while the primary waits for the targets */
 #define STEP_NS (5 * NS_PER_SEC)      /* followed by a rest of LOOK_EVERY_NS */
 #define PAGE_SIZE 2000
 #define SINGLE_NAMES_MAX 1000 /* further names are reserved by their prefix */
@@ -373,12 +373,6 @@ static struct err *count_target(void *arg, struct str key, struct str body)
         return NULL;
 }
 
-static struct err *look_soon(struct orphan_search *search)
-{
-        task_wake_at(&search->task, clock_mono_ns() + LOOK_SOON_NS);
-        return NULL;
-}
-
 static struct err *run_step(void *arg)
 {
         struct orphan_search *search = arg;
@@ -389,15 +383,15 @@ static struct err *run_step(void *arg)
         struct waiting waiting = { .snap = snap };
         struct str old, next;
         arena_init(&a, 0, 0);
-        if (snap->feature_level < FEATURE_LEVEL_8)
-                return look_soon(search);
         TRY(cluster_doc_get(c, STR(ORPHANS_DOC), &a, &old));
         TRY(search_local_uploads(search->node, snap, old.p != NULL, &a));
         if (old.p == NULL || !cluster_is_leader(c))
                 return NULL;
         TRY(cluster_doc_each(c, STR(ORPHANS_TARGET_DOC), count_target, &waiting));
-        if (waiting.targets > 0)
-                return look_soon(search);
+        if (waiting.targets > 0) {
+                task_wake_at(&search->task, clock_mono_ns() + LOOK_SOON_NS);
+                return NULL;
+        }
         TRY(json_parse(old, SIZE_MAX, &position));
         AUTO_STEP struct step s = { .node = search->node,
                                     .homes = json_object(),

@@ -1,7 +1,7 @@
 /* flow/accounts/orphans.h: reserves the names that have rights from before feature level 8, but no known
  * holder (docs/design/access.md).
  *
- * An identity provider that was removed before that level has left no record. After the upgrade, the
+ * An identity provider that was removed before that level has left no record. After the migration, the
  * primary therefore searches all bucket settings and objects once. Threads: workers. */
 #ifndef ORLOP_FLOW_ACCOUNTS_ORPHANS_H
 #define ORLOP_FLOW_ACCOUNTS_ORPHANS_H

@@ -32,11 +32,9 @@ static const char *id_of(const char *key, const json_t *doc, char buf[static ID_
 
 static struct err *store(struct cluster *c, const char *id)
 {
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
         char key[sizeof(REMOVAL_DOC) + ID_CHARS];
         snprintf(key, sizeof(key), REMOVAL_DOC "%.16s", id);
-        return s->feature_level >= FEATURE_LEVEL_8 ? cluster_doc_put(c, str_of(key), STR("{}"))
-                                                   : NULL;
+        return cluster_doc_put(c, str_of(key), STR("{}"));
 }
 
 struct err *flow_removal_record(struct cluster *c, const char *key, const json_t *doc)

@@ -2,7 +2,7 @@
  *
  * A record is a hash of the account's name and time of creation, so it does not affect a later
  * account of the same name. Records are only ever added, and sites and backups exchange them in any
- * order. They require feature level 8. Threads: workers. */
+ * order. Threads: workers. */
 #ifndef ORLOP_FLOW_ACCOUNTS_REMOVALS_H
 #define ORLOP_FLOW_ACCOUNTS_REMOVALS_H
 

@@ -46,11 +46,9 @@ static struct err *advance(const struct site_link *l, json_int_t time, json_int_
         return flow__site_remember(l->node, l->bucket->bid, json_pack("{s:I}", "confirmed", time));
 }
 
-struct err *flow__site_checkpoint(const struct site_link *l, unsigned level, int64_t max_age_ns)
+struct err *flow__site_checkpoint(const struct site_link *l, int64_t max_age_ns)
 {
         struct comparison c = { .old_source = false };
-        if (level < FEATURE_LEVEL_7 || !flow__site_has_messages(l->node))
-                return NULL;
         TRY(compare(l, &c));
         if (c.old_source || c.old_replica) {
                 clock_sleep_ns(SPREAD_NS);

@@ -30,9 +30,7 @@ static inline bool site_replica_is_complete(const json_t *source, const json_t *
 /* The error that tells the operator of an old source what to do. */
 MUST_CHECK struct err *flow__old_source_error(void);
 /* Starts a comparison if the replica is old or has restarted, and makes a new checkpoint if the
- * last is older than max_age_ns. level: the destination's feature level.
- * INVALID: this source is old. */
-MUST_CHECK struct err *flow__site_checkpoint(const struct site_link *l, unsigned level,
-                                             int64_t max_age_ns);
+ * last is older than max_age_ns. INVALID: this source is old. */
+MUST_CHECK struct err *flow__site_checkpoint(const struct site_link *l, int64_t max_age_ns);
 
 #endif

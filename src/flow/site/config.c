@@ -26,17 +26,11 @@ static struct err *put_everywhere(struct node *n, const char *prefix, uint64_t b
         return NULL;
 }
 
-bool flow__site_has_messages(struct node *n)
-{
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        return s->feature_level >= FEATURE_LEVEL_7;
-}
-
 struct err *flow__site_doc_put(struct node *n, const char *prefix, uint64_t bid, const json_t *doc)
 {
         AUTO_JSON json_t *old = NULL;
         TRY(flow__bucket_doc_get(n, prefix, bid, &old));
-        if (old == doc || json_equal(old, doc) || !flow__site_has_messages(n))
+        if (old == doc || json_equal(old, doc))
                 return NULL;
         AUTO_FREE char *text = doc != NULL ? json_dumps(doc, JSON_COMPACT) : NULL;
         if (doc != NULL && text == NULL)
@@ -90,7 +84,7 @@ struct err *flow__site_remember(struct node *n, uint64_t bid, json_t *members)
         unsigned tries = 0;
         struct err *e;
         do
-                e = flow__site_has_messages(n) ? swap_history(n, bid, members) : NULL;
+                e = swap_history(n, bid, members);
         while (cluster_doc_retry(n->cluster, &tries, &e));
         json_decref(members);
         if (e == NULL && cluster_is_leader(n->cluster))

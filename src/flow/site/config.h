@@ -58,7 +58,7 @@ MUST_CHECK struct err *flow_replica_demote(struct node *n, const struct bucket *
 /* {"source": ID} of a replica, in which an empty ID means none yet; {"promoted": true}; or null. The caller json_decref()s. */
 MUST_CHECK struct err *flow_replica_state(struct node *n, uint64_t bid, json_t **ret);
 
-/* What a bucket knows about the other site (docs/format/transfer.md); empty below feature level 7.
+/* What a bucket knows about the other site (docs/format/transfer.md).
  * The caller json_decref()s. */
 MUST_CHECK struct err *flow__site_history(struct node *n, uint64_t bid, json_t **ret);
 /* Sets members of that, or removes those that are JSON null. Takes `members`. */
@@ -68,8 +68,6 @@ MUST_CHECK struct err *flow__replica_end(struct node *n, const struct bucket *b)
 /* Stores a bucket's document unless it is unchanged. Null removes it. */
 MUST_CHECK struct err *flow__site_doc_put(struct node *n, const char *prefix, uint64_t bid,
                                           const json_t *doc);
-/* Whether the cluster's feature level allows messages and their documents. */
-bool flow__site_has_messages(struct node *n);
 /* Appends {kind, name, error} to a list of differences. */
 void flow__site_report(json_t *differences, const char *kind, struct str name, const char *why);
 

@@ -63,24 +63,22 @@ static bool names_us(const struct failback *f, const char *member)
 static struct err *load(struct failback *f)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(f->node->cluster);
-        unsigned level = FEATURE_LEVEL_7;
+        bool is_orlop = false;
         TRY(flow__site_history(f->node, f->bucket->bid, &f->history));
         TRY(flow_replica_state(f->node, f->bucket->bid, &f->replica));
         TRY(flow_site_config(f->node, f->bucket->bid, &f->arena, &f->own));
         TRY(flow__link_init(&f->link, f->node, s, f->bucket, &f->to, &f->flow));
         err_free(backends_reload(f->node->backends)); /* the request reports a broken profile */
-        struct err *e = flow__link_probe(&f->link, false, &level);
+        struct err *e = flow__link_probe(&f->link, &is_orlop);
         f->link.absent = err_code(e) == ERR_REMOTE_BUCKET_NOT_FOUND;
         if (e != NULL && !f->link.absent)
                 return e;
         err_free(e);
-        if (MIN(level, s->feature_level) < FEATURE_LEVEL_7)
-                return err_new(
-                        ERR_INVALID,
-                        "both sites must be Orlop clusters that have finished their upgrade");
+        if (!f->link.absent && !is_orlop)
+                return err_new(ERR_INVALID, "both sites must be Orlop clusters");
         if (!f->link.absent) {
                 int64_t asked = cluster_time_ns(f->node->cluster);
-                TRY(flow__site_peer(&f->link, level, &f->peer));
+                TRY(flow__site_peer(&f->link, &f->peer));
                 int64_t there = MAX(site_number(f->peer, "time"), 0);
                 f->skew_ns = MAX(asked - there, there - cluster_time_ns(f->node->cluster));
         }

@@ -7,6 +7,7 @@
 #include "flow/site/followed.h"
 #include "os/clock.h"
 
+#define LEVEL_UNREPORTED 6 /* of a destination that sends SITE_TIME without SITE_LEVEL */
 #define PACE_STEP_NS (100 * NS_PER_MS)
 
 struct err *flow__link_init(struct site_link *l, struct node *n, const struct snapshot *s, const struct bucket *b,
@@ -68,7 +69,8 @@ struct err *flow__link_put_setting(const struct site_link *l, struct str key, st
                                                              .ret_unanswered = ret_unanswered });
 }
 
-struct err *flow__link_probe(const struct site_link *l, bool once, unsigned *ret_level)
+/* *ret is the destination's feature level, or 0 if it is not Orlop. */
+static struct err *read_level(const struct site_link *l, bool once, unsigned *ret)
 {
         AUTO_ARENA struct arena a;
         const struct http_header source = { STR(SITE_SOURCE), str_of(l->source) };
@@ -80,11 +82,39 @@ struct err *flow__link_probe(const struct site_link *l, bool once, unsigned *ret
         arena_init(&a, 4096, 0);
         TRY(backend_s3_call(l->node->backends, &l->remote, &rq, &a, &reply));
         if (!str_u64(http_reply_header(reply, STR(SITE_LEVEL)), &level))
-                level = http_reply_header(reply, STR(SITE_TIME)).n > 0 ? FEATURE_LEVEL_REDUNDANCY
-                                                                       : 0;
-        *ret_level = (unsigned)level;
+                level = http_reply_header(reply, STR(SITE_TIME)).n > 0 ? LEVEL_UNREPORTED : 0;
+        *ret = (unsigned)level;
         http_reply_close(reply);
         return NULL;
+}
+
+/* An older site would give the replicated rights to whoever has their names there. */
+static struct err *check_level(unsigned level)
+{
+        if (level >= FEATURE_LEVEL_8)
+                return NULL;
+        return err_new(ERR_INVALID,
+                       "the destination has feature level %u, and replication requires %d: upgrade "
+                       "that site, and run `orlop cluster upgrade finish` there",
+                       level, FEATURE_LEVEL_8);
+}
+
+struct err *flow__link_probe(const struct site_link *l, bool *ret_orlop)
+{
+        unsigned level;
+        TRY(read_level(l, false, &level));
+        *ret_orlop = level > 0;
+        return level > 0 ? check_level(level) : NULL;
+}
+
+struct err *flow__link_check(const struct site_link *l, bool once)
+{
+        unsigned level;
+        TRY(read_level(l, once, &level));
+        if (!l->config->to_orlop)
+                return NULL;
+        return level > 0 ? check_level(level)
+                         : err_new(ERR_MALFORMED, "the destination is not Orlop");
 }
 
 /* Amazon S3 requires the region outside us-east-1, and some other services refuse it. */

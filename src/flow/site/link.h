@@ -49,8 +49,12 @@ MUST_CHECK struct err *flow__link_call(const struct site_link *l, const struct b
 MUST_CHECK struct err *flow__link_put_setting(const struct site_link *l, struct str key,
                                               struct str query, struct str xml, bool *ret_unanswered);
 
-/* Sends a HEAD for the bucket. *ret_level: the destination's feature level; 0: it is not Orlop. */
-MUST_CHECK struct err *flow__link_probe(const struct site_link *l, bool once, unsigned *ret_level);
+/* Sends a HEAD for the bucket, to find out whether the destination is Orlop. INVALID: it is, but its
+ * feature level is too low. */
+MUST_CHECK struct err *flow__link_probe(const struct site_link *l, bool *ret_orlop);
+/* Checks that the bucket exists, and that an Orlop destination can still take changes. once: the
+ * request is not retried. */
+MUST_CHECK struct err *flow__link_check(const struct site_link *l, bool once);
 /* Creates the destination bucket. */
 MUST_CHECK struct err *flow__link_create(const struct site_link *l);
 /* Sends a message (message.h). ret may be null; the caller json_decref()s. */

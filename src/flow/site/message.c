@@ -23,13 +23,10 @@
 static struct err *record_refusals(struct node *n, uint64_t bid, const char *member,
                                    const json_t *differences)
 {
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         AUTO_JSON json_t *history = NULL, *refusals = json_array();
         size_t count = 0, i;
         char text[48];
         json_t *d;
-        if (s->feature_level < FEATURE_LEVEL_8)
-                return NULL;
         json_array_foreach (differences, i, d)
                 if (str_eq(site_text(d, "kind"), STR("setting")) && ++count <= REFUSALS_MAX &&
                     json_array_append(refusals, d) != 0)
@@ -49,11 +46,10 @@ static struct err *record_refusals(struct node *n, uint64_t bid, const char *mem
 
 /* ---- sending ---- */
 
-struct err *flow__site_peer(const struct site_link *l, unsigned level, json_t **ret)
+struct err *flow__site_peer(const struct site_link *l, json_t **ret)
 {
         AUTO_JSON json_t *empty = json_object();
-        *ret = NULL;
-        return level >= FEATURE_LEVEL_7 ? flow__link_message(l, "state", empty, ret) : NULL;
+        return flow__link_message(l, "state", empty, ret);
 }
 
 static bool replicates_all_deletes(const struct s3_replication *r)
@@ -84,41 +80,20 @@ static json_t *new_position(struct node *n)
                          (json_int_t)date_now_ns());
 }
 
-/* A destination without messages gets no settings, except the two that its objects require. */
-static struct err *report_unsent(const struct site_link *l, json_t *items, json_t **ret)
-{
-        AUTO_JSON json_t *differences = json_array();
-        const char *key;
-        json_t *value;
-        json_object_foreach (items, key, value)
-                if (strcmp(key, "versioning") != 0 && strcmp(key, "object-lock") != 0)
-                        flow__site_report(differences, "setting", str_of(key),
-                                          "the destination has not finished its upgrade: finish "
-                                          "it, or run orlop replication set with --no-settings");
-        if (!l->dry)
-                TRY(record_refusals(l->node, l->bucket->bid, "refused_there", differences));
-        *ret = json_incref(differences);
-        return NULL;
-}
-
 struct err *flow__site_heartbeat(const struct site_link *l, bool fresh, json_t **ret)
 {
         AUTO_JSON json_t *items = NULL, *progress = NULL, *config = NULL, *response = NULL;
         const struct site_config *c = l->config;
-        unsigned level;
         *ret = NULL;
-        TRY(flow__link_probe(l, c->to_orlop && !fresh && !l->dry, &level));
+        TRY(flow__link_check(l, c->to_orlop && !fresh && !l->dry));
         if (!c->to_orlop)
                 return NULL;
         AUTO_JSON json_t *context = new_position(l->node), *names = NULL;
         TRY(add_past(l, context));
         if (c->settings)
-                TRY(flow__standby_items(l->node, l->bucket, c->users && level >= FEATURE_LEVEL_7,
-                                        &items));
+                TRY(flow__standby_items(l->node, l->bucket, c->users, &items));
         if (!replicates_all_deletes(&c->rules))
                 json_object_del(items, "lifecycle");
-        if (level < FEATURE_LEVEL_7)
-                return report_unsent(l, items, ret);
         TRY(flow_names_of(l->node->cluster, true, &names));
         if (json_object_set(context, "names", names) != 0)
                 return err_static(ERR_NO_MEMORY);
@@ -127,7 +102,7 @@ struct err *flow__site_heartbeat(const struct site_link *l, bool fresh, json_t *
         json_int_t digest = flow__standby_digest(items);
         bool due = fresh || digest != atomic_load(&l->flow->items);
         if (config != NULL)
-                TRY(flow__site_checkpoint(l, level, due ? 0 : RECORD_EVERY_NS));
+                TRY(flow__site_checkpoint(l, due ? 0 : RECORD_EVERY_NS));
         atomic_store(&l->flow->items, digest);
         err_free(flow__sites_progress(l->node, l->bucket->bid, fresh,
                                       &progress)); /* then 0 is sent */
@@ -274,7 +249,7 @@ static struct err *follow_clock(const struct receiving *r)
         bool ahead = time > now + CLUSTER_LEAD_NS &&
                      time > cluster_time_ns(r->node->cluster) + SITE_SKEW_MAX_NS / 2;
         if (!corrected || !ahead || time > now + FOLLOW_MAX_NS || !r->by->admin ||
-            r->snapshot->feature_level < FEATURE_LEVEL_8 || site_flag(r->message, "dry"))
+            site_flag(r->message, "dry"))
                 return NULL;
         char text[48];
         snprintf(text, sizeof(text), "{\"time\":%lld}", (long long)time);
@@ -289,8 +264,7 @@ static struct err *record_names(const struct receiving *r)
 {
         json_t *names = json_object_get(r->message, "names");
         char from[64];
-        if (!json_is_object(names) || r->snapshot->feature_level < FEATURE_LEVEL_8 ||
-            site_flag(r->message, "dry"))
+        if (!json_is_object(names) || site_flag(r->message, "dry"))
                 return NULL;
         TRY(flow__names_source(r->node, r->bucket->bid, from));
         if (from[0] != '\0')
@@ -349,7 +323,7 @@ static struct err *on_merge(struct receiving *r)
                                        "only an administrator's key can replicate users");
                 TRY(flow__link_init(&link, r->node, r->snapshot, r->bucket, &config, &flow));
                 err_free(backends_reload(r->node->backends));
-                struct err *e = flow__site_peer(&link, FEATURE_LEVEL_7, &peer);
+                struct err *e = flow__site_peer(&link, &peer);
                 if (e == NULL && !str_eq(site_text(peer, "id"), r->source))
                         e = err_new(ERR_INVALID, "it leads to another bucket");
                 if (e != NULL)
@@ -495,9 +469,9 @@ struct err *flow_site_receive(struct node *n, const struct bucket *b, const stru
         arena_init(&a, 4096, 0);
         while (i < ARRAY_LEN(handlers) && !str_eq(kind, str_of(handlers[i].kind)))
                 i++;
-        if (i == ARRAY_LEN(handlers) || !flow__site_has_messages(n))
+        if (i == ARRAY_LEN(handlers))
                 return err_new(ERR_UNSUPPORTED,
-                               "this cluster does not know the message: finish its upgrade");
+                               "this cluster does not know the message: upgrade it");
         if (source.n == 0 || source.n >= 64 || !json_is_object(message))
                 return err_new(ERR_INVALID, "a message requires a source and a JSON object");
         if (handlers[i].failback && !by->may(by->arg, S3_OP_PUT_REPLICATION))

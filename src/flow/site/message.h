@@ -9,8 +9,8 @@
 /* Checks that the destination still has the bucket, and sends it the settings and the progress.
  * fresh: all targets are asked for their progress. *ret: the items that differ, or null. */
 MUST_CHECK struct err *flow__site_heartbeat(const struct site_link *l, bool fresh, json_t **ret);
-/* The destination's history and role; null if it takes no messages. The caller json_decref()s. */
-MUST_CHECK struct err *flow__site_peer(const struct site_link *l, unsigned level, json_t **ret);
+/* The destination's history and role. The caller json_decref()s. */
+MUST_CHECK struct err *flow__site_peer(const struct site_link *l, json_t **ret);
 /* Handles a message of the bucket `source` at another site. The caller json_decref()s. */
 MUST_CHECK struct err *flow_site_receive(struct node *n, const struct bucket *b,
                                          const struct site_sender *by, struct str source,

@@ -74,7 +74,6 @@ static void start(void)
                                              .target_id = s->target->id,
                                              .node = 1 };
         ASSERT(store_open(&disks, &node.store) == NULL && flow_start(&node) == NULL);
-        ASSERT(flow__site_has_messages(&node));
         fuzzing = true;
         atexit(stop);
 }

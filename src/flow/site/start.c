@@ -29,21 +29,18 @@ static void starting_fini(struct starting *s)
 
 static struct err *probe(struct starting *s)
 {
-        unsigned level = 0;
-        struct err *e = flow__link_probe(&s->link, false, &level);
+        struct err *e = flow__link_probe(&s->link, &s->next.to_orlop);
         s->link.absent = err_code(e) == ERR_REMOTE_BUCKET_NOT_FOUND;
         if (s->link.absent) {
                 err_free(e);
                 return NULL;
         }
         TRY(e);
-        s->next.to_orlop = level > 0;
-        TRY(flow__site_peer(&s->link, level, &s->peer));
-        if (s->next.users &&
-            (!site_flag(s->peer, "admin") || !flow__site_has_messages(s->link.node)))
-                return err_new(ERR_INVALID,
-                               "--users requires two Orlop clusters that have finished their "
-                               "upgrade, and the key of an administrator of the destination");
+        if (s->next.to_orlop)
+                TRY(flow__site_peer(&s->link, &s->peer));
+        if (s->next.users && !site_flag(s->peer, "admin"))
+                return err_new(ERR_INVALID, "--users requires two Orlop clusters, and the key of "
+                                            "an administrator of the destination");
         return NULL;
 }
 

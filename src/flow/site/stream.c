@@ -150,8 +150,7 @@ static struct err *exchange_for_gap(void *arg, struct changed_name *names, unsig
 {
         struct running *r = arg;
         TRY(inherit_entries(r, names, n));
-        if (r->link.evidence != NULL)
-                TRY(pack_evidence(r, names, n));
+        TRY(pack_evidence(r, names, n));
         TRY(flow__gap_mark(r->stream->node, r->stream->bid, 2 * NS_PER_SEC, (int64_t)names[0].made));
         return flow__discard_names(NULL, names, n);
 }
@@ -447,11 +446,10 @@ static struct err *send_settings(struct running *r, const struct snapshot *snap)
 /* An old source must send nothing: it would undo the settings and deletes that it has lost. */
 static struct err *check_sites(struct running *r)
 {
-        unsigned level = 0;
         if (r->checked || !r->config.to_orlop)
                 return NULL;
-        TRY(flow__link_probe(&r->link, true, &level));
-        TRY(flow__site_checkpoint(&r->link, level, INT64_MAX));
+        TRY(flow__link_check(&r->link, true));
+        TRY(flow__site_checkpoint(&r->link, INT64_MAX));
         r->checked = true;
         return NULL;
 }
@@ -467,8 +465,7 @@ static struct err *step(struct running *r, bool *ret_more)
         if (b == NULL)
                 return err_static(ERR_CANCELLED);
         TRY(flow__link_init(&r->link, s->node, snap, b, &r->config, &s->flow));
-        if (snap->feature_level >= FEATURE_LEVEL_7) /* older nodes drop deletes with their backlog */
-                r->link.evidence = &r->evidence;
+        r->link.evidence = &r->evidence;
         TRY(read_approval(r));
         TRY(note_takeover(r, snap));
         /* A comparison logs the names that fail, so it would never end if it dropped them again. Held changes would

@@ -73,8 +73,6 @@ struct err *flow__unanswered_add(const struct site_link *l, const struct changed
 {
         unsigned tries = 0;
         struct err *e;
-        if (!flow__site_has_messages(l->node))
-                return NULL;
         do
                 e = swap(l, entries, n, sent_ns);
         while (cluster_doc_retry(l->node->cluster, &tries, &e));
