@@ -48,7 +48,7 @@ MUST_CHECK struct err *file_read(int fd, void *p, size_t n, size_t *ret_n);
 MUST_CHECK struct err *file_pwrite_full(int fd, const void *p, size_t n, int64_t offset);
 /* Writes all n bytes at the position. */
 MUST_CHECK struct err *file_write_full(int fd, const void *p, size_t n);
-/* fdatasync. An error means that the content of the file is unknown from now on (promise 1: never try again and
+/* fdatasync. An error means that the content of the file is unknown from now on (never try again and
  * believe it). */
 MUST_CHECK struct err *file_datasync(int fd);
 /* fsync, for directories too. */

@@ -78,7 +78,7 @@ void records_batch_delete_range(struct records_batch *b, struct records *r, enum
 unsigned records_batch_count(const struct records_batch *b);
 /* Applies a batch. sync: returns when it is on stable storage; else it survives the end of the
  * process only. After an error the state of the database on disk is unknown, unless
- * records_go_on(): the caller must not write again (promise 1). Counts as one call of the fault
+ * records_go_on(): the caller must not write again. Counts as one call of the fault
  * class "records". */
 MUST_CHECK struct err *records_write(struct records *r, struct records_batch *b, bool sync);
 /* After an error: whether nothing is left of the batch; and whether others can be written
