@@ -8,6 +8,7 @@
 /* Documents of a bucket; its ID follows (docs/format/transfer.md). */
 #define REPLICATION_DOC "replication/"
 #define REPLICA_DOC "replica/"
+#define HISTORY_DOC "replication-history/"
 #define REPLICA_PROMOTED "{\"promoted\":true}" /* the whole document of a former replica */
 
 /* What all replicated names of the bucket start with. Null: it is not replicated. */

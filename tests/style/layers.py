@@ -42,7 +42,7 @@ ROOMS = {
     "cluster": ["raft rules", "state", "member", "."],
     "backend": ["common", "aws ais azure gcp hf oci", "."],
     "flow": ["crypt", "own", "single", "replica layout", "coded", "protocol", "list", "cloud", "object changes",
-             "accounts site", "hub", "shard", "batch", "."],
+             "accounts", "site", "hub", "shard", "batch", "."],
 }
 
 # Files in the largest knot of a folder, at most: lower a number when you have made it smaller.

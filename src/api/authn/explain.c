@@ -7,7 +7,6 @@
 #include "api/users/external.h"
 #include "api/users/people.h"
 #include "flow/accounts/holders.h"
-#include "flow/accounts/issuers.h"
 #include "os/date.h"
 
 struct explanation {
@@ -28,10 +27,11 @@ static void hint(struct explanation *x, json_t *text)
         json_array_append_new(x->hints, text);
 }
 
-static void explain_audience(struct explanation *x, const json_t *issuer, const json_t *claims)
+static void explain_audience(struct explanation *x, const struct issuer *issuer,
+                             const json_t *claims)
 {
         AUTO_FREE char *has = json_dumps(json_object_get(claims, "aud"), JSON_ENCODE_ANY);
-        AUTO_FREE char *wanted = json_dumps(json_object_get(issuer, "audience"), 0);
+        AUTO_FREE char *wanted = issuer != NULL ? json_dumps(issuer->audience, 0) : NULL;
         hint(x, json_sprintf("its claim aud is %s, and must name one of %s",
                              has != NULL ? has : "missing",
                              wanted != NULL ? wanted
@@ -51,7 +51,7 @@ static void explain_times(struct explanation *x, const json_t *claims)
 }
 
 /* Only administrators can make the node contact the issuer, and see the details of its network. */
-static void explain_keys(struct explanation *x, const json_t *issuer)
+static void explain_keys(struct explanation *x, const struct issuer *issuer)
 {
         char text[512];
         if (!authn_by_admin(x->r)) {
@@ -65,10 +65,10 @@ static void explain_keys(struct explanation *x, const json_t *issuer)
                                      err_text(e, text, sizeof(text))));
 }
 
-static void explain_rights(struct explanation *x, const json_t *issuer, const json_t *claims)
+static void explain_rights(struct explanation *x, const struct issuer *issuer, const json_t *claims)
 {
         AUTO_JSON json_t *groups = external_groups(issuer, claims);
-        const char *prefix = json_string_value(json_object_get(issuer, "prefix")), *name;
+        const char *prefix = issuer->prefix.p, *name;
         json_t *unused;
         json_object_foreach (groups, name, unused)
                 json_array_append_new(json_object_get(x->answer, "groups"),
@@ -84,13 +84,13 @@ static void explain_rights(struct explanation *x, const json_t *issuer, const js
                                     "--admin-group`"));
 }
 
-static struct err *explain_name(struct explanation *x, const json_t *issuer, const json_t *claims)
+static struct err *explain_name(struct explanation *x, const struct issuer *issuer,
+                                const json_t *claims)
 {
         struct cluster *c = x->r->node->cluster;
         const char *name = json_string_value(json_object_get(claims, "sub"));
         bool one, all;
-        if (name == NULL || json_object_get(issuer, "name") != NULL ||
-            !json_is_true(json_object_get(issuer, "default")))
+        if (name == NULL || issuer == NULL || issuer->name.n > 0 || !issuer->is_default)
                 return NULL;
         TRY(flow_holder_excludes(c, HELD_USER, str_of(name), issuer, &one));
         TRY(flow_holder_excludes(c, HELD_USERS, STR(""), issuer, &all));
@@ -103,11 +103,11 @@ static struct err *explain_name(struct explanation *x, const json_t *issuer, con
 
 static struct err *explain_claims(struct explanation *x, const json_t *claims)
 {
-        AUTO_JSON json_t *issuers = NULL;
+        AUTO_ISSUERS struct issuer_list issuers = { .n = 0 };
         struct str url = json_str(json_object_get(claims, "iss"));
         TRY(external_issuers(x->r->node->cluster, &issuers));
-        const json_t *issuer = x->person != NULL ? external_issuer_of(issuers, x->person)
-                                                 : external_issuer(issuers, url);
+        const struct issuer *issuer = x->person != NULL ? external_issuer_of(&issuers, x->person)
+                                                        : external_issuer(&issuers, url);
         if (url.n > 0)
                 json_object_set(x->answer, "issuer", json_object_get(claims, "iss"));
         if (is_fault(x, AUTH_AUDIENCE))
@@ -122,7 +122,7 @@ static struct err *explain_claims(struct explanation *x, const json_t *claims)
         else if (is_fault(x, AUTH_CLAIMS))
                 hint(x, json_sprintf("a token requires exp, and a name in the claim %s; an email "
                                      "address that is marked as unverified does not count",
-                                     flow_issuer_name_claim(issuer)));
+                                     issuer != NULL ? issuer->name_claim : "sub"));
         else if (issuer != NULL && is_fault(x, AUTH_KID))
                 explain_keys(x, issuer);
         else if (issuer != NULL && x->grant != NULL)

@@ -10,7 +10,6 @@
 #include "cluster/document.h"
 #include "flow/accounts/denials.h"
 #include "flow/accounts/holders.h"
-#include "flow/accounts/issuers.h"
 #include "flow/accounts/names.h"
 #include "os/date.h"
 
@@ -18,9 +17,9 @@
 
 struct err *authn_issuer_list(struct api_req *r)
 {
-        json_t *all;
-        TRY(external_issuers(r->node->cluster, &all));
-        return authn_reply(r, all);
+        AUTO_ISSUERS struct issuer_list issuers = { .n = 0 };
+        TRY(external_issuers(r->node->cluster, &issuers));
+        return authn_reply(r, json_incref(issuers.docs));
 }
 
 static struct err *check_member(const char *name, const json_t *value)
@@ -48,8 +47,8 @@ static struct err *check_member(const char *name, const json_t *value)
                        name);
 }
 
-/* Applies the request's settings to the document. */
-static struct err *apply(struct api_req *r, json_t *doc)
+/* Applies the request's settings to the document, and decodes the result. */
+static struct err *apply(struct api_req *r, json_t *doc, struct issuer *ret)
 {
         const char *name;
         json_t *value;
@@ -58,35 +57,33 @@ static struct err *apply(struct api_req *r, json_t *doc)
                 TRY(check_member(name, value));
         if (json_object_update(doc, r->env.doc) != 0)
                 return err_static(ERR_NO_MEMORY);
-        if (!str_starts(json_str(json_object_get(doc, "url")), STR("https://")))
+        *ret = flow_issuer_decode(r->items[2], doc);
+        if (!str_starts(ret->url, STR("https://")))
                 return err_new(ERR_INVALID, "an issuer's URL must start with https://");
-        if (json_array_size(json_object_get(doc, "audience")) == 0)
+        if (json_array_size(ret->audience) == 0)
                 return err_new(
                         ERR_INVALID,
                         "an issuer requires an audience, which is usually Orlop's client ID there");
-        if (str_find_str(json_str(json_object_get(doc, "ca")), STR("PRIVATE KEY")) >= 0)
+        if (str_find_str(ret->ca, STR("PRIVATE KEY")) >= 0)
                 return err_new(ERR_INVALID,
                                "the CA bundle contains a private key: give only certificates");
         if (json_object_get(r->env.doc, "keys") == NULL &&
             json_object_get(r->env.doc, "url") == NULL && json_object_get(r->env.doc, "ca") == NULL)
                 return NULL;
-        struct err *e = api__tokens_probe_issuer(r->api->tokens, doc);
+        struct err *e = api__tokens_probe_issuer(r->api->tokens, ret);
         return e == NULL ? NULL
                          : err_recode(e, ERR_INVALID, "the primary cannot fetch the issuer's keys");
 }
 
-static struct err *check_distinct(struct cluster *c, struct str name, const json_t *doc)
+static struct err *check_distinct(const struct issuer_list *all, const struct issuer *issuer)
 {
-        AUTO_JSON json_t *all = NULL;
-        const char *other_name;
-        json_t *other;
-        TRY(users_all(c, USERS_ISSUER, &all));
-        json_object_foreach (all, other_name, other)
-                if (!str_eq(name, str_of(other_name)) && flow_issuers_collide(doc, other))
+        for (const struct issuer *other = all->items; other < all->items + all->n; other++)
+                if (other->name.n > 0 && !str_eq(other->name, issuer->name) &&
+                    flow_issuers_collide(issuer, other))
                         return err_new(ERR_EXISTS,
-                                       "issuer %s already has this URL: both require --keys-file, "
-                                       "with different keys",
-                                       other_name);
+                                       "issuer " STR_FMT " already has this URL: both require "
+                                       "--keys-file, with different keys",
+                                       STR_ARG(other->name));
         return NULL;
 }
 
@@ -136,8 +133,10 @@ static struct err *reply_added(struct api_req *r, bool new_default, bool lost_de
 
 struct err *authn_issuer_add(struct api_req *r)
 {
-        AUTO_JSON json_t *all = NULL,
-                         *doc = json_pack("{s:I}", "created", (json_int_t)date_now_ns());
+        AUTO_ISSUERS struct issuer_list all = { .n = 0 };
+        AUTO_JSON json_t *doc =
+                json_pack("{s:I, s:b}", "created", (json_int_t)date_now_ns(), "reserves", true);
+        struct issuer issuer;
         struct cluster *c = r->node->cluster;
         struct str name = r->items[2];
         bool exists;
@@ -147,25 +146,24 @@ struct err *authn_issuer_add(struct api_req *r)
         TRY(users_has(c, USERS_ISSUER, name, &exists));
         if (exists)
                 return err_new(ERR_EXISTS, "issuer " STR_FMT " already exists", STR_ARG(name));
-        TRY(apply(r, doc));
+        TRY(apply(r, doc, &issuer));
         TRY(external_issuers(c, &all));
-        const json_t *same = external_issuer(all, json_str(json_object_get(doc, "url")));
-        TRY(check_distinct(c, name, doc));
-        TRY(flow_names_check_issuer(r->node, name, doc));
-        if (json_array_size(all) >= ISSUERS_MAX)
+        TRY(check_distinct(&all, &issuer));
+        TRY(flow_names_check_issuer(r->node, &issuer));
+        if (all.n >= ISSUERS_MAX)
                 return err_new(ERR_INVALID, "a cluster has at most %u issuers", ISSUERS_MAX);
-        bool first = json_array_size(all) == 0 || (json_object_get(same, "name") == NULL &&
-                                                   json_is_true(json_object_get(same, "default")));
+        const struct issuer *same = external_issuer(&all, issuer.url);
+        bool first = all.n == 0 || (same != NULL && same->name.n == 0 && same->is_default);
         bool reserved;
-        TRY(flow_holder_excludes(c, HELD_GROUPS, STR(""), doc, &reserved));
-        json_object_set_new(doc, "default", json_boolean(first && !reserved));
-        json_object_set(doc, ISSUER_RESERVES, json_true());
-        TRY(flow_holders_check_issuer(c, name, doc));
-        TRY(flow_denials_check_issuer(c, name, doc));
+        TRY(flow_holder_excludes(c, HELD_GROUPS, STR(""), &issuer, &reserved));
+        issuer.is_default = first && !reserved;
+        json_object_set_new(doc, "default", json_boolean(issuer.is_default));
+        TRY(flow_holders_check_issuer(c, &issuer));
+        TRY(flow_denials_check_issuer(c, &issuer));
         if (!users_any(c, USERS_KEY)) /* auth.client_auth_required needs one */
                 TRY(authn_make_key(r->api->token_keys, c));
         TRY(users_swap(c, USERS_ISSUER, name, NULL, doc));
-        return reply_added(r, json_array_size(all) == 0 && !reserved, first && reserved);
+        return reply_added(r, all.n == 0 && !reserved, first && reserved);
 }
 
 static struct err *find(struct api_req *r, json_t **ret)
@@ -180,16 +178,21 @@ struct err *authn_issuer_set(struct api_req *r)
 {
         AUTO_JSON json_t *old = NULL;
         TRY(find(r, &old));
+        AUTO_ISSUERS struct issuer_list all = { .n = 0 };
         AUTO_JSON json_t *doc = json_deep_copy(old);
-        TRY(apply(r, doc));
-        if (!json_equal(json_object_get(doc, "url"), json_object_get(old, "url")))
+        const struct issuer before = flow_issuer_decode(r->items[2], old);
+        struct issuer issuer;
+        TRY(apply(r, doc, &issuer));
+        if (!str_eq(issuer.url, before.url))
                 return err_new(ERR_INVALID,
                                "an issuer's URL cannot be changed: add another issuer");
-        if (json_object_get(r->env.doc, "keys") != NULL)
-                TRY(check_distinct(r->node->cluster, r->items[2], doc));
-        bool renames = strcmp(flow_issuer_name_claim(doc), flow_issuer_name_claim(old)) != 0;
+        if (json_object_get(r->env.doc, "keys") != NULL) {
+                TRY(external_issuers(r->node->cluster, &all));
+                TRY(check_distinct(&all, &issuer));
+        }
+        bool renames = strcmp(issuer.name_claim, before.name_claim) != 0;
         if (renames)
-                TRY(flow_denials_check_renaming(r->node->cluster, r->items[2]));
+                TRY(flow_denials_check_renaming(r->node->cluster, &before));
         TRY(flow_holders_note_claims(r->node->cluster, NULL));
         TRY(disabled_retain(r->node->cluster, r->items[2], false));
         TRY(users_swap(r->node->cluster, USERS_ISSUER, r->items[2], old, doc));
@@ -198,7 +201,7 @@ struct err *authn_issuer_set(struct api_req *r)
                                                 "the issuer's people get new IDs, and need new "
                                                 "logins and keys. Their ACLs, home folders and "
                                                 "quotas stay with the old IDs; `--name-claim ",
-                                                flow_issuer_name_claim(old), "` undoes this"));
+                                                before.name_claim, "` undoes this"));
         api_reply_empty(r, 200);
         return NULL;
 }
@@ -219,10 +222,10 @@ static struct err *delete_of_users(struct cluster *c, enum users_kind kind, stru
         return NULL;
 }
 
-static struct err *release_groups(struct cluster *c, struct str issuer_name, json_t *issuer)
+static struct err *release_groups(struct cluster *c, const struct issuer *issuer)
 {
-        AUTO_JSON json_t *roles = NULL, *ended = json_pack("{s+%:O}", ISSUER_DOC, issuer_name.p,
-                                                           issuer_name.n, issuer);
+        AUTO_JSON json_t *roles = NULL, *ended = json_pack("{s+%:O}", ISSUER_DOC, issuer->name.p,
+                                                           issuer->name.n, issuer->doc);
         const char *name;
         json_t *role;
         if (ended == NULL)
@@ -259,9 +262,9 @@ struct err *authn_issuer_remove(struct api_req *r)
         AUTO_JSON json_t *old = NULL;
         struct cluster *c = r->node->cluster;
         TRY(find(r, &old));
+        const struct issuer issuer = flow_issuer_decode(r->items[2], old);
         struct str prefix = str_printf(r->arena, STR_FMT ":", STR_ARG(r->items[2]));
-        struct str url =
-                str_printf(r->arena, "\"%s\"", json_string_value(json_object_get(old, "url")));
+        struct str url = str_printf(r->arena, "\"" STR_FMT "\"", STR_ARG(issuer.url));
         if (prefix.p == NULL || url.p == NULL)
                 return err_static(ERR_NO_MEMORY);
         if (strstr(config_str_at(r->snap->config, CONFIG_O_AUTH_OIDC_ALLOWED_ISS), url.p) != NULL)
@@ -270,7 +273,7 @@ struct err *authn_issuer_remove(struct api_req *r)
                                url.p);
         bool has_admin = false;
         TRY(has_local_admin(c, &has_admin));
-        if (!has_admin && json_string_length(json_object_get(old, "admin_group")) > 0 &&
+        if (!has_admin && issuer.admin_group.n > 0 &&
             strcmp(api__tokens_source(r->api->tokens, r->snap), "configuration") == 0)
                 return err_new(ERR_FORBIDDEN, "this issuer may have the only administrators: first "
                                               "run `orlop user add NAME --admin`");
@@ -278,12 +281,12 @@ struct err *authn_issuer_remove(struct api_req *r)
         TRY(authn_check_own_where(c, USERS_ROLE, "groups", str_starts, prefix));
         TRY(authn_check_own_where(c, USERS_S3KEY, "user", str_starts, prefix));
         TRY(disabled_retain(c, r->items[2], true));
-        TRY(flow_denials_hold_issuer(c, r->items[2], old));
-        TRY(flow_holders_update_keys(c, old));
+        TRY(flow_denials_hold_issuer(c, &issuer));
+        TRY(flow_holders_update_keys(c, &issuer));
         TRY(delete_of_users(c, USERS_S3KEY, prefix));
         TRY(delete_of_users(c, USERS_GROUPS, prefix));
         TRY(users_put(c, USERS_ISSUER_KEYS, r->items[2], NULL));
-        TRY(release_groups(c, r->items[2], old));
+        TRY(release_groups(c, &issuer));
         TRY(users_swap(c, USERS_ISSUER, r->items[2], old, NULL));
         api_reply_empty(r, 200);
         return NULL;

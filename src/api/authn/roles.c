@@ -54,15 +54,15 @@ static struct err *check_builtin(struct api_req *r, struct str name)
 /* A restore or replication can bring a second default issuer. */
 static struct err *check_groups(struct api_req *r, const json_t *groups)
 {
-        AUTO_JSON json_t *issuers = NULL;
+        AUTO_ISSUERS struct issuer_list issuers = { .n = 0 };
         const json_t *one;
         unsigned defaults = 0;
         size_t i;
         TRY(external_issuers(r->node->cluster, &issuers));
-        json_array_foreach (issuers, i, one)
-                defaults += json_is_true(json_object_get(one, "default"));
+        for (i = 0; i < issuers.n; i++)
+                defaults += issuers.items[i].is_default;
         json_array_foreach (groups, i, one)
-                if (defaults > 1 && !external_is_qualified(issuers, json_str(one)))
+                if (defaults > 1 && !external_is_qualified(&issuers, json_str(one)))
                         return err_new(ERR_INVALID,
                                        "group " STR_FMT " could belong to several issuers: "
                                        "write ISSUER:" STR_FMT,

@@ -12,21 +12,19 @@
 
 struct err *authn_sign_in_places(struct api_req *r)
 {
-        static const char *const published[] = { "name", "url", "ca", "scope", "client_secret" };
-        AUTO_JSON json_t *issuers = NULL, *places = json_array();
+        AUTO_ISSUERS struct issuer_list issuers = { .n = 0 };
+        AUTO_JSON json_t *places = json_array();
         TRY(external_issuers(r->node->cluster, &issuers));
-        for (size_t i = 0; i < json_array_size(issuers); i++) {
-                const json_t *one = json_array_get(issuers, i),
-                             *chosen = json_object_get(one, "client");
-                if (chosen == NULL && json_object_get(one, "name") != NULL)
-                        chosen = json_array_get(json_object_get(one, "audience"), 0);
-                struct str client = chosen != NULL ? json_str(chosen) : r->api->ui_client;
+        for (const struct issuer *one = issuers.items; one < issuers.items + issuers.n; one++) {
+                struct str client = one->client.p != NULL ? one->client : r->api->ui_client;
                 if (client.n == 0)
                         continue;
-                json_t *place = json_pack("{s:s%}", "client", client.p, client.n);
-                for (size_t k = 0; k < ARRAY_LEN(published); k++)
-                        json_object_set(place, published[k], json_object_get(one, published[k]));
-                json_array_append_new(places, place);
+                json_t *place =
+                        json_pack("{s:s%, s:s*, s:s, s:s*, s:s*, s:s*}", "client", client.p,
+                                  client.n, "name", one->name.p, "url", one->url.p, "ca", one->ca.p,
+                                  "scope", one->scope.p, "client_secret", one->client_secret.p);
+                if (json_array_append_new(places, place) != 0)
+                        return err_static(ERR_NO_MEMORY);
         }
         return authn_reply(r, json_incref(places));
 }
@@ -51,12 +49,14 @@ static struct err *check_exchangeable(struct api_req *r, struct str token, const
 
 static struct err *read_life(struct api_req *r, const json_t *person, int64_t *ret_ns)
 {
-        AUTO_JSON json_t *issuers = NULL;
+        AUTO_ISSUERS struct issuer_list issuers = { .n = 0 };
         char text[32];
-        TRY(external_issuers(r->node->cluster, &issuers));
-        const json_t *set = json_object_get(external_issuer_of(issuers, person), "login_lifetime");
+        const struct issuer *issuer;
+        TRY(external_find_issuer(r->node->cluster, person, &issuers, &issuer));
         const json_t *asked = json_object_get(r->env.doc, "expires_in");
-        int64_t most_ns = set != NULL ? json_integer_value(set) : LOGIN_NS;
+        int64_t most_ns = issuer->login_lifetime_ns != ISSUER_LIFETIME_UNSET
+                                  ? issuer->login_lifetime_ns
+                                  : LOGIN_NS;
         *ret_ns = asked != NULL ? json_integer_value(asked) : most_ns;
         if (most_ns == 0)
                 return err_new(ERR_CONFLICT, "the issuer's --login-lifetime is 0");

@@ -11,6 +11,7 @@
 #include "api/users/people.h"
 #include "api/users/s3_keys.h"
 #include "flow/accounts/holders.h"
+#include "flow/accounts/mark.h"
 #include "flow/accounts/names.h"
 #include "os/clock.h"
 #include "os/date.h"
@@ -145,10 +146,10 @@ static struct err *describe(struct api_req *r, const char *name, const json_t *u
         }
         AUTO_JSON json_t *mark = NULL;
         TRY(users_get(r->node->cluster, USERS_DISABLED, str_of(name), &mark));
-        *ret = json_pack("{s:s, s:O, s:O*, s:o*, s:O*}", "id", name, "roles", roles, "policy",
+        *ret = json_pack("{s:s, s:O, s:O*, s:o*, s:o*}", "id", name, "roles", roles, "policy",
                          json_object_get(user, "policy"), "disabled",
                          mark != NULL ? json_true() : NULL, "unseen",
-                         json_object_get(mark, "unseen"));
+                         flow_mark_decode(str_of(name), mark).unseen ? json_true() : NULL);
         return *ret != NULL ? NULL : err_static(ERR_NO_MEMORY);
 }
 
@@ -337,7 +338,7 @@ static struct err *check_left(struct api_req *r, const json_t *roles)
 /* A person may be disabled before their first sign-in, so any name that an issuer can give is accepted. */
 static struct err *check_known(struct api_req *r, struct str name)
 {
-        AUTO_JSON json_t *issuers = NULL;
+        AUTO_ISSUERS struct issuer_list issuers = { .n = 0 };
         bool user, disabled,
                 bare = config_str_at(r->snap->config, CONFIG_O_AUTH_OIDC_ALLOWED_ISS)[0] != '\0';
         TRY(users_has(r->node->cluster, USERS_USER, name, &user));
@@ -345,7 +346,7 @@ static struct err *check_known(struct api_req *r, struct str name)
         TRY(external_issuers(r->node->cluster, &issuers));
         AUTO_JSON json_t *utf8 = json_stringn(name.p, name.n);
         bool external = utf8 != NULL && name.n <= AUTH_USER_MAX && str_find(name, '\0') < 0 &&
-                        (bare || external_is_qualified(issuers, name));
+                        (bare || external_is_qualified(&issuers, name));
         return user || disabled || external ? NULL : unknown(name);
 }
 

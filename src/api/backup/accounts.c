@@ -90,15 +90,17 @@ struct err *backup_accounts_choose(struct cluster *c, json_t *saved, json_t *hav
         TRY(find_revived(saved, revive, revived));
         json_object_foreach (saved, key, doc) {
                 const char *issuer = issuer_of(key, doc, buf);
+                const struct issuer then = flow_issuer_decode(STR_NONE,
+                                                              json_object_get(saved, issuer)),
+                                    now = flow_issuer_decode(STR_NONE,
+                                                             json_object_get(have, issuer));
                 /* A new cluster may have added the same issuer before the restore. */
-                flow_issuer_rebind(doc, json_object_get(saved, issuer),
-                                   json_object_get(have, issuer));
+                flow_issuer_rebind(doc, &then, &now);
                 if (json_object_get(have, key) != NULL)
                         continue;
                 bool orphan = flow_account_depends(key, doc, withheld) ||
                               json_object_get(withheld, issuer) != NULL;
-                bool removed = flow_removals_have(removals, key, doc) ||
-                               had_name(have, key, doc) ||
+                bool removed = flow_removals_have(removals, key, doc) || had_name(have, key, doc) ||
                                (unrecorded && flow_account_gives_access(key));
                 if (!orphan && !removed)
                         continue;

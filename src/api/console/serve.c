@@ -57,17 +57,15 @@ static const char *type_of(struct str path)
 static struct err *reply_settings(struct api_req *r)
 {
         AUTO_BUF struct buf b = BUF_INIT;
-        AUTO_JSON json_t *issuers = NULL, *urls = json_array(), *clients = json_object();
+        AUTO_ISSUERS struct issuer_list issuers = { .n = 0 };
+        AUTO_JSON json_t *urls = json_array(), *clients = json_object();
         struct json_w w;
         TRY(external_issuers(r->node->cluster, &issuers));
-        for (size_t i = 0; i < json_array_size(issuers); i++) {
-                const json_t *one = json_array_get(issuers, i);
-                json_t *url = json_object_get(one, "url"), *client = json_object_get(one, "client");
-                if (client == NULL && json_object_get(one, "name") != NULL)
-                        client = json_array_get(json_object_get(one, "audience"), 0);
-                if (client == NULL || json_string_length(client) > 0)
-                        json_array_append(urls, url);
-                json_object_set(clients, json_string_value(url), client);
+        for (const struct issuer *one = issuers.items; one < issuers.items + issuers.n; one++) {
+                if (one->client.p == NULL || one->client.n > 0)
+                        json_array_append_new(urls, json_string(one->url.p));
+                if (one->client.p != NULL)
+                        json_object_set_new(clients, one->url.p, json_string(one->client.p));
         }
         jw_init(&w, &b, false);
         jw_object(&w, NULL);

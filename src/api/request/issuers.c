@@ -35,8 +35,9 @@ struct key_set {
         unsigned refs, n; /* refs: guarded by the issuer's lock */
         struct named_key list[KEYS_MAX];
 };
-struct issuer {
-        struct issuer *next;
+/* The cached keys of the issuers that have this URL, CA and key file. */
+struct key_source {
+        struct key_source *next;
         char *url, *ca;
         char *fixed_keys; /* a key set that replaces discovery, or "" */
         struct tls_ctx *tls;
@@ -53,7 +54,7 @@ struct issuers {
         const struct http_proxies *proxies;
         int64_t again_ns, old_ns;
         struct mutex lock;
-        struct issuer *list; /* guarded by lock; entries are never removed */
+        struct key_source *list; /* guarded by lock; entries are never removed */
 };
 
 /* ---- keys ---- */
@@ -101,7 +102,7 @@ static struct key_set *read_keys(const char *url, const json_t *doc)
 }
 
 /* A proxy that was set up for the clouds may not reach an internal issuer, so a direct connection is tried too. */
-static struct err *send_request(struct issuer *s, const struct http_client_request *rq,
+static struct err *send_request(struct key_source *s, const struct http_client_request *rq,
                                 struct http_reply **ret)
 {
         char text[256];
@@ -116,7 +117,7 @@ static struct err *send_request(struct issuer *s, const struct http_client_reque
         return NULL;
 }
 
-static struct err *get_json(struct issuer *s, struct str url, json_t **ret)
+static struct err *get_json(struct key_source *s, struct str url, json_t **ret)
 {
         AUTO_BUF struct buf body = BUF_INIT;
         AUTO_REPLY struct http_reply *reply = NULL;
@@ -133,7 +134,7 @@ static struct err *get_json(struct issuer *s, struct str url, json_t **ret)
         return json_parse(buf_str(&body), ANSWER_MAX, ret);
 }
 
-static struct err *fetch(struct issuer *s, const char *url, json_t **ret)
+static struct err *fetch(struct key_source *s, const char *url, json_t **ret)
 {
         AUTO_JSON json_t *about = NULL;
         AUTO_BUF struct buf where = BUF_INIT;
@@ -156,7 +157,7 @@ static struct err *fetch(struct issuer *s, const char *url, json_t **ret)
 }
 
 /* Ends a fetch. Without a document, the old keys stay. */
-static void publish(struct issuer *i, const json_t *doc)
+static void publish(struct key_source *i, const json_t *doc)
 {
         struct key_set *keys = doc != NULL ? read_keys(i->url, doc) : NULL;
         LOCK_SCOPE(&i->lock);
@@ -170,8 +171,8 @@ static void publish(struct issuer *i, const json_t *doc)
 }
 
 /* Fetches, unless that was tried less than `age` ago. While another one does, its keys are waited for, but where the old ones will do. */
-static void refresh(struct issuer *i, struct cluster *c, const json_t *about, int64_t age,
-                    bool old_will_do)
+static void refresh(struct key_source *i, struct cluster *c, const struct issuer *about,
+                    int64_t age, bool old_will_do)
 {
         AUTO_JSON json_t *fetched = NULL, *stored = NULL;
         bool discovers = i->fixed_keys[0] == '\0', has_keys;
@@ -199,7 +200,7 @@ static void refresh(struct issuer *i, struct cluster *c, const json_t *about, in
 
 /* ---- one issuer ---- */
 
-static void issuer_free(struct issuer *i)
+static void source_free(struct key_source *i)
 {
         unref(i->keys);
         http_client_free(i->direct);
@@ -213,7 +214,7 @@ static void issuer_free(struct issuer *i)
         free(i);
 }
 
-static struct err *open_clients(const struct issuers *s, struct issuer *i)
+static struct err *open_clients(const struct issuers *s, struct key_source *i)
 {
         bool own_ca = i->ca[0] != '\0';
         TRY_WRAP(tls_client_new(!own_ca && s->ca_file[0] != '\0' ? s->ca_file : NULL, false,
@@ -230,34 +231,36 @@ static struct err *open_clients(const struct issuers *s, struct issuer *i)
         return http_client_new(&o, &i->proxied);
 }
 
-static struct err *issuer_new(const struct issuers *s, const json_t *about, struct issuer **ret)
+static struct err *source_new(const struct issuers *s, const struct issuer *about,
+                              struct key_source **ret)
 {
-        struct issuer *i = calloc(1, sizeof(*i));
+        struct key_source *i = calloc(1, sizeof(*i));
         if (i == NULL)
                 return err_static(ERR_NO_MEMORY);
         mutex_init(&i->lock, "api.issuer", RANK_LEAF);
         cond_init(&i->changed);
-        i->url = str_dup(json_str(json_object_get(about, "url")));
-        i->ca = str_dup(json_str(json_object_get(about, "ca")));
-        i->fixed_keys = str_dup(json_str(json_object_get(about, "keys")));
+        i->url = str_dup(about->url);
+        i->ca = str_dup(about->ca);
+        i->fixed_keys = str_dup(about->keys);
         struct err *e = i->url != NULL && i->fixed_keys != NULL && i->ca != NULL
                                 ? open_clients(s, i)
                                 : err_static(ERR_NO_MEMORY);
         if (e != NULL)
-                issuer_free(i);
+                source_free(i);
         else
                 *ret = i;
         return e;
 }
 
 /* Returns the cached issuer. If there is none, adds `fresh`, which may be null. */
-static struct issuer *find_or_add(struct issuers *s, const json_t *about, struct issuer *fresh)
+static struct key_source *find_or_add(struct issuers *s, const struct issuer *about,
+                                      struct key_source *fresh)
 {
         LOCK_SCOPE(&s->lock);
-        for (struct issuer *i = s->list; i != NULL; i = i->next)
-                if (str_eq(json_str(json_object_get(about, "url")), str_of(i->url)) &&
-                    str_eq(json_str(json_object_get(about, "keys")), str_of(i->fixed_keys)) &&
-                    str_eq(json_str(json_object_get(about, "ca")), str_of(i->ca)))
+        for (struct key_source *i = s->list; i != NULL; i = i->next)
+                if (str_eq(about->url, str_of(i->url)) &&
+                    str_eq(about->keys, str_of(i->fixed_keys)) &&
+                    str_eq(about->ca, str_of(i->ca)))
                         return i;
         if (fresh != NULL) {
                 fresh->next = s->list;
@@ -266,30 +269,30 @@ static struct issuer *find_or_add(struct issuers *s, const json_t *about, struct
         return fresh;
 }
 
-static struct issuer *find(struct issuers *s, const json_t *about)
+static struct key_source *find(struct issuers *s, const struct issuer *about)
 {
-        struct issuer *i = find_or_add(s, about, NULL), *fresh = NULL;
+        struct key_source *i = find_or_add(s, about, NULL), *fresh = NULL;
         if (i != NULL)
                 return i;
-        log_err(LOG_WARN, LOG_FOLDER, issuer_new(s, about, &fresh),
+        log_err(LOG_WARN, LOG_FOLDER, source_new(s, about, &fresh),
                 "the tokens of an issuer are refused");
         i = find_or_add(s, about, fresh);
         if (fresh != NULL && i != fresh)
-                issuer_free(fresh);
+                source_free(fresh);
         return i;
 }
 
-struct err *api__issuers_probe(struct issuers *s, const json_t *issuer)
+struct err *api__issuers_probe(struct issuers *s, const struct issuer *issuer)
 {
         AUTO_JSON json_t *keys = NULL;
-        struct issuer *i = NULL;
-        TRY(issuer_new(s, issuer, &i));
+        struct key_source *i = NULL;
+        TRY(source_new(s, issuer, &i));
         struct err *e = fetch(i, i->url, &keys);
         publish(i, keys);
         if (e == NULL && (i->keys == NULL || i->keys->n == 0))
                 e = err_new(ERR_INVALID,
                             "it publishes no key that Orlop can use; the node's log says why");
-        issuer_free(i);
+        source_free(i);
         return e;
 }
 
@@ -300,7 +303,8 @@ static bool fits(const struct named_key *k, const struct auth_parts *p)
         return str_eq(json_str(json_object_get(p->head, "alg")), str_of(signing_key_method(k->key)));
 }
 
-static enum auth_fault check(struct issuer *i, struct str kid, const struct auth_parts *p, const json_t *audience, int64_t now_s, struct auth_grant **ret)
+static enum auth_fault check(struct key_source *i, struct str kid, const struct auth_parts *p,
+                             const json_t *audience, int64_t now_s, struct auth_grant **ret)
 {
         struct key_set *keys;
         enum auth_fault f = AUTH_KID;
@@ -326,14 +330,14 @@ static enum auth_fault check(struct issuer *i, struct str kid, const struct auth
 }
 
 /* Verifies the signature, the times and the audience. The other claims may mean anything to the issuer. */
-static enum auth_fault verify(struct issuers *s, struct cluster *c, const json_t *issuer,
+static enum auth_fault verify(struct issuers *s, struct cluster *c, const struct issuer *issuer,
                               struct auth_parts p, int64_t now_s, int64_t *ret_expires_s)
 {
         static const char *const checked[] = { "exp", "nbf", "iat", "aud" };
         AUTO_JSON json_t *claims = json_pack("{s:s}", "sub", "-");
-        const json_t *audience = json_object_get(issuer, "audience");
+        const json_t *audience = issuer->audience;
         struct str kid = json_str(json_object_get(p.head, "kid"));
-        struct issuer *i = find(s, issuer);
+        struct key_source *i = find(s, issuer);
         struct auth_grant *g = NULL;
         if (i == NULL || kid.n > AUTH_KID_MAX)
                 return AUTH_KID;
@@ -357,15 +361,16 @@ static bool is_not_signer(enum auth_fault f)
 }
 
 /* Several issuers can have the token's URL. Exactly one of them must have its key. */
-static enum auth_fault find_signer(struct issuers *s, struct cluster *c, const json_t *issuers,
-                                   const struct auth_parts *p, int64_t now_s,
-                                   const json_t **ret_issuer, int64_t *ret_expires_s)
+static enum auth_fault find_signer(struct issuers *s, struct cluster *c,
+                                   const struct issuer_list *issuers, const struct auth_parts *p,
+                                   int64_t now_s, const struct issuer **ret_issuer,
+                                   int64_t *ret_expires_s)
 {
         enum auth_fault f = AUTH_KID;
-        for (size_t k = 0; k < json_array_size(issuers); k++) {
-                const json_t *one = json_array_get(issuers, k);
+        for (size_t k = 0; k < issuers->n; k++) {
+                const struct issuer *one = &issuers->items[k];
                 int64_t expires_s = 0;
-                if (!json_equal(json_object_get(one, "url"), json_object_get(p->claims, "iss")))
+                if (!str_eq(one->url, json_str(json_object_get(p->claims, "iss"))))
                         continue;
                 enum auth_fault by_one = verify(s, c, one, *p, now_s, &expires_s);
                 if (is_not_signer(f)) {
@@ -383,21 +388,23 @@ static enum auth_fault check_parts(struct issuers *s, const struct api *api,
                                    const struct auth_parts *p, int64_t now_s, struct buf *bearer,
                                    struct auth_grant **ret)
 {
-        AUTO_JSON json_t *issuers = NULL, *description = NULL;
+        AUTO_ISSUERS struct issuer_list issuers = { .n = 0 };
+        AUTO_JSON json_t *description = NULL;
         struct cluster *c = api->node->cluster;
         int64_t expires_s = 0;
         log_err(LOG_WARN, LOG_FOLDER, external_issuers(c, &issuers), "the list of issuers");
-        const json_t *issuer =
-                external_issuer(issuers, json_str(json_object_get(p->claims, "iss")));
+        const struct issuer *issuer =
+                external_issuer(&issuers, json_str(json_object_get(p->claims, "iss")));
         if (issuer == NULL)
-                return json_array_size(issuers) > 0 && json_object_get(p->claims, "iss") != NULL
+                return issuers.n > 0 && json_object_get(p->claims, "iss") != NULL
                                ? AUTH_ISSUER
                                : AUTH_METHOD;
-        enum auth_fault f = find_signer(s, c, issuers, p, now_s, &issuer, &expires_s);
+        enum auth_fault f = find_signer(s, c, &issuers, p, now_s, &issuer, &expires_s);
         if (f != AUTH_OK)
                 return f;
         const struct external_node node = { api->own_keys, api->ui_client };
-        AUTO_ERR struct err *e = external_describe(c, &node, issuers, issuer, p->claims, &description);
+        AUTO_ERR struct err *e =
+                external_describe(c, &node, &issuers, issuer, p->claims, &description);
         if (e != NULL)
                 return err_code(e) == ERR_UNAVAILABLE ? AUTH_PENDING : AUTH_CLAIMS;
         if (bearer != NULL)
@@ -482,9 +489,9 @@ void api__issuers_free(struct issuers *s)
 {
         if (s == NULL)
                 return;
-        for (struct issuer *i = s->list, *next; i != NULL; i = next) {
+        for (struct key_source *i = s->list, *next; i != NULL; i = next) {
                 next = i->next;
-                issuer_free(i);
+                source_free(i);
         }
         mutex_fini(&s->lock);
         free(s->ca_file);

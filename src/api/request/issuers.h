@@ -7,6 +7,7 @@
 #include "cluster/control.h"
 
 struct api;
+struct issuer;
 struct issuers;
 struct http_proxies;
 /* Checks auth.oidc. Fails with INVALID if a URL is not https, or if the CA bundle cannot be read. */
@@ -20,6 +21,6 @@ void api__issuers_free(struct issuers *s);
 enum auth_fault api__issuers_check(struct issuers *s, const struct api *api, struct str token,
                                    int64_t now_s, struct buf *bearer, struct auth_grant **ret);
 /* Fetches an issuer's keys, only to tell whether that works. */
-MUST_CHECK struct err *api__issuers_probe(struct issuers *s, const json_t *issuer);
+MUST_CHECK struct err *api__issuers_probe(struct issuers *s, const struct issuer *issuer);
 
 #endif

@@ -413,7 +413,7 @@ static enum auth_fault check_configured(const struct api_req *r, const struct ru
         return by_issuer != AUTH_METHOD ? by_issuer : f;
 }
 
-struct err *api__tokens_probe_issuer(struct tokens *t, const json_t *issuer)
+struct err *api__tokens_probe_issuer(struct tokens *t, const struct issuer *issuer)
 {
         struct rules *rules = rules_take(t);
         struct err *e = rules != NULL && rules->issuers != NULL

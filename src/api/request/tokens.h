@@ -12,6 +12,7 @@
 
 #include "api/request/request.h"
 
+struct issuer;
 struct tokens;
 /* file: a key (os/signing_key.h), mode 0600; null: none. Borrowed for t's life. FORBIDDEN, INVALID,
  * IO. secret: for a configuration without auth.signature.key; copied. */
@@ -51,7 +52,7 @@ struct str api__token_keys_doc(struct arena *a, struct str token);
 MUST_CHECK struct err *api__bearer_judge(struct api_req *r, struct str token,
                                          struct auth_grant **ret);
 /* Tests whether this node can fetch the keys of an issuer (users/external.h). Worker. */
-MUST_CHECK struct err *api__tokens_probe_issuer(struct tokens *t, const json_t *issuer);
+MUST_CHECK struct err *api__tokens_probe_issuer(struct tokens *t, const struct issuer *issuer);
 /* Judges a token that did not come as one: by the keys that hold now, and whether it was revoked. The caller unrefs what
  * it grants. UNAUTHORIZED. Worker. */
 MUST_CHECK struct err *api__token_judge(struct api_req *r, struct str token, struct auth_grant **ret);

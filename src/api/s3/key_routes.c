@@ -258,11 +258,12 @@ static struct err *put_user(struct api_req *r, struct str user, struct str displ
  * groups, and no rights from the token's own claims. */
 static struct err *bind_to_issuer(struct api_req *r, struct wanted *w)
 {
-        AUTO_JSON json_t *issuers = NULL;
+        AUTO_ISSUERS struct issuer_list issuers = { .n = 0 };
         char text[32];
-        TRY(external_issuers(r->node->cluster, &issuers));
-        const json_t *set = json_object_get(external_issuer_of(issuers, w->external), "key_lifetime");
-        int64_t most_ns = set != NULL ? json_integer_value(set) : EXTERNAL_LIFE_NS;
+        const struct issuer *issuer;
+        TRY(external_find_issuer(r->node->cluster, w->external, &issuers, &issuer));
+        int64_t most_ns = issuer->key_lifetime_ns != ISSUER_LIFETIME_UNSET ? issuer->key_lifetime_ns
+                                                                           : EXTERNAL_LIFE_NS;
         if (most_ns == 0 || r->grant->by_key)
                 return err_new(ERR_FORBIDDEN, "%s",
                                most_ns == 0 ? "users of this issuer cannot create access keys: use "

@@ -2,7 +2,7 @@
  *
  * A person gets another ID when their issuer is renamed, changes its name claim, or moves in
  * auth.oidc.allowed_iss. The mark of a disabled person therefore says who was meant
- * (docs/format/control.md), and tokens are compared with all marks. Workers. */
+ * (flow/accounts/mark.h), and tokens are compared with all marks. Workers. */
 #ifndef ORLOP_API_USERS_DISABLED_H
 #define ORLOP_API_USERS_DISABLED_H
 

@@ -2,16 +2,25 @@
 #include "api/users/docs.h"
 
 #include "cluster/document.h"
+#include "flow/accounts/issuer.h"
+#include "flow/accounts/mark.h"
 #include "flow/accounts/removals.h"
 #include "flow/site/followed.h"
 
 /* No '/' before the name: a document that ends in one and a number goes with the bucket of that
  * number. */
 static const char *const prefixes[USERS_KINDS] = {
-        [USERS_USER] = "authn/user:",       [USERS_ROLE] = "authn/role:",   [USERS_CLUSTER] = "authn/cluster:",
-        [USERS_KEY] = "authn/token-key:", [USERS_S3KEY] = USERS_S3KEY_DOC,   [USERS_OPTIONS] = "authn/options:",
-        [USERS_REMOVED] = "authn/removed:", [USERS_ISSUER] = "authn/issuer:", [USERS_DISABLED] = USERS_DISABLED_DOC,
-        [USERS_GROUPS] = "authn/groups:", [USERS_ISSUER_KEYS] = "authn/issuer-keys:",
+        [USERS_USER] = "authn/user:",
+        [USERS_ROLE] = "authn/role:",
+        [USERS_CLUSTER] = "authn/cluster:",
+        [USERS_KEY] = "authn/token-key:",
+        [USERS_S3KEY] = USERS_S3KEY_DOC,
+        [USERS_OPTIONS] = "authn/options:",
+        [USERS_REMOVED] = "authn/removed:",
+        [USERS_ISSUER] = ISSUER_DOC,
+        [USERS_DISABLED] = DISABLED_DOC,
+        [USERS_GROUPS] = "authn/groups:",
+        [USERS_ISSUER_KEYS] = "authn/issuer-keys:",
 };
 
 static struct str key_of(struct arena *a, enum users_kind kind, struct str name)

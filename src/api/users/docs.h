@@ -8,7 +8,6 @@
 
 #define REVOKED_DOC "revoked/" /* of tokens; the body is when the revocation ends, in Unix seconds */
 #define USERS_S3KEY_DOC "authn/s3key:"
-#define USERS_DISABLED_DOC "authn/disabled:"
 
 enum users_kind {
         USERS_USER,    /* {password, since, roles: [NAME…], policy} */
@@ -18,8 +17,8 @@ enum users_kind {
         USERS_S3KEY,   /* as "s3key/" (s3/keys.h), of a user that is here, or with a policy */
         USERS_OPTIONS, /* "all": {expiration_time} */
         USERS_REMOVED, /* {keys: [ACCESS KEY…]}: a removed user had these keys in a file of --s3-keys */
-        USERS_ISSUER,   /* external.h */
-        USERS_DISABLED, /* disabled.h */
+        USERS_ISSUER,   /* flow/accounts/issuer.h */
+        USERS_DISABLED, /* flow/accounts/mark.h */
         USERS_GROUPS,   /* people.h */
         USERS_ISSUER_KEYS, /* issuer_keys.h */
         USERS_KINDS,

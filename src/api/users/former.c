@@ -11,15 +11,14 @@
 #include "cluster/encryption.h"
 #include "flow/accounts/denials.h"
 #include "flow/accounts/holders.h"
-#include "flow/accounts/issuers.h"
+#include "flow/accounts/member.h"
 #include "flow/accounts/names.h"
-#include "flow/site/config.h"
-#include "flow/site/followed.h"
 #include "s3/policy.h"
 
 struct person {
         struct cluster *cluster;
-        const json_t *issuers, *issuer;
+        const struct issuer_list *issuers;
+        const struct issuer *issuer;
         json_t *token;
         struct str id;
         bool was_plain;      /* their named issuer's provider has had names without a prefix */
@@ -33,7 +32,7 @@ struct person {
 
 static bool is_named(const struct person *p)
 {
-        return json_object_get(p->issuer, "name") != NULL;
+        return p->issuer->name.n > 0;
 }
 
 static bool is_pattern(struct str name)
@@ -101,10 +100,10 @@ static struct err *who_had(const struct person *p, struct str id, enum seen *ret
         *ret = SEEN_NOBODY;
         TRY(users_get(p->cluster, USERS_GROUPS, id, &record));
         json_object_foreach (record, client, entry)
-                if (*ret != SEEN_PERSON && site_text(entry, "iss").n > 0)
-                        *ret = str_eq(site_text(entry, "iss"), site_text(p->token, "iss")) &&
-                                               str_eq(site_text(entry, "sub"),
-                                                      site_text(p->token, "sub"))
+                if (*ret != SEEN_PERSON && member_text(entry, "iss").n > 0)
+                        *ret = str_eq(member_text(entry, "iss"), member_text(p->token, "iss")) &&
+                                               str_eq(member_text(entry, "sub"),
+                                                      member_text(p->token, "sub"))
                                        ? SEEN_PERSON
                                        : SEEN_OTHER;
         return NULL;
@@ -113,7 +112,7 @@ static struct err *who_had(const struct person *p, struct str id, enum seen *ret
 /* Each issuer of auth.oidc.allowed_iss may have been the first, whose people have no prefix. */
 static struct err *means_plain(const struct person *p, struct str name, bool *ret)
 {
-        struct str subject = site_text(p->token, "sub");
+        struct str subject = member_text(p->token, "sub");
         enum seen seen;
         bool user, removed;
         *ret = false;
@@ -130,18 +129,11 @@ static struct err *means_plain(const struct person *p, struct str name, bool *re
 /* A replica's policy has the names of its source. *meant stays as it is if the source lacks that issuer. */
 static struct err *follow_source(const struct person *p, struct str name, bool *meant)
 {
-        AUTO_ARENA struct arena a;
-        AUTO_JSON json_t *history = NULL;
-        struct str body;
-        char key[128];
-        arena_init(&a, 1024, 0);
-        snprintf(key, sizeof(key), HISTORY_DOC "%016llx", (unsigned long long)p->bucket->bid);
-        TRY(cluster_doc_get(p->cluster, str_of(key), &a, &body));
-        if (body.p != NULL)
-                TRY(json_parse(body, SIZE_MAX, &history));
-        const json_t *there = flow_names_provider(json_object_get(history, "names"), name);
+        AUTO_JSON json_t *theirs = NULL;
+        TRY(flow_names_at_source(p->cluster, p->bucket->bid, &theirs));
+        const json_t *there = flow_names_provider(theirs, name);
         if (there != NULL)
-                *meant = !flow_holders_differ(there, p->issuer);
+                *meant = !flow_holder_is_other(there, p->issuer);
         return NULL;
 }
 
@@ -153,8 +145,7 @@ static struct err *means_prefixed(const struct person *p, struct str name, bool 
         bool foreign = external_is_qualified(p->issuers, name);
         *ret = false;
         /* The value of a claim other than `sub` may have changed since they signed in. */
-        if (json_array_size(p->name_claims) > 0 &&
-            str_starts(name, site_text(p->issuer, "prefix"))) {
+        if (json_array_size(p->name_claims) > 0 && str_starts(name, p->issuer->prefix)) {
                 AUTO_JSON json_t *record = NULL;
                 TRY(users_get(p->cluster, USERS_GROUPS, name, &record));
                 *ret = people_record_has(record, p->token);
@@ -165,7 +156,7 @@ static struct err *means_prefixed(const struct person *p, struct str name, bool 
         TRY(flow_holder_get(p->cluster, HELD_ANY_CLAIM, issuer, &unknown));
         if (unknown == NULL && !fits(p, rest, false))
                 return NULL;
-        if (str_starts(name, site_text(p->issuer, "prefix"))) {
+        if (str_starts(name, p->issuer->prefix)) {
                 TRY(who_had(p, name, &seen));
                 *ret = seen != SEEN_OTHER;
                 return NULL;
@@ -183,7 +174,7 @@ static struct err *means(const struct person *p, struct str name, bool *ret)
 {
         struct str rest = name, url = str_cut(&rest, '#');
         if (str_starts(name, STR("https://")) && url.n < name.n) {
-                *ret = str_eq(url, site_text(p->issuer, "url")) && fits(p, rest, false);
+                *ret = str_eq(url, p->issuer->url) && fits(p, rest, false);
                 return NULL;
         }
         TRY(means_plain(p, name, ret));
@@ -280,7 +271,7 @@ static struct str former_group(const struct person *p, const json_t *own, const 
         size_t i;
         json_array_foreach (json_object_get(role, "groups"), i, group) {
                 struct str name = json_str(group), rest = name;
-                if (str_eq(str_cut(&rest, '#'), site_text(p->issuer, "url")))
+                if (str_eq(str_cut(&rest, '#'), p->issuer->url))
                         name = rest;
                 else if (!plain || external_is_qualified(p->issuers, name))
                         continue;
@@ -297,7 +288,7 @@ static struct err *check_roles(struct person *p)
                                           json_object_get(p->claims, AUTH_CLAIM_ROLES));
         json_t *role;
         enum seen seen;
-        TRY(who_had(p, site_text(p->token, "sub"), &seen));
+        TRY(who_had(p, member_text(p->token, "sub"), &seen));
         bool plain = !is_named(p) || p->was_plain || seen == SEEN_PERSON;
         TRY(users_all(p->cluster, USERS_ROLE, &all));
         json_object_foreach (all, p->role, role) {
@@ -308,7 +299,7 @@ static struct err *check_roles(struct person *p)
                         return err_static(ERR_NO_MEMORY);
                 json_t *list = json_object_get(json_object_get(role, "policy"), "Statement");
                 for (size_t i = 0; policy_item(list, i) != NULL; i++)
-                        if (str_eq(site_text(policy_item(list, i), "Effect"), STR("Deny")))
+                        if (str_eq(member_text(policy_item(list, i), "Effect"), STR("Deny")))
                                 TRY(deny(p, group, json_incref(policy_item(list, i))));
         }
         json_object_foreach (all, p->role, role)
@@ -334,7 +325,7 @@ static struct err *add_bucket(json_t *index, struct str bid, struct str body)
         if (str_find_str(body, STR("\"policy\"")) < 0)
                 return NULL;
         TRY(json_parse(body, SIZE_MAX, &doc));
-        err_free(json_parse(site_text(doc, "policy"), SIZE_MAX, &policy));
+        err_free(json_parse(member_text(doc, "policy"), SIZE_MAX, &policy));
         TRY(flow_policy_each_name(policy, note_restriction, &any));
         return any && json_object_setn(index, bid.p, bid.n, policy) != 0 ? err_static(ERR_NO_MEMORY)
                                                                          : NULL;
@@ -344,10 +335,10 @@ static struct err *add_bucket(json_t *index, struct str bid, struct str body)
 static struct err *find_was_plain(struct person *p)
 {
         AUTO_JSON json_t *listed = NULL, *groups = NULL;
-        TRY(flow_holder_get(p->cluster, HELD_LISTED, site_text(p->issuer, "url"), &listed));
+        TRY(flow_holder_get(p->cluster, HELD_LISTED, p->issuer->url, &listed));
         TRY(flow_holder_get(p->cluster, HELD_GROUPS, STR(""), &groups));
         p->was_plain =
-                listed != NULL || (groups != NULL && !flow_holders_differ(groups, p->issuer));
+                listed != NULL || (groups != NULL && !flow_holder_is_other(groups, p->issuer));
         return NULL;
 }
 
@@ -355,20 +346,22 @@ struct err *former_add_denials(struct cluster *c, const json_t *description, jso
 {
         static struct users_index buckets = { .prefix = BUCKET_CONFIG_DOC, .add = add_bucket };
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
-        AUTO_JSON json_t *issuers = NULL, *policies = NULL, *roles = json_object();
+        AUTO_ISSUERS struct issuer_list issuers = { .n = 0 };
+        AUTO_JSON json_t *policies = NULL, *roles = json_object();
         const char *bid;
         json_t *policy;
-        TRY(external_issuers(c, &issuers));
+        const struct issuer *issuer;
+        TRY(external_find_issuer(c, description, &issuers, &issuer));
         struct person p = { .cluster = c,
-                            .issuers = issuers,
-                            .issuer = external_issuer_of(issuers, description),
+                            .issuers = &issuers,
+                            .issuer = issuer,
                             .token = json_object_get(description, AUTH_CLAIM_JWT),
-                            .id = site_text(description, "sub"),
+                            .id = member_text(description, "sub"),
                             .claims = claims,
                             .roles = roles };
         AUTO_JSON json_t *name_claims = NULL;
-        TRY(flow_holders_claims(c, site_text(p.issuer, "url"), &name_claims));
-        const char *claim = flow_issuer_name_claim(p.issuer);
+        TRY(flow_holders_claims(c, issuer->url, &name_claims));
+        const char *claim = issuer->name_claim;
         if (strcmp(claim, "sub") != 0 &&
             json_array_append_new(name_claims, json_string(claim)) != 0)
                 return err_static(ERR_NO_MEMORY);

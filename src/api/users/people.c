@@ -4,7 +4,6 @@
 #include "api/users/external.h"
 #include "cluster/document.h"
 #include "flow/accounts/denials.h"
-#include "flow/accounts/issuers.h"
 #include "flow/accounts/names.h"
 #include "flow/own/teams.h"
 #include "os/clock.h"
@@ -89,9 +88,9 @@ static bool is_among(const char *claim, const char *words)
         return false;
 }
 
-static bool identifies(const json_t *issuer, const char *claim)
+static bool identifies(const struct issuer *issuer, const char *claim)
 {
-        struct str path = str_of(flow_issuer_name_claim(issuer));
+        struct str path = str_of(issuer->name_claim);
         size_t n = strlen(claim);
         return is_among(claim, "iss sub aud azp iat") ||
                (str_starts(path, str_of(claim)) && (path.n == n || path.p[n] == '.'));
@@ -99,7 +98,7 @@ static bool identifies(const json_t *issuer, const char *claim)
 
 /* Whether a claim describes the person, as opposed to one sign-in. The tokens of pods and CI jobs have
  * no login name, and all their claims except groups describe one run. */
-static bool follows(const json_t *issuer, const json_t *entry, const char *claim)
+static bool follows(const struct issuer *issuer, const json_t *entry, const char *claim)
 {
         if (external_holds_groups(issuer, str_of(claim)))
                 return true;
@@ -122,23 +121,22 @@ static bool is_printable(struct str name)
 
 static const char *const naming[] = { "preferred_username", "upn", "email" };
 
-static json_t *new_entry(const json_t *issuers, const json_t *description)
+static json_t *new_entry(const struct issuer_list *issuers, const struct issuer *issuer,
+                         const json_t *description)
 {
         json_t *claims = json_object_get(description, AUTH_CLAIM_JWT), *value;
-        const json_t *issuer = external_issuer_of(issuers, description);
         AUTO_JSON json_t *groups = external_groups(issuer, claims);
         json_t *entry = json_pack("{s:[], s:[]}", NAMES, PERSON_GROUPS);
         json_t *names = json_object_get(entry, NAMES),
                *list = json_object_get(entry, PERSON_GROUPS);
-        const char *prefix = text(issuer, "prefix").p, *name;
+        const char *prefix = issuer->prefix.p, *name;
         for (size_t i = 0; i < ARRAY_LEN(naming); i++)
                 if (is_printable(text(claims, naming[i])))
                         json_array_append_new(names,
                                               json_pack("s+", prefix, text(claims, naming[i]).p));
         json_object_foreach (groups, name, value) {
                 json_array_append_new(list, json_pack("s+", prefix, name));
-                if (json_is_true(json_object_get(issuer, "default")) &&
-                    !external_is_qualified(issuers, str_of(name)))
+                if (issuer->is_default && !external_is_qualified(issuers, str_of(name)))
                         json_array_append_new(list, json_string(name));
         }
         json_object_foreach (claims, name, value)
@@ -157,13 +155,15 @@ static bool differs_only_in_time(json_t *a, json_t *b)
 static struct err *swap_record(struct cluster *c, const json_t *description,
                                enum people_occasion occasion)
 {
-        AUTO_JSON json_t *old = NULL, *issuers = NULL;
+        AUTO_ISSUERS struct issuer_list issuers = { .n = 0 };
+        AUTO_JSON json_t *old = NULL;
         const json_t *claims = json_object_get(description, AUTH_CLAIM_JWT);
+        const struct issuer *issuer;
         TRY(users_get(c, USERS_GROUPS, text(description, "sub"), &old));
-        TRY(external_issuers(c, &issuers));
+        TRY(external_find_issuer(c, description, &issuers, &issuer));
         json_t *known = json_object_get(old, client_of(claims));
         AUTO_JSON json_t *next = known == NULL || issued(claims) > issued(known)
-                                         ? new_entry(issuers, description)
+                                         ? new_entry(&issuers, issuer, description)
                                          : json_copy(known);
         if (occasion == PEOPLE_KEY)
                 json_object_del(next, PERSON_KEYLESS);
@@ -226,7 +226,8 @@ struct err *people_check_id(struct cluster *c, const json_t *description)
 /* A token does not gain a claim that it was issued without. */
 struct err *people_update(struct cluster *c, json_t *description)
 {
-        AUTO_JSON json_t *record = NULL, *issuers = NULL;
+        AUTO_ISSUERS struct issuer_list issuers = { .n = 0 };
+        AUTO_JSON json_t *record = NULL;
         json_t *claims = json_object_get(description, AUTH_CLAIM_JWT), *value;
         const char *name;
         TRY(users_get(c, USERS_GROUPS, text(description, "sub"), &record));
@@ -239,8 +240,8 @@ struct err *people_update(struct cluster *c, json_t *description)
         if (is_human(known) && !str_eq(text(known, "sub"), text(claims, "sub")))
                 return err_new(ERR_UNAUTHORIZED,
                                "another account at the issuer has the user's ID now");
-        TRY(external_issuers(c, &issuers));
-        const json_t *issuer = external_issuer_of(issuers, description);
+        const struct issuer *issuer;
+        TRY(external_find_issuer(c, description, &issuers, &issuer));
         json_object_foreach (claims, name, value) {
                 json_t *now = json_object_get(known, name);
                 if (follows(issuer, known, name) &&
@@ -385,13 +386,14 @@ const char *people_name(struct cluster *c, struct arena *a, struct str id)
 
 json_t *people_description(struct cluster *c, struct str id, json_t *record)
 {
-        AUTO_JSON json_t *issuers = NULL;
+        AUTO_ISSUERS struct issuer_list issuers = { .n = 0 };
         json_t *entry = newest(record);
         err_free(external_issuers(c, &issuers));
         json_t *description =
                 json_pack("{s:s%, s:o}", "sub", id.p, id.n, AUTH_CLAIM_JWT, json_copy(entry));
-        json_object_set(description, CLAIM_ISSUER,
-                        json_object_get(external_issuer_of(issuers, description), "created"));
+        const struct issuer *issuer = external_issuer_of(&issuers, description);
+        if (issuer != NULL && issuer->name.n > 0)
+                json_object_set_new(description, CLAIM_ISSUER, json_integer(issuer->created_ns));
         /* It stands for the person's next sign-in, which an earlier removal does not affect. */
         json_object_set_new(json_object_get(description, AUTH_CLAIM_JWT), "iat",
                             json_integer(INT64_MAX));

@@ -5,7 +5,7 @@
 
 #include "cluster/document.h"
 #include "flow/accounts/holders.h"
-#include "flow/accounts/issuers.h"
+#include "flow/accounts/mark.h"
 #include "flow/crypt/data_key.h"
 #include "flow/crypt/master_keys.h"
 #include "flow/own/limits.h"
@@ -20,7 +20,7 @@ static const struct kind {
         { NAMED_KEY_DOC, "encryption key", NAMED_KEY },
         { ROLE_DOC, "role", PRINCIPAL },
         { USER_DOC, "user", PRINCIPAL },
-        { "authn/disabled:", "disabled user", ABOUT_USER },
+        { DISABLED_DOC, "disabled user", ABOUT_USER },
         { "authn/removed:", "removed user", ABOUT_USER },
         { ISSUER_DOC, "issuer", PRINCIPAL },
         { PERSON_DOC, "groups of user", ABOUT_USER },
@@ -209,9 +209,12 @@ struct err *flow_account_check(struct node *n, enum accounts_form form, const ch
                 return err_new(ERR_INVALID, "\"%s\" cannot be restored into another cluster", key);
         struct str name = str_of(key + strlen(k->prefix));
         bool user = strcmp(k->prefix, USER_DOC) == 0 || strcmp(k->prefix, "user/") == 0;
-        if (json_is_object(doc) && (user || flow_is_issuer(key)))
-                return user ? flow_holders_check_user(n->cluster, name)
-                            : flow_holders_check_issuer(n->cluster, name, doc);
+        if (json_is_object(doc) && user)
+                return flow_holders_check_user(n->cluster, name);
+        if (json_is_object(doc) && flow_is_issuer(key)) {
+                const struct issuer issuer = flow_issuer_at(key, doc);
+                return flow_holders_check_issuer(n->cluster, &issuer);
+        }
         AUTO_ERR struct err *e =
                 wrapped.n > 0 ? flow_master_unwrap(n->master_keys, wrapped, &plain) : NULL;
         return e == NULL ? NULL

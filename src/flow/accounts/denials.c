@@ -6,16 +6,16 @@
 #include "cluster/document.h"
 #include "flow/accounts/holders.h"
 #include "flow/accounts/issuers.h"
+#include "flow/accounts/member.h"
 #include "flow/accounts/names.h"
 #include "flow/accounts/rights.h"
 #include "flow/own/teams.h"
-#include "flow/site/config.h"
 
 /* ---- the names in a policy ---- */
 
 static bool denies(const json_t *statement)
 {
-        return str_eq(site_text(statement, "Effect"), STR("Deny"));
+        return str_eq(member_text(statement, "Effect"), STR("Deny"));
 }
 
 static bool has_names(struct str key)
@@ -80,9 +80,9 @@ struct err *flow_policy_each_name(const json_t *policy, policy_name_fn *fn, void
 
 struct search {
         struct cluster *cluster;
-        json_t *names;        /* flow_names_of() */
-        struct str prefix;    /* "ISSUER:" */
-        const json_t *issuer; /* the new issuer */
+        json_t *names;               /* flow_names_of() */
+        struct str prefix;           /* "ISSUER:" */
+        const struct issuer *issuer; /* the one that is added, changed or removed */
         policy_name_fn *fn;
         char where[224]; /* the owner of the policy that is being read */
         bool groups;     /* fn gets groups instead of users */
@@ -118,12 +118,11 @@ static struct err *search_account(void *arg, struct str key, struct str body)
         return flow_policy_each_name(policy, s->fn, s);
 }
 
-static struct err *search(struct cluster *c, struct str name, const json_t *issuer,
-                          policy_name_fn *fn)
+static struct err *search(struct cluster *c, const struct issuer *issuer, policy_name_fn *fn)
 {
         AUTO_JSON json_t *names = NULL;
         char prefix[128];
-        snprintf(prefix, sizeof(prefix), STR_FMT ":", STR_ARG(name));
+        snprintf(prefix, sizeof(prefix), STR_FMT ":", STR_ARG(issuer->name));
         TRY(flow_names_of(c, false, &names));
         struct search s = {
                 .cluster = c, .names = names, .prefix = str_of(prefix), .issuer = issuer, .fn = fn
@@ -169,19 +168,18 @@ static struct err *restricts_members(struct cluster *c, const char *key, const j
 }
 
 /* Collects URL#GROUP for each of the issuer's groups. */
-static void qualify(const json_t *groups, struct str name, const json_t *issuer,
-                    const json_t *names, json_t *into)
+static void qualify(const json_t *groups, const struct issuer *issuer, const json_t *names,
+                    json_t *into)
 {
         const json_t *group;
         size_t i;
         json_array_foreach (groups, i, group) {
                 struct str text = json_str(group), rest = text;
-                bool own = str_eq(str_cut(&rest, ':'), name) && rest.n > 0;
-                if (own || (site_flag(issuer, "default") && !str_starts(text, STR("https://")) &&
+                bool own = str_eq(str_cut(&rest, ':'), issuer->name) && rest.n > 0;
+                if (own || (issuer->is_default && !str_starts(text, STR("https://")) &&
                             flow_names_provider(names, text) == NULL))
-                        json_array_append_new(into,
-                                              json_sprintf("%s#%s", site_text(issuer, "url").p,
-                                                           own ? rest.p : text.p));
+                        json_array_append_new(
+                                into, json_sprintf("%s#%s", issuer->url.p, own ? rest.p : text.p));
         }
 }
 
@@ -190,7 +188,7 @@ struct err *flow_denials_release_groups(struct cluster *c, json_t *ended, const 
 {
         AUTO_JSON json_t *names = NULL, *retained = json_array();
         json_t *groups = json_object_get(doc, "groups"), *one;
-        const char *issuer;
+        const char *issuer_key;
         bool restricts = false;
         size_t i;
         *ret_changed = false;
@@ -198,9 +196,12 @@ struct err *flow_denials_release_groups(struct cluster *c, json_t *ended, const 
             json_object_size(ended) == 0)
                 return NULL;
         TRY(flow_names_of(c, true, &names));
-        json_object_foreach (ended, issuer, one)
-                if (flow_is_issuer(issuer))
-                        qualify(groups, str_of(issuer + strlen(ISSUER_DOC)), one, names, retained);
+        json_object_foreach (ended, issuer_key, one) {
+                if (!flow_is_issuer(issuer_key))
+                        continue;
+                const struct issuer issuer = flow_issuer_at(issuer_key, one);
+                qualify(groups, &issuer, names, retained);
+        }
         if (json_array_size(retained) > 0)
                 TRY(restricts_members(c, key, doc, &restricts));
         *ret_changed = flow_issuers_remove_groups(ended, doc);
@@ -228,23 +229,22 @@ static bool restricts_issuer(const struct policy_name *n, struct str issuer)
 static struct err *hold(void *arg, const struct policy_name *n)
 {
         const struct search *s = arg;
-        const struct str issuer = { s->prefix.p, s->prefix.n - 1 };
-        if (s->groups || !restricts_issuer(n, issuer))
+        if (s->groups || !restricts_issuer(n, s->issuer->name))
                 return NULL;
-        return flow_holder_put(s->cluster, HELD_ISSUER, issuer,
+        return flow_holder_put(s->cluster, HELD_ISSUER, s->issuer->name,
                                flow_names_provider(s->names, s->prefix), STR_NONE);
 }
 
-struct err *flow_denials_hold_issuer(struct cluster *c, struct str name, const json_t *issuer)
+struct err *flow_denials_hold_issuer(struct cluster *c, const struct issuer *issuer)
 {
         AUTO_JSON json_t *names = NULL;
         char prefix[128];
-        if (json_object_get(issuer, ISSUER_RESERVES) != NULL)
-                return search(c, name, NULL, hold);
-        snprintf(prefix, sizeof(prefix), STR_FMT ":", STR_ARG(name));
+        if (issuer->reserves)
+                return search(c, issuer, hold);
+        snprintf(prefix, sizeof(prefix), STR_FMT ":", STR_ARG(issuer->name));
         TRY(flow_names_of(c, false, &names));
-        return flow_holder_put(c, HELD_ISSUER, name, flow_names_provider(names, str_of(prefix)),
-                               STR_NONE);
+        return flow_holder_put(c, HELD_ISSUER, issuer->name,
+                               flow_names_provider(names, str_of(prefix)), STR_NONE);
 }
 
 /* ---- restoring or replicating a policy ---- */
@@ -333,16 +333,16 @@ static struct err *check_renaming(void *arg, const struct policy_name *n)
                        s->where, STR_ARG(name));
 }
 
-struct err *flow_denials_check_renaming(struct cluster *c, struct str name)
+struct err *flow_denials_check_renaming(struct cluster *c, const struct issuer *issuer)
 {
-        return search(c, name, NULL, check_renaming);
+        return search(c, issuer, check_renaming);
 }
 
 /* ---- adding an issuer ---- */
 
 static bool is_issuer(const struct search *s, const json_t *holder)
 {
-        return json_is_object(holder) && !flow_holders_differ(holder, s->issuer);
+        return json_is_object(holder) && !flow_holder_is_other(holder, s->issuer);
 }
 
 /* Whether somebody has signed in at the new issuer's URL with this ID. */
@@ -363,7 +363,7 @@ static struct err *has_signed_in(const struct search *s, const char *prefix, str
         if (body.p != NULL)
                 TRY(json_parse(body, SIZE_MAX, &record));
         json_object_foreach (record, client, claims)
-                *ret = *ret || str_eq(site_text(claims, "iss"), site_text(s->issuer, "url"));
+                *ret = *ret || str_eq(member_text(claims, "iss"), s->issuer->url);
         return NULL;
 }
 
@@ -377,7 +377,7 @@ static struct err *is_plain_person(const struct search *s, struct str name, bool
                 return NULL;
         *ret = str_find(name, ':') < 0 && is_issuer(s, holder);
         TRY(has_signed_in(s, "", name, ret));
-        return has_signed_in(s, site_text(s->issuer, "url").p, name, ret);
+        return has_signed_in(s, s->issuer->url.p, name, ret);
 }
 
 static bool lists_new_name(const struct search *s, json_t *list, struct str rest)
@@ -387,7 +387,7 @@ static bool lists_new_name(const struct search *s, json_t *list, struct str rest
                         flow_names_user_in(json_str(policy_item(list, i))));
                 if (str_starts(name, s->prefix) && str_eq(str_skip(name, s->prefix.n), rest))
                         return true;
-                if (s->groups && site_flag(s->issuer, "default") && str_eq(name, rest))
+                if (s->groups && s->issuer->is_default && str_eq(name, rest))
                         return true;
         }
         return false;
@@ -402,15 +402,16 @@ static struct err *check(void *arg, const struct policy_name *n)
         if (!n->restricts || name.n == 0)
                 return NULL;
         if (str_starts(name, s->prefix)) {
-                struct str claim = site_text(provider, "name_claim");
-                same = claim.n == 0 || str_eq(claim, str_of(flow_issuer_name_claim(s->issuer)));
+                const struct issuer former = flow_issuer_decode(STR_NONE, provider);
+                same = !former.has_name_claim ||
+                       strcmp(former.name_claim, s->issuer->name_claim) == 0;
                 return same ? NULL : check_renaming(arg, n);
         }
         if (provider != NULL) {
                 (void)str_cut(&rest, ':');
                 same = is_issuer(s, provider);
         } else if (str_starts(name, STR("https://"))) {
-                same = str_eq(str_cut(&rest, '#'), site_text(s->issuer, "url"));
+                same = str_eq(str_cut(&rest, '#'), s->issuer->url);
         } else {
                 TRY(is_plain_person(s, name, &same));
         }
@@ -423,7 +424,7 @@ static struct err *check(void *arg, const struct policy_name *n)
                        s->where, STR_ARG(name), STR_ARG(s->prefix), STR_ARG(rest));
 }
 
-struct err *flow_denials_check_issuer(struct cluster *c, struct str name, const json_t *issuer)
+struct err *flow_denials_check_issuer(struct cluster *c, const struct issuer *issuer)
 {
-        return search(c, name, issuer, check);
+        return search(c, issuer, check);
 }

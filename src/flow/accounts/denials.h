@@ -3,8 +3,8 @@
 #ifndef ORLOP_FLOW_ACCOUNTS_DENIALS_H
 #define ORLOP_FLOW_ACCOUNTS_DENIALS_H
 
-#include "base/json.h"
 #include "cluster/control.h"
+#include "flow/accounts/issuer.h"
 
 /* An element of a list in a policy, or null past its end. A policy may have one value in place of a list. */
 static inline json_t *policy_item(json_t *list, size_t i)
@@ -31,8 +31,7 @@ MUST_CHECK struct err *flow_denials_release_groups(struct cluster *c, json_t *en
                                                    const char *key, json_t *doc, bool *ret_changed);
 /* Before an issuer is removed: reserves its name (holders.h) if a policy restricts one of its people, or if an ACL
  * from before feature level 8 may name one. */
-MUST_CHECK struct err *flow_denials_hold_issuer(struct cluster *c, struct str name,
-                                                const json_t *issuer);
+MUST_CHECK struct err *flow_denials_hold_issuer(struct cluster *c, const struct issuer *issuer);
 /* Reserves the names of the issuers whose people an arriving setting or account restricts. Arguments as for flow_names_hold(). */
 MUST_CHECK struct err *flow_denials_hold(struct cluster *c, json_t *theirs, struct str from,
                                          const json_t *doc);
@@ -40,9 +39,8 @@ MUST_CHECK struct err *flow_denials_hold(struct cluster *c, json_t *theirs, stru
 MUST_CHECK struct err *flow_denials_check_restored(const json_t *own, const json_t *saved,
                                                    struct str policy);
 /* EXISTS: a policy restricts people or groups of this new issuer only under a former name. */
-MUST_CHECK struct err *flow_denials_check_issuer(struct cluster *c, struct str name,
-                                                 const json_t *issuer);
+MUST_CHECK struct err *flow_denials_check_issuer(struct cluster *c, const struct issuer *issuer);
 /* Before the IDs of an issuer's people change. EXISTS: a policy restricts one of them. */
-MUST_CHECK struct err *flow_denials_check_renaming(struct cluster *c, struct str name);
+MUST_CHECK struct err *flow_denials_check_renaming(struct cluster *c, const struct issuer *issuer);
 
 #endif

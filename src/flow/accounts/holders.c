@@ -26,9 +26,14 @@ bool flow_holders_differ(const json_t *a, const json_t *b)
         return flow_issuer_ends(a, b);
 }
 
+bool flow_holder_is_other(const json_t *holder, const struct issuer *issuer)
+{
+        return flow_holders_differ(holder, issuer->doc);
+}
+
 static struct str url_of(const json_t *holder)
 {
-        return json_str(json_object_get(holder, "url"));
+        return flow_issuer_decode(STR_NONE, holder).url;
 }
 
 /* ---- the records ---- */
@@ -118,19 +123,20 @@ struct err *flow_holder_put(struct cluster *c, const char *kind, struct str name
         return e;
 }
 
-static struct err *update_keys(struct cluster *c, const char *key, const json_t *issuer)
+static struct err *update_keys(struct cluster *c, const char *key, const struct issuer *issuer)
 {
         AUTO_RECORD struct record r;
         TRY(load(c, HOLDER_DOC, key, STR(""), &r));
         json_t *holder = json_object_get(r.doc, "holder");
-        json_object_set(holder, "keys", json_object_get(issuer, "keys"));
-        json_object_set_new(holder, "name_claim", json_string(flow_issuer_name_claim(issuer)));
+        if (issuer->keys.p != NULL)
+                json_object_set_new(holder, "keys", json_stringn(issuer->keys.p, issuer->keys.n));
+        json_object_set_new(holder, "name_claim", json_string(issuer->name_claim));
         AUTO_FREE char *text = json_dumps(r.doc, JSON_COMPACT);
         return text != NULL ? cluster_doc_swap(c, r.key, r.body, str_of(text))
                             : err_static(ERR_NO_MEMORY);
 }
 
-struct err *flow_holders_update_keys(struct cluster *c, const json_t *issuer)
+struct err *flow_holders_update_keys(struct cluster *c, const struct issuer *issuer)
 {
         AUTO_JSON json_t *all = NULL;
         const char *key;
@@ -138,8 +144,8 @@ struct err *flow_holders_update_keys(struct cluster *c, const json_t *issuer)
         TRY(flow_holders_note_claims(c, NULL));
         TRY(flow_holders_get(c, STR_NONE, &all));
         json_object_foreach (all, key, holder)
-                if (json_equal(json_object_get(holder, "created"),
-                               json_object_get(issuer, "created")))
+                if (issuer->created_ns != 0 &&
+                    flow_issuer_decode(STR_NONE, holder).created_ns == issuer->created_ns)
                         TRY(update_keys(c, key, issuer));
         return NULL;
 }
@@ -154,11 +160,11 @@ struct err *flow_holder_is_fixed(struct cluster *c, struct str user, bool *ret)
 }
 
 struct err *flow_holder_excludes(struct cluster *c, const char *kind, struct str name,
-                                 const json_t *who, bool *ret)
+                                 const struct issuer *who, bool *ret)
 {
         AUTO_RECORD struct record r;
         TRY(load(c, HOLDER_DOC, kind, name, &r));
-        *ret = flow_holders_differ(json_object_get(r.doc, "holder"), who);
+        *ret = flow_holder_is_other(json_object_get(r.doc, "holder"), who);
         return NULL;
 }
 
@@ -170,8 +176,8 @@ struct err *flow_holder_get(struct cluster *c, const char *kind, struct str name
         return NULL;
 }
 
-struct err *flow_holder_had_issuer_name(struct cluster *c, struct str pattern, const json_t *issuer,
-                                        bool *ret)
+struct err *flow_holder_had_issuer_name(struct cluster *c, struct str pattern,
+                                        const struct issuer *issuer, bool *ret)
 {
         AUTO_JSON json_t *all = json_object();
         const char *key;
@@ -181,7 +187,7 @@ struct err *flow_holder_had_issuer_name(struct cluster *c, struct str pattern, c
         *ret = false;
         json_object_foreach (all, key, holder)
                 *ret = *ret || (str_glob(pattern, str_of(key + strlen(HELD_ISSUER))) &&
-                                !flow_holders_differ(holder, issuer));
+                                !flow_holder_is_other(holder, issuer));
         return NULL;
 }
 
@@ -212,12 +218,12 @@ static struct err *note_claims(struct cluster *c, json_t *providers)
         const char *key;
         json_t *one;
         json_object_foreach (providers, key, one) {
-                const char *claim = flow_issuer_name_claim(one);
-                if (strcmp(claim, "sub") == 0 || url_of(one).n == 0)
+                const struct issuer provider = flow_issuer_decode(STR_NONE, one);
+                const char *claim = provider.name_claim, *url = provider.url.p;
+                if (strcmp(claim, "sub") == 0 || provider.url.n == 0)
                         continue;
-                AUTO_JSON json_t *name = json_pack("s++", claim, " ", url_of(one).p),
-                                 *holder = json_pack("{s:s, s:s}", "url", url_of(one).p,
-                                                     "name_claim", claim);
+                AUTO_JSON json_t *name = json_pack("s++", claim, " ", url),
+                                 *holder = json_pack("{s:s, s:s}", "url", url, "name_claim", claim);
                 if (name == NULL || holder == NULL)
                         return err_static(ERR_NO_MEMORY);
                 TRY(flow_holder_put(c, HELD_CLAIM, json_str(name), holder, STR_NONE));
@@ -367,9 +373,10 @@ static struct err *refuse_orphan(const char *key, const char *prefix)
                        strchr(key, ':') + 1, prefix);
 }
 
-struct err *flow_holders_check_issuer(struct cluster *c, struct str name, const json_t *issuer)
+struct err *flow_holders_check_issuer(struct cluster *c, const struct issuer *issuer)
 {
         AUTO_JSON json_t *all = NULL;
+        struct str name = issuer->name;
         const char *key;
         json_t *holder;
         char prefix[NAME_BYTES_MAX + 2], people[sizeof(prefix) + 16];
@@ -388,12 +395,11 @@ struct err *flow_holders_check_issuer(struct cluster *c, struct str name, const 
                         json_is_true(holder) || json_object_get(holder, HOLDER_UNSURE) != NULL;
                 if (orphan && !present)
                         return refuse_orphan(key, prefix);
-                if (!orphan && flow_holders_differ(holder, issuer))
+                if (!orphan && flow_holder_is_other(holder, issuer))
                         return refuse(str_of(people), holder, str_of(prefix));
         }
         holder = json_object_get(all, HELD_GROUPS);
-        return json_is_true(json_object_get(issuer, "default")) &&
-                               flow_holders_differ(holder, issuer)
+        return issuer->is_default && flow_holder_is_other(holder, issuer)
                        ? refuse(STR("the groups without a prefix"), holder, STR("*"))
                        : NULL;
 }

@@ -6,8 +6,8 @@
 #ifndef ORLOP_FLOW_ACCOUNTS_HOLDERS_H
 #define ORLOP_FLOW_ACCOUNTS_HOLDERS_H
 
-#include "base/json.h"
 #include "cluster/control.h"
+#include "flow/accounts/issuer.h"
 
 /* The keys of the records. */
 #define HELD_USER "user:"     /* before a name that has no issuer's prefix */
@@ -30,6 +30,8 @@
 
 /* Whether both are known, and are not the same holder. */
 bool flow_holders_differ(const json_t *a, const json_t *b);
+/* Whether the holder is known, and is not this issuer's provider. */
+bool flow_holder_is_other(const json_t *holder, const struct issuer *issuer);
 /* {key: holder}. from: only the records of that source cluster; STR_NONE for all. The caller json_decref()s. */
 MUST_CHECK struct err *flow_holders_get(struct cluster *c, struct str from, json_t **ret);
 /* Records a holder, unless the name has one. from: the source cluster whose rights these are, or
@@ -37,15 +39,15 @@ MUST_CHECK struct err *flow_holders_get(struct cluster *c, struct str from, json
 MUST_CHECK struct err *flow_holder_put(struct cluster *c, const char *kind, struct str name,
                                        const json_t *holder, struct str from);
 /* Before an issuer is removed: gives its records its present keys, by which it is known if it returns, and its name claim. */
-MUST_CHECK struct err *flow_holders_update_keys(struct cluster *c, const json_t *issuer);
+MUST_CHECK struct err *flow_holders_update_keys(struct cluster *c, const struct issuer *issuer);
 /* Whether a user's name or its issuer has a record that no source can change. */
 MUST_CHECK struct err *flow_holder_is_fixed(struct cluster *c, struct str user, bool *ret);
-/* Whether the name is reserved for somebody other than `who`. */
+/* Whether the name is reserved for somebody other than the people of `who`. */
 MUST_CHECK struct err *flow_holder_excludes(struct cluster *c, const char *kind, struct str name,
-                                            const json_t *who, bool *ret);
+                                            const struct issuer *who, bool *ret);
 /* Whether an issuer's name that matches the pattern is reserved for this provider. */
 MUST_CHECK struct err *flow_holder_had_issuer_name(struct cluster *c, struct str pattern,
-                                                   const json_t *issuer, bool *ret);
+                                                   const struct issuer *issuer, bool *ret);
 /* The holder of a name, or null. The caller json_decref()s. */
 MUST_CHECK struct err *flow_holder_get(struct cluster *c, const char *kind, struct str name,
                                        json_t **ret);
@@ -65,8 +67,7 @@ MUST_CHECK struct err *flow_holders_at_upgrade(struct cluster *c, json_t **ret);
 /* EXISTS: a new local user, or a first access key, of this name would get a person's rights. */
 MUST_CHECK struct err *flow_holders_check_user(struct cluster *c, struct str name);
 /* EXISTS: the people of this new issuer would get the rights of others. UNAVAILABLE: that is not known yet. */
-MUST_CHECK struct err *flow_holders_check_issuer(struct cluster *c, struct str name,
-                                                 const json_t *issuer);
+MUST_CHECK struct err *flow_holders_check_issuer(struct cluster *c, const struct issuer *issuer);
 /* Deletes the records of "NAME", of "ISSUER:", of a provider's URL, or of "*" for HELD_USERS,
  * HELD_GROUPS and HELD_EARLIER. "*:" ends the search of orphans.h. NOT_FOUND: there are none. */
 MUST_CHECK struct err *flow_holders_release(struct cluster *c, struct str what);

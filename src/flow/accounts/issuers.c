@@ -1,68 +1,22 @@
 /* flow/accounts/issuers.c: see issuers.h. */
 #include "flow/accounts/issuers.h"
 
+#include "flow/accounts/member.h"
 #include "flow/own/teams.h"
 
-/* The keys of an issuer's key file, or null. The caller json_decref()s. */
-static json_t *keys_of(const json_t *issuer)
-{
-        AUTO_JSON json_t *file = NULL;
-        err_free(json_parse_file(json_str(json_object_get(issuer, "keys")), SIZE_MAX, &file));
-        return json_incref(json_object_get(file, "keys"));
-}
-
-static bool have_different_keys(const json_t *issuer, const json_t *other)
-{
-        AUTO_JSON json_t *ours = keys_of(issuer), *theirs = keys_of(other);
-        const json_t *a, *b;
-        size_t i, k;
-        json_array_foreach (ours, i, a)
-                json_array_foreach (theirs, k, b)
-                        if (json_equal(json_object_get(a, "n"), json_object_get(b, "n")) ||
-                            json_equal(json_object_get(a, "x"), json_object_get(b, "x")))
-                                return false;
-        return ours != NULL && theirs != NULL;
-}
-
-static bool has_same(const json_t *a, const json_t *b, const char *member)
-{
-        return json_equal(json_object_get(a, member), json_object_get(b, member));
-}
-
-/* Kubernetes clusters often have the same URL. Only their keys tell their tokens apart. */
-bool flow_issuers_collide(const json_t *issuer, const json_t *other)
-{
-        return has_same(issuer, other, "url") && !have_different_keys(issuer, other);
-}
-
-/* An issuer keeps its time of creation when its keys are replaced. */
-static bool is_same_provider(const json_t *issuer, const json_t *other)
-{
-        return has_same(issuer, other, "created") || flow_issuers_collide(issuer, other);
-}
-
-bool flow_issuers_agree(const json_t *issuer, const json_t *other)
-{
-        AUTO_JSON json_t *a = json_deep_copy(issuer), *b = json_deep_copy(other);
-        static const char *const history[] = { "created", "revived", "default", ISSUER_RESERVES };
-        for (size_t i = 0; i < ARRAY_LEN(history); i++) {
-                json_object_del(a, history[i]);
-                json_object_del(b, history[i]);
-        }
-        return json_is_object(a) && json_equal(a, b);
-}
-
-void flow_issuer_rebind(json_t *doc, const json_t *from, const json_t *to)
+void flow_issuer_rebind(json_t *doc, const struct issuer *from, const struct issuer *to)
 {
         json_t *external = json_object_get(doc, "external");
-        if (has_same(from, to, "url") &&
-            json_equal(json_object_get(external, CLAIM_ISSUER), json_object_get(from, "created")))
-                json_object_set(external, CLAIM_ISSUER, json_object_get(to, "created"));
+        if (from->created_ns != 0 && to->created_ns != 0 && str_eq(from->url, to->url) &&
+            member_number(external, CLAIM_ISSUER) == from->created_ns)
+                json_object_set_new(external, CLAIM_ISSUER, json_integer(to->created_ns));
 }
 
-bool flow_is_issuer(const char *key)
+bool flow_issuer_ends(const json_t *before, const json_t *after)
 {
-        return str_starts(str_of(key), STR(ISSUER_DOC));
+        const struct issuer old = flow_issuer_decode(STR_NONE, before),
+                            next = flow_issuer_decode(STR_NONE, after);
+        return before != NULL && !flow_issuers_are_one_provider(&old, &next);
 }
 
 static const char *name_of(const char *key)
@@ -73,9 +27,10 @@ static const char *name_of(const char *key)
 /* name.p null: whether it is a default issuer. */
 static bool is_named(const char *key, const json_t *doc, struct str name)
 {
-        return flow_is_issuer(key) &&
-               (name.p != NULL ? str_eq(name, str_of(name_of(key)))
-                               : json_is_true(json_object_get(doc, "default")));
+        if (!flow_is_issuer(key))
+                return false;
+        return name.p != NULL ? str_eq(name, str_of(name_of(key)))
+                              : flow_issuer_at(key, doc).is_default;
 }
 
 /* The first such issuer, or null. */
@@ -109,12 +64,6 @@ struct err *flow_issuers_of(struct cluster *c, json_t *accounts, json_t **ret)
         return NULL;
 }
 
-const char *flow_issuer_name_claim(const json_t *issuer)
-{
-        const json_t *claim = json_object_get(issuer, "name_claim");
-        return json_string_length(claim) > 0 ? json_string_value(claim) : "sub";
-}
-
 json_t *flow_issuers_outline(json_t *accounts)
 {
         static const char *const members[] = { "url", "keys", "created", "default", "name_claim" };
@@ -129,11 +78,6 @@ json_t *flow_issuers_outline(json_t *accounts)
                 json_object_set_new(all, key, one);
         }
         return all;
-}
-
-bool flow_issuer_ends(const json_t *before, const json_t *after)
-{
-        return before != NULL && !(json_is_object(after) && is_same_provider(before, after));
 }
 
 /* ---- the groups of an issuer that is absent ---- */
@@ -175,7 +119,7 @@ bool flow_issuers_remove_groups(json_t *missing, json_t *role)
 
 static struct err *check_provider(const char *own_key, const json_t *own, const json_t *other)
 {
-        if (!json_is_object(other) || is_same_provider(own, other))
+        if (!json_is_object(other) || !flow_issuer_ends(own, other))
                 return NULL;
         return err_new(ERR_EXISTS,
                        "issuer %s of the receiving cluster is another provider, so rights would "
@@ -191,7 +135,7 @@ static struct err *check_default(json_t *own, const char *own_key, json_t *incom
         json_t *doc;
         json_object_foreach (incoming, key, doc) {
                 if (doc != find(incoming, STR_NONE) ||
-                    is_same_provider(json_object_get(own, own_key), doc))
+                    !flow_issuer_ends(json_object_get(own, own_key), doc))
                         continue;
                 bool both = strcmp(key, own_key) != 0 && json_object_get(own, key) != NULL;
                 return err_new(ERR_EXISTS,
@@ -232,10 +176,11 @@ static struct err *check_groups(json_t *own, json_t *incoming, const json_t *rol
 /* A default issuer takes the groups without a prefix from the first of auth.oidc.allowed_iss. */
 static struct err *check_configured(json_t *own, const char *role, json_t *alone)
 {
-        const json_t *url = json_object_get(own, ISSUER_CONFIGURED),
-                     *incoming = find(alone, STR_NONE), *group;
+        const struct issuer incoming = flow_issuer_decode(STR_NONE, find(alone, STR_NONE));
+        struct str url = member_text(own, ISSUER_CONFIGURED);
+        const json_t *group;
         size_t i;
-        if (url == NULL || incoming == NULL || json_equal(url, json_object_get(incoming, "url")))
+        if (url.p == NULL || incoming.doc == NULL || str_eq(url, incoming.url))
                 return NULL;
         json_array_foreach (json_object_get(json_object_get(own, role), "groups"), i, group) {
                 struct str name = json_str(group);
@@ -245,7 +190,7 @@ static struct err *check_configured(json_t *own, const char *role, json_t *alone
                                        "its people would get the rights of group " STR_FMT
                                        " of another provider: write that group as \"" STR_FMT
                                        "#" STR_FMT "\" in the roles of the receiving cluster",
-                                       STR_ARG(name), STR_ARG(json_str(url)), STR_ARG(name));
+                                       STR_ARG(name), STR_ARG(url), STR_ARG(name));
         }
         return NULL;
 }
@@ -253,17 +198,21 @@ static struct err *check_configured(json_t *own, const char *role, json_t *alone
 static struct err *check_issuer(json_t *own, const char *key, json_t *doc)
 {
         AUTO_JSON json_t *alone = json_pack("{s:O}", key, doc);
+        const struct issuer issuer = flow_issuer_at(key, doc);
         const char *own_key;
         json_t *other;
         if (alone == NULL)
                 return err_static(ERR_NO_MEMORY);
         json_object_foreach (own, own_key, other) {
-                if (!flow_is_issuer(own_key))
+                if (!flow_is_issuer(own_key)) {
                         TRY(err_first(check_groups(own, alone, other),
                                       check_configured(own, own_key, alone)));
-                else if (strcmp(own_key, key) == 0)
+                        continue;
+                }
+                const struct issuer present = flow_issuer_at(own_key, other);
+                if (str_eq(present.name, issuer.name))
                         TRY(check_provider(own_key, other, doc));
-                else if (flow_issuers_collide(doc, other))
+                else if (flow_issuers_collide(&issuer, &present))
                         return err_new(
                                 ERR_EXISTS,
                                 "it would accept the tokens of issuer %s of the receiving cluster: "

@@ -3,33 +3,23 @@
 #ifndef ORLOP_FLOW_ACCOUNTS_ISSUERS_H
 #define ORLOP_FLOW_ACCOUNTS_ISSUERS_H
 
-#include "base/json.h"
+#include "flow/accounts/issuer.h"
 #include "flow/flow.h"
 
-#define ISSUER_DOC "authn/issuer:"
-#define ISSUER_RESERVES "reserves" /* every right of its people has reserved its name */
 #define ISSUER_CONFIGURED                                                                          \
         "allowed_iss" /* in flow_issuers_of(): the configuration's default issuer */
 
-/* Whether this is the key of an issuer's document. */
-bool flow_is_issuer(const char *key);
-/* Whether both issuers could accept the same token. */
-bool flow_issuers_collide(const json_t *issuer, const json_t *other);
 /* Checks one of the `incoming` accounts against the issuers that `own` retains. EXISTS: it is an issuer that would accept
  * another issuer's tokens, or it uses a name that means another provider here. */
 MUST_CHECK struct err *flow_issuers_check(json_t *own, json_t *incoming, const char *key);
 /* The issuers among this cluster's accounts, and the roles that have groups. The caller json_decref()s *ret, also after an
  * error. */
 MUST_CHECK struct err *flow_issuers_of(struct cluster *c, json_t *accounts, json_t **ret);
-/* The claim that names an issuer's users. */
-const char *flow_issuer_name_claim(const json_t *issuer);
 /* The issuers among these accounts, with only the members that identify a provider and its people. The caller json_decref()s. */
 json_t *flow_issuers_outline(json_t *accounts);
-/* Whether both are the same provider with the same settings, as when two sites have each added it. */
-bool flow_issuers_agree(const json_t *issuer, const json_t *other);
 /* A person's access key is bound to the creation of their issuer. Binds `doc` to `to`, if it is such a key of `from`. */
-void flow_issuer_rebind(json_t *doc, const json_t *from, const json_t *to);
-/* Whether a change removes an issuer, or gives its name to another provider. */
+void flow_issuer_rebind(json_t *doc, const struct issuer *from, const struct issuer *to);
+/* Whether a change of an issuer's document removes it, or gives its name to another provider. */
 bool flow_issuer_ends(const json_t *before, const json_t *after);
 
 /* Without its issuer, "NAME:GROUP" would be a group of the default issuer, or of the next issuer of that name. */

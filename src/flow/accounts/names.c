@@ -8,9 +8,9 @@
 #include "flow/accounts/denials.h"
 #include "flow/accounts/holders.h"
 #include "flow/accounts/issuers.h"
+#include "flow/accounts/member.h"
 #include "flow/accounts/rights.h"
 #include "flow/own/teams.h"
-#include "flow/site/config.h"
 #include "s3/policy.h"
 
 #define NOBODY "https://withheld.invalid#" /* before a name; no issuer has this address */
@@ -132,7 +132,7 @@ static const json_t *group_of(const json_t *names, struct str name)
         if (named != NULL)
                 return named;
         json_object_foreach (json_object_get(names, "issuers"), key, issuer)
-                if (site_flag(issuer, "default"))
+                if (flow_issuer_decode(STR_NONE, issuer).is_default)
                         return issuer;
         return either(held(names, HELD_GROUPS, STR("")), json_object_get(names, "plain"));
 }
@@ -149,7 +149,7 @@ static void omit_obvious(json_t *names)
                 json_object_del(all, key);
                 const json_t *anyway = sent_user_of(names, str_of(key + strlen(HELD_USER)));
                 if (anyway == NULL || flow_holders_differ(holder, anyway) ||
-                    site_flag(holder, HOLDER_UNSURE))
+                    member_flag(holder, HOLDER_UNSURE))
                         json_object_set(all, key, holder);
         }
 }
@@ -263,7 +263,7 @@ struct str flow_names_user_in(struct str principal)
 
 static bool allows(const json_t *statement)
 {
-        return str_eq(site_text(statement, "Effect"), STR("Allow"));
+        return str_eq(member_text(statement, "Effect"), STR("Allow"));
 }
 
 /* The exception from a Deny is a right too. */
@@ -306,7 +306,7 @@ static struct err *check_policy(const struct sites *s, struct str text, json_t *
 static struct err *withhold_policy(const struct sites *s, json_t *value)
 {
         AUTO_JSON json_t *policy = NULL, *denials = json_array();
-        struct str text = site_text(value, "policy");
+        struct str text = member_text(value, "policy");
         bool gives = false;
         err_free(json_parse(text, SIZE_MAX, &policy)); /* flow_setting_check() refuses that */
         json_t *statements = json_object_get(policy, "Statement");
@@ -479,10 +479,10 @@ struct err *flow_names_hold(struct cluster *c, json_t *theirs, struct str from, 
         const json_t *group;
         size_t i;
         TRY(flow_denials_hold(c, theirs, from, doc));
-        TRY(hold_user(&h, site_text(doc, "owner")));
-        TRY(flow_names_hold_acl(c, theirs, from, site_text(doc, "grants")));
-        if (site_text(doc, "policy").n > 0)
-                TRY(hold_policy(&h, site_text(doc, "policy")));
+        TRY(hold_user(&h, member_text(doc, "owner")));
+        TRY(flow_names_hold_acl(c, theirs, from, member_text(doc, "grants")));
+        if (member_text(doc, "policy").n > 0)
+                TRY(hold_policy(&h, member_text(doc, "policy")));
         TRY(hold_homes(&h, doc));
         /* The removal of an issuer takes the groups with its prefix out of the roles. */
         json_array_foreach (json_object_get(doc, "groups"), i, group)
@@ -514,7 +514,7 @@ static struct err *find_newcomer(void *arg, const struct bucket_rights *b)
                                 p->named = all ? str_starts(user, p->name) : str_eq(user, p->name);
                         }
         }
-        p->read = p->read || (gives && reads_names(site_text(b->config, "policy")));
+        p->read = p->read || (gives && reads_names(member_text(b->config, "policy")));
         return NULL;
 }
 
@@ -557,8 +557,8 @@ static struct err *list_rights(void *arg, const struct bucket_rights *b)
         char text[192];
         if (bck_is_removed(&b->bucket->bck))
                 return NULL;
-        bool named = str_eq(site_text(b->config, "owner"), h->name);
-        struct str rest = s3_acl_of_text(site_text(b->config, "grants")).grants;
+        bool named = str_eq(member_text(b->config, "owner"), h->name);
+        struct str rest = s3_acl_of_text(member_text(b->config, "grants")).grants;
         for (struct s3_grant g; rest.n > 0 && s3_grants_next(&rest, &g);)
                 named = named || (g.to == S3_TO_USER && str_eq(g.user, h->name));
         json_t *statements = json_object_get(b->policy, "Statement");
@@ -590,11 +590,33 @@ struct err *flow__names_follow(struct cluster *c, json_t *theirs, struct str fro
         return NULL;
 }
 
+/* *ret is a member of a bucket's document, or null. The caller json_decref()s. */
+static struct err *read_member(struct cluster *c, const char *prefix, uint64_t bid,
+                               const char *member, json_t **ret)
+{
+        AUTO_ARENA struct arena a;
+        AUTO_JSON json_t *doc = NULL;
+        struct str body;
+        char key[64];
+        arena_init(&a, 1024, 0);
+        snprintf(key, sizeof(key), "%s%016llx", prefix, (unsigned long long)bid);
+        TRY(cluster_doc_get(c, str_of(key), &a, &body));
+        if (body.p != NULL)
+                TRY(json_parse(body, SIZE_MAX, &doc));
+        *ret = json_incref(json_object_get(doc, member));
+        return NULL;
+}
+
+struct err *flow_names_at_source(struct cluster *c, uint64_t bid, json_t **ret)
+{
+        return read_member(c, HISTORY_DOC, bid, "names", ret);
+}
+
 struct err *flow__names_source(struct node *n, uint64_t bid, char ret[static 64])
 {
-        AUTO_JSON json_t *state = NULL;
-        TRY(flow_replica_state(n, bid, &state));
-        struct str source = site_text(state, "source");
+        AUTO_JSON json_t *id = NULL;
+        TRY(read_member(n->cluster, REPLICA_DOC, bid, "source", &id));
+        struct str source = json_str(id);
         str_copy(ret, 64, source.n > 0 ? str_cut(&source, '/') : STR(""));
         return NULL;
 }
@@ -613,14 +635,13 @@ struct err *flow_names_check_acl(json_t *own, json_t *theirs, struct str acl)
 
 struct err *flow__names_check_version(struct node *n, uint64_t bid, struct str pairs)
 {
-        AUTO_JSON json_t *history = NULL, *own = NULL;
+        AUTO_JSON json_t *theirs = NULL, *own = NULL;
         struct str acl = store_custom_get(pairs, STR(S3_PAIR_ACL));
         char from[64];
         if (acl.n == 0 || s3_acl_of_text(acl).grants.n == 0)
                 return NULL;
-        TRY(flow__site_history(n, bid, &history));
+        TRY(flow_names_at_source(n->cluster, bid, &theirs));
         TRY(flow_names_of(n->cluster, false, &own));
-        json_t *theirs = json_object_get(history, "names");
         struct err *e = flow_names_check_acl(own, theirs, acl);
         if (e != NULL)
                 return err_recode(e, ERR_ACCESS, "the object's ACL");
@@ -637,28 +658,28 @@ static struct err *find_other_source(struct node *n, struct str name, const json
         snprintf(key, sizeof(key), ISSUER_DOC STR_FMT, STR_ARG(name));
         ret[0] = '\0';
         for (size_t i = 0; i < s->bucket_count && ret[0] == '\0'; i++) {
-                AUTO_JSON json_t *history = NULL;
+                AUTO_JSON json_t *theirs = NULL;
                 const struct bucket *b = snapshot_bucket_at(s, i);
                 if (bck_is_removed(&b->bck) || !snapshot_is_replica(s, b->bid))
                         continue;
-                TRY(flow__site_history(n, b->bid, &history));
-                const json_t *there = json_object_get(json_object_get(history, "names"), "issuers");
+                TRY(flow_names_at_source(n->cluster, b->bid, &theirs));
+                const json_t *there = json_object_get(theirs, "issuers");
                 if (flow_holders_differ(holder, json_object_get(there, key)))
                         snprintf(ret, 192, "%s", bck_text(&b->bck, text));
         }
         return NULL;
 }
 
-struct err *flow_names_check_issuer(struct node *n, struct str name, const json_t *doc)
+struct err *flow_names_check_issuer(struct node *n, const struct issuer *issuer)
 {
         char replica[192];
-        TRY(find_other_source(n, name, doc, replica));
+        TRY(find_other_source(n, issuer->name, issuer->doc, replica));
         if (replica[0] == '\0')
                 return NULL;
         return err_new(ERR_EXISTS,
                        "issuer " STR_FMT " is another provider at the source of %s, so rights "
                        "would pass to the wrong people: choose another name",
-                       STR_ARG(name), replica);
+                       STR_ARG(issuer->name), replica);
 }
 
 struct err *flow_names_check_release(struct node *n, struct str name)
@@ -690,7 +711,7 @@ static struct err *withhold_groups(const struct sites *s, json_t *groups)
 struct err *flow_names_withhold(json_t *own, json_t *theirs, const char *key, json_t *value)
 {
         const struct sites s = { own, theirs };
-        struct str owner = site_text(value, "owner");
+        struct str owner = member_text(value, "owner");
         struct err *e = NULL;
         if (theirs == NULL || !json_is_object(value))
                 return NULL;
@@ -699,7 +720,7 @@ struct err *flow_names_withhold(json_t *own, json_t *theirs, const char *key, js
         if (strcmp(key, "policy") == 0)
                 return withhold_policy(&s, value);
         if (strcmp(key, "acl") == 0) {
-                e = flow_names_check_acl(own, theirs, site_text(value, "grants"));
+                e = flow_names_check_acl(own, theirs, member_text(value, "grants"));
                 if (e != NULL)
                         json_object_clear(value);
         } else if (strcmp(key, "owner") == 0 && is_other_user(&s, owner)) {

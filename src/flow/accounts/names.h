@@ -3,7 +3,7 @@
 #ifndef ORLOP_FLOW_ACCOUNTS_NAMES_H
 #define ORLOP_FLOW_ACCOUNTS_NAMES_H
 
-#include "base/json.h"
+#include "flow/accounts/issuer.h"
 #include "flow/flow.h"
 
 /* What names mean in this cluster (docs/format/transfer.md). sent: without the local users, unless an issuer's people have
@@ -42,11 +42,13 @@ MUST_CHECK struct err *flow_names_hold_person(struct cluster *c, struct str id);
 MUST_CHECK struct err *flow_names_buckets_of(struct cluster *c, struct str user, struct buf *out);
 /* Gives the names that only this source has reserved the meaning that they now have there. */
 MUST_CHECK struct err *flow__names_follow(struct cluster *c, json_t *theirs, struct str from);
+/* What names mean at a replica's source, as it last said; null if it has not. The caller json_decref()s. */
+MUST_CHECK struct err *flow_names_at_source(struct cluster *c, uint64_t bid, json_t **ret);
 /* The UUID of a replica's source cluster; empty if it has none. */
 MUST_CHECK struct err *flow__names_source(struct node *n, uint64_t bid, char ret[static 64]);
 
 /* EXISTS: a replica's source gives this issuer's name to another provider, whose rights may have arrived already. */
-MUST_CHECK struct err *flow_names_check_issuer(struct node *n, struct str name, const json_t *doc);
+MUST_CHECK struct err *flow_names_check_issuer(struct node *n, const struct issuer *issuer);
 /* EXISTS: a replica's source has an issuer of this name, so the name cannot be released. */
 MUST_CHECK struct err *flow_names_check_release(struct node *n, struct str name);
 

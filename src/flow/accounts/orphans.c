@@ -15,10 +15,10 @@
 #include "cluster/replication.h"
 #include "flow/accounts/denials.h"
 #include "flow/accounts/holders.h"
+#include "flow/accounts/member.h"
 #include "flow/accounts/names.h"
 #include "flow/accounts/rights.h"
 #include "flow/own/teams.h"
-#include "flow/site/config.h"
 #include "meta/hub.h"
 #include "meta/version.h"
 #include "os/clock.h"
@@ -39,7 +39,7 @@ struct step {
         json_t *done;  /* keys: the names that were reserved since enter_bucket() */
         json_int_t objects, reserved;
         const struct bucket *bucket;
-        json_t *history;  /* of the bucket, if it is a replica */
+        json_t *theirs;   /* the names at the source of the bucket, if it is a replica */
         char source[64];  /* the UUID of its source cluster */
         struct buf after; /* the position in the bucket */
         struct buf path;
@@ -66,7 +66,7 @@ static bool has_holder(const struct step *s, struct str name)
 /* Whoever has the name now keeps it: "repo:org/x" may be a subject of auth.oidc.allowed_iss. */
 static struct err *put(struct step *s, const char *kind, struct str name)
 {
-        const json_t *there = flow_names_user(json_object_get(s->history, "names"), name),
+        const json_t *there = flow_names_user(s->theirs, name),
                      *here = flow_names_user(s->names, name);
         if (json_object_getn(s->done, name.p, name.n) != NULL)
                 return NULL;
@@ -94,7 +94,7 @@ static struct err *reserve(struct step *s, struct str name)
         bool pattern = str_find(name, '*') >= 0 || str_find(name, '?') >= 0;
         if (has_holder(s, name))
                 return NULL;
-        const json_t *provider = flow_names_provider(json_object_get(s->history, "names"), name);
+        const json_t *provider = flow_names_provider(s->theirs, name);
         if (provider != NULL)
                 return flow_holder_put(s->node->cluster, HELD_ISSUER, prefix_of(name), provider,
                                        str_of(s->source));
@@ -121,14 +121,14 @@ static struct err *reserve_grantees(struct step *s, struct str acl)
 /* The names in a replica are those of its source, which can correct their records later. */
 static struct err *enter_bucket(struct step *s, const struct bucket *b, bool replica)
 {
-        json_decref(s->history);
+        json_decref(s->theirs);
         json_object_clear(s->done);
-        s->history = NULL;
+        s->theirs = NULL;
         s->source[0] = '\0';
         s->bucket = b;
         if (!replica)
                 return NULL;
-        TRY(flow__site_history(s->node, b->bid, &s->history));
+        TRY(flow_names_at_source(s->node->cluster, b->bid, &s->theirs));
         return flow__names_source(s->node, b->bid, s->source);
 }
 
@@ -159,8 +159,8 @@ static struct err *search_name(void *step, const struct policy_name *n)
 static struct err *search_settings(void *step, const struct bucket_rights *b)
 {
         TRY(enter_bucket(step, b->bucket, b->replica));
-        TRY(reserve(step, site_text(b->config, "owner")));
-        TRY(reserve_grantees(step, site_text(b->config, "grants")));
+        TRY(reserve(step, member_text(b->config, "owner")));
+        TRY(reserve_grantees(step, member_text(b->config, "grants")));
         return flow_policy_each_name(b->policy, search_name, step);
 }
 
@@ -304,8 +304,8 @@ static struct err *advance(struct step *s, struct task *task, const json_t *posi
         uint64_t bid = 0;
         bool complete = false;
         TRY(flow_names_of(c, false, &s->names));
-        if (str_hex64(site_text(position, "bucket"), &bid)) {
-                TRY(str_base64_decode(a, site_text(position, "after"), &after));
+        if (str_hex64(member_text(position, "bucket"), &bid)) {
+                TRY(str_base64_decode(a, member_text(position, "after"), &after));
                 buf_adds(&s->after, after);
                 TRY(search_objects(s, task, &bid, &complete));
         } else {
@@ -329,7 +329,7 @@ static void step_fini(struct step *s)
         json_decref(s->names);
         json_decref(s->homes);
         json_decref(s->done);
-        json_decref(s->history);
+        json_decref(s->theirs);
         buf_fini(&s->after);
         buf_fini(&s->path);
 }
@@ -396,8 +396,8 @@ static struct err *run_step(void *arg)
         AUTO_STEP struct step s = { .node = search->node,
                                     .homes = json_object(),
                                     .done = json_object(),
-                                    .objects = site_number(position, "objects"),
-                                    .reserved = site_number(position, "reserved") };
+                                    .objects = member_number(position, "objects"),
+                                    .reserved = member_number(position, "reserved") };
         TRY(advance(&s, &search->task, position, &a, &next));
         TRY(cluster_doc_swap(c, STR(ORPHANS_DOC), old, next));
         if (next.p == NULL)

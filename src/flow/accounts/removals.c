@@ -7,7 +7,6 @@
 #include "flow/accounts/accounts.h"
 #include "flow/accounts/denials.h"
 #include "flow/accounts/holders.h"
-#include "flow/accounts/issuers.h"
 #include "flow/own/teams.h"
 
 #define REMOVAL_DOC "authn/gone:"
@@ -71,16 +70,17 @@ bool flow_removals_forbid(const json_t *removals, const char *key, const json_t 
 }
 
 /* As `orlop issuer rm` does. */
-static struct err *end_issuer(struct node *n, json_t *accounts, const char *issuer)
+static struct err *end_issuer(struct node *n, json_t *accounts, const char *issuer_key)
 {
-        AUTO_JSON json_t *ended = json_pack("{s:O}", issuer, json_object_get(accounts, issuer));
+        const struct issuer issuer =
+                flow_issuer_at(issuer_key, json_object_get(accounts, issuer_key));
+        AUTO_JSON json_t *ended = json_pack("{s:O}", issuer_key, issuer.doc);
         const char *key;
         json_t *doc;
         if (ended == NULL)
                 return err_static(ERR_NO_MEMORY);
-        TRY(flow_denials_hold_issuer(n->cluster, str_of(issuer + strlen(ISSUER_DOC)),
-                                     json_object_get(accounts, issuer)));
-        TRY(flow_holders_update_keys(n->cluster, json_object_get(accounts, issuer)));
+        TRY(flow_denials_hold_issuer(n->cluster, &issuer));
+        TRY(flow_holders_update_keys(n->cluster, &issuer));
         json_object_foreach (accounts, key, doc) {
                 bool changed;
                 TRY(flow_denials_release_groups(n->cluster, ended, key, doc, &changed));

@@ -4,8 +4,8 @@
 #include "cluster/encryption.h"
 #include "cluster/replication.h"
 #include "flow/accounts/denials.h"
+#include "flow/accounts/member.h"
 #include "flow/own/teams.h"
-#include "flow/site/config.h"
 
 #define RESOURCE_ARN "arn:aws:s3:::"
 
@@ -30,7 +30,7 @@ static struct err *visit_bucket(void *arg, struct str key, struct str body)
                 return NULL;
         TRY(json_parse(body, SIZE_MAX, &config));
         /* A bucket whose policy cannot be read admits nobody. */
-        err_free(json_parse(site_text(config, "policy"), SIZE_MAX, &policy));
+        err_free(json_parse(member_text(config, "policy"), SIZE_MAX, &policy));
         return w->fn(w->arg,
                      &(struct bucket_rights){ b, config, policy, snapshot_is_replica(s, bid) });
 }
@@ -77,7 +77,7 @@ struct err *flow__rights_add_homes(const json_t *policy, json_t *homes)
 {
         json_t *statements = json_object_get(policy, "Statement"), *one;
         for (size_t i = 0; (one = policy_item(statements, i)) != NULL; i++) {
-                bool allows = str_eq(site_text(one, "Effect"), STR("Allow"));
+                bool allows = str_eq(member_text(one, "Effect"), STR("Allow"));
                 TRY(add_resources(json_object_get(one, allows ? "Resource" : "NotResource"),
                                   homes));
         }

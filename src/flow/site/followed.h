@@ -5,7 +5,6 @@
 #include "cluster/control.h"
 
 #define LEDGER_DOC "replica-items/"
-#define HISTORY_DOC "replication-history/"
 /* Request header: another site enables versioning or Object Lock, because its objects require it. */
 #define SITE_ENABLE "x-orlop-enable"
 

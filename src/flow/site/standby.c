@@ -219,12 +219,25 @@ static struct err *read_both(struct node *n, const struct bucket *b, const struc
         return flow__standby_items(n, b, site_flag(message, "users"), ret_have);
 }
 
-static void rebind_keys(json_t *items, const json_t *from, const json_t *to)
+/* Binds the people's keys among the items to this site's document of their issuer. */
+static void rebind_keys(json_t *items, const json_t *theirs, const json_t *own)
 {
+        const struct issuer from = flow_issuer_decode(STR_NONE, theirs),
+                            to = flow_issuer_decode(STR_NONE, own);
         const char *key;
         json_t *value;
         json_object_foreach (items, key, value)
-                flow_issuer_rebind(value, from, to);
+                flow_issuer_rebind(value, &from, &to);
+}
+
+/* Whether both documents of this key are issuers, and are related in that way. */
+static bool are_issuers(const char *key, const json_t *own, const json_t *theirs,
+                        bool (*related)(const struct issuer *a, const struct issuer *b))
+{
+        if (!flow_is_issuer(key))
+                return false;
+        const struct issuer a = flow_issuer_at(key, own), b = flow_issuer_at(key, theirs);
+        return related(&a, &b);
 }
 
 /* ---- following ---- */
@@ -255,8 +268,8 @@ static bool is_blocked(const struct following *f, const char *key, const json_t 
 static bool is_twin(const struct following *f, const char *key, const json_t *value)
 {
         const json_t *own = json_object_get(f->have, key);
-        return flow_is_issuer(key) && site_number(f->received, key) == ABSENT &&
-               !json_equal(own, value) && flow_issuers_agree(own, value);
+        return site_number(f->received, key) == ABSENT && !json_equal(own, value) &&
+               are_issuers(key, own, value, flow_issuers_agree);
 }
 
 static struct err *check_not_own(const struct following *f, const char *key, const json_t *value)
@@ -267,7 +280,7 @@ static struct err *check_not_own(const struct following *f, const char *key, con
                 return err_new(ERR_ACCESS, "it was removed at the destination; remove it here too");
         const json_t *own =
                 site_number(f->received, key) == ABSENT ? json_object_get(f->have, key) : NULL;
-        if (own != NULL && flow_is_issuer(key) && flow_issuers_collide(own, value))
+        if (are_issuers(key, own, value, flow_issuers_collide))
                 return err_new(ERR_EXISTS, "the destination has its own, with other settings; "
                                            "make them equal with `orlop issuer set`");
         if (own != NULL && !set_by_replication)
@@ -570,8 +583,8 @@ struct err *flow__standby_merge(struct node *n, const struct bucket *b,
                      stays_removed(removals, base, removed_users, key, value, NULL)))
                         json_object_set(missing, key, value);
         json_object_foreach (incoming, key, value) /* each site has added it itself */
-                if (flow_is_issuer(key) && json_object_get(want, key) == NULL &&
-                    flow_issuers_collide(value, json_object_get(have, key)) &&
+                if (json_object_get(want, key) == NULL &&
+                    are_issuers(key, json_object_get(have, key), value, flow_issuers_collide) &&
                     !flow_removals_have(removals, key, value))
                         rebind_keys(want, value, json_object_get(have, key));
         TRY(flow_issuers_of(n->cluster, have, &own_issuers));
