@@ -348,7 +348,7 @@ bool cluster_is_ending(struct cluster *c);
 /* When this node's certificate among the nodes ends, Unix seconds; 0: a cluster of one has none. It is renewed after two
  * thirds of its life. Any thread. */
 int64_t cluster_certificate_ends_s(struct cluster *c);
-/* The cluster's time (see ADR 0008) as ns since 1970: for stamps. Never goes back in one run. It is 0 until the node has heard
+/* The cluster's time (docs/design/time.md) as ns since 1970: for stamps. Never goes back in one run. It is 0 until the node has heard
  * from a primary, and can stand still while there is none. Any thread. */
 int64_t cluster_time_ns(struct cluster *c);
 /* Newest epoch that the leader has opened: a target may act on keys that it gained with it. Any thread. */

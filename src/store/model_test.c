@@ -313,7 +313,7 @@ static void step_set(struct model *m)
         case 0:
                 if (m->away)
                         assert_ok(store_mountpath_enable(m->t.s, m->t.path[1], &changed));
-                else /* With copies a disk may be lost as it is. Not as a node of many: see "Given up" of ADR 13. */
+                else /* With copies a disk may be lost as it is. Not as a node of many: see "Mirrors" in docs/design/disks.md. */
                         assert_ok(store_mountpath_disable(m->t.s, m->t.path[1],
                                                           m->copies > 1 && !m->many && rnd(m, 2), &changed));
                 assert_true(changed);
