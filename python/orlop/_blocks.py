@@ -23,7 +23,7 @@ from ._layouts import GOOD_BLOCKS, Groups, Layout, budget_for, count_groups, per
 from ._orders import Reader, Sequential, digest_of
 from ._shares import in_proportion
 from ._source import Source
-from ._splitting import Side
+from ._splitting import ByKey, ByPlace
 from .errors import Invalid
 from .frozen import Frozen
 
@@ -35,6 +35,7 @@ _OBJECTS_PER_BLOCK = 64
 _ROW_OVERHEAD = 48  # of the arrays that shuffle a group
 _BLOCKS_PER_LOAD = 4
 _UNREAD_SHARE = 0.001
+_KEYED_BYTES = 4 << 30  # the most that split() reads unasked
 _STRATA = range(64, 1025)
 _STRATA_BYTES = 4 << 30  # reading a small part of a split decodes about one block of each stratum
 
@@ -50,12 +51,20 @@ class Drawn(NamedTuple):
 
 
 def _rows_of(chosen: Any, block: int) -> Any:
-    if isinstance(chosen, Side):
+    if isinstance(chosen, (ByKey, ByPlace)):
         return chosen.rows(block)
     if not isinstance(chosen, Drawn):
         return chosen
     indexes = numpy.sort(permutation(chosen.size, chosen.seed, -1, block, chosen.size)[chosen.start : chosen.stop])
     return indexes if chosen.among is None else _rows_of(chosen.among, block)[indexes]
+
+
+def _refuse_moved(frozen: Frozen, remedy: str) -> None:
+    if why := frozen._moved.get("identity"):
+        raise Invalid(
+            f"split() would give samples of {frozen.uri} other sides than in an earlier data set, because {why}: {remedy}. "
+            "For a new model, you can also freeze under a new name without `previous`"
+        )
 
 
 class Chunk(NamedTuple):
@@ -197,17 +206,20 @@ class Selection(Sequential):
         narrowed._select(sizes, rows, digest_of(self.identity, *key))
         return narrowed
 
+    @abstractmethod
+    def split_by_identity(self, weights: Sequence[float], seed: int) -> list[Selection]:
+        """The split of method 3 without `by` and `run`."""
+
     def split_by(self, by: Any, weights: Sequence[float], seed: int) -> list[Selection]:
-        sides = _splitting.sides_of(self.keys(by), weights, digest_of(seed, self.splits))
-        parts = [numpy.flatnonzero(sides == side) for side in range(len(weights))]
+        parts = _splitting.parts_of(self.keys(by), weights, digest_of(seed, self.splits))
         self._require_samples(list(map(len, parts)), weights)
         return self._counted(map(self.only, parts))
 
     def _require_samples(self, sizes: list[int], weights: Sequence[float]) -> None:
         if min(sizes) == 0:
             raise Invalid(
-                f"splitting {self.size} samples by the weights {weights} leaves a part empty, because the samples or the "
-                "values of `by` are too few: choose other weights or another seed"
+                f"splitting {self.size} samples by the weights {weights} leaves a part empty, because too few of them, or of "
+                "the values of `by`, differ: choose other weights or another seed, or separate equal rows with run=1"
             )
 
     def _counted(self, parts: Iterable[Selection]) -> list[Selection]:
@@ -395,18 +407,39 @@ class Blocks(Selection):
             for i, n in enumerate(sizes)
         ]
 
-    def split_by_place(self, weights: Sequence[float], seed: int, run: int | None) -> list[Selection]:
-        """The side of a sample follows from the name of its file and its number in that file."""
-        run = run or (self._format.run if isinstance(self._format, _formats.Windows) else 1)
-        names = [file["name"] for file in self._frozen._files]
-        if self._arrays is not None:
-            names = [""]
+    def split_by_identity(self, weights: Sequence[float], seed: int) -> list[Selection]:
+        frozen = self._frozen
+        if isinstance(self._format, _formats.Windows):
+            remedy = f"split the documents before they are tokenized, or accept that with run={self._format.run}"
+            _refuse_moved(frozen, remedy)
             logging.getLogger("orlop").warning(
-                "the windows of %s keep their sides only while tokenize() appends to it, and a document can lie on both "
-                "sides: for a corpus that changes, split the documents and tokenize each part", self._frozen.uri
+                "the windows of %s change sides if its files are rewritten or renamed, and a document can lie on both "
+                "sides: %s", frozen.uri, remedy
             )
-        parts = []
-        for side in _splitting.sides_by_place(names, self._table, weights, digest_of(seed, self.splits), run):
+            return self.split_by_place(weights, seed, self._format.run)
+        _refuse_moved(frozen, "by=[the earlier columns] keeps the sides of unedited rows, and a split by an ID survives edits")
+        if frozen._keys:
+            return self._by_sides(_splitting.sides_by_key(frozen, self._table, weights, digest_of(seed, self.splits)), weights)
+        if not all("columns" in file for file in frozen._files) or self._stored_bytes().sum() > _KEYED_BYTES:
+            raise Invalid(
+                f"{frozen.uri} is too large to be split by the values of its rows: pass a column, as in by=\"id\", or pass "
+                "run=1000, which reads nothing, but moves samples between the parts if files are rewritten or renamed"
+            )
+        return self.split_by(None, weights, seed)
+
+    def split_by_place(self, weights: Sequence[float], seed: int, run: int) -> list[Selection]:
+        """The side of a sample follows from the name of its file and its number in that file."""
+        if why := self._frozen._moved.get("place"):
+            logging.getLogger("orlop").warning(
+                "split() with run= gives samples of %s other sides than in an earlier data set, because %s", self._frozen.uri, why
+            )
+        names = [file["name"] for file in self._frozen._files] if self._arrays is None else [""]
+        sides = _splitting.sides_by_place(names, self._table, weights, digest_of(seed, self.splits), run)
+        return self._by_sides(sides, weights, run)
+
+    def _by_sides(self, sides: Sequence[ByKey | ByPlace], weights: Sequence[float], *key: Any) -> list[Selection]:
+        parts, stored = [], self._stored_bytes()
+        for side in sides:
             sizes = numpy.where(self.sizes > 0, side.counts(), 0)
             rows = dict.fromkeys(numpy.flatnonzero((sizes > 0) & (sizes < self.sizes)).tolist(), side)
             for block in self._rows:
@@ -414,12 +447,12 @@ class Blocks(Selection):
                 sizes[block] = len(rows[block])
             rows = {block: chosen for block, chosen in rows.items() if sizes[block]}
             self._require_samples([int(sizes.sum())], weights)
-            parts.append(self._with(sizes, rows, side.salt, side.points.start, side.points.stop, run))
-            stored = self._stored_bytes()
+            parts.append(self._with(sizes, rows, side.salt, side.points.start, side.points.stop, *key))
             if (read := int(stored[sizes > 0].sum())) > max(_STRATA_BYTES, 10 * (stored / self._table[:, 3] * sizes).sum()):
                 logging.getLogger("orlop").warning(
-                    "a part of %s has %d samples in blocks of %d GiB, which each pass reads: for a new model, pass "
-                    "run=%d to split()", self._frozen.uri, sizes.sum(), read >> 30, self._table[:, 3].mean()
+                    "a part of %s has %d samples in blocks of %d GiB, which each pass reads: tokenize() it once, or, for a "
+                    "new model and files that are never rewritten, pass run=%d to split()",
+                    self._frozen.uri, sizes.sum(), read >> 30, self._table[:, 3].mean()
                 )
         return self._counted(parts)
 
@@ -603,11 +636,17 @@ class Objects(Selection):
     def _all(self) -> Iterable[int]:
         return range(self.size) if self._numbers is None else map(int, self._numbers)
 
+    def split_by_identity(self, weights: Sequence[float], seed: int) -> list[Selection]:
+        """A member's identity leaves out its shard, so that it survives resharding."""
+        assert isinstance(self._source.names, Frozen)
+        _refuse_moved(self._source.names, "pass a function of the name that has stayed, as in by=os.path.basename")
+        return self.split_by(lambda name: name[1] if isinstance(name, tuple) else name, weights, seed)
+
     def keys(self, by: Any) -> Any:
-        if not (by is None or callable(by)):
+        if not callable(by):
             raise Invalid(f"objects have no column {by!r}: `by` must be a function of the name, such as os.path.dirname")
         names = map(self._source.names.__getitem__, self._all())
-        return _splitting.keys_of(map(by, names) if by else names)
+        return _splitting.keys_of(map(by, names))
 
     def signatures(self) -> Any:
         if not isinstance(names := self._source.names, Frozen):

@@ -4,16 +4,19 @@ from __future__ import annotations
 
 import codecs
 import re
+from array import array
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import chain, islice
 from typing import Any, NamedTuple
 
 from . import _formats
 from ._formats import Block, File, Wanted, require
+from ._identity import data_of, key_of
 from ._streams import Version
 from .errors import Invalid
 
 Header = bool | Sequence[str] | None
+Found = Callable[[int], object]  # is called with the number of rows so far
 
 _NAME = re.compile(r"\.([ct]sv)(\.(gz|zst|zstd|bz2|xz))?$", re.IGNORECASE)
 _NUMBER = re.compile(r"\s*[-+]?\d*[.,]?\d+([eE][-+]?\d+)?\s*|\d{4}-\d\d-\d\d.*")
@@ -205,7 +208,8 @@ class _Typer:
             return "marks"
         return kind if kind in ("null", "bool", "int64", "double", "date32[day]") else "string"
 
-    def add(self, rows: list[bytes]) -> None:
+    def add(self, rows: list[bytes]) -> Any:
+        """Returns the rows as a table of text."""
         file, declared = self._file, self._declared
         texts = _parse(rows, file, column_types=dict.fromkeys(file["columns"], "string"))
         try:
@@ -215,6 +219,7 @@ class _Typer:
         for i, name in enumerate(file["columns"]):
             kind = declared.get(name) or self._exact(name, str(table[name].type), texts[name])
             file["types"][i] = common_type(file["types"][i], kind)
+        return texts
 
 
 def _find_delimiter(version: Version, file: File, told: Told, method: int) -> None:
@@ -290,9 +295,10 @@ def _find_columns(first: list[bytes], file: File, header: Header, method: int, n
 
 
 def _scan(
-    version: Version, file: File, target: int, told: Told, method: int, found: Callable[[int], object], notes: list[str]
+    version: Version, file: File, target: int, told: Told, method: int, found: Found, notes: list[str], keys: array[int]
 ) -> Iterator[tuple[Block, int]]:
     file.update(columns=[], types=[])
+    del keys[:]
     _find_delimiter(version, file, told, method)
     rest, skipped = _checked_records(version, file, told, notes), file["skip"]
     if not (first := list(islice(rest, _PROBED_RECORDS))):
@@ -311,7 +317,9 @@ def _scan(
         while stop - start < target and (following := next(rest, None)):
             row, stop = following
             rows.append(row)
-        typer.add(rows)
+        texts = typer.add(rows)
+        if method > 2:
+            keys.extend(map(key_of, map(data_of, texts.to_pylist())))
         if file["codec"] is None:
             yield block(start, stop, len(rows), stop - start)
         start, total = stop, total + len(rows)
@@ -347,14 +355,14 @@ def check_headers(bucket: str, results: Iterable[Any]) -> Iterator[Any]:
 
 
 def index(
-    version: Version, file: File, target: int, told: Told, method: int, found: Callable[[int], object], notes: list[str]
+    version: Version, file: File, target: int, told: Told, method: int, found: Found, notes: list[str], keys: array[int]
 ) -> list[tuple[Block, int]]:
-    """Parses the whole file. Appends to `notes` what it had to guess."""
+    """Parses the whole file. Appends to `notes` what it had to guess, and fills `keys` with the key of each row."""
     file.update(codec=_formats._compression(version), encoding="utf-8")
     file.update(quotes=told.quoting != "none", escapes=told.quoting == "backslash")
     while True:
         try:
-            blocks = list(_scan(version, file, target, told, method, found, notes))
+            blocks = list(_scan(version, file, target, told, method, found, notes, keys))
             if file["escapes"] and not told.quoting:
                 notes.append("a backslash within quotes is read as an escape character, as Spark writes it")
             if method > 2 and guess_note(file["columns"]) in notes:

@@ -12,6 +12,7 @@ import json
 import math
 import struct
 import zlib
+from array import array
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
@@ -20,6 +21,7 @@ from itertools import chain, islice
 from typing import Any, NamedTuple
 
 from . import _core, _footers
+from ._identity import data_of, key_of
 from ._streams import Version, _Ranges
 from .bucket import Bucket, Info
 from .errors import Error, Invalid
@@ -193,9 +195,11 @@ def _trim(line: bytes) -> bytes:
 
 
 def index_lines(
-    version: Version, file: File, target: int, found: Callable[[int], object], is_text: bool
+    version: Version, file: File, target: int, found: Callable[[int], object], is_text: bool, row_keys: array[int] | None
 ) -> Iterator[tuple[Block, int]]:
-    """Parses every line, and yields each block with its size in memory. `found` is called with the number of samples so far."""
+    """Parses every line, and yields each block with its size in memory.
+
+    `found` is called with the number of samples so far. The key of each line is appended to `row_keys`."""
     codec = file["codec"] = _compression(version)
     number = total = start = rows = size = 0
     row = None
@@ -208,6 +212,8 @@ def index_lines(
             if text := _trim(line):
                 try:
                     row = text.decode() if is_text else json.loads(text.decode())
+                    if row_keys is not None:
+                        row_keys.append(key_of(data_of({"text": row} if is_text else row)))
                 except (ValueError, RecursionError) as e:
                     why = f"{e.msg} (column {e.colno})" if isinstance(e, json.JSONDecodeError) else e
                     kind = "UTF-8" if is_text else "JSON"

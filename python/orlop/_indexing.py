@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import os
 import tarfile
+from array import array
+from base64 import b64encode
 from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
@@ -70,16 +72,17 @@ class Indexer:
     found: Reporter
 
     def __call__(self, task: list[Any]) -> dict[str, Any]:
-        """The file's entry in the header, its blocks with their memory, and notes for the user."""
-        name, notes = task[0], list[str]()
+        """The file's entry in the header, its blocks with their memory, the keys of its rows, and notes for the user."""
+        name, notes, keys = task[0], list[str](), array("I")
         is_csv = self.unit == "rows" and (self.told.delimiter or _csv.kind_of(name))
         reads_all = is_csv or self.unit in ("lines", "text")
         version = (Buffered if reads_all else Version if self.bucket.uri.startswith("ais:") else Uncached)(self.bucket, name)
         file = _formats.describe(name, version)
         if is_csv:
-            blocks = _csv.index(version, file, self.target, self.told, self.method, self.found, notes)
+            blocks = _csv.index(version, file, self.target, self.told, self.method, self.found, notes, keys)
         elif reads_all:
-            blocks = list(_formats.index_lines(version, file, self.target, self.found, self.unit == "text"))
+            wanted = keys if self.method > 2 else None
+            blocks = list(_formats.index_lines(version, file, self.target, self.found, self.unit == "text", wanted))
             if self.method == 1:
                 file.pop("columns", None)
         elif self.unit == "rows":
@@ -88,4 +91,4 @@ class Indexer:
             blocks = [(block, version.size) for block in _formats.index_tokens(version, file, self.bucket, self.dtype)]
         if isinstance(version, Uncached):
             version._confirm()
-        return {"file": file, "blocks": blocks, "notes": notes}
+        return {"file": file, "blocks": blocks, "keys": b64encode(keys).decode(), "notes": notes}

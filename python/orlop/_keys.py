@@ -1,4 +1,4 @@
-"""The pass that reads a table for a split by a column. Each file's keys are cached, so new data costs only its own files."""
+"""The pass that reads a table for a split by its columns. Each file's keys are cached, so new data costs only its own files."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import numpy
 
 from . import _engines
+from ._identity import columns_of, data_of
 from ._orders import digest_of
 from ._splitting import keys_of
 
@@ -30,11 +31,12 @@ def _cached(name: int, rows: int, values: Iterable[Any]) -> Any:
         return keys_of(values)
     path = _engines.cache_folder() / f"{name:016x}.keys"
     with suppress(OSError):
-        if len(keys := numpy.fromfile(path, "uint64")) == rows:
+        if len(keys := numpy.fromfile(path, "uint32")) == rows:
             return keys
     keys = keys_of(values)
-    with suppress(OSError):  # The next call reads the file again.
-        with tempfile.NamedTemporaryFile(dir=path.parent, delete=False) as file:
+    # After a failure, the next call reads the file again. The folder takes an incomplete file with it.
+    with suppress(OSError), tempfile.TemporaryDirectory(dir=path.parent) as folder:
+        with open(f"{folder}/keys", "wb") as file:
             file.write(keys.data)
             file.flush()
             os.fsync(file.fileno())
@@ -43,8 +45,12 @@ def _cached(name: int, rows: int, values: Iterable[Any]) -> Any:
 
 
 def of_rows(table: Blocks, by: Any) -> Any:
-    """The key of each selected row. `by` is a column, a function of the row, or a By."""
-    if not isinstance(by, By):
+    """The key of each selected row. `by` is a column, a list of columns, a function of the row, a By, or None for all columns."""
+    if by is None:
+        by = By(data_of, columns_of(table._frozen._files), "all columns")  # The columns of other files are null.
+    elif isinstance(by, list):
+        by = By(data_of, by, f"data of {sorted(by)!r}")
+    elif not isinstance(by, By):
         by = By(by) if callable(by) else By(itemgetter(by), [by], repr([by]))
     table = table.with_columns(by.columns) if by.columns else table
     progress, done = _engines.log_progress(f"split: read %d rows of {table._frozen.uri}"), 0

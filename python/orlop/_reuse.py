@@ -1,19 +1,20 @@
-"""What freeze() takes over from the previous data set, and what it reports about the files that have changed."""
+"""What freeze() takes over from the previous data set."""
 
 from __future__ import annotations
 
 import logging
 import re
+from base64 import b64encode
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator
 from contextlib import closing, suppress
+from functools import cached_property
+from itertools import accumulate
 from typing import TYPE_CHECKING, Any
 
 from . import _core, _csv, _formats
 from ._formats import Block, File
-from ._streams import Version
 from .bucket import Bucket, Entry, _raw
-from .errors import Changed, NotFound
 
 if TYPE_CHECKING:
     from .frozen import Frozen
@@ -43,10 +44,6 @@ def told_again(earlier: Frozen, bucket: Bucket, prefix: str, told: _csv.Told, ke
     return told._replace(**kept)
 
 
-def _has_blocks(frozen: Frozen) -> bool:
-    return hasattr(frozen, "_blocks")
-
-
 class Index:
     """The files or shards of the previous data set that would be indexed in the same way again."""
 
@@ -56,7 +53,7 @@ class Index:
         if earlier is None or earlier._tokenizer is not None or earlier._told != told.given():
             return
         self._earlier = earlier
-        if not _has_blocks(earlier):
+        if not earlier._has_blocks:
             self._numbers = {signature: i for i, signature in enumerate(earlier._signatures) if signature}
             return
         for i, file in enumerate(earlier._files):
@@ -74,11 +71,19 @@ class Index:
                 if (number := self._numbers.get(_formats.signature(self._bucket, file))) is None:
                     yield next(results)
                 else:
-                    yield self._file(number, file) if _has_blocks(self._earlier) else self._shard(number)
+                    yield self._file(number, file) if self._earlier._has_blocks else self._shard(number)
+
+    @cached_property
+    def _first_rows(self) -> list[int]:
+        """For each block."""
+        return [0, *accumulate(self._earlier._blocks[3::_WIDTH])]
 
     def _file(self, number: int, now: File) -> dict[str, Any]:
-        file, blocks = {**self._earlier._files[number], **now}, blocks_of(self._earlier, number)
-        return {"file": file, "blocks": blocks, "notes": [_csv.guess_note(file["columns"])] if file.get("guessed") else []}
+        earlier = self._earlier
+        file, own = {**earlier._files[number], **now}, _range_of(earlier._blocks[::_WIDTH], number)
+        keys = earlier._keys[self._first_rows[own.start] : self._first_rows[own.stop]]
+        notes = [_csv.guess_note(file["columns"])] if file.get("guessed") else []
+        return {"file": file, "blocks": blocks_of(earlier, number), "keys": b64encode(keys), "notes": notes}
 
     def _shard(self, number: int) -> list[list[tuple[str, int]]]:
         earlier = self._earlier
@@ -102,41 +107,3 @@ def _has_type(file: File, dtype: str | None) -> bool:
     with suppress(TypeError):
         return dtype is None or bool(_formats.require("numpy", "dtype").dtype(dtype).str == file["dtype"])
     return False
-
-
-def _has_only_grown(bucket: Bucket, before: File, now: File) -> bool:
-    if now["size"] == before["size"]:
-        return now["fingerprint"] == before["fingerprint"]
-    with suppress(Changed, NotFound):
-        if now["size"] > before["size"] and "footer" not in now:
-            return bool(_formats.fingerprint(Version(bucket, now["name"]), before["size"]) == before["fingerprint"])
-    return False
-
-
-def _moved(earlier: Frozen, frozen: Frozen) -> str | None:
-    """Why samples may have other places in their files than before."""
-    if not _has_blocks(frozen):
-        return None
-    before, now = ({file["name"]: file for file in each._files} for each in (earlier, frozen))
-    for name in sorted(before.keys() & now.keys()):
-        if not _has_only_grown(frozen.bucket, before[name], now[name]):
-            return f"{name!r} was rewritten"
-    if (gone := before.keys() - now.keys()) and (new := now.keys() - before.keys()):
-        return f"{min(gone)!r} is gone, and its samples may now be in a new file such as {min(new)!r}"
-    return None
-
-
-def warn_of_splits(earlier: Frozen | None, frozen: Frozen) -> Frozen:
-    if earlier is None or earlier.digest == frozen.digest:
-        return frozen
-    if frozen._method < 3 and (len(earlier) != len(frozen) or not _has_blocks(frozen) or _moved(earlier, frozen)):
-        _log.warning(
-            "%s keeps the method of an earlier release, whose split() moves samples between the parts when the data changes: "
-            "for a new model, freeze under a new name without `previous`, or split with by=", frozen.uri
-        )
-    elif why := _moved(earlier, frozen):
-        _log.warning(
-            "%s: %s. split() identifies a sample by its file and its place, so such samples can change sides unless it "
-            "has by=, such as the column of an ID", frozen.uri, why
-        )
-    return frozen

@@ -17,7 +17,7 @@ from typing import Any, NamedTuple
 from . import _core, _markers, _versions, shards
 from .bucket import Bucket, Name, _by_position, _raw, locate
 from .errors import Changed, Error, Invalid, NotFound
-from .frozen import BLOCK_UNITS, Frozen, is_frozen, listing
+from .frozen import Frozen, is_frozen, listing
 
 _WINDOW = 16_384  # samples whose names are looked up at a time
 _LONGEST_NAME, _LONGEST_MEMBER = 1024, 4096
@@ -113,7 +113,7 @@ class Source:
                 if not self.unmarked:
                     raise NotFound(f"the data set in {self.bucket.uri} has no samples: `names` has only folders")
         self.names: Sequence[Name] = names
-        self.has_blocks = isinstance(names, Frozen) and names.unit in BLOCK_UNITS
+        self.has_blocks = isinstance(names, Frozen) and names._has_blocks
 
     @classmethod
     def of(cls, bucket: Bucket, names: list[Name]) -> Source:

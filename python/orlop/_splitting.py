@@ -11,22 +11,26 @@ import numbers
 import uuid
 from collections.abc import Iterable, Sequence
 from functools import lru_cache
-from itertools import accumulate
-from typing import Any, NamedTuple
+from itertools import accumulate, pairwise
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy
 
-from . import _core
+from ._identity import key_of
 from ._layouts import permutation
 from ._orders import digest_of
 from .bucket import _raw
 from .errors import Invalid
 
+if TYPE_CHECKING:
+    from .frozen import Frozen
+
+_COUNTED_ROWS = 1 << 16  # at a time
 _BITS = 20
 _PERIOD = 1 << _BITS
 
 
-def _bounds(weights: Sequence[float], scale: int) -> list[int]:
+def bounds(weights: Sequence[float], scale: int) -> list[int]:
     sums = [0, *accumulate(weights)]
     return [round(scale * part / sums[-1]) for part in sums]
 
@@ -48,16 +52,59 @@ def _text(value: Any) -> bytes:
 
 
 def keys_of(values: Iterable[Any]) -> Any:
-    return numpy.fromiter(map(_core.xxh64, map(_text, values)), "uint64")
+    return numpy.fromiter(map(key_of, map(_text, values)), "uint32")
 
 
-def sides_of(keys: Any, weights: Sequence[float], salt: int) -> Any:
-    """The part of each key. The mixing function is that of SplitMix64."""
-    mixed = keys ^ numpy.uint64(salt)
+def _intervals(weights: Sequence[float], scale: int) -> list[range]:
+    return [range(start, stop) for start, stop in pairwise(bounds(weights, scale))]
+
+
+def _within(interval: range, points: Any) -> Any:
+    return (interval.start <= points) & (points < interval.stop)
+
+
+def _points_of(keys: Any, salt: int) -> Any:
+    """The mixing function is that of SplitMix64."""
+    mixed = keys.astype("uint64") ^ numpy.uint64(salt)
     for shift, factor in (30, 0xBF58476D1CE4E5B9), (27, 0x94D049BB133111EB):
         mixed = (mixed ^ mixed >> numpy.uint64(shift)) * numpy.uint64(factor)
-    points = (mixed >> numpy.uint64(32)).astype("int64")
-    return numpy.searchsorted(_bounds(weights, 1 << 32)[1:-1], points, "right")
+    return (mixed >> numpy.uint64(32)).view("int64")
+
+
+def parts_of(keys: Any, weights: Sequence[float], salt: int) -> list[Any]:
+    """For each part, the indexes of its keys."""
+    points = _points_of(keys, salt)
+    return [numpy.flatnonzero(_within(interval, points)) for interval in _intervals(weights, 1 << 32)]
+
+
+class ByKey(NamedTuple):
+    """One part of a split by the keys that a frozen data set stores. Its rows are computed when a block is read."""
+
+    salt: int
+    points: range
+    frozen: Frozen
+    firsts: Any  # for each block, the number of its first row
+    sizes: Any  # the rows of each whole block
+
+    def _has(self, start: int, stop: int) -> Any:
+        return _within(self.points, _points_of(numpy.frombuffer(self.frozen._keys[start:stop], "uint32"), self.salt))
+
+    def rows(self, block: int, among: Any = None) -> Any:
+        has = self._has(self.firsts[block], self.firsts[block] + self.sizes[block])
+        return numpy.flatnonzero(has) if among is None else among[has[among]]
+
+    def counts(self) -> Any:
+        counts = []
+        for firsts in numpy.split(self.firsts, numpy.flatnonzero(numpy.diff(self.firsts // _COUNTED_ROWS)) + 1):
+            has = self._has(firsts[0], firsts[-1] + self.sizes[len(counts) + len(firsts) - 1])
+            counts += numpy.add.reduceat(has, firsts - firsts[0], dtype="int64").tolist()
+        return numpy.array(counts, "int64")
+
+
+def sides_by_key(frozen: Frozen, table: Any, weights: Sequence[float], salt: int) -> list[ByKey]:
+    sizes = table[:, 3]
+    firsts = numpy.cumsum(sizes) - sizes
+    return [ByKey(salt, interval, frozen, firsts, sizes) for interval in _intervals(weights, 1 << 32)]
 
 
 # ---- by the place in a file ----
@@ -74,7 +121,7 @@ def _points(salt: int) -> Any:
     return points.ravel()
 
 
-class Side(NamedTuple):
+class ByPlace(NamedTuple):
     """One part of a split by place. Its rows are computed when a block is read, and are counted without being listed."""
 
     salt: int
@@ -83,15 +130,12 @@ class Side(NamedTuple):
     firsts: Any  # for each block, the place of its first row
     sizes: Any  # the rows of each whole block
 
-    def _has(self, points: Any) -> Any:
-        return (self.points.start <= points) & (points < self.points.stop)
-
     def rows(self, block: int, among: Any = None) -> Any:
         rows = numpy.arange(self.sizes[block]) if among is None else among
-        return rows[self._has(_points(self.salt)[(self.firsts[block] + rows) // self.run % _PERIOD])]
+        return rows[_within(self.points, _points(self.salt)[(self.firsts[block] + rows) // self.run % _PERIOD])]
 
     def counts(self) -> Any:
-        has = self._has(_points(self.salt))
+        has = _within(self.points, _points(self.salt))
         own = numpy.flatnonzero(has)
 
         def before(places: Any) -> Any:
@@ -101,11 +145,10 @@ class Side(NamedTuple):
         return before(self.firsts + self.sizes) - before(self.firsts)
 
 
-def sides_by_place(names: list[str], table: Any, weights: Sequence[float], salt: int, run: int) -> list[Side]:
+def sides_by_place(names: list[str], table: Any, weights: Sequence[float], salt: int, run: int) -> list[ByPlace]:
     """`table` has the blocks of the files `names`. Each file begins at a place that follows from its name."""
     files, sizes = table[:, 0], table[:, 3]
     starts = numpy.cumsum(sizes) - sizes
     offsets = numpy.array([digest_of(name, salt) % _PERIOD * run for name in names])
     firsts = starts - starts[files.searchsorted(files)] + offsets[files]
-    bounds = _bounds(weights, _PERIOD)
-    return [Side(salt, range(a, b), run, firsts, sizes) for a, b in zip(bounds, bounds[1:])]
+    return [ByPlace(salt, interval, run, firsts, sizes) for interval in _intervals(weights, _PERIOD)]

@@ -209,7 +209,7 @@ class Tokenizer:
         if len(builder) == 0:
             journal.remove()
             raise Invalid(f"tokenize returned no tokens for any of the {self.documents.size} documents")
-        stored = frozen._store(builder, bucket, name)
+        stored = frozen._store(builder, bucket, name, earlier)
         journal.remove()
         return stored
 

@@ -12,7 +12,7 @@ import logging
 import math
 import operator
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from itertools import accumulate
+from itertools import pairwise
 from typing import Any
 
 import numpy
@@ -25,6 +25,7 @@ from ._packing import Packed
 from ._shares import Deal, Progress
 from ._shares import progress as _progress
 from ._source import Bad, Source, copy_out
+from ._splitting import bounds
 from ._tokenizing import Tokenizer
 from .bucket import Bucket, Name
 from .errors import Invalid
@@ -113,29 +114,35 @@ class Corpus:
         weights: Sequence[float],
         *,
         seed: int = 0,
-        by: str | Callable[[Any], Any] | None = None,
+        by: str | list[str] | Callable[[Any], Any] | None = None,
         run: int | None = None,
     ) -> list[Corpus]:
-        """Divides the samples at random into parts of about these relative sizes. A sample keeps its side as the data grows.
+        """Divides the samples at random into parts of about these relative sizes. A sample keeps its side as the data changes.
 
-        Samples with the same `by` stay together, also if files are rewritten. It is a column such as "id" or "speaker", or a
-        function of the row or of the object's name. This call then reads the table; a column is read once per file and machine.
-        Without `by`, the side follows from the object's name, from a manifest's first object, or else from the file's name
-        and the sample's number in it. `run` then keeps so many neighbours together, so that a small part has few blocks to read.
+        By default, the side follows from a row's values, an object's or member's name, or a manifest's first object. Equal
+        rows thus stay together, and an edited row is a new sample. For Parquet, this call reads the table, up to 4 GiB.
+
+        Samples with the same `by` stay together. It is a column such as "id" or "speaker", a list of columns, or a function
+        of the row or of the object's name. This call then reads the table; columns are read once per file and machine.
+
+        With `run`, and for token windows, the side follows from the file's name and the sample's number in it, and `run`
+        neighbours stay together. That reads nothing, but rewriting or renaming a file moves its samples.
 
         Without `by`, objects that are not frozen and the frozen data sets of earlier releases keep the splits of those
         releases, which change with the data."""
         whole, weights = self._selection("split"), _checked(weights)
-        if not (by is None or isinstance(by, str) or callable(by)):
-            raise Invalid(f"`by` must be one column, or a function that returns a value or a tuple of values, not {by!r:.80}")
+        is_list = isinstance(by, list) and len(by) > 0 and all(isinstance(column, str) for column in by)
+        if not (by is None or is_list or isinstance(by, str) or callable(by)):
+            raise Invalid(f"`by` must be a column, a list of columns, or a function that returns a value or a tuple, not {by!r:.80}")
         key = self._order.manifest.identity() if by is None and isinstance(self._order, Joined) else by
-        by_place = key is None and isinstance(whole, Blocks) and whole.method > 2
-        if run is not None and not (by_place and type(run) is int and 0 < run < 1 << 32):
-            raise Invalid("run must be a positive number, and requires rows, lines or tokens of this release, without `by` or `objects`")
-        if by_place and isinstance(whole, Blocks):
+        if run is not None:
+            if not (key is None and isinstance(whole, Blocks) and whole.method > 2 and type(run) is int and 0 < run < 1 << 32):
+                raise Invalid("run must be a positive number, and requires rows, lines or tokens of this release, without `by` or `objects`")
             parts = whole.split_by_place(weights, seed, run)
-        elif key is not None or whole.method > 2:
+        elif key is not None:
             parts = whole.split_by(key, weights, seed)
+        elif whole.method > 2:
+            parts = whole.split_by_identity(weights, seed)
         else:
             if isinstance(whole, Objects) and not isinstance(whole._source.names, Frozen):
                 logging.getLogger("orlop").warning(
@@ -322,9 +329,7 @@ def _checked(weights: Sequence[float]) -> Sequence[float]:
 
 
 def _apportion(n: int, weights: Sequence[float]) -> list[int]:
-    sums = [0, *accumulate(weights)]
-    ends = [round(n * part / sums[-1]) for part in sums]
-    sizes = [end - start for start, end in zip(ends, ends[1:])]
+    sizes = [end - start for start, end in pairwise(bounds(weights, n))]
     if min(sizes) < 1:
         raise Invalid(f"{n} samples are too few for the weights {weights}: a part would be empty")
     return sizes

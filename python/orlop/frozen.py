@@ -14,6 +14,7 @@ import os
 import re
 import struct
 from array import array
+from base64 import b64decode
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -22,7 +23,7 @@ from itertools import islice
 from pathlib import Path
 from typing import Any
 
-from . import _core, _csv, _engines, _folders, _formats, _indexing, _reuse, _streams, shards
+from . import _core, _csv, _engines, _folders, _formats, _indexing, _reuse, _streams, _succession, shards
 from .bucket import AHEAD_BYTES, Bucket, Entry, Name, _raw, locate
 from .errors import Damaged, Denied, Error, Exists, Invalid, NotFound
 
@@ -33,6 +34,7 @@ UNITS = ("objects", "members", "samples", *BLOCK_UNITS)
 _PROBES = 8
 _PARALLEL_BYTES = 8 << 20  # less is indexed faster than processes start
 _SHARD_BYTES = 2 << 30  # each process holds a whole shard
+_MOST_KEYS = 100_000_000  # of rows; every machine downloads them
 _METHOD = 3  # how a new data set is shuffled and split; a stored one keeps its method
 _MAGIC, _FORMAT = b"ORLOPSET", 1
 _BLOCK_FORMATS = {1: 2, 2: 3, 3: 4}  # by method; with method 3, objects have that format too
@@ -124,12 +126,14 @@ class Frozen(Sequence[Name]):
 
     def _parse_blocks(self, header: dict[str, Any], at: int) -> None:
         self._samples, self._files = int(header["samples"]), list(header["files"])
+        self._keys = memoryview(self._map)[at : at + 4 * header.get("keys", 0)].cast("I")
+        at += 8 * -(-len(self._keys) // 2)
         self._blocks = memoryview(self._map)[at:].cast("q")
         width = len(_formats.Block._fields)
         if self._method > 1:
             end = len(self._blocks) // (width + 1) * width
             self._blocks, self._memory = self._blocks[:end], self._blocks[end:]
-        if len(self._blocks) % width or sum(self._blocks[3::width]) != self._samples:
+        if len(self._blocks) % width or sum(self._blocks[3::width]) != self._samples or len(self._keys) not in (0, self._samples):
             raise ValueError("its header does not match its tables")
 
     def _require_names(self) -> None:
@@ -143,11 +147,13 @@ class Frozen(Sequence[Name]):
         at = _START.size + length
         header = json.loads(self._map[_START.size : at])
         self.unit: str = header["unit"]
+        self._has_blocks = self.unit in BLOCK_UNITS
         self._method: int = header.get("method", 1)
         if self._method not in _BLOCK_FORMATS:
             raise ValueError(f"its method {self._method} requires a newer version of orlop")
         self._told: dict[str, Any] = header.get("table", {})
         self._tokenizer: int | None = header.get("tokenizer")
+        self._moved: dict[str, str] = header.get("moved", {})
         self._identity: int = header.get("identity", self.digest)  # of the samples, whatever their signatures
         self._signatures = memoryview(self._map)[at : at + 8 * header.get("signatures", 0)].cast("Q")
         at += self._signatures.nbytes
@@ -288,7 +294,7 @@ def _download(bucket: Bucket, name: str, digest: int, path: Path) -> None:
 class _Builder:
     def __init__(self, bucket: Bucket, unit: str, prefix: str, method: int) -> None:
         self.bucket, self.unit, self.prefix, self._method = bucket, unit, prefix, method
-        self.signatures = array("Q")
+        self.signatures, self.moved = array("Q"), dict[str, str]()
         self.names, self.starts, self.checksums = bytearray(), array("Q", [0]), array("Q")
         self.first_files, self.shard_of = array("I"), array("I")
         self.shards: list[str] = []
@@ -300,6 +306,12 @@ class _Builder:
         self.names += _raw(name)
         self.starts.append(len(self.names))
         self.checksums.append(checksum)
+
+    def files(self) -> Iterator[tuple[bytes, int]]:
+        return _succession.named(self.prefix, self.names, 0, self.starts, self.checksums)
+
+    def moved_since(self, earlier: Frozen) -> dict[str, str]:
+        return _succession.of_names(earlier, self.files)
 
     def add_objects(self, objects: list[tuple[str, int, int]]) -> None:
         for name, checksum, signature in objects:
@@ -330,34 +342,44 @@ class _Builder:
         if self._method < 3:
             return start, rest
         header.update(method=self._method, identity=_START.unpack(start)[3], signatures=len(self.signatures))
+        header.update({"moved": self.moved} if self.moved else {})
         return _encode(_BLOCK_FORMATS[self._method], header, self.signatures, *tables, self.names)
 
 
 class _BlockBuilder:
     def __init__(self, bucket: Bucket, unit: str, method: int, **more: Any) -> None:
         self.bucket, self._unit, self._method, self._more = bucket, unit, method, more
-        self.signatures = array("Q")
+        self.signatures, self.moved, self._keys = array("Q"), dict[str, str](), array("I")
         self._files: list[_formats.File] = []
         self._blocks, self._memory, self._samples = array("q"), array("q"), 0
 
     def __len__(self) -> int:
         return self._samples
 
-    def add(self, file: _formats.File, blocks: Iterable[tuple[Sequence[int], int]]) -> None:
+    def add(self, file: _formats.File, blocks: Iterable[tuple[Sequence[int], int]], keys: bytes = b"") -> None:
         for (_, start, stop, rows, chunk_rows), memory in blocks:
             if rows:
                 self._blocks.extend((len(self._files), start, stop, rows, chunk_rows))
                 self._memory.append(memory)
                 self._samples += rows
         self._files.append(file)
+        self._keys.frombytes(keys)
+        if len(self._keys) != self._samples or self._samples > _MOST_KEYS:  # All rows have keys, or none.
+            del self._keys[:]
+
+    def moved_since(self, earlier: Frozen) -> dict[str, str]:
+        if "tokenizer" in self._more:
+            return _succession.of_arrays(earlier, self._files)
+        return _succession.of_files(earlier, self)
 
     def encode(self) -> tuple[bytes, bytes]:
         header = {"bucket": self.bucket.uri, "unit": self._unit, "samples": len(self), "files": self._files}
         if self._method == 1:
             return _encode(_BLOCK_FORMATS[1], header, self._blocks)
-        more = {**self._more, "signatures": len(self.signatures)}
+        more = {**self._more, "signatures": len(self.signatures), "keys": len(self._keys), "moved": self.moved}
         header.update(method=self._method, **{key: value for key, value in more.items() if value})
-        return _encode(_BLOCK_FORMATS[self._method], header, self.signatures, self._blocks, self._memory)
+        tables = self.signatures, self._keys, bytes(len(self._keys) % 2 * 4), self._blocks, self._memory
+        return _encode(_BLOCK_FORMATS[self._method], header, *tables)
 
 
 def _encode(number: int, header: dict[str, Any], *tables: Any) -> tuple[bytes, bytes]:
@@ -400,7 +422,10 @@ def _destination(to: str, replace: bool, options: dict[str, Any]) -> tuple[Bucke
     return home, name
 
 
-def _store(builder: _Builder | _BlockBuilder, home: Bucket, name: str) -> Frozen:
+def _store(builder: _Builder | _BlockBuilder, home: Bucket, name: str, earlier: Frozen | None) -> Frozen:
+    if earlier is not None and earlier._method > 2:
+        # The reasons are inherited, so that a program that starts again does not lose them.
+        builder.moved = {**builder.moved_since(earlier), **earlier._moved}
     pieces = builder.encode()
     _streams.upload(home, name, lambda file: [file.write(p) for p in pieces])
     return Frozen(f"{home.uri}/{name}", bucket=builder.bucket.uri, **home._options)
@@ -435,7 +460,7 @@ def _engine_for(tasks: list[list[Any]], unit: str) -> int | None:
 def _add_files(builder: _BlockBuilder, results: Iterator[Any], report: Callable[[int], object]) -> None:
     reported = set()
     for result in _csv.check_headers(builder.bucket.uri, results):
-        builder.add(result["file"], result["blocks"])
+        builder.add(result["file"], result["blocks"], b64decode(result.get("keys", "")))
         for note in result["notes"]:
             if note not in reported:
                 logging.getLogger("orlop").warning("%s, %r: %s", builder.bucket.uri, result["file"]["name"], note)
@@ -509,7 +534,7 @@ def freeze(
         for page in _engines.run(partial(_indexing.checksums, bucket), pages, engine or 1):
             builder.add_objects(page)
             report(len(builder))
-        return _reuse.warn_of_splits(earlier, _store(builder, home, name))
+        return _succession.warn_of_method(earlier, _store(builder, home, name, earlier))
 
     listed = {file["name"] for file in earlier._files} if earlier is not None and unit in BLOCK_UNITS else set()
     if earlier is not None:
@@ -541,6 +566,6 @@ def freeze(
     if len(builder) == 0:
         hint = ": a table must be Parquet, be named *.csv or *.tsv, or have a `delimiter`" if unit == "rows" and not names else ""
         raise NotFound(f"the shards of {where} have no {unit}{hint}")
-    stored = _store(builder, home, name)
+    stored = _store(builder, home, name, earlier)
     journal.remove()
-    return _reuse.warn_of_splits(earlier, stored)
+    return _succession.warn_of_method(earlier, stored)

@@ -2,11 +2,12 @@
 
 import pathlib
 import sys
+from array import array
 
 import atheris
 
 with atheris.instrument_imports(include=["orlop"]):
-    from orlop import Invalid, _csv, _footers
+    from orlop import Invalid, _csv, _footers, _identity
 
 import numpy
 from corpora import parquet, rows
@@ -31,17 +32,20 @@ def footer(data):
 
 
 def table(data):
-    """Whatever is accepted can be read, block by block."""
+    """Whatever is accepted can be read, block by block, and has the keys that its text had."""
     version, file = Memory(data), {"name": "a.csv"}
     told = _csv.Told([None, True, False][len(data) % 3], None, [None, None, *_csv.QUOTINGS][len(data) % 5])
     try:
-        blocks = _csv.index(version, file, 16, told, 3, int, [])
+        blocks = _csv.index(version, file, 16, told, 3, int, [], keys := array("I"))
     except Invalid:
         return
+    first = 0
     for block, _ in blocks:
         if block.rows:
             (read,) = _csv.Records(None, [file]).read(version, file, block, [(0, numpy.arange(block.chunk_rows))])
             assert len(read) == block.chunk_rows
+            assert [_identity.key_of(_identity.data_of(row)) for row in read.to_pylist()] == list(keys[first : first + len(read)])
+            first += block.rows
 
 
 def main():

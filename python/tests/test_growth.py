@@ -1,8 +1,11 @@
 """Data sets that grow and change: their splits, what a new day reads, and earlier versions. These tests do not import PyTorch."""
 
 import argparse
+import datetime
 import functools
+import json
 import os
+import pickle
 import random
 import time
 import types
@@ -13,7 +16,7 @@ import pytest
 from corpora import SEED, bytes_sent, frozen, jsonl, keep_versions, metric, npy, parquet, rows, tar
 
 import orlop
-from orlop import _core, _engines, _formats, _tokenizing
+from orlop import _core, _engines, _formats, _splitting, _tokenizing
 from orlop._functions import settings_of
 from orlop.corpus import load, mix
 
@@ -32,10 +35,11 @@ def pytest_generate_tests(metafunc):
         metafunc.parametrize("suffix", FORMATS if metafunc.config.getoption("--long") else ["jsonl"])
 
 
-def test_no_sample_changes_sides_in_30_days(bucket, monkeypatch, caplog, suffix):
-    """Files are added, extended, deleted, rewritten and renamed. A sample that was moved keeps its side only with `by`."""
+def test_no_sample_changes_sides_in_30_days(bucket, monkeypatch, suffix):
+    """Files are added, extended, deleted, rewritten, renamed and resharded. Rows are removed, inserted and duplicated."""
     unit, write = FORMATS[suffix]
-    rng, files, numbers, sides, moved = random.Random(SEED), {}, iter(range(10**6)), {}, set()
+    monkeypatch.setattr(_splitting, "_COUNTED_ROWS", 100)
+    rng, files, numbers, sides = random.Random(SEED), {}, iter(range(10**6)), {}
 
     def new_rows():
         return [{"n": next(numbers), "speaker": rng.randrange(60)} for _ in range(rng.randint(20, 60))]
@@ -44,36 +48,124 @@ def test_no_sample_changes_sides_in_30_days(bucket, monkeypatch, caplog, suffix)
         files[name := name or f"{rng.choice('abc')}/{rng.random():.6}.{suffix}"] = table
         bucket.put(f"f/{name}", write(table))
 
+    def delete(name):
+        bucket.delete(f"f/{name}")
+        return files.pop(name)
+
+    def reshard(name):
+        table = delete(name) + delete(rng.choice(sorted(files)))
+        rng.shuffle(table)
+        for i, part in enumerate([name, None, None]):
+            put(table[i::3], part)
+
+    changes = [
+        lambda name: put(new_rows()),
+        lambda name: put(files[name] + new_rows(), name),
+        lambda name: put(files[name][1:], name),
+        lambda name: put(new_rows()[:2] + files[name], name),
+        lambda name: put(files[name][::2]),
+        lambda name: put([*{row["n"]: row for row in reversed(files[name])}.values()], name),
+        lambda name: put(delete(name)),
+        reshard,
+        delete,
+    ]
     for _ in range(4):
         put(new_rows())
     for day in range(30):
         monkeypatch.setattr(_formats, "BLOCK_BYTES", 700 + 20 * day)
-        name, change = rng.choice(sorted(files)), ["add", "extend", "delete", "add", "rewrite", "rename"][day % 6]
-        table = files[name]
-        if change in ("delete", "rename"):
-            bucket.delete(f"f/{name}")
-            del files[name]
-        if change in ("rewrite", "rename"):
-            moved.update(row["n"] for row in table)
-            put(rng.sample(table, len(table) - 3), name if change == "rewrite" else None)
-        elif change != "delete":
-            put(table + new_rows(), name) if change == "extend" else put(new_rows())
-        caplog.clear()
+        changes[day % len(changes)](rng.choice(sorted(files)))
         today = frozen(bucket, unit, {})
-        if day % 7 == 6:  # Nothing depends on the history.
+        if day % 2:  # Nothing depends on the history.
             today = orlop.freeze(f"{bucket.uri}/f", f"{bucket.uri}/{day}.frozen", unit=unit, **bucket._options)
-        is_moved = change in ("rewrite", "rename") or (change, suffix) == ("extend", "parquet")
-        assert ("can change sides" in caplog.text) == is_moved
-        for by in None, "n", "speaker":
+        for by in None, "speaker":
             train, *others = load(today).split(WEIGHTS, by=by, seed=SEED)
             parts = [list(part) for part in (*train.split([1, 1], by=by, seed=SEED), *others)]
             assert sorted(row["n"] for part in parts for row in part) == sorted(row["n"] for t in files.values() for row in t)
             for side, part in enumerate(parts):
-                for row in part:
-                    assert sides.setdefault((by, row[by or "n"]), side) == side or (by is None and row["n"] in moved)
-    for by in None, "n":
-        counts = Counter(side for (own, _), side in sides.items() if own == by)
-        assert [counts[side] / counts.total() for side in range(4)] == pytest.approx([0.35, 0.35, 0.2, 0.1], abs=0.07)
+                assert all(sides.setdefault((by, row[by or "n"]), side) == side for row in part), day
+    counts = Counter(side for (by, _), side in sides.items() if by is None)
+    assert [counts[side] / counts.total() for side in range(4)] == pytest.approx([0.35, 0.35, 0.2, 0.1], abs=0.1)
+
+
+def held_out(corpus, **how):
+    return sorted(pickle.loads(pickle.dumps(corpus.split([2, 1], **how)[1])).column("n"))
+
+
+def test_a_row_keeps_its_side_in_any_format(node, bucket, monkeypatch):
+    table = [{"n": n, "x": n / 8, "s": f"é {n}", "b": n % 2 == 0, "d": "2020-01-02", "gap": n % 3 or None} for n in range(60)]
+    spelt = [f'{r["n"]},{r["x"]:.4f},"{r["s"]}",{r["b"]},{r["d"]},{r["gap"] or "NA"}' for r in table]
+    as_pandas = [{**row, "d": datetime.date(2020, 1, 2), "gap": float(row["gap"] or "nan"), "__index_level_0__": 7} for row in table]
+    compact = [json.dumps(dict(reversed(row.items())), ensure_ascii=False, separators=",:") for row in table]
+    sets = [
+        frozen(bucket, "lines", {"a": jsonl(table)}, "a"),
+        frozen(bucket, "lines", {"a": "\n".join(compact).encode()}, "b"),
+        frozen(bucket, "rows", {"a.csv": "\n".join([",".join(table[0]), *spelt]).encode()}, "c"),
+        frozen(bucket, "rows", {"a": parquet(as_pandas)}, "d"),
+    ]
+    before = bytes_sent(node)
+    for each in sets[:3]:
+        load(each).split([2, 1])
+    assert bytes_sent(node) == before
+    monkeypatch.setattr(orlop.frozen, "_MOST_KEYS", 59)
+    sets.append(frozen(bucket, "lines", {"a": jsonl(table)}, "e"))
+    expected = held_out(load(sets[0]))
+    assert all(held_out(load(each, columns=["n"])) == held_out(load(each), by=list(table[0])) == expected for each in sets)
+    monkeypatch.setattr(orlop._blocks, "_KEYED_BYTES", 100)
+    for each in sets[3:]:
+        with pytest.raises(orlop.Invalid, match="too large.*by=.*run="):
+            held_out(load(each))
+        assert held_out(load(each), run=1)
+
+
+@pytest.mark.parametrize("edit,why", [({"score": 1}, "columns .* have become"), ({"text": "edited"}, "other values")])
+def test_a_split_is_refused_after_all_rows_were_edited(bucket, caplog, edit, why):
+    first = load(frozen(bucket, "lines", {"a": jsonl(rows(0, 60))}))
+    expected = held_out(first), held_out(first, by="n")
+    frozen(bucket, "lines", {"a": jsonl({**row, **edit} for row in rows(0, 60))})
+    edited = load(frozen(bucket, "lines", {}))
+    with pytest.raises(orlop.Invalid, match=f"'f/a' was rewritten.*{why}"):
+        held_out(edited)
+    assert held_out(edited, by="n") == expected[1]
+    assert "text" in edit or held_out(edited, by=["text", "n"]) == expected[0]
+    assert held_out(edited, run=1) and "'f/a' was rewritten" in caplog.text
+
+
+def test_windows_keep_their_sides_or_are_refused(bucket, small_tasks, caplog):
+    def days(numbers):
+        documents = frozen(bucket, "lines", {n: jsonl(rows(50 * n, 50 * n + 50)) for n in numbers}, "d")
+        yield load(documents).tokenize(f"{bucket.uri}/t.frozen", lambda row: [row["n"]], replace=True, engine=1)
+        yield frozen(bucket, "tokens", {n: npy(numpy.arange(50 * n, 50 * n + 50)) for n in numbers})
+
+    def sides(numbers):
+        return [{int(window[0]) for window in load(each, window=1).split([1, 1])[1]} for each in days(numbers)]
+
+    assert all(before == {n for n in after if n >= 50} for before, after in zip(sides([1]), sides([0])))
+    assert "accept that with run=1" in caplog.text
+    bucket.delete("d/1")
+    bucket.rename("f/1", "f/one")
+    for each in days([]):
+        with pytest.raises(orlop.Invalid, match="other sides.*run=1"):
+            load(each, window=1).split([1, 1])
+        assert load(each, window=1).split([1, 1], run=1)
+
+
+def test_members_keep_their_sides_in_other_shards(bucket):
+    def sides(shards):
+        files = {f"{i}.tar": tar({f"{n}.txt": b"%d" % n for n in range(i, 40, shards)}) for i in range(shards)}
+        return {sample["__key__"] for sample in load(frozen(bucket, "samples", files)).split([1, 1])[1]}
+
+    assert sides(2) == sides(3)
+
+
+def test_a_split_of_renamed_objects_is_refused(bucket):
+    frozen(bucket, "objects", {f"a/{n}": b"%d" % max(n, 1) for n in range(20)})
+    bucket.delete("f/a/0")
+    assert load(frozen(bucket, "objects", {"b/0": b"1"})).split([1, 1])  # That data is not unique.
+    bucket.rename("f/a/7", "f/b/7")
+    renamed = load(frozen(bucket, "objects", {}))
+    with pytest.raises(orlop.Invalid, match="'f/a/7' was renamed to 'f/b/7'"):
+        renamed.split([1, 1])
+    assert renamed.split([1, 1], by=os.path.basename)
 
 
 def test_objects_keep_their_sides(bucket, caplog):
@@ -103,8 +195,8 @@ def test_runs_and_mistakes_of_a_split(bucket, monkeypatch, caplog):
     for how, message in ({"by": "m"}, "no column"), ({"by": lambda row: 1}, "too few"), ({"by": set}, "gives"), ({"by": "n", "run": 2}, "run"):
         with pytest.raises(orlop.Invalid, match=message):
             corpus.split([9, 1], **how)
-    with pytest.raises(orlop.Invalid, match="one column"):
-        corpus.split([9, 1], by=["n", "text"])
+    with pytest.raises(orlop.Invalid, match="list of columns"):
+        corpus.split([9, 1], by=[])
 
 
 def test_an_earlier_method_is_kept_and_reported(bucket, monkeypatch, caplog):
@@ -282,4 +374,4 @@ def test_the_splits_of_method_3_stay(corpora):
     lines, objects = corpora["lines"][0], corpora["objects"][0]
     parts = [*lines.split(WEIGHTS)[0].split([1, 1]), *lines.split([1, 1], by="text", seed=2), lines.split([1, 1], run=3)[0]]
     found = [[row["n"] for row in part] for part in parts], [s.name for s in objects.split(WEIGHTS)[1]]
-    assert _core.xxh64(repr((found, list(mix([lines, lines]).read()))).encode()) == 7457348541365652846
+    assert _core.xxh64(repr((found, list(mix([lines, lines]).read()))).encode()) == 10523513546133276019

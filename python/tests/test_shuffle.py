@@ -17,13 +17,13 @@ from orlop._shares import Deal, progress, with_deal
 from orlop.corpus import load, mix
 
 CLASSES, EACH, BATCH = 16, 256, 32
-SORTED = [{"label": n // EACH} for n in range(CLASSES * EACH)]
+SORTED = [{"label": n // EACH, "n": n} for n in range(CLASSES * EACH)]
 BY_CLASS = [SORTED[at : at + EACH] for at in range(0, len(SORTED), EACH)]
 LAYOUTS = {
     "one row group": ("rows", {"a": parquet(SORTED)}),
     "small row groups": ("rows", {"a": parquet(SORTED, row_group_size=100)}),
     "a table for each class": ("rows", dict(enumerate(map(parquet, BY_CLASS)))),
-    "csv": ("rows", {"a.csv": b"label\n" + b"".join(b"%d\n" % row["label"] for row in SORTED)}),
+    "csv": ("rows", {"a.csv": b"label,n\n" + b"".join(b"%d,%d\n" % (row["label"], row["n"]) for row in SORTED)}),
     "lines": ("lines", {"a": jsonl(SORTED)}),
     "one gzip file": ("lines", {"a": gzip.compress(jsonl(SORTED))}),
     "a gzip file for each class": ("lines", {i: gzip.compress(jsonl(rows)) for i, rows in enumerate(BY_CLASS)}),
@@ -33,8 +33,8 @@ LAYOUTS = {
 
 @pytest.fixture(autouse=True)
 def small_blocks(monkeypatch):
-    monkeypatch.setattr(_formats, "BLOCK_BYTES", 1000)
-    monkeypatch.setattr(_formats, "CHUNK_BYTES", 2000)
+    monkeypatch.setattr(_formats, "BLOCK_BYTES", 1700)
+    monkeypatch.setattr(_formats, "CHUNK_BYTES", 3400)
 
 
 def label(sample):
@@ -56,11 +56,11 @@ def first_batches(corpus):
     return [list(islice(r, BATCH)) for r in readers(corpus, [Deal(0, 2, BATCH, 2, 1, 16)]) for _ in range(6)]
 
 
-def varieties(corpus):
+def varieties(corpus, run=None):
     def packed(part, tokens):
         return part.pack(4, lambda sample: [label(sample)] * tokens)
 
-    train, other = corpus.split([3, 1], seed=SEED)
+    train, other = corpus.split([3, 1], seed=SEED, run=run)
     operations = {
         "shuffle": corpus,
         "split": other,
@@ -71,21 +71,22 @@ def varieties(corpus):
         "all": mix([packed(train, 3), other], [3, 1]),
     }
     found = {name: variety(first_batches(result)) for name, result in operations.items()}
-    found["held out"] = variety([list(corpus.split([99, 1], seed=SEED + i)[1]) for i in range(5)])
+    found["held out"] = variety([list(corpus.split([99, 1], seed=SEED + i, run=run)[1]) for i in range(5)])
     print("lowest:", min(found.values()))
     return found
 
 
 @pytest.mark.parametrize("layout", LAYOUTS)
 def test_near_a_full_shuffle(bucket, layout, caplog):
-    found = varieties(load(frozen(bucket, *LAYOUTS[layout]), window=2 if layout == "tokens" else None))
+    window, run = (2, 1) if layout == "tokens" else (None, None)
+    found = varieties(load(frozen(bucket, *LAYOUTS[layout]), window=window), run)
     assert min(found.values()) > 0.8, found
     assert not caplog.records
 
 
 def test_a_corpus_larger_than_the_budget(bucket, monkeypatch):
-    monkeypatch.setattr(_formats, "BLOCK_BYTES", 300)
-    corpus = load(frozen(bucket, *LAYOUTS["lines"]), shuffle_bytes=250_000)
+    monkeypatch.setattr(_formats, "BLOCK_BYTES", 500)
+    corpus = load(frozen(bucket, *LAYOUTS["lines"]), shuffle_bytes=330_000)
     assert corpus._order.groups > 4
     found = varieties(corpus)
     assert min(found.values()) > 0.8, found
