@@ -94,7 +94,7 @@ class ByKey(NamedTuple):
         return numpy.flatnonzero(has) if among is None else among[has[among]]
 
     def counts(self) -> Any:
-        counts = []
+        counts: list[int] = []
         for firsts in numpy.split(self.firsts, numpy.flatnonzero(numpy.diff(self.firsts // _COUNTED_ROWS)) + 1):
             has = self._has(firsts[0], firsts[-1] + self.sizes[len(counts) + len(firsts) - 1])
             counts += numpy.add.reduceat(has, firsts - firsts[0], dtype="int64").tolist()

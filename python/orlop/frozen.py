@@ -23,7 +23,18 @@ from itertools import islice
 from pathlib import Path
 from typing import Any
 
-from . import _core, _csv, _engines, _folders, _formats, _indexing, _reuse, _streams, _succession, shards
+from . import (
+    _core,
+    _csv,
+    _engines,
+    _folders,
+    _formats,
+    _indexing,
+    _reuse,
+    _streams,
+    _succession,
+    shards,
+)
 from .bucket import AHEAD_BYTES, Bucket, Entry, Name, _raw, locate
 from .errors import Damaged, Denied, Error, Exists, Invalid, NotFound
 

@@ -126,7 +126,12 @@ def test_failover_with_tls_and_a_token(tmp_path, monkeypatch):
         for i in range(12):
             bucket.put(f"s/{i}", b"%d" % i)
         data = ot.Samples("ais://b/s", request=2, **options)
+        bucket.put("m.jsonl", "\n".join(json.dumps({"s": f"s/{i}"}) for i in range(13)).encode())
+        table = orlop.freeze("ais://b/m.jsonl", "ais://b/m.frozen", unit="lines", **options)
+        manifest = ot.Samples(table, objects="s", request=1, ahead=1, batch_size=2, skip_bad=True)
+        begun = next(batches := iter(manifest))
         first.kill()
+        assert {int(s) for batch in [begun, *batches] for s in batch["s"]} == set(range(12)) and manifest.skipped == 1
         assert sorted(map(int, data)) == list(range(12))
         state = torch.rand(1 << 20)
         ot.save(state, "ais://b/m.pt", **options)

@@ -7,6 +7,7 @@ import json
 import os
 import pickle
 import random
+import subprocess
 import time
 import types
 from collections import Counter
@@ -16,8 +17,10 @@ import pytest
 from corpora import SEED, bytes_sent, frozen, jsonl, keep_versions, metric, npy, parquet, rows, tar
 
 import orlop
+from lib.orlop import ROOT
 from orlop import _core, _engines, _formats, _splitting, _tokenizing
 from orlop._functions import settings_of
+from orlop._identity import data_of
 from orlop.corpus import load, mix
 
 WEIGHTS = [0.7, 0.2, 0.1]
@@ -264,6 +267,23 @@ def test_tokenizing_reuses_unchanged_files(node, bucket, monkeypatch, caplog, un
     assert day({})[1] > 90 and "tokenized again" in caplog.text
 
 
+def test_a_full_quota_is_reported_and_the_next_call_succeeds(node, bucket, small_tasks):
+    def limit(size):
+        subprocess.run([ROOT / "build/release/orlop", "--endpoint", node.url, "quota", "set", bucket.uri, "--size", size], check=True)
+
+    def tokenize():
+        return corpus.tokenize(f"{bucket.uri}/t.frozen", lambda row: [row["n"]], engine=2)
+
+    corpus = load(frozen(bucket, "lines", {"a": jsonl(rows(0, 50)), "b": jsonl(rows(50, 60))}))
+    bucket.put("f/c", jsonl(rows(60, 70)))
+    limit("1KiB")
+    for call in tokenize, lambda: frozen(bucket, "lines", {}):
+        with pytest.raises(orlop.Error, match="quota of .* is used up"):
+            call()
+    limit("1GiB")
+    assert len(tokenize()) == 60 and len(frozen(bucket, "lines", {})) == 70
+
+
 def test_a_changed_vocabulary_is_not_reused(bucket):
     corpus, vocabulary = load(frozen(bucket, "lines", {"a": jsonl(rows(0, 9))})), numpy.array([1])
     for token in 1, 2:
@@ -375,3 +395,5 @@ def test_the_splits_of_method_3_stay(corpora):
     parts = [*lines.split(WEIGHTS)[0].split([1, 1]), *lines.split([1, 1], by="text", seed=2), lines.split([1, 1], run=3)[0]]
     found = [[row["n"] for row in part] for part in parts], [s.name for s in objects.split(WEIGHTS)[1]]
     assert _core.xxh64(repr((found, list(mix([lines, lines]).read()))).encode()) == 10523513546133276019
+    row = {"b": [1, 2], "a": " 0.123456789", "c": {"d": [0.5, "x", None]}, "e": "TRUE", "f": "n/a"}
+    assert data_of(row) == b"a\x010.1234568\0b\x011,2,\0c\1d\x010.5,x,,\0e\x011"
