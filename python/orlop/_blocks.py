@@ -554,19 +554,22 @@ class Blocks(Selection):
 
         loads = [reader.pool.submit(load_from, first) for first in range(0, len(blocks), _BLOCKS_PER_LOAD)]
 
-        def samples() -> Iterator[Any]:
+        def when_loaded() -> Iterator[Iterator[Any]]:
             loaded = chain.from_iterable(load.result() for load in loads)
             sources = [iter(next(loaded) if count else ()) for count in counts.tolist()]
-            yield from map(next, map(sources.__getitem__, owners.data))
+            yield map(next, map(sources.__getitem__, owners.data))
 
-        return samples()
+        return chain.from_iterable(when_loaded())
 
     def gather(self, draws: Iterator[Draw], reader: Reader) -> Iterator[Any]:
-        ahead = self._begin_loading(next(draws, None), reader)
-        while (samples := ahead) is not None:
-            yield from islice(samples, 4)  # The first samples do not compete with the read-ahead.
+        def parts() -> Iterator[Iterator[Any]]:
             ahead = self._begin_loading(next(draws, None), reader)
-            yield from samples
+            while (samples := ahead) is not None:
+                yield islice(samples, 4)  # The first samples do not compete with the read-ahead.
+                ahead = self._begin_loading(next(draws, None), reader)
+                yield samples
+
+        return chain.from_iterable(parts())
 
     def fetch(self, chunks: Iterator[Chunk], reader: Reader) -> Iterator[Iterable[Any]]:
         loaded = self._load(chunks, reader)

@@ -15,12 +15,17 @@ from torch.utils.data import default_collate, get_worker_info
 from ._source import Row, copy_out
 
 _TEXT = {str, bytes}
-_PLAIN = {*_TEXT, int, float}
+_PLAIN = {*_TEXT, int, float, bool, type(None)}
 
 
 def with_tensors(sample: Any) -> Any:
     """The default `decode` of a corpus: lists of numbers become tensors, which any DataLoader stacks."""
     return _tensors(sample if type(sample) is Row else copy_out(sample))
+
+
+def are_plain_rows(samples: list[Any]) -> bool:
+    """If so, with_tensors() would only copy them."""
+    return set(map(type, samples)) <= {dict, Row} and set(map(type, chain.from_iterable(map(dict.values, samples)))) <= _PLAIN
 
 
 def _exact_array(values: list[Any]) -> Any:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from itertools import accumulate
+from itertools import accumulate, chain, repeat
 from typing import Any
 
 import numpy
@@ -54,9 +54,8 @@ def _typed(array: Any, tensor: Tensor) -> list[Any]:
     return list(array.to_pylist())
 
 
-def rows(uri: str, table: Any, blank: dict[str, Any], tensor: Tensor | None) -> Iterator[dict[str, Any]]:
-    """`blank` has the values of the columns that the table lacks. With `tensor`, numbers keep their stored types."""
-    names, n = table.column_names, len(table)
+def _slices(uri: str, table: Any, tensor: Tensor | None) -> Iterator[Iterator[tuple[Any, ...]]]:
+    n = len(table)
     step = max(n // _SLICES, min(n * _SLICE_BYTES // max(table.nbytes, 1), _SLICE_ROWS), 1)
     for batch in table.to_batches():
         columns = batch.columns
@@ -66,7 +65,13 @@ def rows(uri: str, table: Any, blank: dict[str, Any], tensor: Tensor | None) -> 
                 values = [_typed(part, tensor) if tensor else part.to_pylist() for part in parts]
             except (OverflowError, ValueError) as e:
                 raise Invalid(f"{uri} has a value that cannot be read: {e}") from None
-            for row in zip(*values):
-                sample = blank.copy()
-                sample.update(zip(names, row))
-                yield sample
+            yield zip(*values)
+
+
+def rows(uri: str, table: Any, blank: dict[str, Any], tensor: Tensor | None) -> Iterator[dict[str, Any]]:
+    """`blank` has the values of the columns that the table lacks. With `tensor`, numbers keep their stored types."""
+    names = table.column_names
+    pairs = map(zip, repeat(names), chain.from_iterable(_slices(uri, table, tensor)))
+    if blank and list(blank) != names:
+        return map(dict, map(chain, repeat(blank.items()), pairs))
+    return map(dict, pairs)

@@ -6,7 +6,8 @@ import codecs
 import re
 from array import array
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from itertools import chain, islice
+from itertools import chain, islice, repeat
+from operator import itemgetter
 from typing import Any, NamedTuple
 
 from . import _formats
@@ -24,6 +25,7 @@ _NO_FLOAT = r"^\s*[-+]?\d{16,}\s*$"
 _IDENTIFIER = r"^\s*(0\d+|\+\d{7,})\s*$|[xX]"  # such as postal codes, phone numbers and hashes
 _ADVICE = "pass header=True if it has the names, else header=False or a list of names (--header yes, no or NAME,NAME)"
 _GUESSED = "its first row is taken for the column names"
+_QUOTE = ord('"')
 _OFTEN_UNQUOTED = "\t|"
 _PROBED_RECORDS = 200
 _LONGEST_NAME = 100
@@ -118,10 +120,14 @@ def _unescaped(row: bytes, delimiter: bytes) -> bytes:
 def records(lines: Iterable[bytes], delimiter: bytes, quotes: bool, escapes: bool) -> Iterator[tuple[bytes, int]]:
     """Each record that is not empty, without its line end, and the number of bytes read so far."""
     record, quoted, size = bytearray(), False, 0
-    for line in chain.from_iterable(line.splitlines(True) for line in lines):
+    for line in chain.from_iterable(map(bytes.splitlines, lines, repeat(True))):
         size += len(line)
         while not quoted and line.startswith(codecs.BOM_UTF8):
             line = line[len(codecs.BOM_UTF8) :]
+        if not quoted and _QUOTE not in line:  # Most lines are such records.
+            if text := line.rstrip(b"\r\n"):
+                yield text, size
+            continue
         record += line
         quoted = quotes and _ends_in_quotes(_masked(line) if escapes else line, quoted, delimiter)
         if not quoted:
@@ -406,6 +412,6 @@ class Records:
         self._types = {name: read_as.get(kind, kind) for name, kind in self._types.items()}
 
     def read(self, version: Version, file: File, block: Block, wanted: Wanted) -> Iterator[Any]:
-        rows = (row for row, _ in _records(version, file, block.start, block.stop))
+        rows = map(itemgetter(0), _records(version, file, block.start, block.stop))
         for chunk in _formats.pick(rows, block, wanted):
             yield _parse(chunk, file, column_types=self._types, include_columns=_formats.present(self._columns, file))

@@ -31,6 +31,7 @@ CHUNK_BYTES = 2 << 20
 LONGEST_LINE = 256 << 20
 _PROBE_BYTES = 4096
 _LINE_OVERHEAD = 48  # of a bytes object in a list
+_PARSED_BYTES = 2048  # Each block of a group holds so many bytes of lines as Python objects.
 _MOST_KEYS = 1000
 _MOST_REQUESTS = 4  # for the windows of one block
 _RUN_WINDOWS = 8
@@ -246,8 +247,12 @@ class Lines:
         return filter(None, map(_trim, lines))
 
     def _values(self, lines: list[bytes]) -> Iterator[Any]:
+        """Short lines are parsed a few at a time, as one array. freeze() has checked that each is one value."""
         parse = json.JSONDecoder().raw_decode
-        return (parse(line.decode())[0] for line in lines)
+        if (step := _PARSED_BYTES * len(lines) // max(sum(map(len, lines)), 1)) < 2:
+            return (parse(line.decode())[0] for line in lines)
+        arrays = (b"[%s]" % b",".join(lines[at : at + step]) for at in range(0, len(lines), step))
+        return chain.from_iterable(parse(array.decode())[0] for array in arrays)
 
     def read(self, version: Version, file: File, block: Block, wanted: Wanted) -> Iterator[Any]:
         pieces = _lines(version, file["codec"], block.start, block.stop)
@@ -255,6 +260,9 @@ class Lines:
 
     def parse(self, uri: str, lines: list[bytes], blank: dict[str, Any]) -> Iterator[Any]:
         """`blank` has the values of the keys that a line may lack."""
+        return self._chosen(uri, lines, blank) if blank or self._columns else self._values(lines)
+
+    def _chosen(self, uri: str, lines: list[bytes], blank: dict[str, Any]) -> Iterator[Any]:
         columns = self._columns
         for line, row in zip(lines, self._values(lines)):
             try:

@@ -7,7 +7,7 @@ import string
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from functools import partial
-from itertools import islice
+from itertools import chain, islice
 from operator import itemgetter
 from typing import Any
 
@@ -137,7 +137,7 @@ class Manifest:
         if set(map(type, rows)) != {dict}:
             raise Invalid("a manifest requires rows with columns, but this one has lines that are not JSON objects")
         (key, names, values), *others = [(key, *self._column(namer, rows, read)) for key, namer in self._namers.items()]
-        joined = _with_objects(key, map(Row, rows), names, values)
+        joined = _with_objects(key, map(Row, rows), names, values)  # copies, so that `rows` retains no objects
         for key, _, values in others:
             joined = _with_objects(key, joined, names, values)
         return joined
@@ -172,10 +172,13 @@ class Joined(Wrapper):
         def read_ahead(bucket: Bucket, names: list[Any]) -> Iterator[Any]:
             return Source.of(bucket, names).read(iter(range(len(names))), **how)
 
-        rows, n = self._inner.read(span, deals, reader), _FIRST_WINDOW
-        while window := list(islice(rows, n)):
-            yield from self.manifest.join(window, read_ahead)
-            n = _WINDOW
+        def windows() -> Iterator[Iterator[Any]]:
+            rows, n = self._inner.read(span, deals, reader), _FIRST_WINDOW
+            while window := list(islice(rows, n)):
+                yield self.manifest.join(window, read_ahead)
+                n = _WINDOW
+
+        return chain.from_iterable(windows())
 
     def take(self, indexes: list[int]) -> list[Any]:
         return list(self.manifest.join(self._inner.take(indexes), lambda bucket, names: iter(bucket.get_many(names))))

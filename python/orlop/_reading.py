@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from array import array
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from functools import cached_property
 from itertools import chain, islice
 from typing import TYPE_CHECKING, Any
@@ -28,8 +28,8 @@ class Reading:
         self._data, self._cursor = data, cursor
         self._seed = cursor.seed if shuffle else None
         # Windows that no function of the program sees are copied only once, into their batch.
-        is_plain = data.batch_size and data.decode is copy_out and data.collate is default_collate
-        self._tokens = data._corpus.stored_tokens() if is_plain and data._corpus is not None else None
+        self._is_plain = data.batch_size and data.decode is copy_out and data.collate is default_collate
+        self._tokens = data._corpus.stored_tokens() if self._is_plain and data._corpus is not None else None
         self._options: dict[str, Any] = {
             "verify": data.verify,
             "skip_bad": bool(data.skip_bad),
@@ -109,10 +109,16 @@ class Reading:
             return self._data._source.read(iter(self._order[:n]), **self._options)
         return self._from_corpus([Progress([min(n, self._cursor.share.n)], [0], 1)], 0)
 
-    def _decode(self, samples: Iterator[Any], tally: _skipping.Tally | None) -> list[Any]:
+    def _decode(self, samples: Iterable[Any], tally: _skipping.Tally | None) -> list[Any]:
         decode, skip_bad = self._data.decode, self._data.skip_bad
         if decode is copy_out and self._data._corpus is not None:
             decode = _collation.with_tensors
+            if self._is_plain:
+                samples = rows = list(samples)
+                if _collation.are_plain_rows(rows):
+                    if tally:
+                        tally.read += len(rows)
+                    return rows
         good = []
         for sample in samples:
             if tally:

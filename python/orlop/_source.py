@@ -225,18 +225,16 @@ class Source:
             with closing(core.epoch([name], positions=position, patience=patience, **how)) as one:
                 return next(one)
 
-        names = self.names
-        frozen = names if isinstance(names, Frozen) else None
-        for i in indexes:
-            sample = next(got) if frozen is None else list(zip(frozen.files(i), got))
+        def or_bad(i: int, read: Callable[..., Any], *args: Any) -> Any:
             try:
-                if frozen is not None:
-                    sample = self._as_frozen(frozen, i, sample, again, verify)
-                elif sample is None:
-                    sample = again(names[i], i)
+                return read(*args)
             except (Changed, Invalid, NotFound) as e:
-                sample = Bad(names[i], e)
-            yield sample
+                return Bad(names[i], e)
+
+        names = self.names
+        if isinstance(names, Frozen):
+            return (or_bad(i, self._as_frozen, names, i, list(zip(names.files(i), got)), again, verify) for i in indexes)
+        return (or_bad(i, again, names[i], i) if sample is None else sample for i, sample in zip(indexes, got, strict=True))
 
     def _as_frozen(
         self,
