@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 
 import numpy
 
-from . import _core, _csv, _folders, _formats, _keys, _splitting, _versions
+from . import _core, _csv, _folders, _formats, _keys, _splitting, _succession, _versions
 from ._access import Access
 from ._formats import Block
 from ._layouts import GOOD_BLOCKS, Groups, Layout, budget_for, count_groups, permutation
@@ -35,7 +35,6 @@ _OBJECTS_PER_BLOCK = 64
 _ROW_OVERHEAD = 48  # of the arrays that shuffle a group
 _BLOCKS_PER_LOAD = 4
 _UNREAD_SHARE = 0.001
-_KEYED_BYTES = 4 << 30  # the most that split() reads unasked
 _STRATA = range(64, 1025)
 _STRATA_BYTES = 4 << 30  # reading a small part of a split decodes about one block of each stratum
 
@@ -59,8 +58,8 @@ def _rows_of(chosen: Any, block: int) -> Any:
     return indexes if chosen.among is None else _rows_of(chosen.among, block)[indexes]
 
 
-def _refuse_moved(frozen: Frozen, remedy: str) -> None:
-    if why := frozen._moved.get("identity"):
+def _refuse_moved(frozen: Frozen, remedy: str, basis: str = "identity") -> None:
+    if why := frozen._moved.get(basis):
         raise Invalid(
             f"split() would give samples of {frozen.uri} other sides than in an earlier data set, because {why}: {remedy}. "
             "For a new model, you can also freeze under a new name without `previous`"
@@ -420,12 +419,15 @@ class Blocks(Selection):
         _refuse_moved(frozen, "by=[the earlier columns] keeps the sides of unedited rows, and a split by an ID survives edits")
         if frozen._keys:
             return self._by_sides(_splitting.sides_by_key(frozen, self._table, weights, digest_of(seed, self.splits)), weights)
-        if not all("columns" in file for file in frozen._files) or self._stored_bytes().sum() > _KEYED_BYTES:
-            raise Invalid(
-                f"{frozen.uri} is too large to be split by the values of its rows: pass a column, as in by=\"id\", or pass "
-                "run=1000, which reads nothing, but moves samples between the parts if files are rewritten or renamed"
-            )
-        return self.split_by(None, weights, seed)
+        if _succession.is_split_by_values(frozen):
+            return self.split_by(None, weights, seed)
+        remedy = 'split by a column, as in by="id", or accept that with run=1'
+        _refuse_moved(frozen, remedy, "place")
+        logging.getLogger("orlop").warning(
+            "%s is too large to be split by the values of its rows, so they change sides if its files are rewritten or "
+            "renamed: %s", frozen.uri, remedy
+        )
+        return self.split_by_place(weights, seed, 1)
 
     def split_by_place(self, weights: Sequence[float], seed: int, run: int) -> list[Selection]:
         """The side of a sample follows from the name of its file and its number in that file."""

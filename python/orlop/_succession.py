@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     Table = Frozen | _BlockBuilder
 
 _COMPARED_KEYS = 100_000
+_KEYED_BYTES = 4 << 30  # the most that split() reads unasked
 Named = Iterator[tuple[bytes, int]]  # the name and the checksum of each object or member
 
 
@@ -82,6 +83,17 @@ def _are_edited(earlier: Table, table: Table, rewritten: set[str], old: Containe
     before, after = _keys(earlier, rewritten, modulus), _keys(table, rewritten, modulus)
     gone, come = before - _keys(table, new, modulus), after - _keys(earlier, old, modulus)
     return min(len(gone), len(come)) > max(len(before) / 2, len(earlier._keys) / modulus / 10)
+
+
+def is_split_by_values(table: Table) -> bool:
+    """Whether the rows have stored keys, or are few enough for split() to read them. Others are split by their place."""
+    return bool(table._keys) or (all("columns" in file for file in table._files) and sum(table._memory) <= _KEYED_BYTES)
+
+
+def of_size(earlier: Frozen, table: Table) -> dict[str, str]:
+    if is_split_by_values(earlier) == is_split_by_values(table):
+        return {}
+    return {"identity": "only one of them is small enough to be split by the values of its rows"}
 
 
 def of_files(earlier: Frozen, table: Table) -> dict[str, str]:

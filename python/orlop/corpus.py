@@ -120,7 +120,8 @@ class Corpus:
         """Divides the samples at random into parts of about these relative sizes. A sample keeps its side as the data changes.
 
         By default, the side follows from a row's values, an object's or member's name, or a manifest's first object. Equal
-        rows thus stay together, and an edited row is a new sample. For Parquet, this call reads the table, up to 4 GiB.
+        rows thus stay together, and an edited row is a new sample. For Parquet, this call reads the table. Above 4 GiB of
+        Parquet or 100 million other rows, the default is `run=1`, with a warning.
 
         Samples with the same `by` stay together. It is a column such as "id" or "speaker", a list of columns, or a function
         of the row or of the object's name. This call then reads the table; columns are read once per file and machine.

@@ -381,7 +381,7 @@ class _BlockBuilder:
     def moved_since(self, earlier: Frozen) -> dict[str, str]:
         if "tokenizer" in self._more:
             return _succession.of_arrays(earlier, self._files)
-        return _succession.of_files(earlier, self)
+        return {**_succession.of_size(earlier, self), **_succession.of_files(earlier, self)}
 
     def encode(self) -> tuple[bytes, bytes]:
         header = {"bucket": self.bucket.uri, "unit": self._unit, "samples": len(self), "files": self._files}

@@ -113,11 +113,24 @@ def test_a_row_keeps_its_side_in_any_format(node, bucket, monkeypatch):
     sets.append(frozen(bucket, "lines", {"a": jsonl(table)}, "e"))
     expected = held_out(load(sets[0]))
     assert all(held_out(load(each, columns=["n"])) == held_out(load(each), by=list(table[0])) == expected for each in sets)
-    monkeypatch.setattr(orlop._blocks, "_KEYED_BYTES", 100)
-    for each in sets[3:]:
-        with pytest.raises(orlop.Invalid, match="too large.*by=.*run="):
-            held_out(load(each))
-        assert held_out(load(each), run=1)
+
+
+def test_a_large_corpus_is_split_by_place_until_that_would_move_rows(bucket, caplog, monkeypatch):
+    monkeypatch.setattr(orlop.frozen, "_MOST_KEYS", 70)
+    monkeypatch.setattr(orlop._succession, "_KEYED_BYTES", 100)
+    small = held_out(load(frozen(bucket, "lines", {"a": jsonl(rows(0, 60))}, "small")))
+    outgrown = load(frozen(bucket, "lines", {"b": jsonl(rows(60, 90))}, "small"))
+    with pytest.raises(orlop.Invalid, match="only one of them is small enough.*by="):
+        held_out(outgrown)
+    assert [n for n in held_out(outgrown, by=["text", "n"]) if n < 60] == small
+
+    large = load(frozen(bucket, "rows", {"a": parquet(rows(0, 60))}, "large"))
+    first = held_out(large)
+    assert first == held_out(large, run=1) and "too large to be split by the values" in caplog.text
+    grown = held_out(load(frozen(bucket, "rows", {"b": parquet(rows(60, 90))}, "large")))
+    assert [n for n in grown if n < 60] == first
+    with pytest.raises(orlop.Invalid, match="'large/a' was rewritten.*by=.*run=1"):
+        held_out(load(frozen(bucket, "rows", {"a": parquet(rows(1, 60))}, "large")))
 
 
 @pytest.mark.parametrize("edit,why", [({"score": 1}, "columns .* have become"), ({"text": "edited"}, "other values")])
