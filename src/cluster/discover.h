@@ -26,6 +26,8 @@ struct discover_opts {
         uint16_t port;
         struct pool *pool;
 };
+/* INVALID: a name has no port. */
+MUST_CHECK struct err *discover_check_names(struct str names);
 struct discover;
 /* Listens. INVALID: a name without a port, too short a secret; IN_USE and other errors of the server. */
 MUST_CHECK struct err *discover_new(const struct discover_opts *o, struct discover **ret);

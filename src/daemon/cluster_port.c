@@ -65,10 +65,8 @@ static bool is_role(struct str s)
         return s.n == 0 || str_eq(s, STR("both")) || str_eq(s, STR("proxy")) || str_eq(s, STR("target"));
 }
 
-/* A typing error must not make a second cluster out of what should be a node of the first. */
-static struct err *check_beginning(const struct settings *s, const char *state_dir, bool returns)
+static struct err *check_flags(const struct settings *s)
 {
-        char identity[4096];
         if (!is_role(s->role))
                 return err_new(ERR_INVALID, "--role: expecting both, proxy or target, not \"" STR_FMT "\"",
                                STR_ARG(s->role));
@@ -80,6 +78,14 @@ static struct err *check_beginning(const struct settings *s, const char *state_d
                                             "the address for traffic between nodes");
         if (s->init && s->join.n > 0)
                 return err_new(ERR_INVALID, "--init and --join cannot be combined");
+        return NULL;
+}
+
+/* A typing error must not make a second cluster out of what should be a node of the first. */
+static struct err *check_beginning(const struct settings *s, const char *state_dir, bool returns)
+{
+        char identity[4096];
+        TRY(check_flags(s));
         if (s->cluster_listen.n == 0)
                 return NULL;
         if (snprintf(identity, sizeof(identity), "%s/orlop/control/identity.json", state_dir) >=
@@ -121,6 +127,14 @@ struct err *cluster_port_address(const struct settings *s, char ret_host[static 
                 log_info("advertising %s:%u to other nodes (--cluster-url overrides this)", ret_host,
                          *ret_port);
         return NULL;
+}
+
+struct err *cluster_port_check(const struct settings *s)
+{
+        char host[256];
+        uint16_t port;
+        TRY(check_flags(s));
+        return s->cluster_listen.n > 0 ? cluster_port_address(s, host, &port) : NULL;
 }
 
 /* ---- the server ---- */
@@ -232,7 +246,7 @@ static struct err *come_back(void *arg)
         struct cluster_port *p = arg;
         struct node *n = p->node;
         struct err *e = p->caught_up ? NULL : catch_up(p);
-        if (p->caught_up && atomic_load(&n->settling) && settling_is_over(n, p->is_new))
+        if (p->caught_up && atomic_load(&n->settling) && settling_is_over(n, p->is_new, p->set->attach_empty_disks))
                 atomic_store(&n->settling, false);
         if (ends_taken_out(p))
                 task_cancel(&p->returner);

@@ -15,6 +15,8 @@ struct cluster_port;
  * is null without --cluster-listen. INVALID: flags that contradict each other or what state_dir holds; an address that
  * other nodes could not use. Borrows both for its life. */
 MUST_CHECK struct err *cluster_port_new(const struct settings *s, const char *state_dir, bool returns, struct cluster_port **ret);
+/* The checks of cluster_port_new() that do not depend on the state. */
+MUST_CHECK struct err *cluster_port_check(const struct settings *s);
 /* Where routes are added; null if there is none. */
 struct rpc_server *cluster_port_rpc(struct cluster_port *p);
 /* Fills what opens a cluster with a port. Borrows p and the settings. */

@@ -80,6 +80,21 @@ static struct err *rest(const char *state_dir)
         return ns == 0 ? NULL : err_new(ERR_LEFT, "this node was removed from its cluster a moment ago: it can join again in %ld s", (long)(ns / NS_PER_SEC + 1));
 }
 
+/* *value keeps its default without --expect. */
+static struct err *read_expect(const struct settings *s, uint64_t *value)
+{
+        if (s->expect.n > 0 && (!str_u64(s->expect, value) || *value == 0 || *value > DISCOVER_NODES_MAX))
+                return err_new(ERR_INVALID, "--expect: expecting a number from 1 to %d", DISCOVER_NODES_MAX);
+        return NULL;
+}
+
+struct err *finding_check(const struct settings *s)
+{
+        uint64_t unused;
+        TRY(read_expect(s, &unused));
+        return discover_check_names(s->discover);
+}
+
 struct err *finding_cluster(struct settings *s, const char *state_dir, struct pool *pool)
 {
         AUTO_BUF struct buf token = BUF_INIT;
@@ -88,8 +103,7 @@ struct err *finding_cluster(struct settings *s, const char *state_dir, struct po
         uint64_t expect = DISCOVER_EXPECT;
         if (s->discover.n == 0 || !left_is_new(state_dir))
                 return NULL;
-        if (s->expect.n > 0 && (!str_u64(s->expect, &expect) || expect == 0 || expect > DISCOVER_NODES_MAX))
-                return err_new(ERR_INVALID, "--expect: expecting a number from 1 to %d", DISCOVER_NODES_MAX);
+        TRY(read_expect(s, &expect));
         struct discover_opts o = { .secret = s->join_secret_text, .names = s->discover, .expect = (unsigned)expect,
                                    .joins_only = str_eq(s->role, STR("target")),
                                    .listen = s->cluster_listen.p, .host = host, .pool = pool };

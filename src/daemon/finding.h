@@ -10,5 +10,7 @@ MUST_CHECK struct err *finding_secret(struct settings *s);
 /* Sets s->join or s->init, if the state directory's node needs one of them. Waits for others as long as it takes. CANCELLED:
  * SIGTERM or SIGINT, which are blocked. */
 MUST_CHECK struct err *finding_cluster(struct settings *s, const char *state_dir, struct pool *pool);
+/* Checks --discover and --expect without a look-up. INVALID. */
+MUST_CHECK struct err *finding_check(const struct settings *s);
 
 #endif

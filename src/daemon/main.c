@@ -45,6 +45,13 @@ static struct err *check_word(const char *word)
         return NULL;
 }
 
+static struct err *check(struct settings *s)
+{
+        TRY(serve_check(s));
+        puts("the options are valid");
+        return NULL;
+}
+
 int main(int argc, char **argv)
 {
         for (size_t i = 0; i < ARRAY_LEN(commands); i++)
@@ -61,7 +68,7 @@ int main(int argc, char **argv)
         else if (e == NULL && s.version)
                 puts("orlopd " ORLOP_VERSION);
         else if (e == NULL)
-                e = serve(&s);
+                e = s.check ? check(&s) : serve(&s);
         if (e != NULL)
                 code = complain(e);
         settings_fini(&s);

@@ -19,14 +19,17 @@
 #include "base/log.h"
 #include "cluster/date.h"
 #include "cluster/handover.h"
+#include "cluster/options.h"
 #include "daemon/ais_disks.h"
 #include "daemon/cluster_port.h"
+#include "daemon/disks.h"
 #include "daemon/ending.h"
 #include "daemon/finding.h"
 #include "daemon/https.h"
 #include "daemon/left.h"
 #include "daemon/load_monitor.h"
 #include "daemon/node_files.h"
+#include "daemon/options.h"
 #include "daemon/owner.h"
 #include "daemon/rested.h"
 #include "daemon/shares.h"
@@ -41,7 +44,6 @@
 #include "os/clock.h"
 #include "os/missing.h"
 #include "os/notify.h"
-#include "os/egress.h"
 #include "os/guard.h"
 #include "os/sandbox.h"
 #include "os/sock.h"
@@ -60,6 +62,7 @@ struct service {
         bool crash_noted; /* the store is open, and the cluster knows how its last run ended */
         bool serving;     /* the start has succeeded */
         struct settings *set;
+        struct option_values values;
         struct shares shares;
         struct node node;
         struct http_app s3, authn;
@@ -70,6 +73,7 @@ struct service {
         struct renewal renewal, key_renewal;
         struct jobs *jobs;
         struct withdrawal *withdrawal;
+        struct empty_disks empty_disks;
         struct load_monitor load;
         struct expired_sweep expired;
         struct api *api;
@@ -134,13 +138,6 @@ static void on_change(void *arg, const struct snapshot *before, const struct sna
 static struct err *start_log(struct service *v)
 {
         const struct settings *s = v->set;
-        if (str_find(s->log_level, '?') >= 0 || str_find(s->log_level, '@') >= 0)
-                return err_new(ERR_INVALID,
-                               "--log-level: expecting a level such as info, and not a URL");
-        if (s->log_level.n > 0)
-                TRY_WRAP(log_set_levels(s->log_level), "--log-level");
-        if (s->log_format.n > 0 && !str_eq(s->log_format, STR("text")) && !str_eq(s->log_format, STR("json")))
-                return err_new(ERR_INVALID, "--log-format: expecting text or json");
         log_set_json(str_eq(s->log_format, STR("json")));
         /* Until the configuration is known, the largest log.max_total applies. */
         struct logfile_options o = { .dir = s->log_dir.p, .name = "orlopd", .max_size = 64u << 20, .max_total = (uint64_t)10 << 30, .to_stderr = true };
@@ -248,7 +245,6 @@ static struct err *bind_server(struct service *v, const struct http_app *app)
         struct http_server_options o = { .listeners = l, .nlisteners = n, .loops = v->shares.loops, .pool = v->pool, .app = *app,
                                          .trusted_proxies = s->trusted_proxies, .limits = { .max_connections = v->shares.connections } };
         o.limits.stopped_reader_now_ns = &v->stopped_reader_ns;
-        TRY_WRAP(egress_check(s->trusted_proxies), "--trusted-proxies");
         struct err *e = http_server_new(&o, &v->server);
         if (err_code(e) != ERR_IN_USE)
                 return e;
@@ -266,8 +262,6 @@ static struct err *public_address(struct service *v, struct cluster_addr *ret)
         uint16_t port;
         struct str url = v->set->public_url;
         struct str address = str_of(http_server_address(v->server, 0, bound));
-        if (url.n > 0 && str_find_str(url, STR("://")) < 0)
-                return err_new(ERR_INVALID, "--public-url: expecting http://host:port or https://host:port");
         TRY_WRAP(address_told(url, address, ip, &host, &port), "public address");
         bool v6 = str_find(host, ':') >= 0;
         str_copy(ret->host, sizeof(ret->host), host);
@@ -306,8 +300,6 @@ static struct err *s3_address(struct service *v, const struct cluster_addr *publ
 static struct err *authn_address(struct service *v, const struct cluster_addr *public)
 {
         struct str given = v->set->authn_url;
-        if (given.n > 0 && str_find_str(given, STR("://")) < 0)
-                return err_new(ERR_INVALID, "--authn-url: expecting http://host:port or https://host:port");
         if (given.n > 0 && given.p[given.n - 1] == '/')
                 given.n--;
         str_copy(v->authn_url, sizeof(v->authn_url), given);
@@ -361,24 +353,20 @@ static bool weighs_by_size(const struct settings *s)
         return !str_eq(s->weight, STR("equal"));
 }
 
-static struct err *find_weight(const struct settings *s, struct cluster_opts *o)
+static uint64_t size_of_disks(const struct settings *s)
 {
         const char *paths[SETTINGS_DIRS_MAX] = { NULL };
-        if (!weighs_by_size(s))
-                return NULL;
-        if (s->weight.n > 0 && !str_eq(s->weight, STR("size")) && (!str_size(s->weight, &o->weight) || o->weight > INT64_MAX))
-                return err_new(ERR_INVALID, "--weight: expecting size, equal, or a number such as 300 or 4TiB");
         for (unsigned i = 0; i < s->ndirs; i++)
                 paths[i] = s->dirs[i].p;
-        o->size = store_size_of(paths, s->ndirs);
-        return NULL;
+        return store_size_of(paths, s->ndirs);
 }
 
 static struct err *open_cluster(struct service *v)
 {
         struct cluster_opts o = { .state_dir = v->home, .disks = v->set->ndirs, .config_base = config_base };
         o.config_arg = (void *)(uintptr_t)v->set;
-        TRY(find_weight(v->set, &o));
+        o.weight = v->values.weight;
+        o.size = weighs_by_size(v->set) ? size_of_disks(v->set) : 0;
         TRY(public_address(v, &o.addr[CLUSTER_NET_PUBLIC]));
         TRY(s3_address(v, &o.addr[CLUSTER_NET_PUBLIC]));
         TRY(authn_address(v, &o.addr[CLUSTER_NET_PUBLIC]));
@@ -393,29 +381,6 @@ static struct err *open_cluster(struct service *v)
         TRY(left_end(&v->left, o.state_dir));
         cluster_watch(v->node.cluster, on_change, v);
         return cluster_date_start(v->node.cluster);
-}
-
-/* Tells the cluster's state which mountpaths this node has, if that has changed since the last start. */
-static struct err *publish_mountpaths(struct service *v, const struct snapshot *snap)
-{
-        struct mountpath_info *have = calloc(CLUSTER_MOUNTPATHS_MAX, sizeof(*have));
-        struct cluster_mountpath *list = calloc(CLUSTER_MOUNTPATHS_MAX, sizeof(*list));
-        unsigned n = 0;
-        struct err *e = have && list ? store_mountpaths(v->node.store, have, CLUSTER_MOUNTPATHS_MAX, &n) : err_static(ERR_NO_MEMORY);
-        bool same = n == snap->mountpath_count;
-        for (unsigned i = 0; e == NULL && i < n; i++) {
-                list[i] = (struct cluster_mountpath){ have[i].path, have[i].label,
-                                                      have[i].state != MOUNTPATH_DISABLED || have[i].unopened };
-                bool found = false;
-                for (size_t k = 0; k < snap->mountpath_count && !found; k++)
-                        found = strcmp(snap->mountpaths[k].path, list[i].path) == 0 && snap->mountpaths[k].enabled == list[i].enabled;
-                same = same && found;
-        }
-        if (e == NULL && !same)
-                e = cluster_mountpaths_set(v->node.cluster, list, n);
-        free(have);
-        free(list);
-        return e;
 }
 
 static bool is_detached(const struct snapshot *snap, const char *path)
@@ -483,7 +448,7 @@ static struct err *open_store(struct service *v)
         cluster_time_resume(v->node.cluster, store_clock_now(v->node.store));
         TRY(flow_start(&v->node)); /* not earlier: its background tasks read node.store */
         apply_watermarks(v->node.store, snap->config);
-        TRY(publish_mountpaths(v, snap));
+        TRY(disks_publish(&v->node, snap));
         if (store_crashed(v->node.store))
                 cluster_note_crash(v->node.cluster);
         v->crash_noted = true;
@@ -501,7 +466,7 @@ static struct err *make_dir(const char *path)
 }
 
 /* Gives up what a store has no use for, before there are threads. The directories are made first: there may be no right to do it afterwards. */
-static struct err *enter_sandbox(const struct settings *s, struct sandbox_result *ret)
+static struct err *enter_sandbox(const struct settings *s, enum sandbox_mode mode, struct sandbox_result *ret)
 {
         const char *paths[SETTINGS_DIRS_MAX + 4];
         char audit[PATH_MAX];
@@ -518,13 +483,7 @@ static struct err *enter_sandbox(const struct settings *s, struct sandbox_result
         for (unsigned i = 0; i < n; i++)
                 TRY(make_dir(paths[i]));
         paths[n++] = PROMOTE_ROOT;
-        struct sandbox_options o = { .mode = SANDBOX_SYSTEM, .paths = paths, .npaths = n };
-        if (str_eq(s->sandbox, STR("strict")))
-                o.mode = SANDBOX_STRICT;
-        else if (str_eq(s->sandbox, STR("off")))
-                o.mode = SANDBOX_OFF;
-        else if (s->sandbox.n > 0 && !str_eq(s->sandbox, STR("system")))
-                return err_new(ERR_INVALID, "--sandbox: expecting system, strict or off");
+        struct sandbox_options o = { .mode = mode, .paths = paths, .npaths = n };
         return err_wrap(sandbox_enter(&o, ret), "enter the sandbox (--sandbox off disables it)");
 }
 
@@ -563,32 +522,10 @@ static struct err *save_https(struct service *v, bool *ret_changed)
         return https_save(v->set, v->home, snap->config, ret_changed);
 }
 
-/* In order: what fails ends the start; stop() takes down what was made. */
-static struct err *start(struct service *v, struct settings *s)
+/* It also loads the master keys. */
+static struct err *describe_api(struct service *v, struct api_options *ret)
 {
-        uint64_t files = sysinfo_raise_nofile();
-        sysinfo_fit_allocator();
-        struct sandbox_result sandbox;
-        if (s->etl.n > 0)
-                TRY_WRAP(etl_launcher_start(&v->launcher), "--etl");
-        TRY_WRAP(backend_helper_start(&v->helper), "credential_process");
-        bool sees_evictions = guard_setup();
-        TRY(enter_sandbox(s, &sandbox));
-        TRY(start_log(v));
-        log_info("sandbox: running programs is %s, writing outside the permitted directories is %s",
-                 sandbox.calls ? "forbidden" : "not forbidden", sandbox.writes ? "forbidden" : "not forbidden");
-        log_missing_features(v->set);
-        if (!sees_evictions)
-                log_info("cached files are verified on every read: trusting them requires Linux 5.14 and /proc/self/pagemap");
-        if (files < 1024)
-                log_warn("only %lu open files are allowed (ulimit -n): few connections can be served", (unsigned long)files);
-        TRY(starting_begin());
-        struct str access = environment(settings_key_variable(false));
-        TRY(shares_make(s, files, &v->shares));
-        TRY(pool_new_groups(&v->shares.workers, v->shares.groups, &v->pool));
-        v->node.pool = v->pool;
-        tls_openssl_alone(s->openssl_alone);
-        tls_trust_network(s->trusted_network);
+        const struct settings *s = v->set;
         struct api_options ao = { .node = &v->node,
                                   .pool = v->pool,
                                   .log = v->log,
@@ -618,10 +555,42 @@ static struct err *start(struct service *v, struct settings *s)
         ao.no_ui = s->no_ui;
         ao.ui_client = s->ui_client;
         ao.s3_no_v2 = s->s3_no_v2;
-        ao.s3_access = access;
+        ao.s3_access = environment(settings_key_variable(false));
         ao.s3_secret = environment(settings_key_variable(true));
         ao.first_user = environment("AIS_AUTHN_SU_NAME");
         ao.first_password = environment("AIS_AUTHN_SU_PASS");
+        *ret = ao;
+        return NULL;
+}
+
+/* In order: what fails ends the start; stop() takes down what was made. */
+static struct err *start(struct service *v, struct settings *s)
+{
+        TRY(options_parse(s, &v->values));
+        uint64_t files = sysinfo_raise_nofile();
+        sysinfo_fit_allocator();
+        struct sandbox_result sandbox;
+        if (s->etl.n > 0)
+                TRY_WRAP(etl_launcher_start(&v->launcher), "--etl");
+        TRY_WRAP(backend_helper_start(&v->helper), "credential_process");
+        bool sees_evictions = guard_setup();
+        TRY(enter_sandbox(s, v->values.sandbox, &sandbox));
+        TRY(start_log(v));
+        log_info("sandbox: running programs is %s, writing outside the permitted directories is %s",
+                 sandbox.calls ? "forbidden" : "not forbidden", sandbox.writes ? "forbidden" : "not forbidden");
+        log_missing_features(v->set);
+        if (!sees_evictions)
+                log_info("cached files are verified on every read: trusting them requires Linux 5.14 and /proc/self/pagemap");
+        if (files < 1024)
+                log_warn("only %lu open files are allowed (ulimit -n): few connections can be served", (unsigned long)files);
+        TRY(starting_begin());
+        TRY(shares_make(s, files, &v->shares));
+        TRY(pool_new_groups(&v->shares.workers, v->shares.groups, &v->pool));
+        v->node.pool = v->pool;
+        tls_openssl_alone(s->openssl_alone);
+        tls_trust_network(s->trusted_network);
+        struct api_options ao;
+        TRY(describe_api(v, &ao));
         struct http_app app;
         for (unsigned i = 0; i < s->ndirs; i++)
                 store_make_room(s->dirs[i].p);
@@ -660,8 +629,7 @@ static struct err *start(struct service *v, struct settings *s)
         TRY(check_exposure(s, s->s3_listen, "--s3-listen", api_s3_has_keys(v->api), &s3_always));
         api_always_ask(v->api, native_always, s3_always);
         know_clouds(v);
-        if (s->s3_day.n > 0 && (!str_duration(s->s3_day, &v->node.day_ns) || v->node.day_ns <= 0))
-                return err_new(ERR_INVALID, "--s3-day: \"" STR_FMT "\" is not a duration", STR_ARG(s->s3_day));
+        v->node.day_ns = v->values.day_ns;
         {
                 AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(v->node.cluster);
                 TRY(check_id(s, snap));
@@ -678,7 +646,6 @@ static struct err *start(struct service *v, struct settings *s)
                         TRY(flow_start(&v->node));
                 }
         }
-        TRY_WRAP(egress_check(s->download_from), "--download-from");
         v->node.download_from = s->download_from.n > 0 ? s->download_from.p : NULL;
         TRY(etl_new(&v->node, v->pool, s->etl.n > 0 ? s->etl.p : NULL, v->launcher, &v->node.etl));
         TRY(jobs_new(&v->node, v->pool, &job_kinds, &v->jobs));
@@ -695,12 +662,39 @@ static struct err *start(struct service *v, struct settings *s)
         TRY(jobs_begin(v->jobs));
         if (v->port != NULL && v->node.store != NULL)
                 TRY(jobs_withdrawal_start(&v->node, &v->withdrawal));
+        if (s->attach_empty_disks && v->node.store != NULL)
+                TRY(disks_attach_empty(&v->empty_disks, &v->node, v->jobs));
         TRY(api_provision(v->api));
         TRY(expired_sweep_start(&v->expired, v->node.cluster));
         TRY(load_monitor_start(&v->load, &v->node, v->server, v->shares.connections));
         TRY(renewal_start(&v->renewal, v->tls));
         TRY(renewal_start_token_key(&v->key_renewal, v->api));
         return http_server_start(v->server);
+}
+
+/* The steps of start() that can refuse an option, without those that write a file or use the network. Those that
+ * read files come last, because a caller may not have all files yet. */
+static struct err *check(struct service *v, struct settings *s)
+{
+        struct cluster_opts co = { .config_base = config_base, .config_arg = s, .peers = s->peers.p };
+        const struct backend_options bo = { .machine = s->cloud_identity, .ca = s->cloud_ca };
+        struct api_options ao;
+        co.old_level = str_u64(s->feature_level, &co.feature_level);
+        TRY(options_parse(s, &v->values));
+        TRY(log_set_levels(STR("warn")));
+        TRY(shares_make(s, sysinfo_raise_nofile(), &v->shares));
+        TRY(cluster_options_check(&co));
+        TRY(cluster_port_check(s));
+        TRY(finding_check(s));
+        TRY(options_check_places(s));
+        TRY(pool_new_groups(&v->shares.workers, v->shares.groups, &v->pool));
+        TRY(backends_new(&bo, &v->node.backends));
+        TRY(https_open(s, state_dir(s), &v->renewal, &v->tls));
+        TRY(describe_api(v, &ao));
+        ao.audit = NULL; /* a running node may be writing that file */
+        TRY(api_new(&ao, &v->api));
+        TRY(finding_secret(s));
+        return etl_new(&v->node, v->pool, s->etl.n > 0 ? s->etl.p : NULL, NULL, &v->node.etl);
 }
 
 /* Other nodes cut their connections once this node has left, so their writes must end before that. */
@@ -732,6 +726,7 @@ static void stop(struct service *v)
 {
         ending_begin(END_NS);
         ending_step("requests in progress");
+        task_stop(&v->empty_disks.task);
         task_stop(&v->load.task);
         task_stop(&v->renewal.task);
         task_stop(&v->key_renewal.task);
@@ -811,6 +806,14 @@ static void wait_for_end(struct service *v, const sigset_t *signals)
                 log_info("stopping (signal %d)", sig);
                 return;
         }
+}
+
+struct err *serve_check(struct settings *s)
+{
+        struct service v = { .set = s };
+        struct err *e = check(&v, s);
+        stop(&v);
+        return e;
 }
 
 struct err *serve(struct settings *s)

@@ -6,6 +6,8 @@
 
 /* Runs the node until SIGTERM, SIGINT or a shutdown request. Blocks. Errors of the start (INVALID, IN_USE, FOREIGN, IO …); null after a clean end. */
 MUST_CHECK struct err *serve(struct settings *s);
+/* `orlopd --check`: returns the error that the options would cause at a start. It changes no file and opens no port. */
+MUST_CHECK struct err *serve_check(struct settings *s);
 /* `orlopd fsck`: the offline check. Returns the exit code: 0 clean, 1 findings, 2 usage or failure. */
 int fsck_command(int argc, char **argv);
 /* `orlopd adopt`: disks whose node's state is lost. Returns the exit code: 0 done, 1 not possible, 2 usage. */

@@ -28,6 +28,8 @@ static const struct setting table[] = {
              "address of the S3 API, or none (default 127.0.0.1:9000, but none if --listen is given)"),
         HEADING("Storage and resources"),
         TEXT("state", "ORLOP_STATE", state, "DIR", "directory for the node's state (default: the first DIR)"),
+        SWITCH("attach-empty-disks", "ORLOP_ATTACH_EMPTY_DISKS", attach_empty_disks,
+               "use a DIR whose disk was replaced by an empty one, if no object is lost; only where each DIR is always mounted"),
         TEXT("config", "ORLOP_CONFIG", config, "FILE", "JSON file with any of these options; its \"cluster\" member is the initial cluster configuration"),
         TEXT("loops", "ORLOP_LOOPS", loops, "N", "number of event loops (default: one per core); workers, cache and the loops of the cluster port follow it"),
         TEXT("memory", "ORLOP_MEMORY", memory, "SIZE", "memory for requests in progress (default: a quarter of the machine or cgroup)"),
@@ -111,6 +113,7 @@ static const struct setting table[] = {
         TEXT("ntargets", NULL, ntargets, "N", "accepted, but has no effect"),
         SWITCH("skip-startup", NULL, skip_startup, "accepted, but has no effect"),
         HEADING("Other"),
+        SWITCH("check", NULL, check, "check the options and the files that they name, then exit; disks and ports are not used"),
         SWITCH("help", NULL, help, "show this help"),
         SWITCH("version", NULL, version, "show the version"),
 };
@@ -166,7 +169,7 @@ static struct err *file_member(struct settings *s, const char *key, json_t *v)
                         TRY(json_is_string(item) ? settings_add_dir(s, json_str(item)) : err_new(ERR_INVALID, "mountpaths: expecting a list of directories"));
                 return NULL;
         }
-        if (t == NULL)
+        if (t == NULL || t->offset == offsetof(struct settings, check))
                 return err_new(ERR_INVALID, "unknown option \"%s\"", key);
         if (t->kind == SET_SWITCH && json_is_boolean(v))
                 return assign(s, t, json_is_true(v) ? STR("true") : STR("false"), key);

@@ -20,7 +20,7 @@ struct settings {
                 join_secret, discover, expect, cloud_identity, cloud_ca, allowed_hosts, trusted_proxies, cluster_tokens;
         struct str join_secret_text; /* what the file of join_secret has (finding.h) */
         struct str ui_client;
-        bool no_ui;
+        bool no_ui, attach_empty_disks, check;
         bool insecure, s3_no_v2, s3_require_user, public_bucket_metrics, init, non_electable, skip_startup, openssl_alone, trusted_network, audit_required, help, version;
         struct str dirs[SETTINGS_DIRS_MAX];
         unsigned ndirs;

@@ -7,6 +7,7 @@
 
 #include "base/log.h"
 #include "cluster/successor.h"
+#include "daemon/disks.h"
 #include "flow/replica/health.h"
 #include "net/rpc.h"
 #include "os/clock.h"
@@ -25,12 +26,32 @@ static int64_t together_ns(void)
         return TOGETHER_NS;
 }
 
-static struct err *uptime_of(struct cluster *c, const struct cluster_member *m, int64_t *ret_ns)
+static struct err *get(struct cluster *c, const struct cluster_member *m, struct str target, struct http_reply **ret)
 {
         const struct rpc_peer peer = cluster_peer_of(m);
-        const struct rpc_request rq = { .method = "GET", .target = STR("/api/v1/health"), .deadline_ns = clock_mono_ns() + CALL_NS };
+        const struct rpc_request rq = { .method = "GET", .target = target, .deadline_ns = clock_mono_ns() + CALL_NS };
+        return rpc_send(cluster_rpc(c), &peer, &rq, ret);
+}
+
+static bool is_another_ready(struct cluster *c, const struct snapshot *s, const struct cluster_member *own)
+{
+        for (const struct cluster_member *m = s->members; m < s->members + s->member_count; m++) {
+                struct http_reply *r;
+                if (m == own || !m->up || m->proxy[0] == '\0')
+                        continue;
+                AUTO_ERR struct err *e = get(c, m, STR("/api/v1/health?readiness=true"), &r);
+                if (e == NULL) {
+                        http_reply_close(r);
+                        return true;
+                }
+        }
+        return false;
+}
+
+static struct err *uptime_of(struct cluster *c, const struct cluster_member *m, int64_t *ret_ns)
+{
         struct http_reply *r;
-        TRY(rpc_send(cluster_rpc(c), &peer, &rq, &r));
+        TRY(get(c, m, STR("/api/v1/health"), &r));
         bool told = str_i64(http_reply_header(r, STR("Ais-Node-Uptime")), ret_ns);
         http_reply_close(r);
         return told ? NULL : err_new(ERR_MALFORMED, "%s did not report its uptime", m->id);
@@ -41,12 +62,10 @@ enum settling_verdict settling_judge(const struct settling_facts *f)
         if (!f->up || f->replaces || (f->is_new && f->rebalancing))
                 return SETTLING_WAITS;
         /* One node must get clients even if every node has lost a disk. */
-        if (f->primary)
-                return SETTLING_OVER;
         if (f->lost_disk)
-                return SETTLING_WAITS;
+                return f->primary && !f->other_ready ? SETTLING_OVER : SETTLING_WAITS;
         /* While a target is down, the rebalance includes its repair, which is delayed and can take hours. */
-        if (!f->rebalancing || f->misses_target || f->uptime_ns >= CATCH_UP_NS)
+        if (f->primary || !f->rebalancing || f->misses_target || f->uptime_ns >= CATCH_UP_NS)
                 return SETTLING_OVER;
         return SETTLING_WAITS_IF_ALONE;
 }
@@ -59,7 +78,7 @@ static bool replaces_a_member(const struct snapshot *s, const struct cluster_mem
         return false;
 }
 
-static struct err *look(struct node *n, bool is_new, bool *ret_over)
+static struct err *look(struct node *n, bool is_new, bool attaches, bool *ret_over)
 {
         TRY(cluster_sync(n->cluster, clock_mono_ns() + CALL_NS));
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
@@ -67,12 +86,14 @@ static struct err *look(struct node *n, bool is_new, bool *ret_over)
         const struct cluster_member *primary = snapshot_member(s, str_of(s->primary->member));
         if (own == NULL || primary == NULL)
                 return NULL;
+        bool lost_disk = (attaches && disks_any_empty(n)) || flow_awaits_replicas(n, s);
         const struct settling_facts facts = {
                 .up = own->up,
                 .primary = own == primary,
                 .is_new = is_new && own->target[0] != '\0',
                 .replaces = replaces_a_member(s, own),
-                .lost_disk = flow_awaits_replicas(n, s),
+                .lost_disk = lost_disk,
+                .other_ready = lost_disk && own == primary && is_another_ready(n->cluster, s, own),
                 .rebalancing = snapshot_is_moving(s) && config_bool(s->config, "rebalance.enabled"),
                 .misses_target = snapshot_misses_target(s),
                 .uptime_ns = clock_mono_ns() - n->stats.start_mono_ns,
@@ -87,9 +108,9 @@ static struct err *look(struct node *n, bool is_new, bool *ret_over)
         return NULL;
 }
 
-bool settling_is_over(struct node *n, bool is_new)
+bool settling_is_over(struct node *n, bool is_new, bool attaches)
 {
         bool over = false;
-        log_err(LOG_DEBUG, LOG_FOLDER, look(n, is_new, &over), "check whether the rebalance is complete");
+        log_err(LOG_DEBUG, LOG_FOLDER, look(n, is_new, attaches, &over), "check whether the rebalance is complete");
         return over;
 }

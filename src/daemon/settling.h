@@ -13,7 +13,8 @@ struct settling_facts {
         bool primary;
         bool is_new;        /* it has joined during this run */
         bool replaces;      /* an earlier member at its address has not been removed yet */
-        bool lost_disk;     /* the copies of one of its disks are not restored yet */
+        bool lost_disk;     /* the data of one of its disks is not restored yet, or an empty disk waits to be attached */
+        bool other_ready;   /* another proxy is ready; known only at a primary that has lost a disk */
         bool rebalancing;   /* a target that is up has not completed a rebalance, and rebalancing is enabled */
         bool misses_target; /* the rebalance waits for a target that is down */
         int64_t uptime_ns;
@@ -26,7 +27,7 @@ enum settling_verdict {
 /* The rule. Pure. */
 enum settling_verdict settling_judge(const struct settling_facts *f);
 
-/* Applies the rule to the current cluster metadata. Any worker; blocks for some seconds. */
-bool settling_is_over(struct node *n, bool is_new);
+/* Applies the rule to the current cluster metadata. `attaches`: --attach-empty-disks. Any worker; blocks for some seconds. */
+bool settling_is_over(struct node *n, bool is_new, bool attaches);
 
 #endif

@@ -20,15 +20,17 @@ static struct settling_facts facts_of(unsigned bits, int64_t uptime_ns)
                                         .lost_disk = bits & 16,
                                         .rebalancing = bits & 32,
                                         .misses_target = bits & 64,
+                                        .other_ready = bits & 128,
                                         .uptime_ns = uptime_ns };
 }
 
 static void test_without_its_data_it_waits_for_ever(void **state)
 {
         (void)state;
-        for (unsigned bits = 0; bits < 128; bits++) {
+        for (unsigned bits = 0; bits < 256; bits++) {
                 struct settling_facts f = facts_of(bits, DAY_NS);
-                if (f.replaces || (f.is_new && f.rebalancing) || (f.lost_disk && !f.primary))
+                if (f.replaces || (f.is_new && f.rebalancing) ||
+                    (f.lost_disk && (!f.primary || f.other_ready)))
                         assert_int_equal(settling_judge(&f), SETTLING_WAITS);
         }
 }

@@ -15,6 +15,7 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "meta/name.h"
+#include "net/http_client.h"
 #include "os/clock.h"
 #include "os/date.h"
 #include "os/logfile.h"
@@ -349,16 +350,33 @@ void audit_write(struct audit *a, struct ring *r)
 
 /* ---- its life ---- */
 
+static bool is_server(const char *to)
+{
+        return str_starts(str_of(to), STR("http://")) || str_starts(str_of(to), STR("https://"));
+}
+
+struct err *audit_check(const char *to)
+{
+        struct http_endpoint unused;
+        char copy[PATH_MAX];
+        if (is_server(to))
+                return err_wrap(http_endpoint_parse(str_of(to), &unused), "--audit URL");
+        if (!str_copy(copy, sizeof(copy), str_of(to)))
+                return err_new(ERR_INVALID, "--audit %s: the path is too long", to);
+        struct str name = str_of(basename(copy));
+        if (name.n <= 4 || !str_ends(name, STR(".log")))
+                return err_new(ERR_INVALID, "--audit %s: expecting a file whose name ends in .log", to);
+        return NULL;
+}
+
+/* audit_check() has accepted the path. */
 static struct err *open_file(const char *file, struct logfile **ret)
 {
         char dir[PATH_MAX], base[PATH_MAX];
-        if (!str_copy(dir, sizeof(dir), str_of(file)) ||
-            !str_copy(base, sizeof(base), str_of(file)))
-                return err_new(ERR_INVALID, "the path is too long");
-        char *name = basename(base), *end = name + strlen(name);
-        if (end - name <= 4 || strcmp(end - 4, ".log") != 0)
-                return err_new(ERR_INVALID, "expecting a file whose name ends in .log");
-        end[-4] = '\0';
+        str_copy(dir, sizeof(dir), str_of(file));
+        str_copy(base, sizeof(base), str_of(file));
+        char *name = basename(base);
+        name[strlen(name) - 4] = '\0';
         const struct logfile_options o = {
                 .dir = dirname(dir), .name = name, .alone = true,
                 .max_size = FILE_MOST, .max_total = ALL_MOST,
@@ -368,12 +386,13 @@ static struct err *open_file(const char *file, struct logfile **ret)
 
 struct err *audit_open(const char *to, bool required, struct audit **ret)
 {
+        TRY(audit_check(to));
         struct audit *a = calloc(1, sizeof(*a));
         if (a == NULL)
                 return err_static(ERR_NO_MEMORY);
         a->required = required;
         a->last = a->said;
-        bool server = str_starts(str_of(to), STR("http://")) || str_starts(str_of(to), STR("https://"));
+        bool server = is_server(to);
         struct err *e = server ? audit_hook_start(to, &a->hook) : open_file(to, &a->file);
         if (e != NULL) {
                 free(a);

@@ -17,6 +17,8 @@ struct audit;
 /* Opens a file, whose name ends in ".log", or begins to send to "http://…", "https://…". required: no line is given up
  * while it can not be written, and then no request is to be taken (audit_is_ready()). INVALID, IO. */
 MUST_CHECK struct err *audit_open(const char *to, bool required, struct audit **ret);
+/* The checks of audit_open() that open nothing. INVALID. */
+MUST_CHECK struct err *audit_check(const char *to);
 struct cluster;
 /* Adds the login names of people to their lines. Call it with null before the cluster is closed. */
 void audit_name_people(struct audit *a, struct cluster *c);

@@ -269,7 +269,7 @@ struct err *discover_round(struct discover *d, bool *ret_done, struct buf *ret_t
 
 /* ---- life ---- */
 
-static struct err *check_names(struct str names)
+struct err *discover_check_names(struct str names)
 {
         while (names.n > 0) {
                 struct str one = str_trim(str_cut(&names, ',')), host;
@@ -302,7 +302,7 @@ struct err *discover_new(const struct discover_opts *o, struct discover **ret)
 {
         if (o->secret.n < DISCOVER_SECRET_MIN)
                 return err_new(ERR_INVALID, "the join secret is shorter than %d characters", DISCOVER_SECRET_MIN);
-        TRY(check_names(o->names));
+        TRY(discover_check_names(o->names));
         struct discover *d = calloc(1, sizeof(*d));
         if (!d)
                 return err_static(ERR_NO_MEMORY);

@@ -2,6 +2,7 @@
  * orlop/old-SECONDS/orlop: that is a disk of its own, from which objects can be had. The files of the control plane stay: they are no part of the store, and may
  * be in use. */
 #include "store/content/identity.h"
+#include "store/disks/empty.h"
 #include "store/engine.h"
 
 #include <stdio.h>
@@ -11,15 +12,35 @@ struct aside {
         int orlop_fd, old_fd;
 };
 
+static bool is_of_store(const char *name)
+{
+        return strcmp(name, "control") != 0 && !str_starts(str_of(name), STR("raft")) && !str_starts(str_of(name), STR("old-"));
+}
+
 static struct err *move(void *arg, const char *name, unsigned char type)
 {
         const struct aside *a = arg;
 
         (void)type;
-        if (strcmp(name, "control") == 0 || str_starts(str_of(name), STR("raft")) ||
-            str_starts(str_of(name), STR("old-")))
-                return NULL;
-        return file_rename(a->orlop_fd, name, a->old_fd, name);
+        return is_of_store(name) ? file_rename(a->orlop_fd, name, a->old_fd, name) : NULL;
+}
+
+static struct err *refuse_store(void *arg, const char *name, unsigned char type)
+{
+        (void)arg;
+        (void)type;
+        return is_of_store(name) ? err_new(ERR_CONFLICT, "%s exists", name) : NULL;
+}
+
+bool store_mountpath_is_empty(const struct mountpath_info *m)
+{
+        char orlop[sizeof(m->path) + sizeof("/orlop")];
+
+        if (m->state != MOUNTPATH_DISABLED || access(m->path, W_OK) != 0)
+                return false;
+        (void)snprintf(orlop, sizeof(orlop), "%s/orlop", m->path);
+        AUTO_ERR struct err *e = file_each(AT_FDCWD, orlop, refuse_store, NULL);
+        return e == NULL || e->code == ERR_NOT_FOUND;
 }
 
 static struct err *set_aside(const char *path, int orlop_fd)
