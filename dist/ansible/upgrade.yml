@@ -23,6 +23,9 @@
       vars:
         orlop_packages_state: latest
 
+    - name: Restart
+      ansible.builtin.meta: flush_handlers
+
     - name: Wait for the rebalance after the upgrade
       ansible.builtin.include_role:
         name: orlop

@@ -3,6 +3,7 @@ options that its pod has, and values that can not work are refused. Needs helm o
 
 from __future__ import annotations
 
+import os
 import pathlib
 import re
 import subprocess
@@ -13,7 +14,7 @@ from typing import Any
 import yaml
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from lib.orlop import ROOT, Node, free_port, until
+from lib.orlop import BINARY, ROOT, Node, free_port, until
 
 CHART = ROOT / "dist/helm/orlop"
 EXAMPLES = sorted((ROOT / "dist/helm/examples").glob("*.yaml"))
@@ -23,13 +24,18 @@ REFUSED = {
     "replicas=2": "replicas", "replicas=0": "replicas", "zones={a,b}": "zones", "disks.size=10GB": "disks/size",
     "disks.count=0": "disks/count", "options.listen=0.0.0.0:1": "listen", "nothing=1": "nothing", "image.tag=": "image/tag",
     "scaleDown.waitSeconds=1": "waitSeconds", "runAsUser=0": "runAsUser", "env[0].name=ORLOP_LISTEN": "env", "zones={a,b,c/d}": "zones",
-    "options.log_levl=debug": "options.log_levl is not", "options.log_level=degub": 'cannot be "degub"', "options.log_format=yaml": "text|json",
-    "options.sandbox=false": "in quotes", "config.redundancy.copys=2": "config.redundancy.copys is not",
-    "config.checksum.type=md6": 'cannot be "md6"', r"config.lru\.enabled=false": "a level of its own", "image.digest=latest": "digest", "existingSecret=": "existingSecret is required",
-    "options.memory=1GiBB": "a size", "options.log_format=JSON": "text|json", "options.weight=equall": "size, equal", "options.tls-cert=/a": "tls-cert",
-    "options.s3_domain={a,b}": "text in quotes", "config.log.requests=false": "off|errors|all", "config.redundancy.repair_delay=600": "a duration",
-    "config.redundancy.repair_delay=10min": "a duration", "config.lru.enabled=no": "true or false", "config.checksum.type=SHA256": "sha256",
-    "config.auth.required_claims.aud=store": "a list",
+    "image.digest=latest": "digest", "existingSecret=": "existingSecret is required", "options.tls-cert=/a": "tls-cert",
+    "masterKeys.secretName=a,options.s3_seal_keys=/a": "cannot be combined",
+}
+REFUSED_BY_HOOK = {
+    "options.log_levl=debug": 'unknown option "log_levl"', "options.log_level=degub": "--log-level", "options.sandbox=false": "sandbox",
+    "options.memory=1GiBB": "--memory", "options.s3_domain={a,b}": "s3_domain", "options.trusted_proxies=10.0.0/8": "--trusted-proxies",
+    "options.audit=/audit.txt": "--audit", "options.s3_webhook=hook": "--s3-webhook", "options.tls_client_auth=required": "--tls-client-ca",
+    "options.cloud_identity=google": "--cloud-identity", "options.s3_keys=/etc/orlop/options/none": "No such file",
+    "config.redundancy.copys=2": "copys", "config.redundancy.copies=9": "copies", "config.space.highwm=99": "highwm",
+    "config.log.level=loud": "log.level", "config.tracing.enabled=true": "endpoint", "config.checksum.type=md6": "md6",
+    "config.redundancy.repair_delay=10min": "repair_delay", "provision.buckets[0].name=a/b": "--provision",
+    "tls.secretName=later,config.space.highwm=99": "highwm",
 }
 
 
@@ -86,8 +92,49 @@ def check_founders(sets: list[dict[str, Any]]) -> None:
     assert int(env[0]["ORLOP_EXPECT"]) == len(first) == min(3, sum(replicas.values()))
 
 
+def run_hook(docs: list[dict[str, Any]], secrets: tuple[str, ...] = ("secret",)) -> tuple[int, str]:
+    """Runs the hook Job's command, with its volumes below a folder. Only the Secrets of these volumes exist."""
+    pod = of_kind(docs, "Job")[0]["spec"]["template"]
+    (container,) = pod["spec"]["containers"]
+    with tempfile.TemporaryDirectory() as top:
+        def moved(text: str) -> str:
+            return re.sub("/etc/orlop|/var/lib/orlop", top + r"\g<0>", text)
+        volumes = {v["name"]: v for v in pod["spec"]["volumes"]}
+        for mount in container["volumeMounts"]:
+            folder, volume = pathlib.Path(top + mount["mountPath"]), volumes[mount["name"]]
+            folder.mkdir(parents=True)
+            files = {i["path"]: moved(pod["metadata"]["annotations"][i["fieldRef"]["fieldPath"].split("'")[1]])
+                     for i in volume.get("downwardAPI", {}).get("items", [])}
+            assert files or "emptyDir" in volume or volume["secret"]["optional"], "the hook would wait for a volume"
+            if "secret" in volume and volume["name"] in secrets:
+                files = {i["path"]: 4 * "0123456789abcdef" for i in volume["secret"]["items"]}
+            for name, text in files.items():
+                (folder / name).write_text(text)
+                (folder / name).chmod(0o400)
+        env = {e["name"]: moved(e["value"]).replace("$(POD_NAME)", "check") for e in container["env"] if "value" in e}
+        env["PATH"] = f"{pathlib.Path(BINARY).parent}:{os.environ['PATH']}"
+        done = subprocess.run([*container["command"], *map(moved, container["args"])], env=env, capture_output=True, text=True, timeout=60)
+        return done.returncode, done.stdout + done.stderr
+
+
+def check_hook() -> None:
+    for value, reason in REFUSED_BY_HOOK.items():
+        status, said = run_hook(render("--set", value))
+        assert status != 0 and reason in said, f"{value}: {said}"
+    docs = render("--set", "tls.secretName=later,podLabels.team=a")
+    for secrets in ((), ("secret",)):
+        status, said = run_hook(docs, secrets)
+        assert status == 0 and "not checked further" in said, said
+    job, budget = of_kind(docs, "Job")[0], of_kind(docs, "PodDisruptionBudget")[0]
+    assert not budget["spec"]["selector"]["matchLabels"].items() <= job["spec"]["template"]["metadata"]["labels"].items()
+    assert job["metadata"]["name"] != of_kind(render(), "Job")[0]["metadata"]["name"], "kubectl apply cannot change a Job"
+    assert not of_kind(render("--set", "checkOptions=false"), "Job")
+
+
 def check_starts(docs: list[dict[str, Any]], logged: str = "") -> None:
-    """A node takes the options of the pod; addresses, other nodes and certificates are this machine's."""
+    """The hook and a node take the options of the pod; addresses, other nodes and certificates are this machine's."""
+    status, said = run_hook(docs, ("secret", "master-keys"))
+    assert status == 0 and ("are valid" in said or "/tls is empty" in said), said
     with tempfile.TemporaryDirectory() as folder:
         top = pathlib.Path(folder)
         options = next(d["data"] for d in of_kind(docs, "ConfigMap") if "options.json" in d["data"])
@@ -184,6 +231,7 @@ def main() -> None:
         check_whole(docs, yaml.safe_load(e.read_text()))
         check_founders(of_kind(docs, "StatefulSet"))
         check_starts(docs)
+    check_hook()
     check_extras()
     check_alerts()
     check_etl()
@@ -195,7 +243,7 @@ def main() -> None:
     for value, reason in REFUSED.items():
         done = helm("template", "store", CHART, "--set", f"existingSecret=store-keys,{value}")
         assert done.returncode != 0 and reason in done.stderr, f"{value}: {done.stderr or 'taken'}"
-    print(f"chart: {len(EXAMPLES)} examples and the defaults rendered, {len(REFUSED)} values refused")
+    print(f"chart: {len(EXAMPLES)} examples and the defaults rendered, {len(REFUSED) + len(REFUSED_BY_HOOK)} values refused")
 
 
 main()

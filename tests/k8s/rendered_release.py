@@ -47,6 +47,7 @@ def try_rendered_release(bed: Bed, patience: float) -> None:
     until("a ready pod", lambda: is_ready(pod()), patience, 0.5)
     before = pod()["status"]["containerStatuses"][0]["containerID"]
     assert served() == first
+    until("the check", lambda: bed.get(f"/apis/batch/v1/namespaces/{NAMESPACE}/jobs")["items"][0]["status"].get("succeeded"), patience, 0.5)
     assert sync(bed) == sync(bed) == manifests
     renewed = issue(bed, bed.dir / "renewed")
     until("the renewed certificate", lambda: served() == renewed, patience, 1)

@@ -25,6 +25,8 @@ disks:
 config: {}
 # Options of orlopd with _ for - (orlopd --help), such as log_level: debug.
 options: {}
+# Before an install or upgrade, a Job runs `orlopd --check` with the new image and values. If that fails, nothing is changed.
+checkOptions: true
 
 # Buckets, roles and users that are created once (docs/deploy/provisioning.md), such as buckets: [{name: data, versioning: true}].
 # Secrets belong in a Secret that you create: its keys become files in /etc/orlop/provision, for password_file and secret_key_file.

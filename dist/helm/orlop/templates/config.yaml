@@ -11,21 +11,23 @@
 {{- define "orlop.provision" -}}
 {{- with .Values.provision }}{{ if or .buckets .roles .users }}{{ omit . "filesSecret" | toJson }}{{ end }}{{ end }}
 {{- end -}}
-{{- include "orlop.check" . }}
+{{- /* The files in /etc/orlop/options. */}}
+{{- define "orlop.files" -}}
+options.json: {{ include "orlop.options" . | quote }}
+{{- with include "orlop.provision" . }}
+provision.json: {{ . | quote }}
+{{- end }}
+{{- if .Values.etl.pods }}
+etl.json: '{"pods": {}}'
+{{- end }}
+{{- end -}}
 {{- $name := include "orlop.name" . }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $name }}
   labels: {{- include "orlop.labels" . | nindent 4 }}
-data:
-  options.json: {{ include "orlop.options" . | quote }}
-  {{- with include "orlop.provision" . }}
-  provision.json: {{ . | quote }}
-  {{- end }}
-  {{- if .Values.etl.pods }}
-  etl.json: '{"pods": {}}'
-  {{- end }}
+data: {{- include "orlop.files" . | nindent 2 }}
 {{- if not .Values.existingSecret }}
 {{- $old := (lookup "v1" "Secret" .Release.Namespace $name).data | default dict }}
 {{- /* Without a cluster every lookup is empty. With one, even an empty list has members. */}}

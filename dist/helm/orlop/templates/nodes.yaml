@@ -1,3 +1,6 @@
+{{/* The StatefulSet of one zone. Takes the root's Values, Release and Chart, and `zone`. check.yaml derives its pod from it. */}}
+{{- define "orlop.nodes" }}
+{{- $zone := .zone }}
 {{- $name := include "orlop.name" . }}
 {{- $first := include "orlop.first" . }}
 {{- $scheme := include "orlop.scheme" . }}
@@ -7,8 +10,9 @@
 {{- $provision := include "orlop.provision" . }}
 {{- $provisionSecret := (.Values.provision | default dict).filesSecret }}
 {{- $masterKeys := (.Values.masterKeys | default dict).secretName }}
-{{- range $zone := .Values.zones | default (list "") }}
----
+{{- if and $masterKeys (or .Values.options.s3_seal_keys (get .Values.options "s3-seal-keys")) }}
+{{- fail "masterKeys.secretName and options.s3_seal_keys cannot be combined" }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -115,6 +119,9 @@ spec:
             {{- if $masterKeys }}
             - {name: ORLOP_S3_SEAL_KEYS, value: /etc/orlop/master-keys/keys}
             {{- end }}
+            {{- if gt (int $.Values.disks.count) 1 }}
+            - {name: ORLOP_ATTACH_EMPTY_DISKS, value: "true"}
+            {{- end }}
             {{- if $provision }}
             - {name: ORLOP_PROVISION, value: /etc/orlop/options/provision.json}
             {{- end }}
@@ -209,4 +216,8 @@ spec:
         {{- end }}
         resources: {requests: {storage: {{ $.Values.disks.size }}}}
     {{- end }}
+{{- end }}
+{{- range $zone := .Values.zones | default (list "") }}
+---
+{{- include "orlop.nodes" (dict "Values" $.Values "Release" $.Release "Chart" $.Chart "zone" $zone) }}
 {{- end }}

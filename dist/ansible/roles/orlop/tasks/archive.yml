@@ -27,6 +27,7 @@
       set -e
       {{ orlop_await_stop }}
       tar -xzf /var/cache/orlop.tar.gz -C /usr/local --strip-components=1 --no-overwrite-dir
+      {{ orlop_check_options }} /etc/default/orlopd
       systemctl daemon-reload
       systemctl try-restart orlopd
       ln -f /var/cache/orlop.tar.gz /var/cache/orlop-installed.tar.gz

@@ -1,11 +1,11 @@
-# In orlop.yml all hosts install at once, so the handler restarts the nodes instead of the package.
+# The handler restarts the node instead of the package, after it has checked the options and waited for its turn.
 - name: Packages of the hosts' apt sources
   when: not orlop_packages
   ansible.builtin.apt:
     name: [orlopd, orlop]
     state: "{{ orlop_packages_state }}"
     update_cache: true
-    policy_rc_d: "{{ 101 if orlop_program.stat.exists | default(false) else omit }}"
+    policy_rc_d: "{{ 101 if orlop_program.stat.exists else omit }}"
   notify: Restart Orlop
 
 - name: Packages of this machine
@@ -38,6 +38,6 @@
         deb: "/var/cache/{{ item | basename }}"
         update_cache: true
         cache_valid_time: 3600
-        policy_rc_d: "{{ 101 if orlop_program.stat.exists | default(false) else omit }}"
+        policy_rc_d: "{{ 101 if orlop_program.stat.exists else omit }}"
       loop: "{{ orlop_debs }}"
       notify: Restart Orlop

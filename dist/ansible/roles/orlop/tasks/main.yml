@@ -13,11 +13,6 @@
     loop_var: disk
     label: "{{ disk.path }}"
 
-- name: Whether the service is new here
-  ansible.builtin.stat:
-    path: "{{ '/usr/local' if orlop_use_archive | bool else '/usr' }}/bin/orlopd"
-  register: orlop_program
-
 - name: Folder of its secrets
   ansible.builtin.file:
     path: /etc/orlop
@@ -45,6 +40,7 @@
   ansible.builtin.template:
     src: orlopd.j2
     dest: /etc/default/orlopd
+    validate: "{{ orlop_check_options }} %s"
     owner: root
     group: root
     mode: "0644"

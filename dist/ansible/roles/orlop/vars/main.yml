@@ -6,3 +6,6 @@ orlop_await_stop: >-
   timeout 3600 sh -c {{ lookup('ansible.builtin.file', 'orlop-may-stop') | quote }} orlop-may-stop
   {{ (orlop_address ~ ':' ~ orlop_port) | quote }} {{ ('//' ~ orlop_address ~ ':' ~ orlop_port ~ ' ') | quote }};
   fi
+
+# A command that fails if the running node would not start again with the options in the file that follows it.
+orlop_check_options: sh -c {{ lookup('ansible.builtin.file', 'orlop-check-options') | quote }} orlop-check-options
