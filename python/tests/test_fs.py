@@ -28,7 +28,7 @@ import orlop
 import orlop.torch
 from lib import prefix_key
 from lib.interleave import relayed
-from lib.orlop import BINARY, ROOT, Node, free_port
+from lib.orlop import ROOT, Node, free_port
 from orlop.fs import OrlopFileSystem
 
 
@@ -324,27 +324,18 @@ def test_another_writer_is_not_erased(fs: OrlopFileSystem, size: int) -> None:
     fs.rm("fs/race", recursive=True)
 
 
-def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
-    """Only --long builds the release that lacks conditional deletes."""
-    if "any_node" in metafunc.fixturenames:
-        metafunc.parametrize("any_node", ["current", "released"][:1 + metafunc.config.getoption("long")], indirect=True)
-
-
 @pytest.fixture
-def any_node(request: pytest.FixtureRequest) -> Iterator[Node]:
-    binary = BINARY
-    if request.param == "released":
-        binary = subprocess.check_output([ROOT / "tests/released/build", "fbb526d"], text=True).strip()
-    with Node(binary=binary) as node:
+def own_node() -> Iterator[Node]:
+    with Node() as node:
         for bucket in "one", "two":
             node.wire().create_bucket(bucket)
         yield node
 
 
 @pytest.mark.parametrize("count", [1, 30])
-def test_a_move_spares_a_later_write(any_node: Node, count: int) -> None:
-    wire, names = any_node.wire(), [f"d/a+b {i}&" for i in range(count)]
-    with relayed(any_node.port) as (url, events):
+def test_a_move_spares_a_later_write(own_node: Node, count: int) -> None:
+    wire, names = own_node.wire(), [f"d/a+b {i}&" for i in range(count)]
+    with relayed(own_node.port) as (url, events):
         fs = OrlopFileSystem(endpoint=url)
         fs.pipe({f"one/{name}": b"mine" for name in names})
         events.append((b"delete", "before", lambda: wire.put("one", names[0], b"ours")))
@@ -379,13 +370,13 @@ def test_a_move_between_two_names_of_a_bucket(node: Node, fs: OrlopFileSystem, r
     fs.rm("fs/twice", recursive=True)
 
 
-def test_a_late_writer_is_not_erased(any_node: Node) -> None:
-    with relayed(any_node.port) as (url, events):
+def test_a_late_writer_is_not_erased(own_node: Node) -> None:
+    with relayed(own_node.port) as (url, events):
         fs = OrlopFileSystem(endpoint=url)
         for mode, error, body in ("xb", FileExistsError, b"<mine>"), ("ab", orlop.Changed, b"theirs<mine>"):
             f = fs.open("one/o", mode)
             f.write(b"<mine>")
-            events.append((body, "before", lambda: any_node.wire().put("one", "o", b"theirs")))
+            events.append((body, "before", lambda: own_node.wire().put("one", "o", b"theirs")))
             with pytest.raises(error):
                 f.close()
         for path, mode in ("one/o", "ab"), ("one/p", "xb"):

@@ -173,15 +173,6 @@ static int take_step(struct cli *c, const struct cli_args *a, const char *action
         return CLI_OK;
 }
 
-/* Whether every node knows the actions "survey" and "confirm". */
-static int is_upgraded(struct cli *c, bool *ret)
-{
-        AUTO_JSON json_t *status = NULL;
-        int code = cli__get_json(c, "/v1/orlop/upgrade", NULL, NULL, NULL, &status);
-        *ret = cli__number(status, "feature_level") >= 7;
-        return code;
-}
-
 static int print_survey(const struct cli *c, const json_t *survey)
 {
         json_int_t lost = (json_int_t)cli__number(survey, "destroyed");
@@ -198,7 +189,6 @@ static int set_one(struct cli *c, const struct cli_args *a)
         AUTO_JSON json_t *request = NULL;
         int64_t shown = clock_mono_ns();
         struct json_w w;
-        bool upgraded;
         jw_init(&w, &text, false);
         struct err *e = write_wish(a, &w);
         if (e == NULL)
@@ -208,8 +198,8 @@ static int set_one(struct cli *c, const struct cli_args *a)
         if (e != NULL)
                 return cli__usage(a, e);
         /* The server would make the survey itself, but in one long request. */
-        int code = is_upgraded(c, &upgraded);
-        for (bool more = (upgraded || c->dry) && !cli_has(a, "allow-loss"); !code && more;) {
+        int code = CLI_OK;
+        for (bool more = !cli_has(a, "allow-loss"); !code && more;) {
                 code = take_step(c, a, "survey", request, &shown);
                 more = json_object_get(json_object_get(request, "state"), "next") != NULL;
         }
@@ -470,12 +460,9 @@ static void print_waiting(const char *prefix, const json_t *row)
 static int confirm(struct cli *c, const struct cli_args *a, json_t *row, size_t *ret_refused)
 {
         AUTO_JSON json_t *response = NULL;
-        bool upgraded;
         json_t *d;
         size_t i;
-        int code = is_upgraded(c, &upgraded);
-        if (!code && upgraded)
-                code = act(c, a, "POST", "confirm", NULL, &response);
+        int code = act(c, a, "POST", "confirm", NULL, &response);
         json_array_foreach (json_object_get(response, "differences"), i, d) {
                 cli__error("%s is not replicated: %s", cli__field(d, "name"),
                            cli__field(d, "error"));

@@ -24,10 +24,6 @@ enum orlop_code client_edit(struct orlop *h, const struct orlop_bucket *b, const
 enum orlop_code client_rename(struct orlop *h, const struct orlop_bucket *b, const char *from,
                               const char *from_is, const char *to, const char *to_is,
                               struct orlop_info *ret_info, struct orlop_error *ret_error);
-/* The same with `to_is` alone, for a cluster that would ignore it in client_rename(). */
-enum orlop_code client_rename_below_level_8(struct orlop *h, const struct orlop_bucket *b,
-                                            const char *from, const char *to, const char *to_is,
-                                            struct orlop_error *ret_error);
 /* As orlop_upload_part(). The server verifies `cksum`, unless it is null. */
 enum orlop_code client_upload_part(struct orlop_upload *u, unsigned number,
                                    const struct orlop_source *body, const char *cksum,

@@ -7,7 +7,7 @@
 
 /* The position for snapshot_bucket_at() that a bucket of this name has, or would have. */
 size_t snapshot_bucket_position(const struct snapshot *s, const struct bck *bck);
-/* The i-th bucket that has slices of the erasure coding of earlier releases; null behind the last one. */
+/* The i-th bucket that waits for a conversion or has old slices (cluster/coding.h); null behind the last one. */
 const struct bucket *snapshot_bucket_with_coding(const struct snapshot *s, size_t i);
 /* Whether any bucket has lifecycle rules. */
 bool snapshot_any_lifecycle(const struct snapshot *s);

@@ -6,8 +6,8 @@
 #include "cluster/coding.h"
 #include "cluster/document.h"
 #include "cluster/state/change_frame.h"
-#include "cluster/state/coding_state.h"
 #include "cluster/state/instance.h"
+#include "cluster/state/migration.h"
 #include "cluster/state/redundancy.h"
 #include "cluster/state/state.h"
 #include "cluster/unknown.h"
@@ -49,8 +49,7 @@ static uint64_t next_id(struct cluster *c, struct state *s)
         return s->next_bid++;
 }
 
-/* Earlier releases refuse cluster metadata with a property that they do not know. */
-static struct err *check_cloud_props(const struct state *s, const struct bucket *b)
+static struct err *check_cloud_props(const struct bucket *b)
 {
         if (b->props.extra.cold_range[0] && !bck_is_remote(&b->bck))
                 return err_new(ERR_INVALID, "extra.cold_range applies only to cloud buckets");
@@ -58,33 +57,13 @@ static struct err *check_cloud_props(const struct state *s, const struct bucket 
                 return err_new(ERR_INVALID, "extra.requester_pays applies only to buckets in S3 and Google Cloud Storage");
         if (b->props.extra.direct_writes && !bucket_is_cache(b))
                 return err_new(ERR_INVALID, "extra.direct_writes applies only to writable cloud buckets");
-        if (b->props.extra.direct_writes && s->feature_level < FEATURE_LEVEL_8)
-                return err_new(ERR_NOT_IMPLEMENTED, "extra.direct_writes requires a finished upgrade: run `orlop cluster upgrade finish`");
-        if ((b->props.extra.requester_pays || b->props.extra.cold_range[0]) && s->feature_level < FEATURE_LEVEL_REDUNDANCY)
-                return err_new(ERR_NOT_IMPLEMENTED, "extra.requester_pays and extra.cold_range require a finished upgrade: run `orlop cluster upgrade finish`");
         return NULL;
 }
 
-/* What a change of properties means for the coding. Slices of before never count again: what is deleted in between leaves no mark in them. */
-static struct err *follow_coding(struct cluster *c, struct state *s, struct bucket *b, const struct bucket_props *before)
+static struct err *follow_props(struct state *s, struct bucket *b, const struct bucket_props *before)
 {
-        bool on = !before->ec.enabled && b->props.ec.enabled;
-        if (s->feature_level < LEVEL_CODING && before->ec.enabled && !b->props.ec.enabled)
-                return err_new(ERR_NOT_IMPLEMENTED, "erasure coding can be switched off only after all nodes are upgraded");
-        uint64_t fresh = b->bid;
-        if (on && b->coding.id == 0 && s->feature_level >= LEVEL_CODING)
-                fresh = next_id(c, s) | (b->bid & BID_AIS);
-        if (b->props.ec.enabled && b->coding.id == 0)
-                TRY(cluster__coding_set(s, b->bid, CODING_ENCODING));
-        return bucket_coding_follow(b, fresh);
-}
-
-static struct err *follow_props(struct cluster *c, struct state *s, struct bucket *b, const struct bucket_props *before)
-{
-        TRY(check_cloud_props(s, b));
-        TRY(cluster__redundancy_follow_ec(s, b, before));
-        TRY(cluster__redundancy_follow(s, b, before));
-        return b->props.redundancy <= 1 ? follow_coding(c, s, b, before) : NULL;
+        TRY(check_cloud_props(b));
+        return cluster__redundancy_follow(s, b, before);
 }
 
 static struct err *check_new_name(const struct bck *bck)
@@ -120,15 +99,12 @@ static struct err *bucket_create(struct cluster *c, const struct bck *bck, const
                 b.props = *props;
         else
                 bucket_props_default(s->in_force->c, bck->provider, &b.props);
-        TRY(check_cloud_props(s, &b));
+        TRY(check_cloud_props(&b));
         b.bid = bid ? bid : next_id(c, s);
         if (bck->provider == PROVIDER_AIS)
                 b.bid |= BID_AIS;
         s->next_bid = MAX(s->next_bid, (b.bid & ~BID_AIS) + 1);
         TRY(cluster__redundancy_of_new(s, &b));
-        b.coding = bucket_coding_of(&b.props, b.bid);
-        if (b.coding.id != 0)
-                TRY(cluster__coding_set(s, b.bid, cluster__coding_best(s)));
         TRY(cluster__buckets_put(&s->buckets, &b));
         for (size_t i = 0; i < n; i++)
                 TRY(swap_document(s, b.bid, &docs[i], STR_NONE));
@@ -235,7 +211,7 @@ struct err *cluster_bucket_set_props(struct cluster *c, const struct bck *bck, c
         const struct bucket old = b;
         TRY(bucket_props_update(&b.props, patch, ch.next.epochs.current.n, mountpaths_enabled(c, &ch.next), &changed));
         if (changed) {
-                TRY(follow_props(c, &ch.next, &b, &old.props));
+                TRY(follow_props(&ch.next, &b, &old.props));
                 TRY(cluster__buckets_put(&ch.next.buckets, &b));
                 TRY(commit_buckets(&ch));
         }
@@ -253,7 +229,7 @@ static struct err *edit_props(struct change *ch, const struct bucket *old, struc
         /* Bytes, padding included: a difference that is none costs a version, no more. */
         if (memcmp(&b.props, &old->props, sizeof(b.props)) == 0)
                 return NULL;
-        TRY(follow_props(ch->c, &ch->next, &b, &old->props));
+        TRY(follow_props(&ch->next, &b, &old->props));
         ch->next.bmd_version++;
         return cluster__buckets_put(&ch->next.buckets, &b);
 }
@@ -283,71 +259,13 @@ struct err *cluster_bucket_doc_swap(struct cluster *c, uint64_t bid, const struc
         return cluster__change_commit(&ch);
 }
 
-struct err *cluster_bucket_encoded(struct cluster *c, uint64_t bid)
-{
-        AUTO_CHANGE struct change ch = { .c = NULL };
-        TRY(cluster__change_begin(c, &ch));
-        struct state *s = &ch.next;
-        const struct bucket *b = cluster__buckets_by_id(&s->buckets, bid);
-        AUTO_SNAPSHOT const struct snapshot *now = cluster_pin(c);
-        if (!b || b->coding.id == 0 || !snapshot_bucket_is_settled(now, bid) ||
-            now->placement.epoch != s->epochs.current.epoch || cluster__coding_state(s, bid) >= cluster__coding_best(s))
-                return NULL;
-        TRY(cluster__coding_set(s, bid, cluster__coding_best(s)));
-        return commit_buckets(&ch);
-}
-
-/* The conversion relies on the old slices, so every object must have all of them. Changes *b. */
-static bool prepare_conversion(uint64_t feature_level, unsigned targets, struct bucket *b)
-{
-        int64_t width = (b->coding.objsize_limit < 0 ? 1 : b->coding.data) + b->coding.parity;
-        return bucket_is_coded(b) && b->props.ec.enabled && width <= (int64_t)targets && cluster__redundancy_from_ec(feature_level, b);
-}
-
-bool snapshot_may_convert(const struct snapshot *s, const struct bucket *b)
-{
-        if (!bucket_is_coded(b) || s->earlier_count > 0 || snapshot_needs_encode(s, b->bid))
-                return false;
-        struct bucket copy = *b;
-        return prepare_conversion(s->feature_level, s->placement.n, &copy);
-}
-
 struct err *cluster_buckets_convert(struct cluster *c)
 {
         AUTO_CHANGE struct change ch = { .c = NULL };
-        bool any = false;
         TRY(cluster__change_begin(c, &ch));
-        struct state *s = &ch.next;
-        if (s->epochs.earlier_count > 0)
-                return NULL;
-        for (size_t i = 0; i < s->buckets.n; i++) {
-                struct bucket b = *cluster__buckets_at(&s->buckets, i);
-                if (!prepare_conversion(s->feature_level, s->epochs.current.n, &b) || cluster__coding_state(s, b.bid) != CODING_FINAL)
-                        continue;
-                if (!any)
-                        TRY(cluster__redundancy_begin_epoch(s));
-                any = true;
-                cluster__redundancy_note(s, &b, 1);
-                TRY(cluster__buckets_put(&s->buckets, &b));
-        }
-        return any ? commit_buckets(&ch) : NULL;
-}
-
-struct err *cluster_bucket_uncode(struct cluster *c, uint64_t bid)
-{
-        AUTO_CHANGE struct change ch = { .c = NULL };
-        TRY(cluster__change_begin(c, &ch));
-        const struct bucket *found = cluster__buckets_by_id(&ch.next.buckets, bid);
-        if (!found)
-                return NULL;
-        struct bucket b = *found;
-        if (b.coding.id == 0 || (bucket_is_coded(&b) ? b.props.ec.enabled : ch.next.epochs.earlier_count > 0))
-                return NULL;
-        if (ch.next.epochs.earlier_count > 0)
-                return err_new(ERR_BUSY, "a rebalance is in progress: the slices are retained until it is complete");
-        b.coding = (struct bucket_coding){ .id = 0 };
-        TRY(cluster__buckets_put(&ch.next.buckets, &b));
-        return commit_buckets(&ch);
+        TRY(cluster__conversions_end(&ch.next));
+        TRY(cluster__conversions_begin(&ch.next, cluster__runs_one_release(c, &ch.next)));
+        return ch.next.bmd_version != ch.now.bmd_version ? cluster__change_commit(&ch) : NULL;
 }
 
 struct err *cluster_bucket_reset_props(struct cluster *c, const struct bck *bck)
@@ -358,7 +276,7 @@ struct err *cluster_bucket_reset_props(struct cluster *c, const struct bck *bck)
         TRY(bucket_get(&ch.next, bck, &b));
         const struct bucket_props old = b.props;
         TRY(bucket_props_reset(ch.next.in_force->c, bck->provider, &b.props, ch.next.epochs.current.n, mountpaths_enabled(c, &ch.next)));
-        TRY(follow_props(c, &ch.next, &b, &old));
+        TRY(follow_props(&ch.next, &b, &old));
         TRY(cluster__buckets_put(&ch.next.buckets, &b));
         return commit_buckets(&ch);
 }

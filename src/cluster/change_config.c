@@ -5,7 +5,6 @@
 #include "cluster/state/instance.h"
 #include "cluster/state/state.h"
 #include "meta/config_auth.h"
-#include "meta/config_level.h"
 #include "os/clock.h"
 #include "os/date.h"
 
@@ -65,16 +64,6 @@ struct err *cluster_config_edit(struct cluster *c, struct err *(*fn)(void *arg, 
         struct shared_config *edited;
         TRY(cluster__change_begin(c, &ch));
         TRY(config_edited(ch.next.config, fn, arg, &edited));
-        const char *newer = config_has_backend(edited->c, STR("hf")) ? "the backend hf" : config_newer_option(edited->c);
-        if (ch.next.feature_level < FEATURE_LEVEL_REDUNDANCY && newer != NULL) {
-                cluster__state_config_unref(edited);
-                return err_new(ERR_CONFLICT, "%s requires feature level 6: upgrade all nodes, then run `orlop cluster upgrade finish`", newer);
-        }
-        struct err *e = ch.next.feature_level < FEATURE_LEVEL_7 ? config_check_before_level_7(edited->c) : NULL;
-        if (e) {
-                cluster__state_config_unref(edited);
-                return e;
-        }
         return config_replace(&ch, edited);
 }
 
@@ -88,7 +77,7 @@ struct err *cluster_config_reset(struct cluster *c)
         AUTO_CHANGE struct change ch = { .c = NULL };
         struct config *config;
         TRY(cluster__change_begin(c, &ch));
-        TRY(cluster__config_base(c, ch.next.feature_level, &config));
+        TRY(cluster__config_base(c, &config));
         struct err *e = config_take_auth(config, ch.next.config->c);
         if (e) {
                 config_free(config);

@@ -3,15 +3,6 @@
 #include "cluster/state/weights.h"
 #include "cluster/weights.h"
 
-struct err *cluster_weights_allowed(uint64_t feature_level)
-{
-        if (feature_level >= FEATURE_LEVEL_7)
-                return NULL;
-        return err_new(
-                ERR_CONFLICT,
-                "placement weights require a finished upgrade: run `orlop cluster upgrade finish`");
-}
-
 static struct err *assign(struct state *s, const struct cluster_weights *w)
 {
         for (unsigned i = 0; i < s->member_count; i++) {
@@ -25,7 +16,7 @@ static struct err *assign(struct state *s, const struct cluster_weights *w)
                         return err_new(ERR_NODE_NOT_FOUND, "target \"" STR_FMT "\" does not exist",
                                        STR_ARG(one->node));
                 m->m.weight = w->by_size ? cluster__weight_of_size(s, one->weight) : one->weight;
-                if (w->by_size && s->feature_level >= FEATURE_LEVEL_8)
+                if (w->by_size)
                         m->size = one->weight;
         }
         for (unsigned i = 0; i < s->member_count; i++) {
@@ -41,7 +32,6 @@ struct err *cluster_set_weights(struct cluster *c, const struct cluster_weights 
 {
         AUTO_CHANGE struct change ch = { .c = NULL };
         TRY(cluster__change_begin(c, &ch));
-        TRY(cluster_weights_allowed(ch.next.feature_level));
         if (w->smap_version != 0 && w->smap_version != ch.next.smap_version)
                 return err_new(ERR_CONFLICT,
                                "the cluster map has changed since version %llu: try again",

@@ -9,6 +9,7 @@
 #include "cluster/state/change_frame.h"
 #include "cluster/state/files.h"
 #include "cluster/state/instance.h"
+#include "cluster/state/migration.h"
 #include "cluster/state/publish.h"
 #include "cluster/state/state.h"
 #include "cluster/state/weights.h"
@@ -35,13 +36,13 @@ static void set_addresses(struct state *s, const struct identity *id, const stru
 static struct err *founded(struct cluster *c, const struct cluster_opts *o, struct state *s)
 {
         struct config *config;
-        TRY(cluster__config_base(c, c->feature_level, &config));
+        TRY(cluster__config_base(c, &config));
         struct shared_config *shared = cluster__state_config_new(config);
         if (!shared)
                 return err_static(ERR_NO_MEMORY);
         TRY(cluster__state_config_take(s, shared));
         TRY(cluster__state_found(s, &c->id, c->feature_level));
-        s->by_size = o->size != 0 && s->feature_level >= FEATURE_LEVEL_7;
+        s->by_size = o->size != 0;
         TRY(cluster__weights_admit(s, &s->members[0], o->size, o->weight));
         s->smap_version = s->bmd_version = s->config_version = s->next_bid = 1;
         set_addresses(s, &c->id, o);
@@ -192,6 +193,8 @@ static struct err *open_alone(struct cluster *c, const struct cluster_opts *o, c
         AUTO_CHANGE struct change ch = { .c = NULL };
         TRY(cluster__change_begin(c, &ch));
         set_addresses(&ch.next, &c->id, o);
+        if (cluster__needs_migration(c))
+                TRY(cluster__migrate(c, &ch.next));
         TRY(cluster__change_commit(&ch));
         cluster__gate_move(&c->gate, c->current->placement.epoch);
         cluster__gate_open(&c->gate, c->current->placement.epoch);
@@ -221,7 +224,11 @@ struct err *cluster_open(const struct cluster_opts *opts, struct cluster **ret)
         if (!c)
                 return err_static(ERR_NO_MEMORY);
         c->dir = c->lock = -1;
-        c->feature_level = opts->old_level ? MIN(opts->feature_level, FEATURE_LEVEL) : FEATURE_LEVEL;
+        c->feature_level = opts->old_level ? MAX(MIN(opts->feature_level, FEATURE_LEVEL), FEATURE_LEVEL_8) : FEATURE_LEVEL;
+        if (opts->old_level && opts->feature_level < c->feature_level)
+                log_warn("--feature-level %llu is older than this release supports, so level %llu is used: remove the option",
+                         (unsigned long long)opts->feature_level, (unsigned long long)c->feature_level);
+        c->migrate = opts->migrate;
         c->config_base = opts->config_base;
         c->config_arg = opts->config_arg;
         mutex_init(&c->change, "cluster.change", RANK_CLUSTER);

@@ -86,11 +86,7 @@ struct cluster_mountpath {
         bool enabled;
 };
 
-/* The feature level from which buckets can be replicated across nodes. */
-#define FEATURE_LEVEL_REDUNDANCY 6
-/* The feature level of weights and streamed writes. */
-#define FEATURE_LEVEL_7 7
-/* The level of the previous release. */
+/* The level of the previous release, and the lowest at which a node serves (cluster/migration.h). */
 #define FEATURE_LEVEL_8 8
 /* The newest level. Formats and calls that the previous release does not know may be used only at this level. A new cluster
  * starts with it; an existing one reaches it when the operator finishes the upgrade. */
@@ -187,6 +183,9 @@ struct cluster_opts {
          * reset. May be null; it runs once per use and must not fail for a configuration that it accepted before. */
         struct err *(*config_base)(void *arg, struct config *c);
         void *config_arg;
+        /* Returns the documents that the migration of an older store adds (cluster/migration.h), as {key: body as a string}.
+         * It may only read the cluster metadata. May be null. */
+        struct err *(*migrate)(struct cluster *c, json_t **ret_docs);
 };
 
 /* Before cluster_open(): which directory this node's state is in. state_dir: the one that was asked for; null: any of the
@@ -303,9 +302,6 @@ MUST_CHECK struct err *cluster_bucket_set_props(struct cluster *c, const struct 
  * must not block and must not call the cluster; its error ends the change. */
 MUST_CHECK struct err *cluster_bucket_edit_props(struct cluster *c, const struct bck *bck,
                                                  struct err *(*fn)(void *arg, struct bucket_props *props), void *arg);
-/* Ends the coding of a bucket whose erasure coding was switched off: its slices go. To be called when all objects are whole without them.
- * Nothing happens when it was switched on again. BUSY: objects are on their way between targets. */
-MUST_CHECK struct err *cluster_bucket_uncode(struct cluster *c, uint64_t bid);
 /* Back to the cluster's defaults of this moment. ERR_BUCKET_NOT_FOUND. */
 MUST_CHECK struct err *cluster_bucket_reset_props(struct cluster *c, const struct bck *bck);
 

@@ -15,8 +15,8 @@
 
 #define DOC_KEY_MAX 512
 #define DOC_BODY_MAX (1024u * 1024u)       /* bytes of one document */
-#define DOC_TOTAL_MAX (64u * 1024u * 1024u) /* bytes of all of them */
-#define DOC_TOTAL_LARGE (256u * 1024u * 1024u) /* the same after engine_allow_large() */
+#define DOC_TOTAL_MAX (64u * 1024u * 1024u) /* bytes of all of them, for the commands of earlier releases in a Raft log */
+#define DOC_TOTAL_LARGE (256u * 1024u * 1024u) /* the same for new commands */
 
 struct doc {
         struct str key, body;     /* body.p null: removed */
@@ -83,8 +83,6 @@ MUST_CHECK struct err *engine_propose(struct engine *e, const struct doc *docs, 
  * is INVALID. Of the 256 clients that were active last, the last result is kept. */
 MUST_CHECK struct err *engine_propose_once(struct engine *e, uint64_t client, uint64_t sequence, const struct doc *docs,
                                            size_t n, int64_t deadline_mono_ns, uint64_t *ret_index);
-/* Later proposals may take the documents up to DOC_TOTAL_LARGE. Voters below feature level 6 cannot read them. Any thread. */
-void engine_allow_large(struct engine *e);
 /* Returns when everything that was committed anywhere before the call is applied here. Leader only: NOT_PRIMARY,
  * UNAVAILABLE. Calls in flight at the same time share one barrier. */
 MUST_CHECK struct err *engine_fence(struct engine *e, int64_t deadline_mono_ns);

@@ -15,7 +15,7 @@ struct err *cluster_options_check(const struct cluster_opts *o)
                 return err_static(ERR_NO_MEMORY);
         c->config_base = o->config_base;
         c->config_arg = o->config_arg;
-        TRY(cluster__config_base(c, o->old_level ? o->feature_level : FEATURE_LEVEL, &config));
+        TRY(cluster__config_base(c, &config));
         config_free(config);
         return cluster__moved_begin(m, str_of(o->peers != NULL ? o->peers : ""));
 }

@@ -34,7 +34,7 @@ static struct err *check_member(const struct cluster *c, const struct member *m)
         return NULL;
 }
 
-struct err *cluster_upgrade_finish(struct cluster *c, json_t *docs)
+struct err *cluster_upgrade_finish(struct cluster *c)
 {
         AUTO_CHANGE struct change ch = { .c = NULL };
         TRY(cluster__change_begin(c, &ch));
@@ -48,10 +48,6 @@ struct err *cluster_upgrade_finish(struct cluster *c, json_t *docs)
         if (s->epochs.earlier_count > 0)
                 return err_new(ERR_CONFLICT, "cannot finish the upgrade during a rebalance; wait with \"orlop cluster rebalance status --wait\"");
         s->feature_level = FEATURE_LEVEL;
-        const char *key;
-        json_t *body;
-        json_object_foreach (docs, key, body)
-                TRY(cluster__docs_put(&s->docs, str_of(key), json_str(body), 0));
         TRY(cluster__change_commit(&ch));
         log_info("upgrade finished: the cluster has feature level %u", cluster_newest_level());
         return NULL;

@@ -15,8 +15,6 @@ struct cluster_weights {
         uint64_t smap_version; /* on which the change is based; 0: any */
 };
 
-/* CONFLICT if this feature level has no weights. */
-MUST_CHECK struct err *cluster_weights_allowed(uint64_t feature_level);
 /* Begins an epoch if the shares change. INVALID, NODE_NOT_FOUND, CONFLICT, and the errors of any change. */
 MUST_CHECK struct err *cluster_set_weights(struct cluster *c, const struct cluster_weights *w);
 /* Changes nothing, and returns the weights that the targets of `p` would get in a placement. */

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "cluster/migration.h"
 #include "daemon/left.h"
 #include "daemon/rested.h"
 #include "daemon/settling.h"
@@ -26,6 +27,7 @@
 #define SYNC_WAIT_NS (2 * NS_PER_SEC)
 #define SYNC_AGAIN_NS NS_PER_SEC
 #define DRAIN_NS NS_PER_SEC
+#define MIGRATION_LOG_NS (10 * NS_PER_SEC)
 
 struct cluster_port {
         const struct settings *set;
@@ -254,6 +256,32 @@ static struct err *come_back(void *arg)
         return e;
 }
 
+static bool is_told_to_stop(void)
+{
+        sigset_t ends;
+        sigemptyset(&ends);
+        sigaddset(&ends, SIGTERM);
+        sigaddset(&ends, SIGINT);
+        return sigtimedwait(&ends, NULL, &(struct timespec){ 0 }) >= 0;
+}
+
+/* Nothing is served before the migration, so the start waits for it without a limit. */
+static struct err *await_migration(struct cluster *c)
+{
+        for (int64_t said_ns = clock_mono_ns();;) {
+                bool done;
+                TRY(cluster_migration_poll(c, &done));
+                if (done)
+                        return NULL;
+                if (is_told_to_stop())
+                        return err_new(ERR_CANCELLED, "stopped before the migration");
+                if (clock_mono_ns() < said_ns + MIGRATION_LOG_NS)
+                        continue;
+                log_warn("the data of an earlier release is migrated when a majority of the voters runs this release: start the other nodes");
+                said_ns = clock_mono_ns();
+        }
+}
+
 struct err *cluster_port_start(struct cluster_port *p, struct node *n, struct pool *pool, unsigned loops)
 {
         if (p == NULL)
@@ -267,7 +295,9 @@ struct err *cluster_port_start(struct cluster_port *p, struct node *n, struct po
         atomic_store(&n->settling, true);
         TRY(http_server_new(&o, &p->server));
         TRY(http_server_start(p->server));
-        TRY(cluster_start(n->cluster, clock_mono_ns() + LEASE_WAIT_NS));
+        TRY(cluster_start(n->cluster, 0));
+        TRY(await_migration(n->cluster));
+        cluster_await_lease(n->cluster, clock_mono_ns() + LEASE_WAIT_NS);
         task_wake(&p->returner);
         return task_start(&p->returner, "rejoin", SYNC_AGAIN_NS, come_back, p);
 }

@@ -19,6 +19,7 @@
 #include "base/log.h"
 #include "cluster/date.h"
 #include "cluster/handover.h"
+#include "cluster/migration.h"
 #include "cluster/options.h"
 #include "daemon/ais_disks.h"
 #include "daemon/cluster_port.h"
@@ -36,6 +37,7 @@
 #include "daemon/starting.h"
 #include "daemon/unused_settings.h"
 #include "etl/etl.h"
+#include "flow/accounts/holders.h"
 #include "flow/crypt/master_keys.h"
 #include "flow/own/owner.h"
 #include "jobs/kinds/kinds.h"
@@ -363,7 +365,8 @@ static uint64_t size_of_disks(const struct settings *s)
 
 static struct err *open_cluster(struct service *v)
 {
-        struct cluster_opts o = { .state_dir = v->home, .disks = v->set->ndirs, .config_base = config_base };
+        struct cluster_opts o = { .state_dir = v->home, .disks = v->set->ndirs, .config_base = config_base,
+                                  .migrate = flow_holders_at_upgrade };
         o.config_arg = (void *)(uintptr_t)v->set;
         o.weight = v->values.weight;
         o.size = weighs_by_size(v->set) ? size_of_disks(v->set) : 0;
@@ -434,7 +437,7 @@ static struct err *open_store(struct service *v)
                                    .cache_grows = v->shares.cache_grows,
                                    .page_cache = v->shares.page_cache,
                                    .cache_files = v->shares.cache_files, .render = api_render_object, .clock = { now_of, v->node.cluster } };
-        o.by_size = weighs_by_size(v->set) && snap->mountpath_count == 0 && snap->feature_level >= FEATURE_LEVEL_7;
+        o.by_size = weighs_by_size(v->set) && snap->mountpath_count == 0 && !snapshot_needs_migration(snap);
         struct err *e = store_open(&o, &v->node.store);
         for (size_t i = 0; e == NULL && i < snap->mountpath_count; i++) {
                 bool changed;

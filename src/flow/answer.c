@@ -4,7 +4,7 @@
  * own the key; and the sender must still be pending, so that a copy that was delayed on its way can not arrive after
  * everything was settled and its tombstone is gone. Small ones are gathered and committed together: one sync for many.
  *
- * Routes of class PEER never call others; WRITE and HEAD may have to settle first, and OBJECTS to make slices: BACKEND. */
+ * Routes of class PEER never call others; WRITE and HEAD may have to settle first: BACKEND. */
 #define LOG_FOLDER "flow"
 #include "base/log.h"
 #include "flow/batch/batch_priv.h"
@@ -220,6 +220,7 @@ static struct err *judge(struct receipt *r, const struct parcel *p, bool *ret_bu
         *ret_bucket = b != NULL;
         if (b == NULL)
                 return NULL;
+        TRY(flow__check_usable(b));
         uint64_t digest = snapshot_digest(b, p->name);
         if (!snapshot_owns(s, digest))
                 return err_new(ERR_CONFLICT, STR_FMT " belongs to another target", STR_ARG(p->name));
@@ -296,26 +297,6 @@ static void submit(struct receipt *r, struct item *it)
         item_done(it, e, &as_put);
 }
 
-/* The source drops its content once it hears that this one is taken: by then an erasure-coded object has its slices. */
-static void code_copy(struct receipt *r, const struct parcel *p, unsigned slot)
-{
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(r->node->cluster);
-        const struct bucket *b = snapshot_bucket_by_id(s, p->bid);
-        const struct flow_spares *spares = b != NULL ? flow__protocol(s, b)->spares : NULL;
-        bool complete;
-        if (spares == NULL || r->results[slot].fate != PARCEL_TAKEN)
-                return;
-        if (object_is_older(p->name)) /* a tombstone that a delete by version ID left: it has no slices */
-                return;
-        struct err *e = spares->create(r->node, s, b, p->name, &complete);
-        if (e == NULL && !complete)
-                e = err_new(ERR_UNAVAILABLE, "not enough targets: the object is not moved");
-        if (e == NULL)
-                return;
-        log_err(LOG_WARN, LOG_FOLDER, e, "slices of " STR_FMT, STR_ARG(p->name));
-        r->results[slot].fate = PARCEL_FAILED;
-}
-
 /* Commits what was gathered, together. */
 static struct err *flush(struct receipt *r)
 {
@@ -334,8 +315,6 @@ static struct err *flush(struct receipt *r)
         r->failed = NULL;
         mutex_unlock(&r->lock);
         e = flow__end(r->node, pass, e);
-        for (unsigned i = 0; i < r->nitems && e == NULL; i++)
-                code_copy(r, &r->items[i].parcel, r->items[i].slot);
         r->nitems = 0;
         r->bytes = 0;
         arena_reset(&r->arena);
@@ -409,7 +388,6 @@ static struct err *receive_one(struct receipt *r, struct parcel_stream *in, stru
         r->results[slot] = result;
         if (result.fate == PARCEL_TAKEN)
                 count_taken(r->node, p);
-        code_copy(r, p, slot);
         return NULL;
 }
 

@@ -8,7 +8,6 @@
 #include "base/log.h"
 #include "cluster/buckets.h"
 #include "cluster/unknown.h"
-#include "cluster/coding.h"
 #include "flow/layout/later.h"
 #include "flow/layout/sweep.h"
 #include "flow/list/cursors.h"
@@ -361,7 +360,7 @@ void flow_hold_tombstones(struct node *n, uint64_t since, bool unreplicated)
         }
 }
 
-/* Slices that count no more go after a while: writes that began before may still bring some, and must not fail for that. What a restart
+/* The old slices of a converted bucket are deleted after a while, because reads may still use them. What a restart
  * forgets here is found by flow_keep_buckets(). */
 static void drop_later(struct node *n, uint64_t coding)
 {
@@ -460,21 +459,6 @@ static struct err *follow_bucket(void *arg, const struct bucket *old, const stru
         return NULL;
 }
 
-/* Of which buckets slices have what a disk takes with it. */
-static struct err *follow_codings(struct node *n, const struct snapshot *before,
-                                  const struct snapshot *after)
-{
-        if (before != NULL && before->bmd_version == after->bmd_version)
-                return NULL;
-        AUTO_BUF struct buf bids = BUF_INIT;
-        const struct bucket *b;
-        for (size_t i = 0; (b = snapshot_bucket_with_coding(after, i)) != NULL; i++)
-                if (flow__protocol(after, b)->spares != NULL && !snapshot_is_encoding(after, b->bid))
-                        buf_add(&bids, &b->bid, sizeof(b->bid));
-        TRY(buf_err(&bids));
-        return store_set_elsewhere(n->store, (const uint64_t *)(const void *)bids.p, (unsigned)(bids.n / sizeof(uint64_t)));
-}
-
 static bool has_one_target(const struct snapshot *s)
 {
         return s->placement.n <= 1 && s->earlier_count == 0;
@@ -531,7 +515,6 @@ void flow_follow(struct node *n, const struct snapshot *before, const struct sna
         follow_first_copies(n, after);
         log_err(LOG_ERROR, LOG_FOLDER, flow__note_new_owners(n, after), "disks that were declared lost");
         err_free(snapshot_buckets_diff(before, after, follow_bucket, &(struct following){ n, before, after })); /* it cannot fail */
-        log_err(LOG_ERROR, LOG_FOLDER, follow_codings(n, before, after), "erasure-coded buckets");
         log_err(LOG_ERROR, LOG_FOLDER, follow_replicated(n, before, after), "replicated buckets");
 }
 

@@ -243,6 +243,7 @@ struct err *flow_hand_over(struct node *n, uint64_t bid, struct str name, uint64
         *ret_bytes = 0;
         if (n->store == NULL || b == NULL)
                 return NULL;
+        TRY(flow__check_usable(b));
         if (flow__is_replicated(s, b))
                 return object_is_older(name) ? NULL : flow__replica_place(n, s, b, name);
         int i = placement_owner(&s->placement, snapshot_digest(b, name));
@@ -421,7 +422,7 @@ static struct err *walk_some(struct walk *w)
                 struct obj_key key = { store_scan_bid(sc), name };
                 if (w->bucket == NULL || w->bucket->bid != key.bid)
                         w->bucket = snapshot_bucket_by_id(w->pass->snap, key.bid);
-                if (w->bucket != NULL && flow__is_replicated(w->pass->snap, w->bucket)) { /* has a pass of its own */
+                if (w->bucket != NULL && (flow__is_replicated(w->pass->snap, w->bucket) || bucket_is_coded(w->bucket))) { /* see flow_code_bucket() */
                         w->bid = key.bid + 1;
                         buf_clear(&w->after);
                         w->ended = false;
@@ -488,7 +489,8 @@ struct err *flow_code_bucket(struct node *n, const struct snapshot *s, const str
                              unsigned workers, flow_go_on_fn *go_on, void *arg, struct flow_moved *ret)
 {
         const struct flow_protocol *protocol = flow__protocol(s, b);
-        *ret = (struct flow_moved){ 0, 0, 0 };
+        /* The conversion of the old erasure coding needs every placement in which that was not repaired. */
+        *ret = (struct flow_moved){ .left = bucket_is_coded(b) };
         if (n->store == NULL || s->target == NULL || protocol->rebalance == NULL)
                 return NULL;
         return protocol->rebalance(n, s, b, roll, workers, go_on, arg, ret);
@@ -510,8 +512,7 @@ static bool go_on_coding(void *arg, const struct flow_moved *so_far)
         return c->go_on == NULL || c->go_on(c->arg, &all);
 }
 
-/* A target is clean when all that it owns has its slices, too; and one that leaves, when it has none. In
- * replicated buckets, all names that it has must be on their holders. */
+/* A target is clean when all names that it has of replicated buckets are on their holders. */
 static struct err *code_buckets(struct pass *p, flow_go_on_fn *go_on, void *arg)
 {
         struct coding c = { p, go_on, arg };
@@ -527,22 +528,11 @@ static struct err *code_buckets(struct pass *p, flow_go_on_fn *go_on, void *arg)
         return NULL;
 }
 
-/* What lost disks held of this node's own keys in coded buckets is here again then. */
+/* What lost disks held of this node's own keys in replicated buckets is here again then. */
 static struct err *mend_buckets(struct pass *p, uint64_t losses, flow_go_on_fn *go_on, void *arg)
 {
         uint64_t before = p->sum.left;
-        bool missing = false;
         TRY(code_buckets(p, go_on, arg));
-        for (size_t i = 0; i < p->snap->bucket_count && losses != 0; i++) {
-                const struct bucket *b = snapshot_bucket_at(p->snap, i);
-                const struct flow_spares *spares = flow__protocol(p->snap, b)->spares;
-                struct err *e = spares != NULL ? spares->check_disks(p->node, p->snap, b) : NULL;
-                missing |= e != NULL;
-                log_err(LOG_WARN, LOG_FOLDER, e, "bucket %s is not completely repaired", b->bck.name);
-        }
-        p->sum.left += missing;
-        if (p->node->work != NULL)
-                atomic_store(&p->node->work->disks_missing, missing);
         if (losses != 0 && p->sum.left == before)
                 store_losses_whole(p->node->store, losses);
         return NULL;

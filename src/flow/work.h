@@ -17,7 +17,6 @@ struct flow_pace {
         _Atomic int64_t looked_ns, requests, active_until_ns;
 };
 struct bucket;
-struct coded_trims;
 struct flow_aliases;
 struct flow_heat;
 struct flow_hub;
@@ -74,7 +73,6 @@ struct flow_work {
         struct layout_queues *layouts; /* layout/later.c */
         struct upload_sweep *uploads;  /* object/upload_sweep.c */
         struct flow_upkeep *upkeep;    /* on_change.c */
-        atomic_bool disks_missing; /* at more targets than an erasure-coded bucket can stand */
         _Atomic int64_t lacked_key_ns;           /* clock_mono of the last failure to unwrap an object's key, or 0 */
         _Atomic uint64_t repair_bid;             /* flow__repair_soon(); 0: none */
         _Atomic uint64_t stuck_bid, stuck_epoch; /* a replicated bucket in which the last pass of that rebalance left objects */
@@ -97,7 +95,6 @@ struct flow_work {
         struct list arrivals[FLOW_KEY_LISTS]; /* struct flow_arrival of cloud/arrival.c, by digest */
         struct buf sizes[8]; /* layout/sizes.c */
         unsigned next_sizes;
-        struct coded_trims *trims;
         struct {
                 atomic_bool any; /* may be read without the lock */
                 struct watched_link {

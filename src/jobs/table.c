@@ -2,7 +2,7 @@
  * constant struct job_work (jobs/core/kind.h), and its row here.
  *
  * Columns: name, name for display, scope, what may run beside it, what a change of the set of
- * targets does to it, the same below feature level 7, how clients learn of it: values of
+ * targets does to it, the same if its plan does not resume, how clients learn of it: values of
  * jobs/core/jobs.h without their prefix; then its functions, job_work_…. A kind with none only
  * records what requests have done, and cannot be started by name. */
 #include "jobs/table.h"

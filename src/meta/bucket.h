@@ -106,18 +106,14 @@ static inline enum versions bucket_versions(const struct bucket_props *p)
         return p->versions[0] == '\0' ? VERSIONS_OFF : p->versions[0] == 'e' ? VERSIONS_ON : VERSIONS_SUSPENDED;
 }
 
-/* The erasure coding of earlier releases (docs/design/erasure-coding.md): what props.ec said when it began. After it was switched
- * off it goes on until every object has proved whole without its slices (jobs/kinds/ec.c). In a replicated bucket it describes the
- * slices that stay until the conversion is complete (docs/design/erasure-coding.md). */
+#define BUCKET_CODING_MAX 32 /* data slices, or parity slices */
+
+/* The slices of the erasure coding of earlier releases. They stay until the bucket is converted
+ * (docs/design/erasure-coding.md#conversion). */
 struct bucket_coding {
         uint64_t id; /* under which slices lie: of no other bucket, and never used again; 0: no slices */
         int64_t data, parity, objsize_limit;
 };
-/* Whether an object of this size has further copies in place of slices. */
-static inline bool bucket_coding_copies(const struct bucket_coding *c, uint64_t size)
-{
-        return c->objsize_limit < 0 || size <= (uint64_t)c->objsize_limit;
-}
 
 /* A bucket of the cluster: immutable once published. */
 struct bucket {
@@ -151,18 +147,20 @@ static inline unsigned bucket_width(const struct bucket_props *p)
 }
 /* The property `redundancy` as users write it: "3" or "4+2". */
 const char *bucket_redundancy_text(const struct bucket_props *p, char text[static 24]);
-/* Whether writes use the erasure coding of earlier releases. */
+/* Whether the bucket has the erasure coding of earlier releases, and its conversion has not begun. It is unavailable then. */
 static inline bool bucket_is_coded(const struct bucket *b)
 {
         return b->coding.id != 0 && b->props.redundancy <= 1;
 }
-/* Sets the redundancy to what the ec.* properties ask for. False, with no change: they ask for more parity slices than it can have. */
-bool bucket_redundancy_from_ec(struct bucket_props *p);
-/* The coding that a bucket begins with under this id, by its properties. */
+/* Whether the bucket still has one copy, although ec.enabled or its old slices call for more. */
+static inline bool bucket_awaits_conversion(const struct bucket *b)
+{
+        return (b->coding.id != 0 || b->props.ec.enabled) && b->props.redundancy <= 1;
+}
+/* Sets the redundancy to what the ec.* properties ask for, with at most 16 data slices and 7 parity slices. */
+void bucket_redundancy_from_ec(struct bucket_props *p);
+/* The coding that these properties imply in a bucket document that names none. */
 struct bucket_coding bucket_coding_of(const struct bucket_props *p, uint64_t id);
-/* Makes the coding follow properties that were changed; fresh: an id for new slices. CONFLICT: slices with other numbers, or of a bucket that is
- * to keep versions, have not gone yet. */
-MUST_CHECK struct err *bucket_coding_follow(struct bucket *b, uint64_t fresh);
 
 /* Defaults of a new bucket of this provider out of the cluster's configuration. */
 void bucket_props_default(const struct config *c, enum provider p, struct bucket_props *ret);

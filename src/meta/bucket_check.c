@@ -167,14 +167,11 @@ static struct err *check_backend(const struct bucket_props *p)
         return NULL;
 }
 
-bool bucket_redundancy_from_ec(struct bucket_props *p)
+void bucket_redundancy_from_ec(struct bucket_props *p)
 {
-        if (p->ec.parity_slices >= BUCKET_COPIES_MAX)
-                return false;
         bool sliced = p->ec.data_slices > 1 && p->ec.objsize_limit >= 0;
-        p->redundancy = (unsigned)p->ec.parity_slices + 1;
+        p->redundancy = MIN((unsigned)p->ec.parity_slices + 1, BUCKET_COPIES_MAX);
         p->data_slices = sliced ? MIN((unsigned)p->ec.data_slices, BUCKET_DATA_SLICES_MAX) : 0;
-        return true;
 }
 
 struct err *bucket__props_check(const struct bucket_props *old, struct bucket_props *p, bool force, unsigned targets,
@@ -194,18 +191,4 @@ struct bucket_coding bucket_coding_of(const struct bucket_props *p, uint64_t id)
         if (!p->ec.enabled || p->redundancy > 1)
                 return (struct bucket_coding){ .id = 0 };
         return (struct bucket_coding){ id, p->ec.data_slices, p->ec.parity_slices, p->ec.objsize_limit };
-}
-
-struct err *bucket_coding_follow(struct bucket *b, uint64_t fresh)
-{
-        struct bucket_coding *c = &b->coding;
-        if (c->id != 0 && bucket_versions(&b->props) != VERSIONS_OFF)
-                return err_new(ERR_CONFLICT, "the bucket's old slices are still being deleted: try again later");
-        if (!b->props.ec.enabled)
-                return NULL;
-        if (c->id != 0 && (c->data != b->props.ec.data_slices || c->parity != b->props.ec.parity_slices))
-                return err_new(ERR_CONFLICT, "the bucket's old slices (D=%lld, P=%lld) are still being deleted: try again later",
-                               (long long)c->data, (long long)c->parity);
-        *c = bucket_coding_of(&b->props, c->id != 0 ? c->id : fresh);
-        return NULL;
 }

@@ -152,9 +152,10 @@ static struct err *props_apply(struct props_patch *p, const json_t *patch)
         if (!p->props.ec.enabled || same_redundancy(&old, &p->props))
                 return NULL;
         struct bucket_props coded = p->props;
+        bucket_redundancy_from_ec(&coded);
         if (old.ec.enabled)
                 p->props.ec.enabled = false;
-        else if (p->props.redundancy > 1 && !(bucket_redundancy_from_ec(&coded) && same_redundancy(&coded, &p->props)))
+        else if (p->props.redundancy > 1 && !same_redundancy(&coded, &p->props))
                 return err_new(ERR_INVALID, "redundancy=%s contradicts ec.enabled=true: set only one of them",
                                bucket_redundancy_text(&p->props, text));
         return NULL;

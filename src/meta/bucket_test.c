@@ -268,7 +268,7 @@ static void test_reset(void **state)
 static void test_redundancy_from_ec(void **state)
 {
         static const struct { int64_t data, parity, limit; const char *redundancy; } rows[] = {
-                { 4, 2, 0, "4+2" }, { 1, 2, 0, "3" }, { 4, 2, -1, "3" }, { 32, 7, 100, "16+7" }, { 2, 8, 0, NULL },
+                { 4, 2, 0, "4+2" }, { 1, 2, 0, "3" }, { 4, 2, -1, "3" }, { 32, 7, 100, "16+7" }, { 2, 8, 0, "2+7" },
         };
         (void)state;
         for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
@@ -277,8 +277,8 @@ static void test_redundancy_from_ec(void **state)
                 p.ec.data_slices = rows[i].data;
                 p.ec.parity_slices = rows[i].parity;
                 p.ec.objsize_limit = rows[i].limit;
-                assert_int_equal(bucket_redundancy_from_ec(&p), rows[i].redundancy != NULL);
-                assert_string_equal(bucket_redundancy_text(&p, text), rows[i].redundancy != NULL ? rows[i].redundancy : "1");
+                bucket_redundancy_from_ec(&p);
+                assert_string_equal(bucket_redundancy_text(&p, text), rows[i].redundancy);
         }
 }
 
@@ -297,7 +297,8 @@ static void test_later_setting_counts(void **state)
                 AUTO_JSON json_t *patch = json_loads(rows[i].patch, 0, NULL);
                 struct bucket_props p = defaults();
                 char text[24];
-                p.ec.enabled = bucket_redundancy_from_ec(&p);
+                p.ec.enabled = true;
+                bucket_redundancy_from_ec(&p);
                 assert_null(bucket_props_update(&p, patch, 9, 1, NULL));
                 assert_string_equal(bucket_redundancy_text(&p, text), rows[i].redundancy);
                 assert_int_equal(p.ec.enabled, rows[i].enabled);
@@ -306,36 +307,6 @@ static void test_later_setting_counts(void **state)
         struct bucket_props p = defaults();
         AUTO_ERR struct err *e = bucket_props_update(&p, both, 9, 1, NULL);
         assert_int_equal(err_code(e), ERR_INVALID);
-}
-
-static void test_coding_follows(void **state)
-{
-        (void)state;
-        struct bucket b = { .bid = 7, .props = defaults() };
-        assert_null(bucket_coding_follow(&b, 8));
-        assert_true(b.coding.id == 0);
-        b.props.ec.enabled = true;
-        b.props.ec.data_slices = 4;
-        b.props.ec.parity_slices = 2;
-        assert_null(bucket_coding_follow(&b, 8));
-        assert_true(b.coding.id == 8 && b.coding.data == 4 && b.coding.parity == 2);
-        b.props.ec.enabled = false; /* slices are there until they are let go */
-        b.props.ec.data_slices = 1;
-        assert_null(bucket_coding_follow(&b, 9));
-        assert_true(b.coding.id == 8 && b.coding.data == 4);
-        b.props.ec.enabled = true;
-        struct err *e = bucket_coding_follow(&b, 9);
-        assert_int_equal(err_code(e), ERR_CONFLICT);
-        err_free(e);
-        b.props.ec.data_slices = 4;
-        b.props.ec.objsize_limit = 5;
-        assert_null(bucket_coding_follow(&b, 9));
-        assert_true(b.coding.id == 8 && b.coding.objsize_limit == 5);
-        b.props.ec.enabled = false;
-        str_copy(b.props.versions, sizeof(b.props.versions), STR("enabled"));
-        e = bucket_coding_follow(&b, 9);
-        assert_int_equal(err_code(e), ERR_CONFLICT);
-        err_free(e);
 }
 
 /* The short form leads to the same properties. */
@@ -414,7 +385,6 @@ int main(void)
                 cmocka_unit_test(test_new_buckets_are_coded_by_default), cmocka_unit_test(test_reset),
                 cmocka_unit_test(test_redundancy_from_ec),
                 cmocka_unit_test(test_later_setting_counts),
-                cmocka_unit_test(test_coding_follows),
                 cmocka_unit_test(test_brief_form),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -5,7 +5,6 @@
  * was. */
 #include "meta/config.h"
 #include "meta/config_auth.h"
-#include "meta/config_level.h"
 
 #include <stdio.h>
 
@@ -361,25 +360,6 @@ void config_json_stored(struct json_w *w, const struct config *c, bool apart)
         config_write(w, c, false, apart ? CONFIG_APART : CONFIG_TOGETHER);
 }
 
-/* Feature level 5 refuses a document of such options that has any other. */
-const char *config_newer_option(const struct config *c)
-{
-        for (unsigned i = 0; i < CONFIG_OPTION_COUNT; i++)
-                if (config_is_written(&options[i], &c->v[i], CONFIG_APART) && i != CONFIG_O_LOG_REQUESTS &&
-                    i != CONFIG_O_LOG_SLOW_REQUESTS && i != CONFIG_O_SPACE_KEEP_REMOVED)
-                        return options[i].path;
-        return NULL;
-}
-
-struct err *config_check_before_level_7(const struct config *c)
-{
-        bool buffers = c->v[CONFIG_O_NET_L4_SNDRCV_BUF_SIZE].i < 0;
-        if (!buffers && c->v[CONFIG_O_NET_HTTP_ALT_TLS_DNS_NAME].s[0] == '\0')
-                return NULL;
-        return err_new(ERR_CONFLICT, "%s requires feature level 7: upgrade all nodes, then run `orlop cluster upgrade finish`",
-                       buffers ? "net.l4.sndrcv_buf_size=-1" : "net.http.alt_tls_dns_name");
-}
-
 bool config__is_changed(const struct config *before, const struct config *c, enum config_option o)
 {
         return (before == NULL || !value_eq(&before->v[o], &c->v[o])) && !config_is_default(&options[o], &c->v[o]);
@@ -427,4 +407,3 @@ struct err *config_take_apart(struct config *to, const struct config *from)
         }
         return NULL;
 }
-

@@ -87,13 +87,3 @@ struct err *tracing_check(const struct config *c)
                 return err_new(ERR_INVALID, "tracing.exporter_auth.token_file requires tracing.exporter_auth.token_header");
         return check_attributes(TEXT(ATTRIBUTES));
 }
-
-struct err *tracing_clear(struct config *c)
-{
-        for (unsigned i = 0; i < CONFIG_OPTION_COUNT; i++) {
-                const struct option *o = option__config((enum config_option)i);
-                if (str_starts(str_of(o->path), STR("tracing.")))
-                        TRY(config_set(c, str_of(o->path), str_of(o->dflt), CONFIG_SCOPE_CLUSTER, NULL));
-        }
-        return NULL;
-}

@@ -13,7 +13,5 @@ MUST_CHECK struct err *tracing_per_million(const struct config *c, uint32_t *ret
 MUST_CHECK struct err *tracing_url(const struct config *c, char ret[static TRACING_URL_MAX]);
 /* Checks the whole section. ERR_INVALID names the key. */
 MUST_CHECK struct err *tracing_check(const struct config *c);
-/* Resets all keys of the section. Only ERR_NO_MEMORY. */
-MUST_CHECK struct err *tracing_clear(struct config *c);
 
 #endif

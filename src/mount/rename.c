@@ -113,17 +113,14 @@ static int rename_once(struct renaming *x, struct backoff *away)
                 return error;
         const char *from_is = x->followed ? from.etag : NULL;
         error = from_is || to_is ? mount__require_edits(m) : 0;
-        bool older = error == ENOTSUP;
-        if (older)
-                from_is = NULL;
-        else if (error)
+        if (error == ENOTSUP)
+                mount__say(m, "%s was not renamed: this cluster cannot check the condition",
+                           x->from);
+        if (error)
                 return error;
         do
-                error = mount__errno(
-                        older && to_is ? client_rename_below_level_8(m->h, &m->o.bucket, x->from,
-                                                                     x->to, to_is, &why)
-                                       : client_rename(m->h, &m->o.bucket, x->from, from_is, x->to,
-                                                       to_is, &result, &why));
+                error = mount__errno(client_rename(m->h, &m->o.bucket, x->from, from_is, x->to,
+                                                   to_is, &result, &why));
         while (mount__again(m, away, &error));
         x->etag = mount__facts_at(&result, x->to).etag;
         /* Not EXDEV, after which mv would copy, and delete without a condition. */

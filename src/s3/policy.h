@@ -95,11 +95,6 @@ MUST_CHECK enum s3_code s3_policy_parse_stored(struct arena *a, struct str text,
 MUST_CHECK enum s3_code s3_policy_check(const struct s3_policy *p, struct str bucket, struct s3_fault *ret_fault);
 /* Whether a principal of it is a role. Null is fine. */
 bool s3_policy_names_roles(const struct s3_policy *p);
-/* Whether the policy has variables, roles as principals or newer condition keys, which nodes below feature level 6 cannot
- * read. */
-bool s3_policy_needs_level_6(const struct s3_policy *p);
-/* The same for feature level 7. */
-bool s3_policy_needs_level_7(const struct s3_policy *p);
 /* The number of a Deny statement that would protect less if the bucket `from` were called `to`; 0: there is none. */
 unsigned s3_policy_deny_lost(const struct s3_policy *p, struct str user, struct str from, struct str to);
 /* The text without what it says of services ("Principal": {"Service": …}), such as log delivery:

@@ -177,13 +177,3 @@ bool s3_policy_names_roles(const struct s3_policy *p)
                         return true;
         return false;
 }
-
-bool s3_policy_needs_level_7(const struct s3_policy *p)
-{
-        return p->keys >= S3_C_BIT(CREATES_OBJECT);
-}
-
-bool s3_policy_needs_level_6(const struct s3_policy *p)
-{
-        return p->level_6 || s3_policy_names_roles(p);
-}

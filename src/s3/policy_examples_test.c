@@ -166,9 +166,6 @@ static void test_refused(void **state)
         for (size_t i = 0; i < ARRAY_LEN(statements); i++)
                 if (accepted(&a, statements[i]) != NULL)
                         fail_msg("accepted: %s", statements[i]);
-        assert_true(s3_policy_needs_level_6(accepted(&a, ALL("Deny", "'s3:*'", BOTH, IF("'Bool':{'aws:ViaAWSService':false}")))));
-        assert_true(s3_policy_needs_level_6(accepted(&a, ALL("Deny", "'s3:*'", BOTH, IF("'NumericLessThan':{'s3:max-keys':1.5}")))));
-        assert_false(s3_policy_needs_level_6(accepted(&a, ALL("Deny", "'s3:*'", BOTH, IF("'NumericLessThan':{'s3:max-keys':1}")))));
 }
 
 /* The bucket "old" is renamed to "new". */

@@ -8,7 +8,6 @@ struct parsing {
         struct s3_fault *f;
         bool identity;  /* statements have no Principal */
         bool variables; /* one was seen */
-        bool level_6;   /* something else was seen that earlier releases cannot read */
         bool foreign;   /* the statement may name other services */
         uint64_t keys;  /* that were seen */
 };
@@ -50,7 +49,6 @@ static enum s3_code read_list(struct parsing *p, const json_t *j, bool scalars, 
                         s = str_printf(p->a, "%.15g", json_real_value(one));
                 else
                         return bad(p, "a value must be a string or a list of strings");
-                p->level_6 = p->level_6 || json_is_real(one);
                 if (s.p == NULL)
                         return short_of_memory(p);
                 if (!s3__variables_valid(s, &p->keys))
@@ -242,7 +240,6 @@ static enum s3_code read_condition(struct parsing *p, struct s3__condition *c, c
                 if (c->values.items[i].p == NULL)
                         return short_of_memory(p);
         }
-        p->level_6 = p->level_6 || c->key >= S3_C_PRINCIPAL_ARN;
         p->keys |= UINT64_C(1) << c->key;
         return code;
 }
@@ -378,7 +375,6 @@ static enum s3_code read_policy(struct parsing *p, const json_t *j, struct s3_po
         /* AWS takes them for plain text under the older version, which is hardly ever meant. */
         if (p->variables && !str_eq(json_str(json_object_get(j, "Version")), STR("2012-10-17")))
                 return bad(p, "Policy variables require \"Version\": \"2012-10-17\"");
-        ret->level_6 = p->variables || p->level_6;
         ret->keys = p->keys;
         return S3_OK;
 }

@@ -35,7 +35,6 @@ struct s3__statement {
 struct s3_policy {
         struct s3__statement *statements;
         unsigned n;
-        bool level_6; /* it has a variable, a newer condition key or a fraction */
         uint64_t keys; /* that its conditions and variables read (S3_C_BIT) */
 };
 

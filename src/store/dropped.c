@@ -19,22 +19,6 @@ bool store__dropped(struct store *s, uint64_t bid)
         return false;
 }
 
-struct err *store_set_elsewhere(struct store *s, const uint64_t *bids, unsigned n)
-{
-        uint64_t *mine = calloc(n + 1, sizeof *mine);
-        if (!mine)
-                return err_static(ERR_NO_MEMORY);
-        if (n)
-                memcpy(mine, bids, n * sizeof *mine);
-        mutex_lock(&s->drop_lock);
-        uint64_t *old = s->elsewhere;
-        s->elsewhere = mine;
-        s->nelsewhere = n;
-        mutex_unlock(&s->drop_lock);
-        free(old);
-        return NULL;
-}
-
 static int by_id(const void *a, const void *b)
 {
         uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
@@ -136,13 +120,7 @@ bool store__is_replicated(struct store *s, uint64_t bid)
 
 bool store__is_elsewhere(struct store *s, uint64_t bid)
 {
-        if (bid & BID_SLICES || store__is_replicated(s, bid))
-                return true;
-        LOCK_SCOPE(&s->drop_lock);
-        for (unsigned i = 0; i < s->nelsewhere; i++)
-                if (s->elsewhere[i] == bid)
-                        return true;
-        return false;
+        return (bid & BID_SLICES) || store__is_replicated(s, bid);
 }
 
 uint64_t store_losses(const struct store *s)

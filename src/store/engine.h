@@ -159,8 +159,6 @@ struct store {
         unsigned ndropped;
         _Atomic unsigned dropped_any;
         _Atomic uint64_t dropped_bits[4096]; /* a bit for the hash of each, so that other buckets need no lock */
-        uint64_t *elsewhere;    /* store_set_elsewhere(); under drop_lock */
-        unsigned nelsewhere;
         uint64_t *replicated;   /* store_set_replicated(), sorted; under drop_lock */
         _Atomic unsigned nreplicated;
         uint64_t *verifying;    /* store_bucket_verifies(), sorted; under drop_lock */
@@ -225,7 +223,7 @@ void store__stamp_seen(struct store *s, struct stamp st);
 /* INVALID for a stamp that no clock gave: none, or so late that the clock would run out. */
 MUST_CHECK struct err *store__stamp_check(struct stamp st);
 
-/* Whether what is missing of a bucket is asked of other nodes: store_set_elsewhere(). */
+/* Whether what is missing of a bucket is asked of other nodes. */
 bool store__is_elsewhere(struct store *s, uint64_t bid);
 /* The word of dropped_bits for a bucket, and its bit. */
 static inline _Atomic uint64_t *store__dropped_bit(struct store *s, uint64_t bid, uint64_t *ret_bit)

@@ -265,7 +265,6 @@ void store_close(struct store *s)
                 free(set);
         }
         free(s->dropped);
-        free(s->elsewhere);
         free(s->replicated);
         free(s->verifying);
         free(s->refetching);

@@ -1,12 +1,9 @@
 /* store/slices.c: slices as records with names of their own: the object's name, a byte that no name of an object has, and
  * the number of the write as text. That byte sorts before all others, so that the order of objects' names is kept. */
-#include "store/commit/commit.h"
 #include "store/engine.h"
 #include "store/slices.h"
 
 #include <stdio.h>
-
-#include "store/change.h"
 
 #define SUFFIX 17u /* the separator and 16 digits */
 #define ABOUT STR("slice")
@@ -97,88 +94,5 @@ struct err *store_slices_close(struct slices *it)
 {
         struct err *e = err_first(it->error, store_scan_close(it->scan));
         free(it);
-        return e;
-}
-
-struct err *store_slice_mark(struct store *s, uint64_t bid, struct str name, struct stamp stamp)
-{
-        char buf[SLICE_NAME_MAX];
-        struct obj_key key = store_slice_key(bid, name, 0, buf);
-        return store_put_tombstone(s, &key, stamp, 0);
-}
-
-/* Somebody else removed it. */
-static struct err *tolerate(struct err *e)
-{
-        if (err_code(e) != ERR_NOT_FOUND && err_code(e) != ERR_PRECONDITION)
-                return e;
-        err_free(e);
-        return NULL;
-}
-
-static struct err *forget_mark(struct store *s, const struct obj_key *key, struct stamp stamp)
-{
-        struct obj_cond cond = { .kind = COND_STAMP, .stamp = stamp };
-        struct commit_op op = { .kind = COMMIT_PURGE, .fast = true, .key = *key, .cond = &cond };
-        struct mp_set *set = store__set_enter(s);
-        struct err *e = set->mixed || set->tombstones ? /* it may be needed still: store_purge sees to it */
-                                NULL :
-                                store__commit(store__set_choose(set, obj_key_digest(key)), &op);
-        store__set_leave(set);
-        return tolerate(e);
-}
-
-static struct err *remove_slice(struct store *s, const struct obj_key *key, struct stamp stamp,
-                                bool fast)
-{
-        struct obj_cond same = { .kind = COND_STAMP, .stamp = stamp };
-        return tolerate(store_delete(s, key, &same, fast));
-}
-
-struct err *store_slices_refuse(struct store *s, uint64_t bid, struct str name, struct stamp stamp)
-{
-        struct slices *it;
-        struct store_slice x;
-        char buf[SLICE_NAME_MAX];
-        struct err *e = NULL;
-        TRY(store_slices_open(s, bid, name, true, &it));
-        while (!e && store_slices_next(it, &x)) {
-                struct obj_key key = store_slice_key(bid, name, x.write, buf);
-                if (!x.deleted && stamp_cmp(x.stamp, stamp) == 0)
-                        e = remove_slice(s, &key, stamp, false);
-        }
-        return err_first(e, store_slices_close(it));
-}
-
-struct err *store_slices_trim(struct store *s, uint64_t bid, struct str name, struct stamp stamp, uint64_t write,
-                              bool forget)
-{
-        struct slices *it;
-        struct store_slice x;
-        char buf[SLICE_NAME_MAX];
-        struct err *e = NULL;
-        TRY(store_slices_open(s, bid, name, true, &it));
-        while (!e && store_slices_next(it, &x)) {
-                int order = stamp_cmp(x.stamp, stamp);
-                if (order > 0 || (x.deleted ? !forget : order == 0 && (x.write == write || write == SLICES_KEEP)))
-                        continue;
-                struct obj_key key = store_slice_key(bid, name, x.write, buf);
-                e = x.deleted ? forget_mark(s, &key, x.stamp)
-                              : remove_slice(s, &key, x.stamp, true);
-        }
-        return err_first(e, store_slices_close(it));
-}
-
-struct err *store_slices_sync(struct store *s)
-{
-        struct err *e = NULL;
-        for (unsigned i = 0; i < atomic_load(&s->nmp) && !e; i++) {
-                struct mountpath *mp = s->mp[i];
-                if (!mountpath_enter(mp))
-                        continue;
-                if (atomic_load(&mp->state) != MOUNTPATH_FAILED)
-                        e = records_sync(mp->records);
-                mountpath_leave(mp);
-        }
         return e;
 }

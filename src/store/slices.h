@@ -4,7 +4,7 @@
  * one. Several generations of an object's slices may lie here at a time, each under {name, write}: `write` is a number
  * that the owner chose for it. A slice is an ordinary content: begin it with store_put_begin() under the key of
  * store_slice_key(), commit it with given attributes (the write's stamp) and what it says of itself in
- * store_slice_about(); read it with store_open_object(). The mark of a delete is a tombstone under the number 0; it is
+ * store_slice_about(); read it with store_open_object(). The old erasure coding marked a delete by a tombstone under the number 0, which is
  * purged with all tombstones (store_purge).
  * Threads: workers. */
 #ifndef ORLOP_STORE_SLICES_H
@@ -14,8 +14,6 @@
 
 #define SLICE_SEPARATOR '\001' /* ends the object's name in the key of a slice */
 #define SLICE_NAME_MAX (1024u + 18u)
-
-#define SLICES_KEEP UINT64_MAX
 
 /* The key of a slice; its name lies in buf. write > 0. */
 struct obj_key store_slice_key(uint64_t bid, struct str name, uint64_t write, char buf[static SLICE_NAME_MAX]);
@@ -45,27 +43,11 @@ void store_slices_seek(struct slices *it, struct str name);
 /* Ends it; returns the error that stopped it, if any. */
 MUST_CHECK struct err *store_slices_close(struct slices *it);
 
-/* Marks an object as deleted by the write with this stamp; an older mark is replaced. Durable. */
-MUST_CHECK struct err *store_slice_mark(struct store *s, uint64_t bid, struct str name, struct stamp stamp);
-/* Removes what is older than the stamp, and of that stamp all but `write` (0: all; SLICES_KEEP: nothing). Not synced: what a crash brings back is
- * removed another time. forget: the mark too, if it is not newer; only after store_slices_sync(), or an object whose slices a
- * crash brings back without their mark would be alive again. */
-MUST_CHECK struct err *store_slices_trim(struct store *s, uint64_t bid, struct str name, struct stamp stamp,
-                                         uint64_t write, bool forget);
-/* Removes the slices that carry this very stamp: their write was refused. Durable. */
-MUST_CHECK struct err *store_slices_refuse(struct store *s, uint64_t bid, struct str name,
-                                           struct stamp stamp);
 /* Forgets all slices under an id, as store_bucket_drop(). */
 MUST_CHECK struct err *store_slices_drop(struct store *s, uint64_t bid);
-/* Puts on stable storage what was trimmed so far. */
-MUST_CHECK struct err *store_slices_sync(struct store *s);
 
 /* ---- disks that are gone with what they held ---- */
 
-/* Of these buckets other nodes have enough to make anew what a lost disk held: what is not found
- * here is NOT_FOUND, also while a mountpath can not be opened, and who asks looks at
- * store_losses(). Replaces the list. */
-MUST_CHECK struct err *store_set_elsewhere(struct store *s, const uint64_t *bids, unsigned n);
 /* Not 0: mountpaths are gone that were not emptied before, and what they held of this node's own
  * keys was not made anew yet. Another number: others. Loops may call it. */
 uint64_t store_losses(const struct store *s);

@@ -1,4 +1,4 @@
-/* Slices beside objects: generations, marks, trimming; none of them is ever met as an object, and they go with their bucket. */
+/* Slices beside objects: generations and marks; none of them is ever met as an object, and they go with their bucket. */
 #include "store/engine.h"
 #include "store/put.h"
 #include "store/test_store.h"
@@ -21,6 +21,13 @@ static void add_slice(struct store *s, const char *name, uint64_t write, uint64_
         assert_ok(store_put_write(p, data.p, data.n));
         assert_ok(store_put_commit(p, &a, &r));
         assert_false(r.superseded);
+}
+
+static void remove_slice(struct store *s, const char *name, uint64_t write)
+{
+        char buf[SLICE_NAME_MAX];
+        struct obj_key key = store_slice_key(BID, str_of(name), write, buf);
+        assert_ok(store_delete(s, &key, NULL, true));
 }
 
 /* "name:write@hlc" of each, "!" for marks. */
@@ -63,20 +70,10 @@ static void test_generations(void **state)
         assert_ok(store_open_object(t.s, &key, &c));
         assert_int_equal(content_meta(c)->size, sizeof large);
         content_unref(c);
-
-        assert_ok(store_slices_trim(t.s, BID, STR("a"), (struct stamp){ 200, 3 }, 8, true));
-        assert_string_equal(list(t.s, "a", true), "a:8@200 ");
-        assert_ok(store_slice_mark(t.s, BID, STR("a"), (struct stamp){ 300, 3 }));
-        assert_ok(store_slices_trim(t.s, BID, STR("a"), (struct stamp){ 250, 3 }, 0, true));
-        assert_string_equal(list(t.s, "a", true), "a:0@300! ");
-        assert_ok(store_slices_trim(t.s, BID, STR("a"), (struct stamp){ 300, 3 }, 0, false));
-        assert_string_equal(list(t.s, "a", true), "a:0@300! ");
-        assert_ok(store_slices_trim(t.s, BID, STR("a"), (struct stamp){ 300, 3 }, 0, true));
-        assert_string_equal(list(t.s, "a", true), "");
         test_store_end(&t);
 }
 
-/* While tombstones are wanted, a slice that was trimmed must not turn into the mark of a delete. */
+/* While tombstones are wanted, a slice that was removed must not turn into the mark of a delete. */
 static void test_tombstones(void **state)
 {
         (void)state;
@@ -86,48 +83,15 @@ static void test_tombstones(void **state)
         store_set_tombstones(t.s, true);
         add_slice(t.s, "a", 7, 100, STR("old"), "about it");
         add_slice(t.s, "a", 8, 200, STR("new"), "about it");
-        assert_ok(store_slices_trim(t.s, BID, STR("a"), (struct stamp){ 200, 3 }, 8, false));
+        remove_slice(t.s, "a", 7);
         assert_string_equal(list(t.s, "a", true), "a:8@200 ");
-        assert_ok(store_slice_mark(t.s, BID, STR("a"), (struct stamp){ 300, 3 }));
+        struct obj_key mark = store_slice_key(BID, STR("a"), 0, (char[SLICE_NAME_MAX]){ 0 });
+        assert_ok(store_put_tombstone(t.s, &mark, (struct stamp){ 300, 3 }, 0));
+        assert_string_equal(list(t.s, "a", true), "a:0@300! a:8@200 ");
         store_set_tombstones(t.s, false);
         assert_ok(store_purge(t.s, UINT64_MAX, NULL, NULL, &n));
         assert_int_equal(n, 2);
         assert_string_equal(list(t.s, "a", true), "a:8@200 ");
-        test_store_end(&t);
-}
-
-/* A refused write takes its slices with it, and nothing else. */
-static void test_refused(void **state)
-{
-        (void)state;
-        for (int tombstones = 0; tombstones < 2; tombstones++) {
-                struct test_store t;
-                test_store_begin(&t, 1);
-                store_set_tombstones(t.s, tombstones);
-                add_slice(t.s, "a", 7, 100, STR("old"), "about it");
-                add_slice(t.s, "a", 8, 200, STR("refused"), "about it");
-                add_slice(t.s, "a", 9, 300, STR("newer"), "about it");
-                assert_ok(store_slices_refuse(t.s, BID, STR("a"), (struct stamp){ 200, 3 }));
-                assert_string_equal(list(t.s, "a", true), "a:7@100 a:9@300 ");
-                assert_ok(store_slices_refuse(t.s, BID, STR("a"), (struct stamp){ 200, 3 }));
-                test_store_restart(&t);
-                assert_string_equal(list(t.s, "a", true), "a:7@100 a:9@300 ");
-                test_store_end(&t);
-        }
-}
-
-/* The target that a slice was taken from may be its place again, before the tombstones go. */
-static void test_comes_back(void **state)
-{
-        (void)state;
-        struct test_store t;
-        test_store_begin(&t, 1);
-        store_set_tombstones(t.s, true);
-        add_slice(t.s, "a", 7, 100, STR("a slice"), "about it");
-        assert_ok(store_slices_trim(t.s, BID, STR("a"), (struct stamp){ 100, 3 }, 0, false));
-        assert_string_equal(list(t.s, "a", true), "");
-        add_slice(t.s, "a", 7, 100, STR("another"), "about it");
-        assert_string_equal(list(t.s, "a", true), "a:7@100 ");
         test_store_end(&t);
 }
 
@@ -216,8 +180,6 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_generations),
                 cmocka_unit_test(test_tombstones),
-                cmocka_unit_test(test_refused),
-                cmocka_unit_test(test_comes_back),
                 cmocka_unit_test(test_apart),
                 cmocka_unit_test(test_long_names),
                 cmocka_unit_test(test_losses),

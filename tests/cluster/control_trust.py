@@ -285,29 +285,14 @@ def garbage(seed):
 
 
 def mixed_versions(seed):
-    """Old and new program in one cluster: the feature level rises when the last one is new, an old one no longer joins or starts then."""
-    old, new = ["--feature-level", "1"], 4
-    with Cluster(3, 1, seed=seed, args=old) as c:
-        def level():
-            return int(json.loads(state(c, c.members[0])[1]["cluster"])["feature_level"])
-        assert level() == 1, level()
-        load = Changes(c, 2).start()
-        c.args = []
-        seen = []
-        for m in c.members:
-            seen.append(level())
-            m.kill()
-            m.start()
-            until(f"{m.name} to be known as new", lambda: any(int(json.loads(v)["feature_level"]) >= new for k, v in state(c, m)[1].items() if k == f"member/{identity(m)['member']}"))
-        assert seen == [1] * 4, f"the level rose before all were new: {seen}"
-        until("the level to rise", lambda: level() == new, 10)
-        load.end()
-        load.judge(state(c, leader(c))[1])
+    """A node of the previous release neither joins nor starts in a cluster whose upgrade is finished."""
+    old = ["--feature-level", "8"]
+    with Cluster(3, 1, seed=seed) as c:
         x = c.add("target")
         c.members.remove(x)
-        said = refusal(lambda: x.start("--join", c.token(), *old), "too old")
+        joining = refusal(lambda: x.start("--join", c.token(), *old), "too old")
         m = c.members[2]
         m.kill()
-        said2 = refusal(lambda: m.start(*old), "level", "feature")
+        starting = refusal(lambda: m.start(*old), "level", "feature")
         m.start()
-        return f"level 1 while one of four was old, {new} afterwards; an old one: {said[-70:]!r}, {said2[-70:]!r}"
+        return f"{joining[-70:]!r}, {starting[-70:]!r}"

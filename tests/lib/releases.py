@@ -9,9 +9,9 @@ from lib.node import ROOT, skip
 PREVIOUS = (ROOT / "tests/released/previous").read_text().strip()
 
 
-def released(commit: str) -> str:
-    """The path of that commit's daemon, which is built from the history of this clone once."""
-    built = subprocess.run([ROOT / "tests/released/build", commit], stdout=subprocess.PIPE, text=True, check=False)
+def released(commit: str, *targets: str) -> str:
+    """The path of that commit's daemon, which is built from the history of this clone once. Further targets lie beside it."""
+    built = subprocess.run([ROOT / "tests/released/build", commit, *targets], stdout=subprocess.PIPE, text=True, check=False)
     if built.returncode == 77:
         skip(built.stdout.strip())
     built.check_returncode()

@@ -164,9 +164,6 @@ def refused_settings():
             status, _, body = configure(w, **section)
             assert status == 400 and word in body.decode() and b"s3cr3t" not in body, (section, status, body)
         assert "tracing" not in json.loads(w.request("GET", "/v1/cluster?what=cluster_config")[2])
-    with Node(args=["--init", "--cluster-listen", f"127.0.0.1:{free_port()}", "--feature-level", "4"]) as node, node.wire() as w:
-        status, _, body = configure(w, sampler_probability="1")
-        assert status == 409 and b"upgrade finish" in body, (status, body)
 
 
 def bad_receivers():

@@ -64,7 +64,8 @@ def cluster(new: bool) -> Iterator[list[Node]]:
         args = [*how, "--s3-listen", f"127.0.0.1:{S3 + i}", "--s3-seal-keys", WORK / "seal",
                 "--cluster-listen", f"127.0.0.1:{BETWEEN + i}"]
         keys = {"ORLOP_ACCESS_KEY": ACCESS, "ORLOP_SECRET_KEY": SECRET}
-        return Node([WORK / f"nodes/{i}"], NATIVE + i, keys, args).start()
+        second = [disk for disk in [WORK / f"nodes/{i}-second"] if disk.exists()]
+        return Node([*second, WORK / f"nodes/{i}"], NATIVE + i, keys, args).start()
     if new:
         nodes = [start(0, "--init")]
         nodes += [start(i, "--join", orlop("cluster", "token").split()[-1]) for i in range(1, NODES)]
@@ -231,9 +232,6 @@ def check(store: str) -> Judge:
         compare_buckets(j, c, ["plain", *CODED], know)
         compare_versions(j, c, know)
         compare_metadata(j, c, know)
-        lose(nodes, nodes[-1])
-        compare_buckets(j, c, list(CODED), know)
-        nodes[-1].start()
         finish_upgrade(NATIVE, list(CODED))
         compare_buckets(j, c, list(CODED), know)
         lose(nodes, nodes[-2])

@@ -31,7 +31,7 @@ def compare(j: Judge, c: Any, know: dict[str, Any]) -> None:
 
 
 def check_removals(j: Judge, store: str) -> None:
-    """The stored backup revives nothing that was removed, before or after the upgrade was finished."""
+    """The stored backup revives nothing that was removed, after the migration."""
     def restore(*options: str) -> tuple[int, list[str], bool]:
         done = subprocess.run([pathlib.Path(BINARY).with_name("orlop"), "--endpoint", f"http://127.0.0.1:{five.NATIVE}", "restore",
                                WORK / "backup", "--state", *options], capture_output=True, text=True, check=False)
@@ -42,7 +42,7 @@ def check_removals(j: Judge, store: str) -> None:
     with five.cluster(new=False):
         orlop("s3", "key", "rm", key)
         finish_upgrade(five.NATIVE, [])
-        j.same("a key that was deleted at level 7", restore(), (4, [key], False))
+        j.same("a deleted key of level 7", restore(), (4, [key], False))
         j.same("a revived key", restore("--revive", key)[1:], ([], True))
         orlop("user", "set", "alice", "--password-file", "-", stdin="another password")
         orlop("user", "rm", "alice")

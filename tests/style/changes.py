@@ -31,7 +31,7 @@ ALLOWED = {
     "flow/object/complete.c": "completed multipart uploads",
     "flow/object/append.c": "appends",
     "flow/cloud/copy.c": "the way of cloud buckets",
-    "flow/coded/": "the way of erasure-coded buckets",
+    "flow/migrate/": "objects that the old slices restore",
     "flow/changes/record.c": "entries of the change log",
     "flow/replica/install.c": "changes that the owner has decided",
     "flow/layout/local.c": "slices, which are no objects",
@@ -51,13 +51,13 @@ BRANCHES = {
     "authoritative": re.compile(r"\bflow_is_authoritative\("),  # the same question, as jobs ask it
     "coded": re.compile(r"\b(?:flow__|bucket_)is_coded(?:_now)?\(|\bcoding\.id\b|\bec\.enabled\b"),
 }
-OWN_MODULES = ("backend/", "ec/", "meta/", "flow/coded", "flow/cloud/", "flow/protocol/",
+OWN_MODULES = ("backend/", "ec/", "meta/", "flow/migrate/", "flow/cloud/", "flow/protocol/",
                "flow/object/commit.c", "flow/list/cloud_list.c",
                "api/buckets/cloud.c", "api/buckets/ec.c", "jobs/kinds/cloud.c", "jobs/kinds/ec.c",
-               "cluster/state/coding_state.c")
+               "cluster/state/migration.c")
 # Let flow decide instead of raising these: flow_fetch(), flow_refresh(), flow_head_for_change() and flow_tags_of() work in
 # every bucket.
-BUDGETS = {"cloud": 55, "authoritative": 10, "coded": 75}
+BUDGETS = {"cloud": 55, "authoritative": 10, "coded": 53}
 
 
 def sources() -> Iterator[tuple[str, str]]:

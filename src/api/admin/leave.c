@@ -122,11 +122,6 @@ struct err *api__leave_cancel(struct api *a, const char *id)
 
 /* ---- what keeps a node from leaving ---- */
 
-unsigned api__leave_targets_needed(const struct bucket *b)
-{
-        return b->props.ec.enabled && bucket_is_coded(b) ? (unsigned)(b->coding.data + b->coding.parity) : bucket_width(&b->props);
-}
-
 static struct err *is_active(struct store *store, const struct bucket *b, const struct upload_info *u, bool *ret)
 {
         AUTO_ARENA struct arena a;

@@ -36,8 +36,6 @@ MUST_CHECK struct err *api__leave_put(struct api *a, const char *id, const struc
 MUST_CHECK struct err *api__leave_drop(struct api *a, const char *id);
 /* Forgets it, unless the node is already being ended (CONFLICT). Leader. */
 MUST_CHECK struct err *api__leave_cancel(struct api *a, const char *id);
-/* The number of targets that a bucket's redundancy requires. */
-unsigned api__leave_targets_needed(const struct bucket *b);
 /* The multipart uploads that a decommission of this target waits for: those that were started, or received a part, recently. */
 MUST_CHECK struct err *api__leave_uploads(struct api *a, const struct snapshot *s, unsigned *ret);
 /* Tells another member's process to end. */

@@ -133,7 +133,7 @@ static struct err *check_last(struct api_req *r, const struct change *c)
 /* The default redundancy adapts to the size of the cluster, so it never stops a cluster from shrinking. */
 static unsigned targets_required(const struct snapshot *s, const struct bucket *b)
 {
-        unsigned needed = api__leave_targets_needed(b);
+        unsigned needed = bucket_width(&b->props);
         return b->props.ec.enabled || b->props.data_slices > 0 || needed > config_int(s->config, "redundancy.copies") ? needed : 1;
 }
 

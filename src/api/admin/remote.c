@@ -155,8 +155,6 @@ struct err *api__backend_toggle(struct api_req *r)
         err_free(provider_parse(name, &t.provider));
         if (t.provider == PROVIDER_AIS)
                 return err_new(ERR_INVALID, "can only %s cloud backend (have \"" STR_FMT "\")", t.enable ? "enable" : "disable", STR_ARG(name));
-        if (!t.enable && r->snap->feature_level < FEATURE_LEVEL_REDUNDANCY) /* earlier releases would go on asking the cloud */
-                return err_new(ERR_NOT_IMPLEMENTED, "disable-backend requires a finished upgrade: run `orlop cluster upgrade finish`");
         TRY(cluster_config_edit(r->node->cluster, edit_provider, &t, false));
         cluster_spread(r->node->cluster, clock_mono_ns() + SPREAD_NS);
         api_reply_empty(r, 200);

@@ -10,7 +10,6 @@
 #include "base/log.h"
 #include "cluster/successor.h"
 #include "flow/replica/health.h"
-#include "cluster/coding.h"
 
 static bool has_other_copies(struct node *n, const struct snapshot *s, const struct bucket *b, struct roll_call *roll)
 {
@@ -19,15 +18,14 @@ static bool has_other_copies(struct node *n, const struct snapshot *s, const str
         return e == NULL && missing[0] == '\0';
 }
 
-static bool survives(struct node *n, const struct snapshot *s, unsigned lost)
+static bool survives(struct node *n, const struct snapshot *s)
 {
         AUTO_ROLL_CALL struct roll_call roll = { 0 };
         for (size_t i = 0; i < s->bucket_count; i++) {
                 const struct bucket *b = snapshot_bucket_at(s, i);
                 if (b->bck.provider != PROVIDER_AIS && b->props.redundancy <= 1)
                         continue;
-                bool coded = b->props.ec.enabled && bucket_is_coded(b) && !snapshot_is_encoding(s, b->bid) && b->coding.parity >= (int64_t)lost;
-                if (!coded && !(b->props.redundancy > 1 && has_other_copies(n, s, b, &roll)))
+                if (b->props.redundancy <= 1 || !has_other_copies(n, s, b, &roll))
                         return false;
         }
         return true;
@@ -36,15 +34,13 @@ static bool survives(struct node *n, const struct snapshot *s, unsigned lost)
 struct err *api__replaced_remove(struct api *a, const struct snapshot *s)
 {
         const struct cluster_member *old = NULL;
-        unsigned away = 0;
         for (unsigned i = 0; i < s->member_count; i++) {
                 if (s->members[i].up)
                         continue;
-                away += s->members[i].target[0] != '\0';
                 if (old == NULL && snapshot_successor(s, &s->members[i]) != NULL)
                         old = &s->members[i];
         }
-        if (old == NULL || (old->target[0] != '\0' && (snapshot_is_moving(s) || !survives(a->node, s, away))))
+        if (old == NULL || (old->target[0] != '\0' && (snapshot_is_moving(s) || !survives(a->node, s))))
                 return NULL;
         log_info("node %s is replaced by %s at %s:%u, and all its objects were rebuilt", old->id, snapshot_successor(s, old)->id, old->host, old->port);
         return cluster_member_remove(a->node->cluster, str_of(old->id), true);

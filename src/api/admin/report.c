@@ -16,7 +16,6 @@
 #include "api/request/capacity.h"
 #include "api/request/reply.h"
 #include "api/state.h"
-#include "cluster/coding.h"
 #include "cluster/handover.h"
 #include "flow/cloud/cache.h"
 #include "flow/replica/health.h"
@@ -39,7 +38,6 @@ struct report {
         json_t *recalled; /* by member: the last known counts of a target that gave no share; null if there are none */
         uint64_t totals[CENSUS_CLASSES];
         unsigned targets_lost; /* down, not responding or with a disk down, and with objects that may be nowhere else */
-        unsigned targets_left_out; /* by `without` */
         bool repairing;
         bool serving; /* this node has a lease */
         int64_t delay_ns; /* until the copies of a target that is down are replaced */
@@ -233,7 +231,6 @@ static void add_nodes(struct report *r)
                 if (m->host[0] != '\0')
                         json_object_set_new(json_array_get(r->nodes, i), "address",
                                             json_sprintf(str_find(str_of(m->host), ':') >= 0 ? "[%s]:%u" : "%s:%u", m->host, m->port));
-                r->targets_left_out += flow_is_listed(r->options->without, m->target);
                 json_t *known = !json_is_object(share) && may_store(r->snap, m) ? report_recall(r->api->counts, m->target) : NULL;
                 json_array_append_new(r->recalled, known != NULL ? known : json_null());
                 if (json_is_object(share))
@@ -327,8 +324,8 @@ static json_t *redundancy_of(const struct snapshot *s, const struct bucket *b)
 {
         if ((bck_is_remote(&b->bck) && b->props.redundancy <= 1) || b->props.backend_bck.name[0] != '\0')
                 return json_string("cloud");
-        if (b->props.ec.enabled)
-                return json_sprintf("ec %lld+%lld", (long long)b->props.ec.data_slices, (long long)b->props.ec.parity_slices);
+        if (b->props.ec.enabled && !bucket_awaits_conversion(b))
+                return json_sprintf("ec %lld+%u", (long long)b->props.ec.data_slices, b->props.redundancy - 1);
         if (b->props.data_slices > 0)
                 return json_string(bucket_redundancy_text(&b->props, (char[24]){ 0 }));
         unsigned copies = flow_replicas_wanted(s, b);
@@ -339,9 +336,6 @@ static json_t *redundancy_of(const struct snapshot *s, const struct bucket *b)
 static bool may_hide_losses(const struct report *r, const struct bucket *b, const char *uri, struct roll_call *roll)
 {
         char missing[NODE_ID_MAX + 1] = "", why[256];
-        if (b->props.ec.enabled && bucket_is_coded(b))
-                return (int64_t)r->targets_lost + r->targets_left_out > b->coding.parity ||
-                       (r->targets_lost > 0 && snapshot_is_encoding(r->snap, b->bid));
         if (b->props.redundancy <= 1 || r->targets_lost == 0 || flow_is_cache(b))
                 return false;
         AUTO_ERR struct err *e = flow_replica_missing(r->api->node, r->snap, b, roll, missing);
@@ -372,13 +366,28 @@ static void add_row(struct report *r, const struct bucket *b, const char *uri, c
         json_array_append_new(r->buckets, row);
 }
 
+static void add_conversion(struct report *r, const struct bucket *b, const char *uri)
+{
+        if (bucket_is_coded(b))
+                say(r->problems, "%s has the erasure coding of earlier releases: upgraded nodes cannot serve it, and no rebalance "
+                                 "can end. Upgrade all nodes now, without --feature-level, and declare a node lost if it cannot return", uri);
+        else if (bucket_awaits_conversion(b))
+                say(r->warnings, "%s has ec.enabled, but keeps one copy until all targets are up and the rebalance is complete", uri);
+        else if (b->coding.id != 0)
+                say(r->notes, "%s is being converted from the erasure coding of earlier releases", uri);
+        if (b->props.ec.enabled && b->props.ec.parity_slices >= BUCKET_COPIES_MAX)
+                say(r->warnings, "%s asks for %lld parity slices and gets %u, which is the limit", uri,
+                    (long long)b->props.ec.parity_slices, BUCKET_COPIES_MAX - 1);
+}
+
 static void add_bucket(struct report *r, const struct bucket *b, struct roll_call *roll)
 {
         struct tally t = { .estimated = false };
         AUTO_JSON json_t *names = json_array();
-        unsigned needed = b->props.ec.enabled || b->props.data_slices > 0 ? api__leave_targets_needed(b) : flow_replicas_wanted(r->snap, b);
+        unsigned needed = b->props.ec.enabled || b->props.data_slices > 0 ? bucket_width(&b->props) : flow_replicas_wanted(r->snap, b);
         char uri[192];
         bck_text(&b->bck, uri);
+        add_conversion(r, b, uri);
         add_shares(r, b, uri, &t, names);
         bool incomplete = may_hide_losses(r, b, uri, roll);
         add_row(r, b, uri, &t, names, incomplete || t.stale);

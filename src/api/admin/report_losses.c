@@ -37,9 +37,6 @@ struct err *report_read_without(struct api_req *r, struct str list, struct repor
                 if (lost[i] && s->members[i].up && s->members[i].target[0] != '\0')
                         buf_printf(&targets, "%s%s", count++ > 0 ? "," : "", s->members[i].target);
         TRY(buf_err(&targets));
-        if (count > 1 && s->feature_level < FEATURE_LEVEL_7)
-                return err_new(ERR_CONFLICT, "counting without several targets requires a finished "
-                                             "upgrade: see \"orlop cluster upgrade status\"");
         o->lost = lost;
         o->without = count > 0 ? str_arena(r->arena, buf_str(&targets)).p : NULL;
         return count == 0 || o->without != NULL ? NULL : err_static(ERR_NO_MEMORY);

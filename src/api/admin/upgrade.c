@@ -52,12 +52,9 @@ struct err *api__upgrade_finish(struct api_req *r)
         TRY(api__relay_primary(r, &relayed));
         if (relayed)
                 return NULL;
-        AUTO_JSON json_t *reserved = NULL;
-        TRY(flow_holders_at_upgrade(c, &reserved));
-        struct err *e = cluster_upgrade_finish(c, reserved);
+        struct err *e = cluster_upgrade_finish(c);
         if (e != NULL)
                 return e->code == ERR_NOT_PRIMARY ? api__relay_again(r, e) : e;
-        flow_orphans_wait(&r->api->orphans);
         api__buckets_spread(r);
         return api__upgrade_get(r);
 }

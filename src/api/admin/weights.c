@@ -42,7 +42,7 @@ static struct err *check_cluster(const struct snapshot *s)
         if (s->placement.n > 1 && !config_bool(s->config, "rebalance.enabled"))
                 return err_new(ERR_CONFLICT,
                                "a change of weights moves data: set rebalance.enabled=true first");
-        return cluster_weights_allowed(s->feature_level);
+        return NULL;
 }
 
 struct message {
@@ -97,7 +97,6 @@ struct err *api__weigh_disks(struct api_req *r)
 {
         AUTO_BUF struct buf text = BUF_INIT;
         uint64_t size;
-        TRY(cluster_weights_allowed(r->snap->feature_level));
         if (r->node->store == NULL)
                 return err_new(ERR_INVALID, "this node is not a target, and has no disks");
         TRY(weigh_own_disks(r, &size));

@@ -36,7 +36,6 @@ static struct err *create(struct api_req *r)
                 return changed(r);
         }
         TRY(api__bucket_new(r, r->env.value, &props));
-        TRY(api__check_front_redundancy(r, &(struct bucket_props){ .redundancy = 0 }, &props));
         TRY(api__check_behind(r, &props));
         TRY(api__quota_create_bucket(r, &r->bck, &props, false, NULL));
         return changed(r);
@@ -103,7 +102,6 @@ static struct err *follow_copies(struct api_req *r, const struct bucket_props *b
         char id[40] = "";
 
         api__buckets_spread(r);
-        /* what is refused now begins by itself later */
         if (before->ec.enabled && !after->ec.enabled)
                 log_err(LOG_INFO, LOG_FOLDER, job_start_ec_off(r->api->jobs, r->bucket, id), "slices of %s", r->bucket->bck.name);
         if (always || api__copies_of(before) != api__copies_of(after))
@@ -128,7 +126,6 @@ static struct err *set_props(struct api_req *r)
                 TRY(api_permit(r, &r->bck, ACCESS_SET_ACL));
         if (r->env.value) {
                 TRY(api__bucket_check(r, r->env.value, &after));
-                TRY(api__check_front_redundancy(r, &r->bucket->props, &after));
                 TRY(api__check_behind(r, &after));
                 if (after.ec.enabled && !r->bucket->props.ec.enabled)
                         return enable_coding(r, r->env.value, &after);

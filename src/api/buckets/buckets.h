@@ -36,7 +36,5 @@ void api__add_coding_patch(json_t *patch, const struct bucket_props *before, con
 /* The backend gets only a `redundancy` that the request names, not a front's default. A new front does not reduce it to one copy. */
 void api__add_redundancy_patch(json_t *patch, const struct api_req *r, const struct bucket_props *before,
                                const struct bucket_props *front, const struct bucket_props *backend);
-/* Refuses a new redundancy of a front while its backend cannot take one. */
-MUST_CHECK struct err *api__check_front_redundancy(const struct api_req *r, const struct bucket_props *before, const struct bucket_props *after);
 
 #endif

@@ -90,18 +90,9 @@ void api__add_redundancy_patch(json_t *patch, const struct api_req *r, const str
                                const struct bucket_props *front, const struct bucket_props *backend)
 {
         char wanted[24], present[24];
-        if (json_get_nocase(r->env.value, "redundancy") == NULL || r->snap->feature_level < FEATURE_LEVEL_7 || front->ec.enabled ||
+        if (json_get_nocase(r->env.value, "redundancy") == NULL || front->ec.enabled ||
             (front->redundancy <= 1 && !bck_eq(&before->backend_bck, &front->backend_bck)))
                 return;
         if (strcmp(bucket_redundancy_text(front, wanted), bucket_redundancy_text(backend, present)) != 0 || backend->ec.enabled)
                 json_object_set_new(patch, "redundancy", json_string(wanted));
-}
-
-struct err *api__check_front_redundancy(const struct api_req *r, const struct bucket_props *before, const struct bucket_props *after)
-{
-        bool unchanged = after->redundancy == before->redundancy && after->data_slices == before->data_slices;
-        if (r->snap->feature_level >= FEATURE_LEVEL_7 || unchanged || after->redundancy <= 1 || after->backend_bck.name[0] == '\0' ||
-            after->ec.enabled || before->ec.enabled)
-                return NULL;
-        return err_new(ERR_INVALID, "redundancy together with backend_bck requires a finished upgrade: run `orlop cluster upgrade finish`");
 }

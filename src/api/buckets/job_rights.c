@@ -152,7 +152,7 @@ static struct err *record(struct api_req *r, const char *id)
 
 void job_rights_record(struct api_req *r, const char *id)
 {
-        if (r->permitted != NULL && r->snap->feature_level >= FEATURE_LEVEL_REDUNDANCY && jobs_is_running(r->api->jobs, id))
+        if (r->permitted != NULL && jobs_is_running(r->api->jobs, id))
                 log_err(LOG_WARN, LOG_FOLDER, record(r, id), "job %s will not stop if its user loses a permission", id);
 }
 

@@ -63,15 +63,6 @@ uint32_t api__edit_access(const struct api_req *r)
         return creates(r) ? ACCESS_PUT : ACCESS_PUT | ACCESS_GET;
 }
 
-static struct err *check_level(const struct api_req *r)
-{
-        if (r->snap->feature_level < FEATURE_LEVEL_8)
-                return err_new(ERR_NOT_IMPLEMENTED,
-                               "edits and conditional renames require feature level 8: "
-                               "finish the upgrade of the cluster");
-        return NULL;
-}
-
 static struct err *open_old(struct api_req *r, struct flow_edit *edit)
 {
         struct err *e = flow_open(r->node, r->bucket, r->object, FLOW_OPEN(.latest = true),
@@ -90,7 +81,6 @@ static struct err *begin(struct api_req *r, struct editing *x)
         enum cksum_type type = CKSUM_NONE;
         struct str custom;
         bool has;
-        TRY(check_level(r));
         if (api_param(r, "edit-if").n == 0 || !str_u64(api_param(r, "edit-keep"), &x->edit.keep) ||
             !str_u64(api_param(r, "edit-size"), &x->edit.size) || x->edit.size > RESULT_MAX)
                 return err_new(
@@ -192,7 +182,6 @@ struct err *api__edit_completion(struct api_req *r, struct flow_put_options *ret
         *ret = (struct flow_put_options){ .cond.kind = COND_NONE };
         if (api_param(r, "edit-if").p == NULL)
                 return NULL;
-        TRY(check_level(r));
         if (!str_eq(api_param(r, "edit-if"), STR("any")))
                 TRY(api__replace_condition(r, &ret->cond));
         return api__custom_headers(r, &ret->has_custom, &ret->custom);
@@ -232,7 +221,6 @@ static struct err *rename_condition(struct api_req *r, const char *param, struct
                 ret->kind = COND_ABSENT;
                 return NULL;
         }
-        TRY(check_level(r));
         struct err *e = etag_condition(r, name, api_param(r, param), ret);
         if (!source && err_code(e) == ERR_NOT_FOUND)
                 return err_recode(e, ERR_PRECONDITION, "rename: the object to replace was deleted");

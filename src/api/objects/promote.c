@@ -49,8 +49,6 @@ struct err *api__object_promote_preview(struct api_req *r)
         struct preview { bool rcr; } m = { false };
         static const struct json_field options[] = { JSON_FIELD(struct preview, "rcr", JSON_F_BOOL, rcr) };
         AUTO_BUF struct buf files = BUF_INIT;
-        if (r->snap->feature_level < FEATURE_LEVEL_7)
-                return err_new(ERR_INVALID, "a dry run of promote requires a finished upgrade: run \"orlop cluster upgrade finish\"");
         TRY(api_value(r, options, ARRAY_LEN(options), "promote-preview", &m));
         TRY(job_promote_preview(r->api->jobs, r->env.name, m.rcr, &files));
         return api_reply_json(r, &files);

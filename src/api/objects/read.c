@@ -218,12 +218,12 @@ static void head_coding(struct api_req *r, const struct obj_meta *m)
 {
         const struct bucket_props *p = &r->bucket->props;
         struct flow_protection own = flow_protection(r->snap, r->bucket, r->object, m);
-        if ((!p->ec.enabled && own.data == 0) || m->copies == 0)
+        if ((!p->ec.enabled && own.data == 0) || m->copies == 0 || bucket_awaits_conversion(r->bucket))
                 return;
         bool copied = p->data_slices > 0 || own.data > 0 ? m->layout == 0 : p->ec.objsize_limit < 0 || m->size <= (uint64_t)p->ec.objsize_limit;
         http_resp_headerf(r->rs, "Ais-Ec-Generation", "%lu", (unsigned long)m->born);
         http_resp_headerf(r->rs, "Ais-Ec-Data", "%ld", own.data > 0 ? (long)own.data : (long)p->ec.data_slices);
-        http_resp_headerf(r->rs, "Ais-Ec-Parity", "%ld", own.data > 0 ? (long)own.parity : (long)p->ec.parity_slices);
+        http_resp_headerf(r->rs, "Ais-Ec-Parity", "%ld", own.data > 0 ? (long)own.parity : (long)p->redundancy - 1);
         http_resp_headerf(r->rs, "Ais-Ec-Replicated", "%s", copied ? "true" : "false");
 }
 

@@ -142,7 +142,7 @@ struct err *api__batch_transform(struct api_req *r, const struct batch_msg *m, s
 {
         struct changing c = { .etls = r->node->etl, .stats = &r->node->stats, .args = m->etl_args, .node = r->node };
         /* A batch does not tell which of its objects were encrypted, so all results that are cached are. */
-        if (r->node->master_keys != NULL && r->snap->feature_level >= FEATURE_LEVEL_REDUNDANCY)
+        if (r->node->master_keys != NULL)
                 c.unknown.kind = ENCRYPTION_MASTER;
         if (m->etl.n == 0 && m->etl_pipeline.n == 0)
                 return NULL;

@@ -120,8 +120,7 @@ struct err *api__upload_part(struct api_req *r)
         *s = (struct part_sink){ .part = writing, .sum = cksum_new(stored), .verify = has ? cksum_new(type) : NULL,
                                  .stored = stored, .expect = value };
         /* Whoever has chosen a cryptographic hash gets it, at the price of reading the parts again. */
-        s->with_crc = r->snap->feature_level >= FEATURE_LEVEL_REDUNDANCY &&
-                      (stored == CKSUM_XXHASH || stored == CKSUM_XXHASH2 || stored == CKSUM_CRC32C);
+        s->with_crc = stored == CKSUM_XXHASH || stored == CKSUM_XXHASH2 || stored == CKSUM_CRC32C;
         if (s->sum == NULL || (has && s->verify == NULL))
                 return part_end(r, s, err_static(ERR_NO_MEMORY));
         return api__body_take(r, take, part_end, s);

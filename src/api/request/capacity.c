@@ -119,7 +119,7 @@ static struct size size_of(const json_t *shares, const struct bucket *b)
 static void add_load(struct load *l, struct bucket_props p, struct size size)
 {
         if (p.ec.enabled)
-                (void)bucket_redundancy_from_ec(&p);
+                bucket_redundancy_from_ec(&p);
         double limit = p.ec.enabled ? (double)p.ec.objsize_limit : SLICED_ABOVE;
         if (p.data_slices > 0 && size.bytes > size.objects * limit)
                 l->by_width[bucket_width(&p)] += size.bytes / p.data_slices;

@@ -58,7 +58,7 @@ struct err *api__bucket_props_header(struct api_req *r, const struct bucket *b)
         bucket_props_json(&w, NULL, b);
         TRY(buf_err(&text));
         http_resp_header(r->rs, "Ais-Bucket-Props", buf_str(&text));
-        if (r->snap->feature_level >= FEATURE_LEVEL_8 && http_req_header(r->rq, STR("Orlop-Edit")).n > 0)
+        if (http_req_header(r->rq, STR("Orlop-Edit")).n > 0)
                 http_resp_header(r->rs, "Orlop-Edit", STR("1"));
         return NULL;
 }

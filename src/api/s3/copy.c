@@ -215,7 +215,7 @@ static struct err *write_copy(struct api_req *r, struct s3_source *s, const stru
                               struct obj_meta *ret_meta)
 {
         struct flow_origin memory;
-        const struct flow_origin *origin = flow_origin_of(r->node, s->bucket, s->key, &s->object, r->bucket, &memory);
+        const struct flow_origin *origin = flow_origin_of(s->bucket, s->key, &s->object, r->bucket, &memory);
         struct flow_put *put;
         bool reused = false, noop;
         if (s->cksum.kind == S3_CKSUM_NONE)

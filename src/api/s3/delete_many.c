@@ -322,8 +322,7 @@ struct err *s3__delete_objects(struct s3_req *q)
                 return err_static(ERR_NO_MEMORY);
         for (unsigned i = 0; i < list.n; i++)
                 authorize_entry(q, &list.keys[i], &entries[i]);
-        if (q->r->snap->feature_level >= FEATURE_LEVEL_8)
-                delete_at_owners(q, entries, list.n);
+        delete_at_owners(q, entries, list.n);
         delete_pending(q, entries, list.n);
         s3_write_delete_begin(&b);
         for (unsigned i = 0; i < list.n; i++)

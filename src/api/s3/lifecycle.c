@@ -41,10 +41,6 @@ struct err *s3__put_lifecycle(struct s3_req *q)
         if (minimum.n > 0 && !str_eq(minimum, STR(MINIMUM_DEFAULT)) && !str_eq(minimum, STR("varies_by_storage_class")))
                 return s3_refuse(q, S3_INVALID_ARGUMENT, MINIMUM " must be " MINIMUM_DEFAULT " or varies_by_storage_class");
         TRY(s3_judge(q, s3_life_read(q->r->arena, text, &l, &q->fault)));
-        for (unsigned i = 0; i < l.n && q->r->snap->feature_level < FEATURE_LEVEL_REDUNDANCY; i++)
-                if (l.rules[i].newer_noncurrent != 0 && l.rules[i].noncurrent_days == 0)
-                        return s3_refuse(q, S3_NOT_IMPLEMENTED, "NewerNoncurrentVersions without NoncurrentDays requires feature level 6: "
-                                                                "upgrade all nodes, then run `orlop cluster upgrade finish`");
         s3_life_write(&b, &l);
         TRY(buf_err(&b));
         TRY(keep(q, buf_str(&b), minimum));

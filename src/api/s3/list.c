@@ -216,11 +216,10 @@ static struct str write_token(const struct listing *l)
         return l->id == 0 || name.p == NULL ? name : str_printf(a, STR_FMT ".%llu", STR_ARG(name), (unsigned long long)l->id);
 }
 
-/* Earlier releases cannot read a token with an ID. */
 static bool needs_id(const struct listing *l)
 {
         const struct snapshot *s = l->q->r->snap;
-        return l->h.kind == S3_LIST_V2 && s->feature_level >= FEATURE_LEVEL_REDUNDANCY && s->placement.n >= FLOW_LISTING_TARGETS_MIN;
+        return l->h.kind == S3_LIST_V2 && s->placement.n >= FLOW_LISTING_TARGETS_MIN;
 }
 
 struct err *s3__list_objects(struct s3_req *q)

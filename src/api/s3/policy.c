@@ -45,14 +45,6 @@ struct err *s3__put_policy(struct s3_req *q)
                 TRY(s3_judge(q, s3_policy_parse(q->r->arena, judged, &checked, &q->fault)));
         if (checked != NULL)
                 TRY(s3_judge(q, s3_policy_check(checked, q->t.bucket, &q->fault)));
-        if (checked != NULL && s3_policy_needs_level_6(checked) && q->r->snap->feature_level < FEATURE_LEVEL_REDUNDANCY)
-                return s3_refuse(q, S3_NOT_IMPLEMENTED, "Policy variables, roles as principals and this release's new condition keys require feature level 6: "
-                                                        "upgrade all nodes, then run `orlop cluster upgrade finish`");
-        if (checked != NULL && s3_policy_needs_level_7(checked) &&
-            q->r->snap->feature_level < FEATURE_LEVEL_7)
-                return s3_refuse(q, S3_NOT_IMPLEMENTED,
-                                 "jwt: keys and s3:ObjectCreationOperation require feature level "
-                                 "7: upgrade all nodes, then run `orlop cluster upgrade finish`");
         TRY(s3_rules_load(q, &r));
         if ((r.blocks & S3_BLOCK_POLICY) != 0 && checked != NULL && s3_policy_is_public(checked))
                 return s3_refuse(q, S3_ACCESS_DENIED, NULL);

@@ -32,8 +32,6 @@
 static struct err *check_bucket(const struct api_req *r)
 {
         char text[192];
-        if (r->snap->feature_level < FEATURE_LEVEL_REDUNDANCY)
-                return err_new(ERR_UNSUPPORTED, "replication and import require a finished upgrade: run orlop cluster upgrade finish");
         if (bck_is_remote(&r->bucket->bck) || bck_is_system(&r->bucket->bck) || r->front != NULL)
                 return err_new(ERR_UNSUPPORTED, "%s is a cloud bucket or a system bucket, which cannot take part in replication",
                                bck_text(&r->bck, text));

@@ -151,7 +151,7 @@ static bool is_to_come(const struct s3_req *q)
 /* An owner that could not hand the write to its successor, as in a cloud bucket, receives the body first. */
 static struct err *handle_here(struct s3_req *q)
 {
-        if (!is_to_come(q) || q->r->snap->member_count < 2 || flow_can_resend(q->r->node, q->r->bucket, (uint64_t)q->body.rules.length))
+        if (!is_to_come(q) || q->r->snap->member_count < 2 || flow_can_resend(q->r->bucket, (uint64_t)q->body.rules.length))
                 return s3_handle(q);
         if (q->body.rules.length <= SHORT)
                 return s3_gather_body(q, s3_do);
@@ -170,8 +170,6 @@ static bool may_hold_connection(const struct api *a)
 static bool takes_long(const struct s3_req *q)
 {
         enum s3_op op = q->t.op;
-        if (op == S3_OP_PUT_OBJECT_TAGGING || op == S3_OP_DELETE_OBJECT_TAGGING || op == S3_OP_PUT_OBJECT_ACL)
-                return bucket_is_coded(q->r->bucket);
         return op == S3_OP_COMPLETE_UPLOAD || op == S3_OP_COPY_OBJECT || op == S3_OP_UPLOAD_PART_COPY ||
                op == S3_OP_RENAME_OBJECT || q->t.appends;
 }

@@ -58,9 +58,6 @@ struct err *s3__put_encryption(struct s3_req *q)
         if (!flow_master_keys_exist(q->r->node->master_keys))
                 return s3_refuse(q, S3_NOT_IMPLEMENTED,
                                  "Server-side encryption requires master keys: start orlopd with --s3-seal-keys FILE");
-        if (str_eq(wanted.blocked, STR("SSE-C")) && q->r->snap->feature_level < FEATURE_LEVEL_REDUNDANCY)
-                return s3_refuse(q, S3_NOT_IMPLEMENTED, "Blocking SSE-C requires feature level 6: upgrade all nodes, then run "
-                                                        "`orlop cluster upgrade finish`");
         return set_encryption(q, &wanted, 200);
 }
 

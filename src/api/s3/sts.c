@@ -327,7 +327,5 @@ struct err *s3_sts_answer(struct s3_req *q, const struct s3_sts *ask)
                 json_object_set_new(description, CLAIM_SESSION, json_stringn(ask->session.p, ask->session.n));
         if (ask->policy.p != NULL)
                 TRY(add_policy(q, ask->policy, description));
-        if (q->r->snap->feature_level < FEATURE_LEVEL_REDUNDANCY)
-                TRY(credentials_add_rights(q->r->node->cluster, description, SESSION_RIGHTS_MAX));
         return reply_session(q, ask, description, expires_s);
 }

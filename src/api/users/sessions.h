@@ -13,7 +13,6 @@
 #define SESSION_SECRET_CHARS 43
 #define SESSION_LEAST_S 900       /* the shortest life that can be asked for */
 #define SESSION_MOST_S (12 * 3600)
-#define SESSION_RIGHTS_MAX 11000u /* bytes of claims that nodes of earlier releases still read */
 
 struct session {
         char access[SESSION_ACCESS_CHARS + 1], secret[SESSION_SECRET_CHARS + 1];

@@ -4,8 +4,7 @@
 #include "net/http_client.h"
 #include "os/clock.h"
 
-#define LEVEL_REQUIRED 6u
-#define LEVEL_OF_DIGESTS 7u
+#define LEVEL_REQUIRED 8u /* that of the previous release */
 
 /* ---- which buckets ---- */
 
@@ -88,7 +87,6 @@ static struct err *check_cluster(struct import *m)
         TRY(import_call(m, (struct orlop_call){ .method = "GET", .path = "/v1/orlop/upgrade" }, NULL, &status));
         if (cli__number(status, "feature_level") < LEVEL_REQUIRED)
                 return err_new(ERR_UNSUPPORTED, "the cluster must be at feature level %u: run \"orlop cluster upgrade finish\"", LEVEL_REQUIRED);
-        m->has_digests = cli__number(status, "feature_level") >= LEVEL_OF_DIGESTS;
         return NULL;
 }
 

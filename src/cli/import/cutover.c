@@ -13,8 +13,6 @@ struct err *import_digests(struct import *m, const struct orlop_bucket *b, const
                            json_t **ret)
 {
         struct orlop_error error;
-        if (!m->has_digests)
-                return NULL;
         if (b == NULL)
                 return import_call(m,
                                    (struct orlop_call){ .method = "POST",
@@ -153,7 +151,7 @@ struct err *import_cutover_end(struct import_bucket *b)
 {
         AUTO_JSON json_t *recorded = json_object(), *now = json_object();
         struct import *m = b->import;
-        if (m->dry_run || !m->has_digests || import_stopped(m))
+        if (m->dry_run || import_stopped(m))
                 return NULL;
         TRY(read_recorded(b, recorded));
         if (m->final || json_object_size(recorded) > 1)

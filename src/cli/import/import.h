@@ -49,7 +49,6 @@ struct import {
         struct buf addresses; /* the same, and those of --old-url, each with its length */
         unsigned jobs;
         bool dry_run, delete, final, verify, plaintext, allow_loss;
-        bool has_digests; /* the cluster's feature level allows import_digests() */
         bool shows_all;   /* the source hides no tags or locks from this key */
         bool minio;       /* main thread: the source has shown that it is MinIO */
         atomic_int fatal; /* the exit code of a failure that stops the run */

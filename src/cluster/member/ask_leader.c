@@ -184,10 +184,7 @@ static struct err *take_disk_loss(struct cluster *c, const char *member, bool be
 
 static struct err *send_disk_loss(struct cluster *c, bool before_start)
 {
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
         struct rpc_peer p;
-        if (s->feature_level < FEATURE_LEVEL_7)
-                return NULL;
         if (cluster__many_leads(c->many))
                 return take_disk_loss(c, c->id.member, before_start);
         if (!cluster__leader_peer(c, &p))
@@ -226,7 +223,7 @@ static struct err *take_size(struct cluster *c, const char *member, uint64_t siz
         char text[32];
         TRY(cluster__change_begin(c, &ch));
         struct member *x = cluster__state_member(&ch.next, str_of(member));
-        if (x == NULL || size == 0 || ch.next.feature_level < FEATURE_LEVEL_8)
+        if (x == NULL || size == 0)
                 return err_new(ERR_INVALID, "the size of %s cannot be recorded", member);
         uint64_t before = x->m.weight;
         cluster__weight_follow(&ch.next, x, size);
@@ -260,7 +257,7 @@ static bool is_new_size(struct cluster *c, uint64_t size)
 struct err *cluster_report_disks(struct cluster *c, uint64_t disks, uint64_t size)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
-        if (c->many == NULL || disks == c->many->disks || size == 0 || s->feature_level < FEATURE_LEVEL_8 ||
+        if (c->many == NULL || disks == c->many->disks || size == 0 ||
             !cluster_has_lease(c, clock_mono_ns()) || !config_bool(s->config, "rebalance.enabled"))
                 return NULL;
         if (is_new_size(c, size)) {

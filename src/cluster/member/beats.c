@@ -11,6 +11,7 @@
 #include "cluster/member/member.h"
 #include "cluster/state/files.h"
 #include "cluster/state/instance.h"
+#include "cluster/state/migration.h"
 #include "cluster/state/publish.h"
 #include "cluster/state/state.h"
 #include "cluster/unreachable.h"
@@ -23,7 +24,7 @@
 #define BEAT_VOTER_NS (NS_PER_SEC / 5) /* of who may vote: others' leases run by its marks (rules/marks.h) */
 #define BEAT_OPENING_NS (NS_PER_SEC / 10) /* while requests may wait for an epoch to open */
 #define BEAT_WAIT_NS NS_PER_SEC
-#define ONLY_BEATS "Orlop-Only-Beats" /* header: the connection carries nothing else; earlier releases share theirs */
+#define ONLY_BEATS "Orlop-Only-Beats" /* header: the connection carries nothing else */
 #define GOODBYE_WAIT_NS (NS_PER_SEC / 2)
 
 void cluster__beat_kick(struct many *m)
@@ -196,7 +197,7 @@ void cluster__beat_goodbye(struct many *m)
 {
         AUTO_BUF struct buf body = BUF_INIT;
         struct rpc_peer peer = m->hint;
-        if (!atomic_load(&m->c->seq)) /* it never began */
+        if (!atomic_load(&m->c->seq) || cluster__needs_migration(m->c)) /* it never began */
                 return;
         if (!peer.port && !cluster__leader_peer(m->c, &peer))
                 return;
@@ -256,7 +257,6 @@ static enum lease_answer answer(struct many *m, const struct member *self, uint6
                                 uint64_t stamp, const struct mark *mark, struct answer *ret)
 {
         uint64_t term = 0, voters[RAFT_VOTERS_MAX];
-        bool marks = self->feature_level >= LEVEL_MARKS;
         bool fresh = cluster__many_leads(m) && engine_is_fresh_leader(m->engine, &term);
         unsigned n = cluster__many_voting(m, voters);
         LOCK_SCOPE(&m->lease);
@@ -269,12 +269,12 @@ static enum lease_answer answer(struct many *m, const struct member *self, uint6
         if (a != LEASE_NOT_LEADER && a != LEASE_OLD_PROCESS) {
                 cluster__marks_voters(&l->marks, voters, n);
                 if (strcmp(self->m.id, m->c->id.member) != 0)
-                        cluster__leases_mark(l, now, self->m.id, self->voter_id, marks ? mark : NULL);
+                        cluster__marks_heard(&l->marks, self->voter_id, mark, now);
         }
         m->largest_heard = MAX(m->largest_heard, stamp);
         *ret = (struct answer){ l->open, m->largest_heard, term, 0, now };
         if (a == LEASE_GIVEN) {
-                ret->lasts = cluster__leases_length(l, now, self->m.id, marks, m->c->id.voter_id);
+                ret->lasts = cluster__leases_length(l, now, m->c->id.voter_id);
                 a = ret->lasts ? a : LEASE_UNSURE;
         }
         /* It may be the last one that an epoch waits for. */
@@ -338,7 +338,7 @@ static void beat_self(struct many *m)
 struct beat_doc {
         uint64_t confirmed, incarnation, stamp, authority;
         bool ends;
-        const json_t *self, *mark; /* mark: null from older programs */
+        const json_t *self, *mark;
 };
 
 static struct err *take_goodbye(struct many *m, struct rpc_req *rq, uint64_t incarnation)
@@ -376,6 +376,9 @@ static struct err *take_beat(struct rpc_req *rq)
         struct member self;
         struct mark mark = { .by = 0 };
         struct answer said;
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(m->c);
+        if (snapshot_needs_migration(s))
+                cluster__migration_hear(m, rq->peer_id);
         if (!cluster__many_leads(m))
                 return err_static(ERR_NOT_PRIMARY);
         TRY(rpc_read_json(rq, &j));
@@ -385,6 +388,9 @@ static struct err *take_beat(struct rpc_req *rq)
         if (cluster__is_excluded(m, rq->peer_id))
                 return err_new(ERR_UNAVAILABLE, "other targets cannot write to this node, so it is out of service for a while");
         TRY(cluster__decode_member(str_of(rq->peer_id), d.self, &self));
+        if (self.feature_level < s->feature_level)
+                return err_new(ERR_FORMAT, "the cluster has feature level %u, and node %s supports %llu: install the release of the other nodes",
+                               s->feature_level, rq->peer_id, (unsigned long long)self.feature_level);
         if (d.mark)
                 TRY(json_decode(d.mark, mark_fields, ARRAY_LEN(mark_fields), false, "mark", &mark));
         enum lease_answer a = answer(m, &self, d.incarnation, d.confirmed, d.stamp, &mark, &said);
@@ -439,6 +445,8 @@ static void send_beat(struct many *m)
 {
         struct rpc_peer peer;
         if (cluster_state_hangs(m->c)) /* its metadata gets stale, and no epoch could open */
+                return;
+        if (cluster__needs_migration(m->c))
                 return;
         if (cluster__many_leads(m)) {
                 m->hint.port = 0;

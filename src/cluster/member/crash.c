@@ -26,7 +26,7 @@ bool cluster__crash_is_recorded(struct cluster *c)
                 return true;
         LOCK_SCOPE(&c->publish);
         const struct member *self = cluster__state_member(&c->state, str_of(c->id.member));
-        if (c->state.feature_level >= FEATURE_LEVEL_7 && (self == NULL || self->crash != crash))
+        if (self == NULL || self->crash != crash)
                 return false;
         atomic_store(&c->many->crash, 0);
         return true;

@@ -286,8 +286,7 @@ struct err *cluster__keys_rotate(struct many *m, struct state *s, bool *ret_chan
         }
         struct cluster_key keys[SNAPSHOT_KEYS_MAX];
         int64_t ttl_ns = config_int_at(s->in_force->c, CONFIG_O_AUTH_INTRA_CLUSTER_TTL);
-        bool peppered = s->feature_level >= FEATURE_LEVEL_7;
-        bool upgraded = peppered && cluster__keys_open(m->c, s, keys) > 0 && keys[0].peppers == NULL;
+        bool upgraded = cluster__keys_open(m->c, s, keys) > 0 && keys[0].peppers == NULL;
         if (n && !upgraded && now - newest_ns < (ttl_ns > 0 ? ttl_ns : KEY_LIFE_NS))
                 return NULL;
         AUTO_BUF struct buf b = BUF_INIT, sealed = BUF_INIT;
@@ -300,8 +299,7 @@ struct err *cluster__keys_rotate(struct many *m, struct state *s, bool *ret_chan
         jw_init(&w, &b, false);
         jw_object(&w, NULL);
         jw_i64s(&w, "created", MAX(now, newest_ns + 1));
-        if (peppered)
-                jw_bool(&w, "peppered", true);
+        jw_bool(&w, "peppered", true);
         jw_str(&w, "secret", buf_str(&sealed));
         jw_object_end(&w);
         TRY(buf_err(&b));

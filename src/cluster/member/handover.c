@@ -109,8 +109,7 @@ static bool has_keys_to_hand_over(struct cluster *c)
                 return false;
         LOCK_SCOPE(&c->publish);
         /* The other buckets are replicated, or in a cloud. */
-        return c->state.feature_level >= FEATURE_LEVEL_8 &&
-               c->state.buckets.n > c->state.buckets.single_copy && c->state.epochs.current.n > 1 &&
+        return c->state.buckets.n > c->state.buckets.single_copy && c->state.epochs.current.n > 1 &&
                cluster__epochs_owns(&c->state.epochs, c->id.target);
 }
 

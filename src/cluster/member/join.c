@@ -220,6 +220,22 @@ static struct err *ids_are_free(const struct state *s, const struct member *new)
         return NULL;
 }
 
+/* A lost target that is back, empty, would look like one that has converted its objects. Their old slices would be ignored. */
+static struct err *check_conversions(const struct state *s, const char *target)
+{
+        const struct bucket *b = cluster__buckets_coded(&s->buckets, 0);
+        for (size_t i = 1; b != NULL && b->coding.id == 0; i++)
+                b = cluster__buckets_coded(&s->buckets, i);
+        for (unsigned i = 0; b != NULL && i < s->epochs.earlier_count; i++) {
+                const struct epoch_set *set = &s->epochs.earlier[i];
+                for (const struct epoch_target *t = set->targets; t < set->targets + set->n; t++)
+                        if (!t->departed && strcmp(t->id, target) == 0)
+                                return err_new(ERR_CONFLICT, "the objects of the lost target %s are still being rebuilt from the old "
+                                               "slices of bucket %s: join again when the rebalance is complete", target, b->bck.name);
+        }
+        return NULL;
+}
+
 /* A target with fewer disks than a bucket wants copies could neither take its part of the bucket nor serve it. */
 static struct err *disks_suffice(const struct state *s, uint64_t disks)
 {
@@ -280,6 +296,8 @@ static struct err *join_decided(struct many *m, struct rpc_req *rq, const struct
                             (unsigned long long)new->feature_level, (unsigned long long)ch.next.feature_level);
         if (!e)
                 e = ids_are_free(&ch.next, new);
+        if (!e)
+                e = check_conversions(&ch.next, new->m.target);
         if (!e)
                 e = disks_suffice(&ch.next, disks);
         if (!e)

@@ -15,6 +15,7 @@
 #include "cluster/state/change_frame.h"
 #include "cluster/state/files.h"
 #include "cluster/state/instance.h"
+#include "cluster/state/migration.h"
 #include "cluster/state/publish.h"
 #include "cluster/state/state.h"
 #include "os/clock.h"
@@ -58,12 +59,6 @@ static struct err *set_ceiling(struct state *s, int64_t ns)
         return cluster__docs_put(&s->docs, STR("time"), str_of(text), 0);
 }
 
-/* Whether objects can be had without one of their targets. */
-static bool has_spares(const struct state *s)
-{
-        return s->buckets.replicated > 0 || s->buckets.coded != NULL;
-}
-
 /* Caches of clouds do not count as buckets with one copy. */
 static enum lease_buckets replicated_buckets(const struct state *s)
 {
@@ -80,8 +75,7 @@ struct before {
         struct mark own;
 };
 
-/* What voters say of leases given before holds only if they were the voters then too, and everybody's program knew marks: notes
- * when that was otherwise. */
+/* What voters say of leases given before holds only if they were the voters then too: notes when that was otherwise. */
 static void look_for_doubts(struct many *m)
 {
         struct raft_voter now_voting[RAFT_VOTERS_MAX];
@@ -93,10 +87,6 @@ static void look_for_doubts(struct many *m)
         memcpy(m->seen, now_voting, n * sizeof(*now_voting));
         m->seen_count = n;
         m->looked_ns = now;
-        mutex_lock(&m->c->publish);
-        for (unsigned i = 0; i < m->c->state.member_count; i++)
-                doubt |= m->c->state.members[i].m.up && m->c->state.members[i].feature_level < LEVEL_MARKS;
-        mutex_unlock(&m->c->publish);
         if (doubt)
                 m->unsure_ns = now;
 }
@@ -123,7 +113,7 @@ static struct err *tell_leases(struct many *m, const struct before *lead)
         const struct state *s = &c->state;
         struct err *e = cluster__epochs_clone(&s->epochs, &epochs);
         unsigned n = s->member_count;
-        bool spares = has_spares(s);
+        bool spares = s->buckets.replicated > 0;
         enum lease_buckets replicated = replicated_buckets(s);
         char(*ids)[2][NODE_ID_MAX + 1] = calloc((size_t)n + 1, sizeof(*ids));
         if (!e && !(ids && (list = calloc((size_t)n + 1, sizeof(*list))))) {
@@ -134,8 +124,7 @@ static struct err *tell_leases(struct many *m, const struct before *lead)
                 const struct member *x = &s->members[i];
                 str_copy(ids[i][0], sizeof(ids[i][0]), str_of(x->m.id));
                 str_copy(ids[i][1], sizeof(ids[i][1]), str_of(x->m.target));
-                list[i] = (struct lease_member){ ids[i][0], ids[i][1], x->m.up, x->since, x->feature_level < LEVEL_MARKS,
-                                                 member_is_stopping(&x->m) };
+                list[i] = (struct lease_member){ ids[i][0], ids[i][1], x->m.up, x->since, member_is_stopping(&x->m) };
         }
         mutex_unlock(&c->publish);
         uint64_t before = 0, open = 0;
@@ -172,7 +161,7 @@ static bool is_left_out(const struct state *s, const struct cluster_member *m)
  * must begin, and its rebalance brings them there. Returns whether an epoch must begin. */
 static bool describe(const struct state *s, struct member *x, const struct member *self)
 {
-        bool moved = s->feature_level >= LEVEL_LABELS && strcmp(x->m.label, self->m.label) != 0;
+        bool moved = strcmp(x->m.label, self->m.label) != 0;
         bool returns = x->m.incarnation != self->m.incarnation && is_left_out(s, &x->m);
         if (x->m.up && self->m.incarnation > x->m.incarnation)
                 x->m.down_ns = 0;
@@ -201,6 +190,10 @@ static struct err *take_over(struct many *m)
         struct member *me = cluster__state_member(s, str_of(c->id.member));
         if (!me)
                 return err_new(ERR_FOREIGN, "this node is no longer a member of the cluster");
+        if (cluster__needs_migration(c)) {
+                TRY(cluster__migration_listen(m, s->member_count));
+                TRY(cluster__migrate(c, s));
+        }
         cluster__pepper_ensure(&c->peppers);
         cluster__clock_lead(m, ceiling_of(s));
         TRY(set_ceiling(s, cluster__clock_now(m) + CEILING_AHEAD_NS));
@@ -341,11 +334,6 @@ static struct err *write_news(struct many *m)
         } while (++n < NEWS_MAX && next_news(m, &news));
         if (moved)
                 TRY(cluster__state_place(&ch.next, true));
-        /* Documents of a newer kind may be written when all understand them. */
-        uint64_t level = m->c->feature_level;
-        for (unsigned i = 0; i < ch.next.member_count; i++)
-                level = MIN(level, ch.next.members[i].feature_level);
-        ch.next.feature_level = MAX(ch.next.feature_level, MIN(level, LEVEL_STATE));
         return cluster__change_commit(&ch);
 }
 

@@ -94,9 +94,6 @@ static struct err *order(struct cluster *c, const struct diff *d)
 {
         uint64_t index;
         int64_t deadline = clock_mono_ns() + ORDER_WAIT_NS;
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(c);
-        if (s->feature_level >= FEATURE_LEVEL_REDUNDANCY)
-                engine_allow_large(c->many->engine);
         struct err *e = engine_propose(c->many->engine, d->docs, d->n, deadline, &index);
         /* What was ordered is not published here yet (a full disk holds it up): nothing was changed, and asking again helps. */
         if (err_code(e) == ERR_CONFLICT)
@@ -122,9 +119,8 @@ void cluster__many_self(const struct many *m, struct member *ret)
         if (m->c->state.in_force && config_bool_at(m->c->state.in_force->c, CONFIG_O_PROXY_NON_ELECTABLE))
                 ret->m.voter = false;
         ret->m.incarnation = atomic_load(&m->c->incarnation);
-        ret->crash = m->c->state.feature_level >= FEATURE_LEVEL_7 ? atomic_load(&m->crash) : 0;
-        if (m->c->state.feature_level >= LEVEL_LABELS) /* else whoever leads may be too old to read it */
-                memcpy(ret->m.label, m->label, sizeof(ret->m.label));
+        ret->crash = atomic_load(&m->crash);
+        memcpy(ret->m.label, m->label, sizeof(ret->m.label));
 }
 
 /* ---- the engine's events ---- */
@@ -398,17 +394,6 @@ static struct err *import_docs(struct many *m, const struct doc *docs, size_t n,
         return NULL;
 }
 
-static struct err *allow_large(struct many *m, const struct docs *table)
-{
-        const struct doc_ref *d = cluster__docs_get(table, STR("cluster"));
-        struct state s = { .feature_level = 0 };
-        struct err *e = d ? cluster__state_take(&s, &(struct doc){ d->key, d->body, d->modified }) : NULL;
-        if (s.feature_level >= FEATURE_LEVEL_REDUNDANCY)
-                engine_allow_large(m->engine);
-        cluster__state_fini(&s);
-        return e;
-}
-
 /* The state of a cluster of one becomes the first commands; the document "cluster" comes last and completes it. What the
  * engine then has is what was found. A crash in between begins again. */
 static struct err *import_state(struct many *m, struct found *f)
@@ -416,7 +401,6 @@ static struct err *import_state(struct many *m, struct found *f)
         struct cluster *c = m->c;
         struct docs ordered = { .n = 0 };
         uint64_t index = 0;
-        TRY(allow_large(m, &f->table));
         TRY(wait_lead(m, clock_mono_ns() + 20 * NS_PER_SEC));
         TRY(cluster__feed_drain(m, &ordered, &index));
         if (!cluster__docs_get(&ordered, STR("cluster"))) {

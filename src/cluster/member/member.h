@@ -107,6 +107,13 @@ struct many {
                 char address[272];
         } told[RAFT_VOTERS_MAX];       /* guarded by lease: where voters said that they are, when they called */
 
+        /* migrate.c */
+        struct {
+                char id[NODE_ID_MAX + 1];
+                int64_t heard_ns;
+                bool refused;
+        } earlier_peer;                /* guarded by lease: the last node that sent a heartbeat before the migration */
+
         /* moved.c */
         struct moved *moved;           /* guarded by lease: where members are that have moved */
         _Atomic unsigned moved_count; /* may be read without the lock */
@@ -199,6 +206,17 @@ MUST_CHECK struct err *cluster__refound(struct many *m, const struct found *f, b
 MUST_CHECK struct err *cluster__renew_voter(struct many *m, const struct found *f, bool *ret_votes);
 /* Before a newer generation is stored: a log with entries of the earlier one counts as lost. */
 void cluster__outdate_log(struct many *m);
+
+/* ---- migrate.c ---- */
+
+/* Notes a heartbeat that arrives before the migration. Does not block. */
+void cluster__migration_hear(struct many *m, const char *member);
+/* At a new primary, before the migration: waits for such heartbeats. FORMAT: one has come. */
+MUST_CHECK struct err *cluster__migration_listen(struct many *m, unsigned members);
+/* That error again, if it has occurred. */
+MUST_CHECK struct err *cluster__migration_check(struct many *m);
+/* The error that names a member with an earlier release, and the steps of the upgrade. */
+MUST_CHECK struct err *cluster__migration_refusal(const char *member);
 
 /* ---- moved.c ---- */
 

@@ -40,7 +40,7 @@ static void tell_leases(void)
         static struct lease_member list[NODES];
         for (unsigned i = 0; i < NODES; i++) {
                 const struct member *x = &w.s.members[i];
-                list[i] = (struct lease_member){ x->m.id, x->m.target, x->m.up, x->since, false, false };
+                list[i] = (struct lease_member){ x->m.id, x->m.target, x->m.up, x->since, false };
         }
         assert_ok(cluster__leases_state(&w.leases, list, NODES, w.now_ns));
 }

@@ -118,7 +118,7 @@ static struct err *publish_item(struct many *m, const struct feed_item *i)
                 cluster__prepared_fini(&p);
                 return e;
         }
-        e = cluster__state_store(c, &p.table, p.index, p.state.feature_level, STATE_FOLLOWED);
+        e = cluster__state_store(c, &p.table, p.index, STATE_FOLLOWED);
         if (e) {
                 cluster__prepared_fini(&p);
                 return e;

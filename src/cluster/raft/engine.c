@@ -186,7 +186,7 @@ struct err *engine_propose_once(struct engine *e, uint64_t client, uint64_t sequ
 
         if (!c)
                 return err_static(ERR_NO_MEMORY);
-        struct err *err = doc_command_encode(&c->command, client, sequence, (uint64_t)date_now_ns(), atomic_load(&e->large), docs, n);
+        struct err *err = doc_command_encode(&c->command, client, sequence, (uint64_t)date_now_ns(), true, docs, n);
         if (err) {
                 call_unref_locked(c); /* nobody else knows it yet */
                 return err;
@@ -197,11 +197,6 @@ struct err *engine_propose_once(struct engine *e, uint64_t client, uint64_t sequ
 struct err *engine_propose(struct engine *e, const struct doc *docs, size_t n, int64_t deadline_mono_ns, uint64_t *ret_index)
 {
         return engine_propose_once(e, 0, 0, docs, n, deadline_mono_ns, ret_index);
-}
-
-void engine_allow_large(struct engine *e)
-{
-        atomic_store(&e->large, true);
 }
 
 struct err *engine_fence(struct engine *e, int64_t deadline_mono_ns)

@@ -63,7 +63,6 @@ struct engine {
         bool started, ended, stopping;
         unsigned users;         /* workers inside a call */
         bool changing;          /* a change of voters or a transfer is under way */
-        atomic_bool large;      /* engine_allow_large() */
         struct err *start_error;
         struct raft_view view;
 };

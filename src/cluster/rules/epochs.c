@@ -140,13 +140,23 @@ struct err *cluster__epochs_change(struct epochs *e, const char *const *ids, uns
         return NULL;
 }
 
-struct err *cluster__epochs_renew(struct epochs *e)
+static struct err *renew(struct epochs *e, bool forced)
 {
         struct epoch_set next;
         TRY(set_clone(&e->current, &next));
         next.epoch++;
         next.renewals++;
-        return advance(e, next, false);
+        return advance(e, next, forced);
+}
+
+struct err *cluster__epochs_renew(struct epochs *e)
+{
+        return renew(e, false);
+}
+
+struct err *cluster__epochs_renew_forced(struct epochs *e)
+{
+        return renew(e, true);
 }
 
 bool cluster__epochs_strike(struct epochs *e, const char *target)

@@ -46,6 +46,8 @@ MUST_CHECK struct err *cluster__epochs_change(struct epochs *e, const char *cons
                                               const uint32_t *weights, bool forced, bool *ret_changed);
 /* Begins the next epoch with the same targets. CONFLICT: too many placements are unsettled. */
 MUST_CHECK struct err *cluster__epochs_renew(struct epochs *e);
+/* The same up to EPOCHS_EARLIER_HARD. */
+MUST_CHECK struct err *cluster__epochs_renew_forced(struct epochs *e);
 /* This target holds nothing foreign under this epoch: it is struck off every earlier placement; those without pending
  * targets are settled and go. CONFLICT when the epoch is not the current one. *ret_changed: whether anything differs. */
 MUST_CHECK struct err *cluster__epochs_clean(struct epochs *e, const char *target, uint64_t epoch, bool *ret_changed);

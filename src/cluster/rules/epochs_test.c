@@ -94,8 +94,8 @@ static void test_bounds(void **state)
 
 static void leases_of(struct leases *l, bool up_b, uint64_t since_b, int64_t now)
 {
-        const struct lease_member list[] = { { "m-a", "a", true, 1, false, false }, { "m-b", "b", up_b, since_b, false, false },
-                                             { "m-p", "", true, 1, false, false } };
+        const struct lease_member list[] = { { "m-a", "a", true, 1, false }, { "m-b", "b", up_b, since_b, false },
+                                             { "m-p", "", true, 1, false } };
         assert_ok(cluster__leases_state(l, list, 3, now));
 }
 
@@ -206,7 +206,7 @@ static void test_openings(void **state)
         assert_int_equal(cluster__leases_open(&l, t, &e), 5);
         /* A member that vanishes while it may hold a lease holds the next opening back. */
         assert_ok(cluster__epochs_change(&e, abc, 3, NULL, NULL, false, &changed));
-        const struct lease_member one[] = { { "m-b", "b", false, 1, false, false }, { "m-p", "", true, 1, false, false } };
+        const struct lease_member one[] = { { "m-b", "b", false, 1, false }, { "m-p", "", true, 1, false } };
         assert_ok(cluster__leases_state(&l, one, 2, t));
         assert_int_equal(cluster__leases_open(&l, t + LEASE_GRACE_NS - 1, &e), 5);
         assert_int_equal(cluster__leases_open(&l, t + LEASE_GRACE_NS, &e), 6);
@@ -222,7 +222,7 @@ static void test_openings(void **state)
 static void test_whole_cluster_stops(void **state)
 {
         (void)state;
-        const struct lease_member all[] = { { "m-a", "a", true, 1, false, false }, { "m-b", "b", true, 1, false, false }, { "m-c", "c", true, 1, false, false } };
+        const struct lease_member all[] = { { "m-a", "a", true, 1, false }, { "m-b", "b", true, 1, false }, { "m-c", "c", true, 1, false } };
         struct leases l = { .spares = true, .replicated = REPLICATED_ALL };
         int64_t t = 1000 * NS_PER_SEC;
         assert_ok(cluster__leases_state(&l, all, ARRAY_LEN(all), t));

@@ -80,7 +80,6 @@ struct err *cluster__leases_state(struct leases *l, const struct lease_member *l
                 str_copy(x->target, sizeof(x->target), str_of(list[i].target));
                 x->up = list[i].up;
                 x->since = list[i].since;
-                x->old = list[i].old;
                 x->stopping = list[i].stopping;
         }
         struct leases before = *l;
@@ -124,18 +123,8 @@ enum lease_answer cluster__leases_beat(struct leases *l, int64_t now_ns, bool fr
         return confirmed < x->since ? LEASE_BEHIND : LEASE_GIVEN;
 }
 
-void cluster__leases_mark(struct leases *l, int64_t now_ns, const char *id, uint64_t voter, const struct mark *said)
+int64_t cluster__leases_length(const struct leases *l, int64_t now_ns, uint64_t self)
 {
-        const struct lease_entry *x = entry_of(l, id);
-        if (said || (x && x->old)) /* it may have said something to another leader before it was replaced by an old program */
-                cluster__marks_heard(&l->marks, voter, said, now_ns);
-}
-
-int64_t cluster__leases_length(const struct leases *l, int64_t now_ns, const char *id, bool marks, uint64_t self)
-{
-        const struct lease_entry *x = entry_of(l, id);
-        if (!marks) /* whoever leads next must find in the state that such a one is there */
-                return x && x->old ? LEASE_NS : 0;
         int64_t left = cluster__marks_newest(&l->marks, self, now_ns) + LEASE_NS - now_ns;
         return MAX(0, MIN(left, LEASE_NS));
 }

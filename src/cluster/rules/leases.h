@@ -35,7 +35,6 @@ struct lease_entry {
         char id[NODE_ID_MAX + 1]; /* of the member */
         char target[NODE_ID_MAX + 1]; /* "": none */
         bool up;                  /* says the state */
-        bool old;                 /* says the state: its program counts its leases without regard to marks */
         bool stopping;            /* says the state: it has handed over its keys */
         bool heard_ever;          /* by this leader */
         uint64_t since;           /* epoch with which it came (back): it may act under no earlier one */
@@ -70,15 +69,15 @@ struct lease_member {
         const char *id, *target;
         bool up;
         uint64_t since;
-        bool old, stopping; /* see lease_entry */
+        bool stopping; /* see lease_entry */
 };
 /* Empties it. */
 void cluster__leases_fini(struct leases *l);
 /* Leadership begins (again). first: no process has ever led this cluster before, so no lease can be under way; then there
  * is no time of grace. */
 void cluster__leases_lead(struct leases *l, int64_t now_ns, bool first);
-/* After that: the term of this leadership, and who gave leases before, in which term. unsure_ns: since then nobody of an old
- * program was a member, and the voters are the same. */
+/* After that: the term of this leadership, and who gave leases before, in which term. unsure_ns: since then
+ * the voters are the same. */
 void cluster__leases_succeed(struct leases *l, int64_t now_ns, uint64_t term, const char *before, uint64_t term_before,
                              int64_t unsure_ns);
 /* Whether no lease can be under way of which this leader does not know: verdicts may be given. */
@@ -99,16 +98,14 @@ enum lease_answer {
         LEASE_UNKNOWN,     /* no such member */
         LEASE_OLD_PROCESS, /* a later process of this member has been heard */
         LEASE_DOWN,        /* the state says down: it must come back first */
-        LEASE_UNSURE,      /* a majority has not followed for too long, or the state does not say yet that its program is old */
+        LEASE_UNSURE,      /* a majority has not followed for too long */
         LEASE_BEHIND,      /* it has not confirmed the epoch with which it came back */
 };
 /* A beat. fresh: the engine's word at this moment. */
 enum lease_answer cluster__leases_beat(struct leases *l, int64_t now_ns, bool fresh, const char *id,
                                        uint64_t incarnation, uint64_t confirmed);
-/* The mark of a beat; null: the member's program knows none, which counts when the state says so too. */
-void cluster__leases_mark(struct leases *l, int64_t now_ns, const char *id, uint64_t voter, const struct mark *said);
-/* How long a lease may run that a beat gets now, whose marks have been heard; 0: none. marks: its program knows them. */
-int64_t cluster__leases_length(const struct leases *l, int64_t now_ns, const char *id, bool marks, uint64_t self);
+/* How long a lease may run that a beat gets now, whose marks have been heard; 0: none. */
+int64_t cluster__leases_length(const struct leases *l, int64_t now_ns, uint64_t self);
 /* What a member says that it has followed of the document "ca", and what it said last; 0: nothing yet. */
 void cluster__leases_follows(struct leases *l, const char *id, uint64_t authority);
 /* See cluster__leases_follows. */

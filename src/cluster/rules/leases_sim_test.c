@@ -1,5 +1,5 @@
 /* The rules of leases and epochs under random schedules: targets and leaders with clocks that run up to a tenth wrong,
- * pauses, restarts with an old state or an old program, lost and late messages, leaders that do not know yet that they were
+ * pauses, restarts with an old state, lost and late messages, leaders that do not know yet that they were
  * replaced. Leaders are the voters.
  *
  * Two things must hold at every step. By leases and epochs alone, no two targets could begin to act on one key. With
@@ -39,7 +39,6 @@ static bool chance(unsigned per_million)
 struct world_state {
         struct epochs e;
         bool up[TARGETS], aside[TARGETS]; /* aside: in maintenance */
-        bool old[TARGETS], old_voter[LEADERS]; /* its program knows no marks */
         uint64_t since[TARGETS];
         uint64_t term;                    /* of the last that gave leases */
         int leader;
@@ -57,7 +56,6 @@ struct target {
         unsigned seen;            /* index of the newest state here */
         uint64_t floor;           /* on its disk: the largest epoch confirmed */
         uint64_t confirmed, incarnation;
-        bool old;
         int64_t next_beat;
         int only_leader;          /* cut off from the others until then; -1: from all */
         int64_t cut_until_us;
@@ -69,8 +67,6 @@ struct target {
 struct leader {
         struct process p;
         struct leases l;
-        bool says_old[TARGETS];   /* heard in beats */
-        bool old_voter[LEADERS];  /* of the state that it knows */
         unsigned seen;
         int64_t fresh_until_us;   /* when replaced: until then it believes in itself */
         /* As a voter. */
@@ -78,9 +74,7 @@ struct leader {
         int follows;              /* who leads in it */
         struct mark mark;         /* the last one; age_ns: when it came */
         int64_t next_beat;
-        unsigned looked;          /* index of the newest state here */
         int64_t unsure_ns;
-        bool old;                 /* knows no marks */
 };
 struct mail {
         bool used, answer;
@@ -88,7 +82,6 @@ struct mail {
         int t, v, l; /* from a target, or a voter; the other one is -1 */
         uint64_t incarnation, confirmed, open;
         int64_t sent, lasts; /* target's clock */
-        bool old;
         struct mark mark;
 };
 
@@ -165,9 +158,8 @@ static void tell(struct leader *l, unsigned index)
         const struct world_state *s = &w.s[index];
         struct lease_member list[TARGETS];
         for (unsigned i = 0; i < TARGETS; i++)
-                list[i] = (struct lease_member){ names[i], names[i], s->up[i], s->since[i], s->old[i], false };
+                list[i] = (struct lease_member){ names[i], names[i], s->up[i], s->since[i], false };
         l->seen = index;
-        memcpy(l->old_voter, s->old_voter, sizeof(l->old_voter));
         assert_ok(cluster__leases_state(&l->l, list, TARGETS, l->p.clock));
 }
 
@@ -178,34 +170,16 @@ static bool running(const struct process *p)
 
 /* ---- what happens ---- */
 
-/* See look_for_doubts() in member/leader.c. */
-static void look_for_doubts(struct leader *l, unsigned index)
-{
-        bool doubt = false;
-        for (l->looked = MIN(l->looked, index); l->looked <= index; l->looked++) {
-                const struct world_state *s = &w.s[l->looked];
-                for (unsigned i = 0; i < TARGETS; i++)
-                        doubt |= s->up[i] && s->old[i];
-                for (unsigned i = 0; i < LEADERS; i++)
-                        doubt |= s->old_voter[i];
-        }
-        if (doubt)
-                l->unsure_ns = l->p.clock;
-}
-
 static struct mark said(const struct leader *l)
 {
         return (struct mark){ l->term, l->mark.by, l->mark.at_ns, l->p.clock - l->mark.age_ns };
 }
 
-/* An old program only has its time of grace. */
 static void take_over(struct leader *l, bool first, uint64_t before, int who)
 {
         static const uint64_t voters[LEADERS] = { 1, 2, 3 };
         const struct mark own = said(l);
         cluster__leases_lead(&l->l, l->p.clock, first);
-        if (l->old)
-                return;
         cluster__leases_succeed(&l->l, l->p.clock, l->term, names[who], before, l->unsure_ns);
         cluster__marks_voters(&l->l.marks, voters, LEADERS);
         cluster__marks_heard(&l->l.marks, voters[l - w.l], &own, l->p.clock);
@@ -221,7 +195,7 @@ static void elect(int to)
         /* Two election time-outs by a clock that may be slow. */
         int64_t most = 2 * LEASE_ELECTION_NS / 1000 * 11 / 10;
         w.l[from].fresh_until_us = w.now_us + (chance(500000) ? most : (int64_t)rnd((uint64_t)most));
-        if (!w.l[from].old && chance(500000))
+        if (chance(500000))
                 w.l[from].fresh_until_us = w.now_us + (int64_t)rnd(BLIND_US);
         w.cur = to;
         w.l[to].fresh_until_us = INT64_MAX;
@@ -231,9 +205,7 @@ static void elect(int to)
         int who = s->leader;
         s->term = w.term;
         s->leader = to;
-        s->old_voter[to] = l->old;
         tell(l, w.n - 1);
-        look_for_doubts(l, w.n - 1);
         take_over(l, false, before, who);
         for (unsigned i = 0; i < LEADERS; i++)
                 if (i != (unsigned)to && w.l[i].fresh_until_us > w.now_us + most) {
@@ -268,20 +240,6 @@ static void leader_duties(struct leader *l)
                 w.waits = false;
         }
         struct world_state *s = newest();
-        for (int i = 0; i < LEADERS; i++)
-                if (s->old_voter[i] != w.l[i].old && chance(50000)) {
-                        s = next_state();
-                        s->old_voter[i] = w.l[i].old;
-                        tell(l, w.n - 1);
-                        return;
-                }
-        for (int i = 0; i < TARGETS; i++)
-                if (l->says_old[i] != s->old[i] && cluster__leases_heard(&l->l, names[i], l->p.clock, NS_PER_SEC)) {
-                        s = next_state();
-                        s->old[i] = l->says_old[i];
-                        tell(l, w.n - 1);
-                        return;
-                }
         (void)cluster__leases_open(&l->l, l->p.clock, &s->e);
         const char *dead = cluster__leases_dead(&l->l, l->p.clock, "", 0);
         if (dead) {
@@ -335,15 +293,13 @@ static void deliver_mark(struct mail *m)
                 }
                 return;
         }
-        if (w.now_us >= l->fresh_until_us || l->old)
+        if (w.now_us >= l->fresh_until_us)
                 return;
-        if (!m->old || l->old_voter[m->v]) /* see cluster__leases_mark() */
-                cluster__marks_heard(&l->l.marks, (uint64_t)m->v + 1, m->old ? NULL : &m->mark, l->p.clock);
+        cluster__marks_heard(&l->l.marks, (uint64_t)m->v + 1, &m->mark, l->p.clock);
         struct mail answer = *m;
         answer.answer = true;
         answer.mark = (struct mark){ .by = l->l.marks.term, .at_ns = l->p.clock };
-        if (!m->old)
-                post(answer);
+        post(answer);
 }
 
 static void deliver(struct mail *m)
@@ -373,13 +329,11 @@ static void deliver(struct mail *m)
         m->used = false;
         bool fresh = w.now_us < l->fresh_until_us;
         enum lease_answer a = cluster__leases_beat(&l->l, l->p.clock, fresh, names[m->t], m->incarnation, m->confirmed);
-        if (a != LEASE_NOT_LEADER && a != LEASE_OLD_PROCESS)
-                l->says_old[m->t] = m->old;
         if (a != LEASE_GIVEN)
                 return;
         struct mail answer = *m;
         answer.answer = true;
-        answer.lasts = l->old ? LEASE_NS : cluster__leases_length(&l->l, l->p.clock, names[m->t], !m->old, (uint64_t)m->l + 1);
+        answer.lasts = cluster__leases_length(&l->l, l->p.clock, (uint64_t)m->l + 1);
         if (!answer.lasts)
                 return;
         answer.open = l->l.open;
@@ -392,7 +346,6 @@ static void restart(struct target *t)
                 t->holds[k] = false;
         cluster__gate_init(&t->g);
         t->incarnation++;
-        t->old = chance(200000);
         t->seen = t->seen - (unsigned)rnd(MIN(t->seen, 3u) + 1); /* what was on its disk may be older */
         t->confirmed = 0;
         memset(t->settled, 0, sizeof(t->settled));
@@ -478,7 +431,7 @@ static void target_step(struct target *t)
                 if (w.now_us < t->cut_until_us)
                         l = t->only_leader;
                 post((struct mail){ .t = me, .v = -1, .l = l, .incarnation = t->incarnation, .confirmed = t->confirmed,
-                                    .sent = t->p.clock, .old = t->old });
+                                    .sent = t->p.clock });
         }
         bool idle = true;
         for (unsigned k = 0; k < KEYS; k++) {
@@ -507,13 +460,12 @@ static void voter_step(struct leader *v)
                 v->follows = w.cur;
         }
         if (chance(200000))
-                look_for_doubts(v, v->looked > w.n - 1 ? w.n - 1 : v->looked + (unsigned)rnd(w.n - v->looked));
         if (v->p.clock < v->next_beat || me == w.cur)
                 return;
         v->next_beat = v->p.clock + NS_PER_SEC / 5;
         int l = chance(900000) ? v->follows : (int)rnd(LEADERS);
         if (l != me)
-                post((struct mail){ .t = -1, .v = me, .l = l, .mark = said(v), .old = v->old });
+                post((struct mail){ .t = -1, .v = me, .l = l, .mark = said(v) });
 }
 
 static void mishaps(void)
@@ -540,7 +492,6 @@ static void mishaps(void)
                         w.stops++;
                 }
                 if (chance(100) && w.cur != (int)i) { /* another process */
-                        l->old = chance(200000);
                         l->mark = (struct mark){ .by = 0 };
                         l->unsure_ns = l->p.clock;
                         l->fresh_until_us = 0;
@@ -583,16 +534,12 @@ static void compact(void)
         unsigned oldest = w.n - 1;
         for (unsigned i = 0; i < TARGETS; i++)
                 oldest = MIN(oldest, w.t[i].seen > 3 ? w.t[i].seen - 3 : 0);
-        for (unsigned i = 0; i < LEADERS; i++)
-                oldest = MIN(oldest, w.l[i].looked);
         for (unsigned i = 0; i < oldest; i++)
                 cluster__epochs_fini(&w.s[i].e);
         memmove(w.s, w.s + oldest, (w.n - oldest) * sizeof(*w.s));
         w.n -= oldest;
         for (unsigned i = 0; i < TARGETS; i++)
                 w.t[i].seen -= oldest;
-        for (unsigned i = 0; i < LEADERS; i++)
-                w.l[i].looked -= oldest;
 }
 
 /* young: as a cluster begins: one target founds it, the others join. */

@@ -34,9 +34,7 @@ void cluster__marks_heard(struct marks *m, uint64_t voter, const struct mark *sa
         struct marks_voter *x = voter_of(m, voter);
         if (!x)
                 return;
-        if (!said) {
-                x->mark_ns = now_ns;
-        } else if (said->by == m->term) {
+        if (said->by == m->term) {
                 x->mark_ns = MAX(x->mark_ns, MIN(said->at_ns, now_ns));
         } else if (m->before && said->by == m->before && said->term >= m->term) {
                 x->told = true;

@@ -39,8 +39,7 @@ struct marks {
 void cluster__marks_lead(struct marks *m, uint64_t term, uint64_t before, int64_t now_ns);
 /* Who votes now. */
 void cluster__marks_voters(struct marks *m, const uint64_t *ids, unsigned n);
-/* A member's beat; said null: its program knows no marks, and counts as if it had brought back one of this moment: it
- * will say nothing to the next leader. Who does not vote is passed over. */
+/* A member's beat. Who does not vote is passed over. */
 void cluster__marks_heard(struct marks *m, uint64_t voter, const struct mark *said, int64_t now_ns);
 /* From here on a majority is known to have followed. */
 int64_t cluster__marks_newest(const struct marks *m, uint64_t self, int64_t now_ns);

@@ -23,7 +23,7 @@ static void a_majority_prolongs_leases(void **state)
         assert_int_equal(cluster__marks_newest(&m, 1, 5000), 1000);
         cluster__marks_heard(&m, 5, &(struct mark){ 7, 7, 9000, 0 }, 5000); /* from the future */
         assert_int_equal(cluster__marks_newest(&m, 1, 5000), 3000);
-        cluster__marks_heard(&m, 4, NULL, 5000); /* an old program */
+        cluster__marks_heard(&m, 4, &(struct mark){ 7, 7, 5000, 0 }, 5000);
         assert_int_equal(cluster__marks_newest(&m, 1, 5000), 5000);
 }
 

@@ -12,7 +12,7 @@ struct bucket_set {
         struct tree *sorted;  /* by bck_cmp() */
         struct tree *by_name; /* by the hash of the name */
         struct tree *by_id;   /* by bucket ID */
-        struct tree *coded;   /* those with a coding, by its ID */
+        struct tree *coded;   /* those with a coding, by its ID, and those that wait for a conversion */
         size_t n;
         size_t replicated;  /* buckets with a redundancy above 1 */
         size_t single_copy; /* other buckets, except the caches of clouds */
@@ -33,7 +33,7 @@ const struct bucket *cluster__buckets_get(const struct bucket_set *s, const stru
 const struct bucket *cluster__buckets_by_id(const struct bucket_set *s, uint64_t bid);
 /* The bucket whose coding has this ID, or null. */
 const struct bucket *cluster__buckets_by_coding(const struct bucket_set *s, uint64_t id);
-/* The i-th bucket that has a coding; null behind the last one. */
+/* The i-th bucket that has a coding or waits for a conversion; null behind the last one. */
 const struct bucket *cluster__buckets_coded(const struct bucket_set *s, size_t i);
 /* Adds a copy of b, which replaces a bucket of the same name. After NO_MEMORY the set can only be freed. */
 MUST_CHECK struct err *cluster__buckets_put(struct bucket_set *s, const struct bucket *b);

@@ -56,7 +56,7 @@ void cluster__change_end(struct change *ch)
 
 static struct err *write_alone(struct cluster *c, struct prepared *p)
 {
-        struct err *e = cluster__state_store(c, &p->table, p->index, p->state.feature_level, STATE_FILE_ENGINE);
+        struct err *e = cluster__state_store(c, &p->table, p->index, STATE_FILE_ENGINE);
         if (!e)
                 return NULL;
         struct err *e2 = cluster__state_write(&c->places, c->id.uuid, &c->table, c->index, STATE_FILE_ENGINE);

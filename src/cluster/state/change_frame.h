@@ -27,7 +27,7 @@ MUST_CHECK struct err *cluster__doc_put(struct cluster *c, struct str key, struc
 /* Replaces a document of another folder in a change's state, if it still is `old`; see cluster_doc_swap(). */
 MUST_CHECK struct err *cluster__doc_swap_in(struct state *s, struct str key, struct str old, struct str body);
 /* Defaults with the configuration file over them, checked; the caller owns it. */
-MUST_CHECK struct err *cluster__config_base(struct cluster *c, uint64_t feature_level, struct config **ret);
+MUST_CHECK struct err *cluster__config_base(struct cluster *c, struct config **ret);
 #define AUTO_CHANGE __attribute__((cleanup(cluster__change_end)))
 
 #endif

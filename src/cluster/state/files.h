@@ -25,8 +25,7 @@ MUST_CHECK struct err *cluster__state_write(struct places *p, const char *uuid, 
                                             enum state_engine engine);
 /* Makes state.json durably hold this table, which follows c->table. A large file is appended to, from feature level 6 on.
  * After an error it holds either, and the next call replaces it. publish is held. */
-MUST_CHECK struct err *cluster__state_store(struct cluster *c, const struct docs *table, uint64_t index, uint64_t feature_level,
-                                            enum state_engine engine);
+MUST_CHECK struct err *cluster__state_store(struct cluster *c, const struct docs *table, uint64_t index, enum state_engine engine);
 /* The table that the lines of state.json lead to: the first has all documents, each other one a change. MALFORMED, CORRUPT. */
 MUST_CHECK struct err *cluster__state_decode_lines(struct str lines, const char *uuid, struct docs *ret, uint64_t *ret_index,
                                                    enum state_engine *ret_engine);

@@ -39,6 +39,7 @@ struct cluster {
         int lock; /* held while the process lives */
         struct identity id;
         uint64_t feature_level; /* what this process understands */
+        struct err *(*migrate)(struct cluster *c, json_t **ret_docs); /* of cluster_opts */
         struct local local; /* guarded by publish */
         _Atomic uint64_t incarnation; /* local.starts, for threads that must not wait for a disk */
         struct err *(*config_base)(void *arg, struct config *c);

@@ -7,12 +7,10 @@
 
 /* Checks the redundancy of a new bucket, or gives it the cluster's default. */
 MUST_CHECK struct err *cluster__redundancy_of_new(const struct state *s, struct bucket *b);
-/* Gives a bucket with ec.enabled the redundancy that implements it (docs/design/erasure-coding.md). False, with no
- * change: the bucket has to use the erasure coding of earlier releases. */
-bool cluster__redundancy_from_ec(uint64_t feature_level, struct bucket *b);
-/* The same after a change of the bucket's properties, unless it has to be converted later. */
-MUST_CHECK struct err *cluster__redundancy_follow_ec(const struct state *s, struct bucket *b,
-                                                     const struct bucket_props *before);
+/* Gives a bucket with ec.enabled the redundancy that implements it (docs/design/erasure-coding.md). */
+void cluster__redundancy_from_ec(struct bucket *b);
+/* Whether some of the bucket's objects may not be on the holders that they have today. */
+bool cluster__redundancy_is_rebalancing(const struct epochs *e, const struct bucket *b);
 /* Begins an epoch with the same targets. CONFLICT: too many placements are unsettled. */
 MUST_CHECK struct err *cluster__redundancy_begin_epoch(struct state *s);
 /* Records that the bucket had so many copies before the current epoch. */

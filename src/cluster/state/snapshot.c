@@ -9,7 +9,6 @@
 #include "cluster/handover.h"
 #include "cluster/notifications.h"
 #include "cluster/replication.h"
-#include "cluster/state/coding_state.h"
 #include "cluster/state/files.h"
 #include "cluster/state/instance.h"
 #include "cluster/state/publish.h"
@@ -34,7 +33,6 @@ struct full {
         struct cluster_key keys[SNAPSHOT_KEYS_MAX];
         struct shared_config *config;
         struct traits traits;
-        enum coding_state best;
         struct state keep; /* mountpaths, buckets and documents only */
 };
 
@@ -259,7 +257,6 @@ struct snapshot *cluster__snapshot_new(const struct cluster *c, const struct sta
         f->first.full = f;
         f->keep.docs = cluster__docs_clone(&s->docs);
         f->keep.buckets = cluster__buckets_clone(&s->buckets);
-        f->best = cluster__coding_best(s);
         str_copy(f->uuid, sizeof(f->uuid), str_of(s->uuid));
         str_copy(f->member_id, sizeof(f->member_id), str_of(c->id.member));
         cluster__time_text(s->created_ns, f->creation_time, sizeof(f->creation_time));
@@ -401,22 +398,12 @@ const struct bucket *snapshot_bucket_by_id(const struct snapshot *s, uint64_t bi
         return b ? b : cluster__buckets_by_coding(buckets_of(s), bid);
 }
 
-/* For a bucket without a coding, the best state. */
-static enum coding_state coding_state_of(const struct snapshot *s, uint64_t bid)
+bool snapshot_slices_are_current(const struct snapshot *s, const struct bucket *b)
 {
-        const struct full *f = view_of(s)->full;
-        const struct bucket *b = f->keep.buckets.coded ? cluster__buckets_by_id(&f->keep.buckets, bid) : NULL;
-        return b && b->coding.id != 0 ? cluster__coding_state(&f->keep, bid) : f->best;
-}
-
-bool snapshot_is_encoding(const struct snapshot *s, uint64_t bid)
-{
-        return coding_state_of(s, bid) == CODING_ENCODING;
-}
-
-bool snapshot_needs_encode(const struct snapshot *s, uint64_t bid)
-{
-        return coding_state_of(s, bid) < view_of(s)->full->best;
+        char key[32];
+        snprintf(key, sizeof(key), CODING_DOC "%016llx", (unsigned long long)b->bid);
+        const struct doc_ref *d = cluster__docs_get(&view_of(s)->full->keep.docs, str_of(key));
+        return d != NULL && str_eq(d->body, STR("final"));
 }
 
 const struct cluster_node *snapshot_node(const struct snapshot *s, struct str id)

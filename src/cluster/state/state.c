@@ -10,8 +10,6 @@
 #include "cluster/state/instance.h"
 #include "cluster/state/state.h"
 #include "cluster/state/weights.h"
-#include "meta/config_level.h"
-#include "meta/tracing.h"
 #include "meta/weights.h"
 
 struct shared_config *cluster__state_config_new(struct config *c)
@@ -274,7 +272,7 @@ struct err *cluster__state_found(struct state *s, const struct identity *id, uin
         str_copy(s->primary, sizeof(s->primary), str_of(id->member));
         s->created_ns = id->created_ns;
         s->generation = 1;
-        s->feature_level = feature_level > LEVEL_MARKS ? feature_level : MIN(feature_level, LEVEL_STATE);
+        s->feature_level = feature_level;
         TRY(cluster__state_member_put(s, &m));
         return cluster__epochs_first(&s->epochs, ids, id->target[0] ? 1 : 0);
 }
@@ -345,18 +343,12 @@ struct err *cluster__state_config_stamp(struct state *s, int64_t now_ns)
         return cluster__state_config_take(s, next);
 }
 
-struct err *cluster__config_base(struct cluster *c, uint64_t feature_level, struct config **ret)
+struct err *cluster__config_base(struct cluster *c, struct config **ret)
 {
         struct config *config = config_new();
         if (!config)
                 return err_static(ERR_NO_MEMORY);
         struct err *e = c->config_base ? c->config_base(c->config_arg, config) : NULL;
-        if (!e && feature_level < FEATURE_LEVEL_REDUNDANCY) /* earlier releases cannot read this section */
-                e = tracing_clear(config);
-        if (!e && feature_level < FEATURE_LEVEL_7)
-                e = config_check_before_level_7(config);
-        if (!e && feature_level < FEATURE_LEVEL_REDUNDANCY && config_has_backend(config, STR("hf")))
-                e = err_new(ERR_CONFLICT, "the backend hf requires feature level 6: upgrade all nodes, then run `orlop cluster upgrade finish`");
         if (!e)
                 e = config_check(config);
         if (e) {

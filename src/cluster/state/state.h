@@ -9,11 +9,6 @@
 
 /* What this program can do with the state: raised with each kind of document that an older one would not understand. */
 #define FEATURE_LEVEL FEATURE_LEVEL_9
-#define LEVEL_FIRST_BID 2 /* from this level on placements have first_bid */
-#define LEVEL_LABELS 3    /* and members labels */
-#define LEVEL_CODING 4    /* and buckets a coding of their own */
-#define LEVEL_STATE 4     /* the highest that a cluster reaches by itself; older programs take no part from then on */
-#define LEVEL_MARKS 5     /* leases end as rules/marks.h has it; older programs may always take part */
 
 /* A configuration that several snapshots share. */
 struct shared_config {
@@ -117,8 +112,8 @@ MUST_CHECK struct err *cluster__own_config(struct shared_config *config, const s
 MUST_CHECK struct err *cluster__encode_cluster(const struct state *s, struct buf *b);
 /* See cluster__encode_cluster. */
 MUST_CHECK struct err *cluster__encode_member(const struct member *m, struct buf *b);
-/* See cluster__encode_cluster. From feature level 6 on, common values are left out. */
-MUST_CHECK struct err *cluster__encode_bucket(const struct bucket *bucket, uint64_t feature_level, struct buf *b);
+/* See cluster__encode_cluster. Common values are left out. */
+MUST_CHECK struct err *cluster__encode_bucket(const struct bucket *bucket, struct buf *b);
 /* See cluster__encode_cluster. apart: DOC_OPTIONS, else `config`. */
 MUST_CHECK struct err *cluster__encode_config(const struct config *c, bool apart, struct buf *b);
 /* A member out of its document. MALFORMED. */

@@ -71,7 +71,6 @@ static struct str bucket_key(const struct bck *bck, char buf[static 256])
 struct adding {
         struct diff *diff;
         const struct docs *table;
-        uint64_t feature_level;
 };
 
 static struct err *add_bucket(void *arg, const struct bucket *old, const struct bucket *now)
@@ -81,7 +80,7 @@ static struct err *add_bucket(void *arg, const struct bucket *old, const struct 
         char key[256];
         if (!now)
                 return add(a->diff, a->table, bucket_key(&old->bck, key), STR_NONE);
-        return add_text(a->diff, a->table, bucket_key(&now->bck, key), cluster__encode_bucket(now, a->feature_level, &b), &b);
+        return add_text(a->diff, a->table, bucket_key(&now->bck, key), cluster__encode_bucket(now, &b), &b);
 }
 
 static struct err *add_changed(void *arg, struct str key, const struct doc_ref *now)
@@ -110,7 +109,7 @@ static struct err *diff_all(const struct state *from, const struct state *to, co
                 TRY(diff_options(d, to, table));
         }
         TRY(diff_members(d, from, to, table));
-        struct adding adding = { d, table, to->feature_level };
+        struct adding adding = { d, table };
         TRY(cluster__buckets_diff(&from->buckets, &to->buckets, add_bucket, &adding));
         TRY(cluster__docs_diff(&from->docs, &to->docs, add_changed, &adding));
         /* Last: when a state is brought along in several commands, this one says that it is complete. */

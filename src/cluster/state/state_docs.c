@@ -16,13 +16,13 @@
 
 /* ---- encoding ---- */
 
-static void encode_set(struct json_w *w, const char *key, const struct epoch_set *s, uint64_t level, bool pending)
+static void encode_set(struct json_w *w, const char *key, const struct epoch_set *s)
 {
         jw_object(w, key);
         jw_u64s(w, "epoch", s->epoch);
-        if (s->first_bid && level >= LEVEL_FIRST_BID)
+        if (s->first_bid)
                 jw_u64s(w, "first_bid", s->first_bid);
-        if (s->renewals) /* there are none below FEATURE_LEVEL_REDUNDANCY */
+        if (s->renewals)
                 jw_u64s(w, "renewals", s->renewals);
         jw_array(w, "targets");
         for (unsigned i = 0; i < s->n; i++)
@@ -31,20 +31,13 @@ static void encode_set(struct json_w *w, const char *key, const struct epoch_set
         bool alone = true;
         for (unsigned i = 0; i < s->n; i++)
                 alone = alone && s->targets[i].domain == i;
-        if (!alone) { /* there are no labels below LEVEL_LABELS */
+        if (!alone) {
                 jw_array(w, "domains");
                 for (unsigned i = 0; i < s->n; i++)
                         jw_uint(w, NULL, s->targets[i].domain);
                 jw_array_end(w);
         }
         cluster__encode_weights(w, s, NULL);
-        if (pending) {
-                jw_array(w, "pending");
-                for (unsigned i = 0; i < s->n; i++)
-                        if (s->targets[i].pending)
-                                jw_cstr(w, NULL, s->targets[i].id);
-                jw_array_end(w);
-        }
         jw_object_end(w);
 }
 
@@ -64,16 +57,12 @@ struct err *cluster__encode_cluster(const struct state *s, struct buf *b)
         jw_cstr(&w, "primary", s->primary);
         jw_u64s(&w, "term", s->term);
         jw_u64s(&w, "settled_hlc", s->settled_hlc);
-        if (s->by_size) /* never below level 7, like all weights */
+        if (s->by_size)
                 jw_bool(&w, "by_size", true);
-        encode_set(&w, "placement", &s->epochs.current, s->feature_level, false);
+        encode_set(&w, "placement", &s->epochs.current);
         jw_array(&w, "earlier");
-        for (unsigned i = 0; i < s->epochs.earlier_count; i++) {
-                if (s->feature_level >= FEATURE_LEVEL_REDUNDANCY)
-                        cluster__encode_earlier(&w, &s->epochs.earlier[i], i ? &s->epochs.earlier[i - 1] : &s->epochs.current);
-                else
-                        encode_set(&w, NULL, &s->epochs.earlier[i], s->feature_level, true);
-        }
+        for (unsigned i = 0; i < s->epochs.earlier_count; i++)
+                cluster__encode_earlier(&w, &s->epochs.earlier[i], i ? &s->epochs.earlier[i - 1] : &s->epochs.current);
         jw_array_end(&w);
         jw_object_end(&w);
         return buf_err(b);
@@ -100,17 +89,17 @@ struct err *cluster__encode_member(const struct member *m, struct buf *b)
         jw_u64s(&w, "voter", m->voter_id);
         jw_u64s(&w, "since", m->since);
         jw_u64s(&w, "feature_level", m->feature_level);
-        if (m->crash) /* none is reported below level 7 */
+        if (m->crash)
                 jw_u64s(&w, "crash", m->crash);
         if (m->m.weight) {
                 jw_u64s(&w, "weight", m->m.weight);
                 jw_u64s(&w, "fitted", m->fitted);
         }
-        if (m->m.handed_over) /* from level 8 on */
+        if (m->m.handed_over)
                 jw_bool(&w, "handed_over", true);
-        if (m->size) /* none is set below level 8 */
+        if (m->size)
                 jw_u64s(&w, "size", m->size);
-        if (m->m.label[0]) /* none is set below LEVEL_LABELS */
+        if (m->m.label[0])
                 jw_cstr(&w, "label", m->m.label);
         for (unsigned i = 0; i < CLUSTER_NETS; i++) {
                 jw_object(&w, net_names[i]);
@@ -123,7 +112,7 @@ struct err *cluster__encode_member(const struct member *m, struct buf *b)
         return buf_err(b);
 }
 
-/* One that is what the properties say, under the bucket's own id, is not written: older programs know no other. */
+/* Without this member, ec.enabled with one copy means the old erasure coding. So a bucket that waits for its conversion has the ID 0. */
 static void encode_coding(struct json_w *w, const struct bucket *b)
 {
         const struct bucket_coding *c = &b->coding, plain = bucket_coding_of(&b->props, b->bid);
@@ -151,17 +140,14 @@ static void encode_changes(struct json_w *w, const struct redundancy_change *cha
         jw_array_end(w);
 }
 
-struct err *cluster__encode_bucket(const struct bucket *bucket, uint64_t feature_level, struct buf *b)
+struct err *cluster__encode_bucket(const struct bucket *bucket, struct buf *b)
 {
         struct json_w w;
         char uname[192];
         jw_init(&w, b, false);
         jw_object(&w, NULL);
         jw_cstr(&w, "origin", bck_uname(&bucket->origin, uname));
-        if (feature_level >= FEATURE_LEVEL_REDUNDANCY)
-                bucket_brief_json(&w, "brief", bucket);
-        else
-                bucket_props_json(&w, "props", bucket);
+        bucket_brief_json(&w, "brief", bucket);
         encode_coding(&w, bucket);
         encode_changes(&w, bucket->redundancy_before);
         jw_object_end(&w);
@@ -415,7 +401,7 @@ static struct err *decode_coding(const json_t *j, struct bucket_coding *ret)
         };
         struct bucket_coding c = { .id = 0 };
         TRY(json_decode(j, fields, ARRAY_LEN(fields), true, "coding", &c));
-        if (c.id != 0 && (c.data < 1 || c.data > 32 || c.parity < 1 || c.parity > 32))
+        if (c.id != 0 && (c.data < 1 || c.data > BUCKET_CODING_MAX || c.parity < 1 || c.parity > BUCKET_CODING_MAX))
                 return err_new(ERR_MALFORMED, "its coding");
         *ret = c;
         return NULL;

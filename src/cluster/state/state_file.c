@@ -11,6 +11,7 @@
 #include "base/hash.h"
 #include "cluster/state/files.h"
 #include "cluster/state/instance.h"
+#include "cluster/state/migration.h"
 #include "cluster/state/state.h"
 #include "cluster/state/state_log.h"
 #include "os/clock.h"
@@ -261,8 +262,7 @@ static struct err *append_changes(struct cluster *c, const struct docs *table, u
         return cluster__places_append(&c->places, buf_str(&b));
 }
 
-struct err *cluster__state_store(struct cluster *c, const struct docs *table, uint64_t index, uint64_t feature_level,
-                                 enum state_engine engine)
+struct err *cluster__state_store(struct cluster *c, const struct docs *table, uint64_t index, enum state_engine engine)
 {
         mutex_assert_held(&c->publish);
         AUTO_BUF struct buf line = BUF_INIT, file = BUF_INIT;
@@ -271,7 +271,7 @@ struct err *cluster__state_store(struct cluster *c, const struct docs *table, ui
                 return NULL;
         c->appendable = 0;
         encode_table(c->id.uuid, table, index, engine, &line);
-        if (feature_level < FEATURE_LEVEL_REDUNDANCY || line.n <= SMALL_STATE)
+        if (line.n <= SMALL_STATE)
                 return cluster__file_write(&c->places, STATE_FILE, &line);
         buf_addc(&line, '\n');
         TRY(buf_err(&line));
@@ -351,7 +351,7 @@ static struct err *convert_v1(const json_t *j, const struct identity *id, struct
         TRY(cluster__state_decode_v1(j, id ? id->uuid : NULL, &from));
         struct err *e = cluster__state_mountpaths_set(s, from.mountpaths, from.mountpath_count);
         if (!e && id)
-                e = cluster__state_found(&from, id, LEVEL_MARKS); /* an existing node keeps its formats */
+                e = cluster__state_found(&from, id, FEATURE_LEVEL_OF_V1);
         if (!e && id)
                 e = cluster__diff(&none, &from, &docs, &d);
         for (size_t i = 0; !e && i < d.n; i++)

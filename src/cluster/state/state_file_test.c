@@ -423,24 +423,6 @@ static void test_damage_of_appended_changes(void **state)
         assert_refused("state.json", ERR_CORRUPT);
 }
 
-static void test_no_appending_before_level_6(void **state)
-{
-        (void)state;
-        AUTO_BUF struct buf file = BUF_INIT;
-        struct cluster_opts o = test_opts(dir);
-        struct cluster *c = NULL;
-        char path[256];
-        o.old_level = true;
-        o.feature_level = LEVEL_MARKS;
-        assert_ok(cluster_open(&o, &c));
-        make_large(c);
-        test_create(c, "b");
-        cluster_close(c);
-        snprintf(path, sizeof(path), "%s/orlop/control/state.json", dir);
-        assert_ok(file_read_all(AT_FDCWD, path, SIZE_MAX / 2, &file));
-        assert_true(str_starts(buf_str(&file), STR("orlop-state.json 2 ")));
-}
-
 static void test_an_encrypted_secret_leaves_no_plaintext(void **state)
 {
         (void)state;
@@ -527,7 +509,7 @@ int main(void)
                 T(test_damage),         T(test_missing_and_foreign), T(test_failing_calls), T(test_full_disk),
                 T(test_failed_change_stays_undone),
                 T(test_killed_first_start), T(test_killed_changes),  T(test_unfinished_files_are_swept),
-                T(test_changes_are_appended), T(test_damage_of_appended_changes), T(test_no_appending_before_level_6),
+                T(test_changes_are_appended), T(test_damage_of_appended_changes),
                 T(test_an_encrypted_secret_leaves_no_plaintext), T(test_failing_appends), T(test_killed_appends),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);

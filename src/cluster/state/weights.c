@@ -61,7 +61,7 @@ struct err *cluster__weights_admit(const struct state *s, struct member *m, uint
         uint64_t mean = mean_weight(s);
         bool weighted = has_other_target(s, m) ? mean != 0 : s->by_size;
         m->m.weight = m->fitted = 0;
-        m->size = s->feature_level >= FEATURE_LEVEL_8 && m->m.target[0] != '\0' ? size : 0;
+        m->size = m->m.target[0] != '\0' ? size : 0;
         if (m->m.target[0] == '\0' || !weighted)
                 return NULL;
         if (wish != 0) {
@@ -75,7 +75,7 @@ struct err *cluster__weights_admit(const struct state *s, struct member *m, uint
 
 void cluster__weight_follow(const struct state *s, struct member *m, uint64_t size)
 {
-        ASSERT(size != 0 && s->feature_level >= FEATURE_LEVEL_8);
+        ASSERT(size != 0);
         if (weights_alike(m->size, size))
                 return;
         if (m->size != 0 && m->m.weight != 0) {

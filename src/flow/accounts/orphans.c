@@ -411,17 +411,3 @@ struct err *flow_orphans_start(struct node *n, struct orphan_search *s)
         task_wake(&s->task);
         return task_start(&s->task, "old-rights", LOOK_EVERY_NS, run_step, s);
 }
-
-void flow_orphans_wait(struct orphan_search *s)
-{
-        struct backoff pause = { .first_ns = 10 * NS_PER_MS,
-                                 .deadline_ns = clock_mono_ns() + STEP_NS };
-        struct err *e;
-        if (!s->task.started)
-                return;
-        task_wake(&s->task);
-        do
-                e = flow_holders_check_complete(s->node->cluster);
-        while (e != NULL && backoff_retry(&pause, &e));
-        err_free(e);
-}

@@ -16,7 +16,5 @@ struct orphan_search {
 
 /* Starts the task, which searches this target's own uploads, and at the primary everything else. */
 MUST_CHECK struct err *flow_orphans_start(struct node *n, struct orphan_search *s);
-/* At the primary: wakes the task, and waits a few seconds for the search to complete. */
-void flow_orphans_wait(struct orphan_search *s);
 
 #endif

@@ -45,7 +45,7 @@ struct err *flow_change_log_create(struct node *n)
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         const struct bck bck = { .provider = PROVIDER_AIS, .name = CHANGE_LOG_BUCKET };
         struct bucket_props props;
-        if (log_of(s) != NULL || s->feature_level < FEATURE_LEVEL_REDUNDANCY || !cluster_is_leader(n->cluster))
+        if (log_of(s) != NULL || !cluster_is_leader(n->cluster))
                 return NULL;
         bucket_props_default(s->config, PROVIDER_AIS, &props);
         props.ec.enabled = props.mirror.enabled = props.lru.enabled = props.fast = false;
@@ -77,7 +77,7 @@ static struct err *choose_key(const struct snapshot *s, struct str queue, const 
         const struct object_change *c = &entry->change;
         struct stamp made = entry->made;
         char key[CHANGE_QUEUE_MAX + 48], suffix[10] = "";
-        if (change_kind_deletes(c->kind) && s->feature_level >= FEATURE_LEVEL_7 && str_starts(queue, STR(REPLICATION_QUEUE)))
+        if (change_kind_deletes(c->kind) && str_starts(queue, STR(REPLICATION_QUEUE)))
                 snprintf(suffix, sizeof(suffix), ".%x", flow_change_delete_hash(c->name, c->version));
         ASSERT(queue.n <= CHANGE_QUEUE_MAX);
         bool owns_any = false;

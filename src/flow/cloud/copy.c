@@ -66,18 +66,6 @@ static struct err *begin_if_current(struct node *n, const struct bucket *b, stru
         return err_new(ERR_UNAVAILABLE, "the cluster's targets are changing");
 }
 
-/* For the erasure coding of earlier releases. */
-static struct err *add_spares(struct node *n, const struct bucket *b, struct str name)
-{
-        struct flow_claim claim;
-        if (flow__spares_now(n, b) == NULL)
-                return NULL;
-        TRY(flow__claim(n, b->bid, name, clock_mono_ns() + FLOW_WAIT_NS, &claim));
-        struct err *e = flow__create_spares(n, b, name);
-        flow__unclaim(n, &claim);
-        return e;
-}
-
 struct err *flow__cache_commit(struct node *n, const struct bucket *b, struct str name,
                                uint64_t seen_in, struct flow_write *w)
 {
@@ -90,10 +78,7 @@ struct err *flow__cache_commit(struct node *n, const struct bucket *b, struct st
         w->attrs.layout = flow__txn_layout(&txn);
         w->attrs.fast = txn.replicated == NULL; /* a single copy can be fetched again */
         w->attrs.same_keeps_version = false;
-        TRY(flow__txn_end(&txn, store_put_commit(w->put, &w->attrs, &w->result)));
-        log_err(LOG_INFO, "flow", add_spares(n, b, name),
-                "the slices of a copy were not written; the next repair writes them");
-        return NULL;
+        return flow__txn_end(&txn, store_put_commit(w->put, &w->attrs, &w->result));
 }
 
 /* ---- removing ---- */
@@ -141,13 +126,8 @@ static struct err *invalidate(struct node *n, const struct bucket *b, struct str
 {
         struct flow_txn txn;
         flow__pieces_forget(n, b, name);
-        struct err *e =
-                flow__spares_now(n, b) != NULL ? flow__cache_remove(n, b, name, NULL) : NULL;
-        if (e != NULL && e->code != ERR_NOT_FOUND)
-                return e;
-        err_free(e);
         TRY(flow__txn_begin(n, b, name, FLOW_DELETES, NULL, &txn));
-        e = store_delete(n->store, &txn.change.key, NULL, b->props.fast);
+        struct err *e = store_delete(n->store, &txn.change.key, NULL, b->props.fast);
         if (err_code(e) == ERR_NOT_FOUND) {
                 err_free(e);
                 e = outrank_unseen(&txn);

@@ -196,9 +196,8 @@ struct err *flow_hub_read_tree(struct hub_repo *r)
 /* Reads the whole tree if that is cached or short, and otherwise only the entry of this path. */
 static struct err *read_entries_for(struct hub_repo *r, struct str path)
 {
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(r->node->cluster);
         AUTO_BUF struct buf at = BUF_INIT;
-        if (r->revision->info.files <= PAGE_FILES || s->feature_level < FEATURE_LEVEL_7)
+        if (r->revision->info.files <= PAGE_FILES)
                 return flow_hub_read_tree(r);
         AUTO_ERR struct err *uncached = read_entries(r, HUB_KIND_TREE, r->commit, true);
         if (uncached == NULL)

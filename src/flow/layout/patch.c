@@ -41,7 +41,7 @@ void flow__slices_patch(struct node *n, const struct snapshot *s, uint64_t bid,
                         const struct cluster_member *damaged, struct slice_survey *survey)
 {
         ASSERT(survey->refs == 1);
-        for (unsigned k = 0; k < t->n && s->feature_level >= FEATURE_LEVEL_8; k++) {
+        for (unsigned k = 0; k < t->n; k++) {
                 size_t i = (size_t)(t->at[k] - s->members);
                 if (survey->has[i] == survey->has_some[i])
                         continue;

@@ -12,13 +12,11 @@
  * In a large cluster, a page continues with the rows that the listing's previous page has left (cursors.h). */
 #include <stdio.h>
 
-#include "cluster/coding.h"
 #include "flow/crypt/plaintext.h"
 #include "flow/list/cursors.h"
 #include "flow/own/alias.h"
 #include "flow/own/begin.h"
 #include "flow/own/damage.h"
-#include "flow/protocol/table.h"
 #include "flow/replica/calls.h"
 #include "flow/work.h"
 #include "os/clock.h"
@@ -127,10 +125,6 @@ struct parts {
         bool local; /* this process is one of them */
         unsigned n; /* others */
         const struct cluster_member **members; /* heap; while they are chosen, each has the index that it has in the snapshot */
-        const struct snapshot *snap;
-        const struct bucket *bucket;
-        const struct flow_spares *spares; /* not null: they stand in for the targets that are down */
-        bool lost;
         bool skips_down; /* the bucket is replicated, and other holders stand in for targets that are down */
         struct list_remotes *cursor; /* left by the listing's previous page, and owned; may be null */
 };
@@ -144,10 +138,6 @@ static struct err *add_target(struct parts *p, const struct snapshot *s, const c
         }
         if ((!m || !m->up) && p->skips_down)
                 return NULL;
-        if (p->spares && (!m || (!m->up && !snapshot_is_encoding(s, p->bucket->bid)))) {
-                p->lost = true;
-                return NULL;
-        }
         if (!m || !m->up)
                 return err_new(ERR_UNAVAILABLE, "cannot list: t[%s] is down, and may hold objects of the bucket", id);
         p->members[m - s->members] = m;
@@ -160,12 +150,9 @@ static struct err *all_targets(struct parts *p, const struct snapshot *s, uint64
                 TRY(add_target(p, s, s->placement.ids[i]));
         for (unsigned k = 0; k < s->earlier_count; k++) {
                 const struct placement *earlier = &s->earlier[k];
-                for (unsigned i = 0; i < earlier->n && placement_concerns(earlier, bid); i++) {
-                        /* The objects of a removed target exist only as slices until their new owners have rebuilt them. */
-                        bool in_slices = p->spares && !snapshot_member(s, str_of(earlier->ids[i]));
-                        if (earlier->pending[i] || in_slices)
+                for (unsigned i = 0; i < earlier->n && placement_concerns(earlier, bid); i++)
+                        if (earlier->pending[i])
                                 TRY(add_target(p, s, earlier->ids[i]));
-                }
         }
         return NULL;
 }
@@ -233,11 +220,7 @@ static struct err *choose_parts(struct node *n, const struct snapshot *s, const 
         if (!p->members)
                 return err_static(ERR_NO_MEMORY);
         l->only = NULL;
-        p->snap = s;
-        p->bucket = b;
-        const struct flow_spares *spares = flow__protocol(s, b)->spares;
-        if (spares && spares->cover_targets(s, b))
-                p->spares = spares;
+        TRY(flow__check_usable(b));
         bool replicated = flow__is_replicated(s, b), doubtful = false;
         l->replicated = NULL;
         if (replicated && !o->local && (unsettled || retry)) {
@@ -259,7 +242,7 @@ static struct err *choose_parts(struct node *n, const struct snapshot *s, const 
                 return err_new(ERR_UNAVAILABLE, "cannot list: the cluster has no targets");
         if (p->local && !n->store)
                 return err_new(ERR_UNAVAILABLE, "cannot list: this node is not a target");
-        bool alone = p->local && p->n == 0 && !p->lost;
+        bool alone = p->local && p->n == 0;
         p->part = (struct list_part){ .bid = b->bid, .epoch = s->placement.epoch, .prefix = o->prefix, .full = o->full,
                                       .versions = o->versions, .all = unsettled && !alone, .dirs = o->no_recursion && (!unsettled || alone) };
         p->part.owned = replicated && !l->replicated;
@@ -288,7 +271,7 @@ static struct list_remote_options remote_options(const struct lister *l, const s
 }
 
 static struct err *merge_parts(struct lister *l, const struct parts *p, struct list_source *local,
-                               struct list_remotes *remotes, struct list_source *slices)
+                               struct list_remotes *remotes)
 {
         unsigned n = p->n + (local ? 1 : 0);
         AUTO_FREE struct list_source **src = calloc(n + 1, sizeof(struct list_source *));
@@ -301,8 +284,6 @@ static struct err *merge_parts(struct lister *l, const struct parts *p, struct l
         }
         if (local)
                 src[p->n] = local;
-        if (slices)
-                src[n++] = slices;
         struct list_merge m;
         flow__list_merge_init(&m, src, n);
         m.by_revision = p->part.revisions;
@@ -319,7 +300,7 @@ static struct list_cursors *cursors_of(const struct node *n, const struct lister
 
 static bool leaves_cursor(const struct node *n, const struct lister *l, const struct parts *p)
 {
-        return cursors_of(n, l) && l->stopped && p->n + p->local >= FLOW_LISTING_TARGETS_MIN && !p->lost &&
+        return cursors_of(n, l) && l->stopped && p->n + p->local >= FLOW_LISTING_TARGETS_MIN &&
                (p->cursor || l->count >= CURSOR_ENTRIES_MIN);
 }
 
@@ -329,23 +310,17 @@ static struct err *list_parts(struct node *n, struct lister *l, const struct par
         const struct list_remote_options o = remote_options(l, p);
         struct str from = o.from;
         struct list_remotes *remotes = p->cursor;
-        struct list_source *local = NULL, *slices = NULL;
+        struct list_source *local = NULL;
         struct err *e = NULL;
         int64_t start = clock_mono_ns();
         if (p->n && !remotes)
                 e = flow__list_remotes_open(cluster_rpc(n->cluster), p->members, p->n, &o, &remotes);
         if (!e && p->local)
                 e = flow__list_local_open(n, &p->part, from, &local);
-        if (!e && p->lost)
-                e = p->spares->check_disks(n, p->snap, p->bucket);
-        if (!e && p->lost)
-                e = p->spares->list_open(n, p->snap, p->bucket, l->o->prefix, from, &slices);
         if (!e)
-                e = merge_parts(l, p, local, remotes, slices);
+                e = merge_parts(l, p, local, remotes);
         if (p->local)
                 flow__list_count(n, p->part.bid, e, start);
-        if (slices)
-                p->spares->list_close(slices);
         flow__list_local_close(local);
         if (!e && leaves_cursor(n, l, p))
                 flow__list_cursors_put(cursors_of(n, l), l->o->listing, remotes);
@@ -367,7 +342,7 @@ static bool resume_parts(struct node *n, const struct snapshot *s, const struct 
         }
         AUTO_ERR struct err *e = choose_parts(n, s, b, l, false, &p);
         const struct list_remote_options o = remote_options(l, &p);
-        if (!e && !p.lost && flow__list_remotes_resume(p.cursor, p.members, p.n, &o)) {
+        if (!e && flow__list_remotes_resume(p.cursor, p.members, p.n, &o)) {
                 *ret = p;
                 return true;
         }

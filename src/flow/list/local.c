@@ -5,7 +5,6 @@
  * epoch may have given keys away to somebody who is not asked. */
 #include "flow/list/merge.h"
 #include "flow/own/begin.h"
-#include "flow/protocol/table.h"
 #include "flow/replica/placeholder.h"
 #include "flow/work.h"
 #include "store/slices.h"
@@ -49,15 +48,8 @@ static struct err *check_moment(struct local *l)
         if (!cluster_has_lease(l->n->cluster, clock_mono_ns()))
                 return err_new(ERR_UNAVAILABLE, "this node has no lease from the primary");
         const struct bucket *b = snapshot_bucket_by_id(s, l->part.bid);
-        if (b && flow__protocol(s, b)->spares && store_losses(l->n->store))
-                return err_new(ERR_UNAVAILABLE,
-                               "the listing would be incomplete: the objects of a lost disk of this target are %s",
-                               !config_bool(s->config, "rebalance.enabled") ?
-                                       "not being rebuilt (orlop config set rebalance.enabled=true)" :
-                               l->n->work != NULL && atomic_load(&l->n->work->disks_missing) ?
-                                       "not all recoverable, because disks are missing on other targets too: "
-                                       "bring them back, or declare them lost (orlop mountpath detach)" :
-                                       "being rebuilt");
+        if (b != NULL)
+                TRY(flow__check_usable(b));
         if (l->part.strict && flow__is_doubtful(l->n))
                 return err_new(ERR_CONFLICT, "this target has lost a disk");
         if (l->part.owned && b == NULL)

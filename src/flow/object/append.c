@@ -174,7 +174,7 @@ static bool may_link(struct node *n, const struct bucket *b, struct str name, co
 {
         return flow_bucket_encryption(n, b).kind == ENCRYPTION_NONE && flow_object_encryption(old->meta.custom).kind == ENCRYPTION_NONE &&
                old->meta.chunks <= MIN(old->meta.size / MEAN_FILE_MIN, (uint64_t)STORE_CHUNKS_MAX / 2) &&
-               flow_origin_of(n, b, name, old, b, ret) != NULL;
+               flow_origin_of(b, name, old, b, ret) != NULL;
 }
 
 /* Makes the object the first piece of a new upload `u`, which the caller closes. *ret_done stays false if this target cannot
@@ -279,7 +279,7 @@ static struct err *begin_new(struct node *n, const struct bucket *b, const struc
                 e = flow__upload_count(&(struct flow_part){ .counted = { .node = n, .bid = b->bid } }, origin.size);
                 if (e == NULL)
                         e = begin_linked(n, b, &origin, false, &upload, ret, &linked);
-        } else if (listable && flow__uploads_have_records(n, s, b)) {
+        } else if (listable && flow__uploads_have_records(s, b)) {
                 e = begin_replicated(n, b, key->name, &by, ret);
         } else {
                 e = begin_local(n, key, STR_NONE, by.kind != ENCRYPTION_NONE, &by, ret);
@@ -476,14 +476,14 @@ static bool links_pieces(const struct flush *f)
             f->data.parts->n > f->data.size / MEAN_FILE_MIN)
                 return false;
         /* The pieces are spread, which an only copy must not be unless its bucket asks for that. */
-        return flow__uploads_can_link(f->node, f->upload.snap, f->bucket) &&
+        return flow__uploads_can_link(f->bucket) &&
                (f->data.size >= p->chunks.objsize_limit || flow_uploads_are_replicated(f->upload.snap, f->bucket));
 }
 
 static bool commits_files(const struct flush *f)
 {
         return (f->data.unfinished != NULL || links_pieces(f)) && flow_bucket_encryption(f->node, f->bucket).kind == ENCRYPTION_NONE &&
-               flow__commits_in_place(f->node, f->bucket);
+               flow__commits_in_place(f->bucket);
 }
 
 /* Requires compute_checksum() with the bucket's type. */

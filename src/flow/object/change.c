@@ -53,7 +53,7 @@ static struct err *delete_owned(struct node *n, const struct bucket *b, struct s
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
         const struct bucket *now = flow__bucket_now(s, b);
         struct flow_change change = { .n = 0 };
-        if (bucket_versions(&now->props) != VERSIONS_OFF && flow__commits_in_place(n, now)) {
+        if (bucket_versions(&now->props) != VERSIONS_OFF && flow__commits_in_place(now)) {
                 TRY(delete_by_marker(n, now, name, cond));
         } else {
                 TRY(flow__change_begin(n, now, name, CHANGE_DELETE, 0, &change));
@@ -170,7 +170,7 @@ static struct err *write_renamed(struct node *n, const struct bucket *b, struct 
 {
         struct flow_source source = flow__source_of(old);
         struct flow_origin origin;
-        source.origin = flow_origin_of(n, b, from, old, b, &origin);
+        source.origin = flow_origin_of(b, from, old, b, &origin);
         struct flow_put_options o = { .size = (int64_t)old->meta.size, .custom = old->meta.custom, .has_custom = true,
                                       .custom_replace = true, .moves = true, .cond = *to_is };
         if (to_is->kind == COND_CKSUM) /* no other target could check it */
@@ -257,7 +257,7 @@ static struct err *rename_claimed(struct node *n, const struct bucket *b, struct
         /* Else a new version there and a delete marker here, or slices of the new name, as by
          * any write. The change log, too, knows a rename as a copy and a delete. */
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        bool plain = bucket_versions(&flow__bucket_now(s, b)->props) == VERSIONS_OFF && flow__commits_in_place(n, b) &&
+        bool plain = bucket_versions(&flow__bucket_now(s, b)->props) == VERSIONS_OFF && flow__commits_in_place(b) &&
                      (!flow__is_watched(n, s, b) || str_eq(from, to));
         bool conditional = from_is->kind != COND_NONE || to_is->kind != COND_NONE;
         struct err *e = plain && !conditional ? rename_here(n, b, from, to) : err_static(ERR_NOT_OWNER);

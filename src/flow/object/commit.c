@@ -84,9 +84,9 @@ static struct err *apply_settings(struct flow_write *w, const struct bucket *b)
 
 /* ---- data that is stored already ---- */
 
-bool flow__commits_in_place(struct node *n, const struct bucket *b)
+bool flow__commits_in_place(const struct bucket *b)
 {
-        return !bck_is_remote(&b->bck) && flow__spares_now(n, b) == NULL;
+        return !bck_is_remote(&b->bck);
 }
 
 /* Whether a failure to adopt or link the files leaves a copy to try, which can also read other targets. */

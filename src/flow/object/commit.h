@@ -29,6 +29,6 @@ MUST_CHECK struct err *flow__commit(struct node *n, const struct bucket *b, stru
 MUST_CHECK struct err *flow__put_in_place(struct node *n, const struct bucket *b, struct str name,
                                           const struct flow_source *data, struct put **ret);
 /* Whether an upload or append can be committed without a put. Otherwise it is written like the body of a PUT. */
-bool flow__commits_in_place(struct node *n, const struct bucket *b);
+bool flow__commits_in_place(const struct bucket *b);
 
 #endif

@@ -178,7 +178,7 @@ static struct err *complete(struct completion *c, unsigned n, bool parts_suffice
         AUTO_BUF struct buf pairs = BUF_INIT;
         struct flow_written written;
         bool must_encrypt = !is_encrypted(c) && flow_bucket_encryption(c->node, c->bucket).kind != ENCRYPTION_NONE;
-        bool in_place = flow__commits_in_place(c->node, c->bucket) && !must_encrypt;
+        bool in_place = flow__commits_in_place(c->bucket) && !must_encrypt;
         TRY(open_parts(c, n));
         if (is_encrypted(c) && store_custom_get(c->custom, STR(CUSTOM_PARTS)).n == 0)
                 TRY(describe_encrypted(c));

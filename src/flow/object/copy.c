@@ -153,7 +153,7 @@ static struct err *copy(struct node *n, const struct bucket *from, struct str fr
                                       .custom_replace = true };
         struct flow_source source = flow__source_of(&src);
         struct flow_origin origin;
-        source.origin = flow_origin_of(n, from, from_name, &src, to, &origin);
+        source.origin = flow_origin_of(from, from_name, &src, to, &origin);
         /* An ACL was set for its own object. On a copy it would publish what nobody asked to publish. */
         if (e == NULL && (from->bid != to->bid || !str_eq(from_name, to_name)))
                 e = without(&a, S3_PAIR_ACL, &o.custom);
@@ -205,7 +205,7 @@ struct err *flow_restore_version(struct node *n, const struct bucket *b, struct 
                                       .has_custom = true, .custom_replace = true };
         struct flow_source source = flow__source_of(&src);
         struct flow_origin origin;
-        source.origin = flow_origin_of(n, b, key, &src, b, &origin);
+        source.origin = flow_origin_of(b, key, &src, b, &origin);
         for (size_t i = 0; e == NULL && i < ARRAY_LEN(dropped); i++)
                 e = without(&a, dropped[i], &o.custom);
         if (e == NULL)

@@ -129,7 +129,7 @@ static struct err *send_both(struct flow_extension *x, const struct flow_object 
         struct write_report r = { .cksum_type = x->bucket->props.checksum.type,
                                   .options = x->options };
         char cksum[CKSUM_HEX_MAX];
-        if (!flow_can_resend(x->node, x->bucket, data.size))
+        if (!flow_can_resend(x->bucket, data.size))
                 return err_new(ERR_UNAVAILABLE, "the bucket has changed: repeat the append");
         TRY(flow__source_cksum(&data, r.cksum_type, cksum));
         r.cksum = str_of(cksum);

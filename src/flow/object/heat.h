@@ -23,7 +23,7 @@ void flow__heat_free(struct flow_heat *h);
 /* Whether the cluster can spread the reads of an object. */
 static inline bool flow_can_spread(const struct snapshot *s)
 {
-        return s->placement.n > 1 && s->feature_level >= FEATURE_LEVEL_7;
+        return s->placement.n > 1;
 }
 
 struct heat_read {

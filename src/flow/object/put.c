@@ -399,10 +399,10 @@ static struct err *commit_put(struct flow_put *p, struct arena *a, struct obj_me
         v.data.origin = p->origin;
         if (may_stream(&p->o))
                 p->kept = store_put_hold(p->put);
-        struct err *e = flow__resend_if_unstored(p->node, p->bucket, p->kept, commit_at_owner(p, &v, a));
+        struct err *e = flow__resend_if_unstored(p->bucket, p->kept, commit_at_owner(p, &v, a));
         if (err_code(e) == ERR_NOT_OWNER && p->kept != NULL) {
                 err_free(e);
-                if (flow_can_resend(p->node, p->bucket, v.data.size))
+                if (flow_can_resend(p->bucket, v.data.size))
                         return commit_stream(p, hex, a, ret_meta, ret_noop);
                 v.data = flow__put_source(p->kept);
                 v.meta = (struct obj_meta){ .cksum_type = v.cksum_type, .cksum = str_arena(a, str_of(hex)) };

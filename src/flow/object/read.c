@@ -263,7 +263,7 @@ static struct err *open_away(struct node *n, const struct bucket *b, struct str 
         if (bck_is_remote(&b->bck) && !unaliased)
                 TRY(flow__peer_fetch(n, owner, b, name));
         if (unaliased)
-                TRY((s->feature_level >= FEATURE_LEVEL_7 ? flow__peer_current : flow__peer_head)(n, owner, b, name, a, &o.meta));
+                TRY(flow__peer_current(n, owner, b, name, a, &o.meta));
         else
                 TRY(flow__peer_stat(n, owner, b, name, a, &o.meta));
         bool has_copies = o.meta.layout == 0 && (flow__is_replicated(s, b) || s->earlier_count > 0);

@@ -8,16 +8,14 @@
 #include "flow/own/begin.h"
 #include "flow/own/cause.h"
 
-const struct flow_origin *flow_origin_of(struct node *n, const struct bucket *from, struct str key,
+const struct flow_origin *flow_origin_of(const struct bucket *from, struct str key,
                                          const struct flow_object *o, const struct bucket *to,
                                          struct flow_origin *memory)
 {
         if (o->meta.size < REUSE_MIN || o->meta.layout != 0 || flow_object_decrypts(o) ||
-            !flow__commits_in_place(n, from))
+            !flow__commits_in_place(from))
                 return NULL;
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        if (s->feature_level < FEATURE_LEVEL_8 || to->props.mirror.enabled ||
-            bck_is_system(&to->bck) || !flow__commits_in_place(n, to))
+        if (to->props.mirror.enabled || bck_is_system(&to->bck) || !flow__commits_in_place(to))
                 return NULL;
         *memory = (struct flow_origin){ { from->bid, key }, o->meta.stamp, o->meta.size };
         return memory;
@@ -42,7 +40,7 @@ struct err *flow_put_reusing(struct node *n, const struct bucket *b, struct str 
         struct flow_version v = { .options = &options, .cksum = cksum };
         struct content *data;
         *ret_done = false;
-        if (origin == NULL || flow_key_exists(o->key) || !flow__commits_in_place(n, b))
+        if (origin == NULL || flow_key_exists(o->key) || !flow__commits_in_place(b))
                 return NULL;
         TRY(flow__check_owner(n, b, name));
         AUTO_ERR struct err *unlinked =

@@ -8,7 +8,7 @@
 #define REUSE_MIN ((uint64_t)8 << 20)
 
 /* Describes an open object in `memory`, which borrows the key. Null: a copy into `to` cannot reuse its files. */
-const struct flow_origin *flow_origin_of(struct node *n, const struct bucket *from, struct str key,
+const struct flow_origin *flow_origin_of(const struct bucket *from, struct str key,
                                          const struct flow_object *o, const struct bucket *to,
                                          struct flow_origin *memory);
 /* At the owner: commits a version that has the files of `origin`, which may be null. If *ret_done is false, nothing has

@@ -42,11 +42,10 @@ struct err *flow__write_here(struct node *n, const struct bucket *b, struct str 
         return NULL;
 }
 
-/* Older nodes ignore the conditions that they do not know. */
-static bool can_forward(const struct snapshot *s, const struct obj_cond *c)
+/* A forwarded write cannot express the other conditions. */
+static bool can_forward(const struct obj_cond *c)
 {
-        return c->kind == COND_NONE || c->kind == COND_ABSENT || (c->kind == COND_STAMP && s->feature_level >= FEATURE_LEVEL_REDUNDANCY) ||
-               (c->kind == COND_CKSUM && s->feature_level >= FEATURE_LEVEL_8);
+        return c->kind == COND_NONE || c->kind == COND_ABSENT || c->kind == COND_STAMP || c->kind == COND_CKSUM;
 }
 
 /* NOT_OWNER: it is ours by now, or the other does not think that it is his. */
@@ -57,15 +56,12 @@ static struct err *write_away(struct node *n, const struct bucket *b, struct str
         uint64_t digest = snapshot_digest(b, name);
         if (snapshot_owns(snap, digest))
                 return err_static(ERR_NOT_OWNER);
-        if (!can_forward(snap, &o->cond))
-                return err_new(ERR_UNAVAILABLE, "the object now belongs to another target, which cannot check this write's condition: "
-                                                "begin again, or finish the upgrade of the cluster");
+        if (!can_forward(&o->cond))
+                return err_new(ERR_UNAVAILABLE, "the object now belongs to another target, which cannot check this write's condition: begin again");
         const struct cluster_node *owner = snapshot_owner_of(snap, digest);
         const struct cluster_member *m = owner != NULL ? snapshot_member(snap, str_of(owner->member)) : NULL;
         if (m == NULL)
                 return err_new(ERR_UNAVAILABLE, "no target is active");
-        if (flow_key_exists(o->key) && snap->feature_level < FEATURE_LEVEL_REDUNDANCY) /* the owner might store plaintext */
-                return err_new(ERR_UNSUPPORTED, "an encrypted result requires a finished upgrade: run orlop cluster upgrade finish");
         TRY(flow__check_fence(n, snap));
         if (s->origin != NULL) { /* first without the bytes, which the owner may have */
                 struct err *e = flow__peer_write(n, m, b, name, o, &(struct flow_source){ .origin = s->origin }, ret);

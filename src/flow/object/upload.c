@@ -76,7 +76,7 @@ struct err *flow_upload_create(struct node *n, const struct bucket *b, struct st
                 TRY(flow_pair_set(custom, CUSTOM_SEALED, str_of(data_key.pair), &keyed));
                 custom = buf_str(&keyed);
         }
-        if (flow__uploads_have_records(n, s, b))
+        if (flow__uploads_have_records(s, b))
                 return flow__upload_new(n, b, name, UPLOAD_MULTIPART, custom, ret_id);
         TRY(store_upload_create(n->store, &key, custom, id));
         snprintf(ret_id, FLOW_UPLOAD_ID_MAX, "%s%s", id, str_base36(s->target->digest, digest));
@@ -226,9 +226,9 @@ static struct err *resend_part(const struct flow_part *p, struct put *kept, stru
         const struct flow_source data = flow__put_source(kept);
         const struct write_plan plan = { snapshot_bucket_by_id(s, p->counted.bid), key.name, key, data.size };
         arena_init(&a, 512, 0);
-        if (plan.bucket == NULL || !flow_can_resend(p->node, plan.bucket, data.size))
+        if (plan.bucket == NULL || !flow_can_resend(plan.bucket, data.size))
                 return e;
-        e = flow__resend_if_unstored(p->node, plan.bucket, kept, e);
+        e = flow__resend_if_unstored(plan.bucket, kept, e);
         if (e->code != ERR_NOT_OWNER)
                 return e;
         err_free(e);

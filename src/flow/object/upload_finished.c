@@ -15,8 +15,6 @@ static struct err *remove_at_owner(const struct upload_record *u)
         TRY(flow__owner_of(s, u->uploads, str_of(u->name), &owner));
         if (strcmp(owner->id, s->member_id) == 0)
                 return flow__upload_remove(u);
-        if (s->feature_level < FEATURE_LEVEL_8)
-                return err_new(ERR_UNAVAILABLE, "the upload now belongs to another target");
         flow__peer_target(&target, "/data/upload", u->uploads->bid, str_of(u->name), &a);
         buf_adds(&target, STR("&parts="));
         buf_add_percent(&target, str_of(u->parts), false);

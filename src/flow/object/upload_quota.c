@@ -32,7 +32,7 @@ static struct err *add_others(struct node *n, const json_t *question, uint64_t *
         unsigned count = 0;
         if (calls == NULL || body == NULL)
                 return err_static(ERR_NO_MEMORY);
-        for (unsigned i = 0; s->feature_level >= FEATURE_LEVEL_7 && i < s->member_count; i++) {
+        for (unsigned i = 0; i < s->member_count; i++) {
                 const struct cluster_member *m = &s->members[i];
                 if (m->target[0] == '\0' || !m->up || strcmp(m->id, s->member_id) == 0)
                         continue;

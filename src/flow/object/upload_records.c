@@ -30,18 +30,18 @@ bool flow_uploads_are_replicated(const struct snapshot *s, const struct bucket *
 {
         /* The cloud does not have the parts yet. With one target in service, two copies could not be written. */
         if (bucket_is_cache(b) && b->props.redundancy <= 1)
-                return s->feature_level >= FEATURE_LEVEL_8 && s->placement.n > 1;
-        return s->feature_level >= FEATURE_LEVEL_REDUNDANCY && b->props.redundancy > 1 && flow__expected_targets(s) > 1;
+                return s->placement.n > 1;
+        return b->props.redundancy > 1 && flow__expected_targets(s) > 1;
 }
 
-bool flow__uploads_can_link(struct node *n, const struct snapshot *s, const struct bucket *b)
+bool flow__uploads_can_link(const struct bucket *b)
 {
-        return s->feature_level >= FEATURE_LEVEL_8 && !b->props.mirror.enabled && flow__commits_in_place(n, b);
+        return !b->props.mirror.enabled && flow__commits_in_place(b);
 }
 
-bool flow__uploads_have_records(struct node *n, const struct snapshot *s, const struct bucket *b)
+bool flow__uploads_have_records(const struct snapshot *s, const struct bucket *b)
 {
-        return flow_uploads_are_replicated(s, b) || (b->props.chunks.objsize_limit > 0 && flow__uploads_can_link(n, s, b));
+        return flow_uploads_are_replicated(s, b) || (b->props.chunks.objsize_limit > 0 && flow__uploads_can_link(b));
 }
 
 /* ---- the system buckets ---- */

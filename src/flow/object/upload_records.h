@@ -36,9 +36,9 @@ static inline bool flow__upload_is_replicated(struct str id)
 }
 /* Whether a bucket without other holders can store an upload in this way too, with one copy. Unlike the store's own uploads,
  * its parts can have chunks on several disks, and can share them with an object. */
-bool flow__uploads_can_link(struct node *n, const struct snapshot *s, const struct bucket *b);
+bool flow__uploads_can_link(const struct bucket *b);
 /* Whether all new uploads and appends of the bucket are stored in this way. */
-bool flow__uploads_have_records(struct node *n, const struct snapshot *s, const struct bucket *b);
+bool flow__uploads_have_records(const struct snapshot *s, const struct bucket *b);
 /* The error for an upload that does not exist. */
 MUST_CHECK struct err *flow__no_upload(struct str id);
 

@@ -55,7 +55,7 @@ static uint64_t unstreamed_max(const struct node *n)
 
 void flow__keep_for_resend(struct node *n, const struct bucket *b, struct put *put)
 {
-        if (b->props.redundancy > 1 && flow__commits_in_place(n, b))
+        if (b->props.redundancy > 1 && flow__commits_in_place(b))
                 store_put_buffer(put, s3_sealed_size(unstreamed_max(n)));
 }
 
@@ -64,8 +64,7 @@ bool flow_can_stream(struct node *n, const struct bucket *b, int64_t size)
         if (b->props.redundancy < 2 || n->store == NULL || size <= (int64_t)unstreamed_max(n))
                 return false;
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        return s->feature_level >= FEATURE_LEVEL_7 && s->placement.n > 1 && s->target != NULL &&
-               flow__commits_in_place(n, b);
+        return s->placement.n > 1 && s->target != NULL && flow__commits_in_place(b);
 }
 
 static bool is_owner(const struct flow_stream *x)
@@ -246,8 +245,7 @@ struct err *flow__writer_write(void *stream, const void *p, size_t n)
                                           : flow__chain_write(&x->chain, p, n);
         if (flow__is_damage(e))
                 return store_unstored(e);
-        if (e != NULL && has_lost_copy(x) && x->chain.call != NULL &&
-            x->snap->feature_level >= FEATURE_LEVEL_8) {
+        if (e != NULL && has_lost_copy(x) && x->chain.call != NULL) {
                 log_err(LOG_INFO, "flow", e, "a write continues at its other holders");
                 store_put_abort(x->chain.put);
                 x->chain.put = NULL;
@@ -275,8 +273,6 @@ struct err *flow_stream_read_elsewhere(struct flow_stream *x, struct err *e, sin
                                        void *arg)
 {
         const struct flow_source data = flow__staged_source(&x->staged, x->size);
-        if (x->snap->feature_level < FEATURE_LEVEL_8)
-                return e;
         err_free(e);
         TRY(end_chain(x));
         return flow__source_each(&data, sink, arg);
@@ -336,8 +332,7 @@ static struct err *report(struct flow_stream *x, struct write_report *r, struct 
 {
         if (!is_owner(x))
                 return commit_remotely(x, r, a);
-        struct err *e = x->node->work->write_ids->commit(x->node, r, a);
-        return x->snap->feature_level >= FEATURE_LEVEL_8 ? flow__again_if_unstored(e) : e;
+        return flow__again_if_unstored(x->node->work->write_ids->commit(x->node, r, a));
 }
 
 static bool has_lost_owner(const struct flow_stream *x)
@@ -396,17 +391,15 @@ static struct err *send_once(struct flow_stream *x, const struct flow_source *da
         return end_and_commit(x, r, a);
 }
 
-bool flow_can_resend(struct node *n, const struct bucket *b, uint64_t size)
+bool flow_can_resend(const struct bucket *b, uint64_t size)
 {
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        return size > 0 && s->feature_level >= FEATURE_LEVEL_8 && flow__commits_in_place(n, b);
+        return size > 0 && flow__commits_in_place(b);
 }
 
-struct err *flow__resend_if_unstored(struct node *n, const struct bucket *b, const struct put *kept,
-                                     struct err *e)
+struct err *flow__resend_if_unstored(const struct bucket *b, const struct put *kept, struct err *e)
 {
         bool can = kept != NULL && store_put_is_complete(kept) &&
-                   flow_can_resend(n, b, store_put_size(kept));
+                   flow_can_resend(b, store_put_size(kept));
         return can ? flow__again_if_unstored(e) : e;
 }
 

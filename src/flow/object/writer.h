@@ -29,7 +29,7 @@ MUST_CHECK struct err *flow__writer_write(void *stream, const void *p, size_t n)
 MUST_CHECK struct err *flow__writer_commit(struct flow_stream *x, struct write_report *r,
                                            struct arena *a);
 /* Whether the next function can take a write that was not streamed. */
-bool flow_can_resend(struct node *n, const struct bucket *b, uint64_t size);
+bool flow_can_resend(const struct bucket *b, uint64_t size);
 /* Streams and commits data that its first owner is known not to have committed. It waits for a failover. */
 MUST_CHECK struct err *flow__writer_resend(struct node *n, const struct write_plan *plan,
                                            const struct flow_source *data, struct write_report *r,
@@ -39,7 +39,7 @@ void flow__writer_free(struct flow_stream *x);
 /* Keeps a new put that is too short for a stream in memory, so that it can be resent if its disk fails. */
 void flow__keep_for_resend(struct node *n, const struct bucket *b, struct put *put);
 /* Takes the result of the commit of `kept`, which may be null. NOT_OWNER: nothing was stored, and it can be resent. */
-MUST_CHECK struct err *flow__resend_if_unstored(struct node *n, const struct bucket *b,
-                                                const struct put *kept, struct err *e);
+MUST_CHECK struct err *flow__resend_if_unstored(const struct bucket *b, const struct put *kept,
+                                                struct err *e);
 
 #endif

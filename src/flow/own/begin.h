@@ -24,7 +24,6 @@ struct flow_takeover {
         struct str key;
         enum flow_use use;
         int64_t deadline;                    /* clock_mono */
-        const void *hint;                    /* what the bucket's protocol has found out already, or null */
         const struct cluster_member *source; /* out: as in flow_own() */
 };
 /* flow_own() in its general form. */
@@ -36,6 +35,10 @@ MUST_CHECK struct err *flow__begin(struct node *n, const struct bucket *b, struc
 /* Whether the newest epoch here is still the ownership's: what was not found is then really
  * absent. */
 bool flow__is_current(struct node *n, const struct flow_ownership *o);
+
+/* UNAVAILABLE if the bucket has the old erasure coding, and its conversion has not begun. Its owners' records alone are
+ * not the truth, and a change would leave its slices outdated. */
+MUST_CHECK struct err *flow__check_usable(const struct bucket *b);
 
 /* The member that owns a key now. UNAVAILABLE: there is none. */
 MUST_CHECK struct err *flow__owner_of(const struct snapshot *s, const struct bucket *b,

@@ -48,10 +48,7 @@ void flow_bulk_run(struct node *n, unsigned width, unsigned count, rpc_bulk_fn *
         ASSERT(width > 0 && width <= RPC_BULK_MAX);
         if (count == 0)
                 return;
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        const struct rpc_bulk_options o = { .client = s->feature_level >= FEATURE_LEVEL_8
-                                                              ? cluster_rpc(n->cluster)
-                                                              : NULL,
+        const struct rpc_bulk_options o = { .client = cluster_rpc(n->cluster),
                                             .pool = n->pool,
                                             .cls = POOL_DATA,
                                             .helpers = take_helpers(MIN(width, count) - 1) };
@@ -63,7 +60,7 @@ void flow_bulk_each(struct node *n, const struct bucket *b, unsigned count, rpc_
                     void *arg)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        bool shares = s->feature_level >= FEATURE_LEVEL_8 && flow__is_replicated(s, b);
+        bool shares = flow__is_replicated(s, b);
         flow_bulk_run(n,
                       shares ? RPC_BULK_MAX : MIN(count / UNSHARED_PER_WORKER + 1, UNSHARED_WIDTH),
                       count, fn, arg);

@@ -1,5 +1,5 @@
 /* flow/own/origin.h: the stored version that a copy or rename reads. A target that has it links its files instead of
- * receiving the bytes. Requires FEATURE_LEVEL_8. Threads: workers. */
+ * receiving the bytes. Threads: workers. */
 #ifndef ORLOP_FLOW_OWN_ORIGIN_H
 #define ORLOP_FLOW_OWN_ORIGIN_H
 

@@ -51,6 +51,14 @@ static struct err *await_lease(struct node *n, int64_t deadline)
         return cluster_is_ending(n->cluster) ? err_static(ERR_NOT_OWNER) : no_lease();
 }
 
+struct err *flow__check_usable(const struct bucket *b)
+{
+        if (LIKELY(!bucket_is_coded(b)))
+                return NULL;
+        return err_new(ERR_UNAVAILABLE, "bucket %s has the erasure coding of earlier releases, and is converted when all nodes "
+                                        "are upgraded", b->bck.name);
+}
+
 /* CONFLICT: the world has changed meanwhile, look again. */
 static struct err *own_under(struct node *n, struct flow_ownership *o, const struct bucket *b, struct flow_takeover *t)
 {
@@ -65,13 +73,14 @@ static struct err *own_under(struct node *n, struct flow_ownership *o, const str
                 return await_lease(n, t->deadline);
         if (t->use != FLOW_READS && !bck_is_remote(&b->bck)) /* cloud/object.c checks before the cloud changes, and the cache must follow */
                 TRY(flow__check_fence(n, s));
+        b = flow__bucket_now(s, b);
+        TRY(flow__check_usable(b));
         if (all)
                 return NULL;
         if (!is_open(n, s, o->digest)) {
                 TRY(cluster_wait_open(n->cluster, s->placement.epoch, t->deadline));
                 return err_static(ERR_CONFLICT);
         }
-        b = flow__bucket_now(s, b);
         const struct flow_protocol *protocol = n->work->protocol_of(s, b);
         return protocol->is_current(n, s, b, o->digest, NULL) ? NULL : protocol->take_over(n, o, b, t);
 }
@@ -116,7 +125,7 @@ void flow_own_end(struct flow_ownership *o)
 bool flow_owns_now(struct node *n, const struct snapshot *s, const struct bucket *b, struct str name,
                    int64_t now_mono_ns)
 {
-        if (n->store == NULL || s->target == NULL || !cluster_has_lease(n->cluster, now_mono_ns))
+        if (n->store == NULL || s->target == NULL || !cluster_has_lease(n->cluster, now_mono_ns) || bucket_is_coded(b))
                 return false;
         if (LIKELY(alone(s)))
                 return true;

@@ -18,7 +18,6 @@
 #include "ec/slice.h"
 #include "flow/batch/batch.h"
 #include "flow/batch/batch_priv.h"
-#include "flow/coded/coded.h"
 #include "flow/own/ask.h"
 #include "flow/own/install.h"
 #include "flow/own/owner.h"
@@ -113,8 +112,6 @@ static void run_pass(unsigned i, uint64_t budget)
                 return;
         }
         assert_ok(e);
-        if (w.bucket.props.ec.enabled && moved.left > 0)
-                return; /* slices that others have yet to make */
         assert_int_equal(moved.left, 0); /* owners are never down */
         w.counts[4] += (unsigned)moved.objects;
         struck_off(i);
@@ -150,7 +147,7 @@ static void join_passes(void)
 static void change_targets(void)
 {
         bool in[TARGETS];
-        unsigned i = (unsigned)rnd(TARGETS), least = w.bucket.props.ec.enabled ? 3 : 1;
+        unsigned i = (unsigned)rnd(TARGETS);
         if (w.nearlier >= 6)
                 return;
         join_passes();
@@ -162,7 +159,7 @@ static void change_targets(void)
                 in[i] = true;
                 break;
         case 1: /* maintenance: it stays up as a source */
-                if (!in[i] || count_in(&w.now) <= least)
+                if (!in[i] || count_in(&w.now) <= 1)
                         return;
                 in[i] = false;
                 break;
@@ -172,7 +169,7 @@ static void change_targets(void)
                         w.label[i] = (unsigned)rnd(3);
                 break;
         default: /* dies, or comes back with its disks */
-                if (w.up[i] && (count_in(&w.now) <= MAX(least, 2u) || !in[i]))
+                if (w.up[i] && (count_in(&w.now) <= 2 || !in[i]))
                         return;
                 for (unsigned k = 0; k < TARGETS; k++)
                         if (k != i && !w.up[k])
@@ -225,12 +222,9 @@ static void fill_value(uint32_t value, size_t n)
         }
 }
 
-/* UNAVAILABLE is right: somebody is down that may have something of it; of an erasure-coded object
- * its slices are left. */
+/* UNAVAILABLE is right: somebody is down that may have something of it. */
 static bool may_be_unavailable(void)
 {
-        if (w.bucket.props.ec.enabled)
-                return false;
         for (unsigned i = 0; i < w.nearlier; i++)
                 for (unsigned k = 0; k < TARGETS; k++)
                         if (w.earlier[i].pending[k] && !w.up[k])
@@ -297,17 +291,7 @@ static void do_put(unsigned k, struct str name)
                 return;
         assert_ok(e);
         assert_ok(flow_put_write(put, bytes, size));
-        unsigned full = (unsigned)rnd(5 * TARGETS);
-        if (full < TARGETS)
-                atomic_store(&w.peer[full].full, true);
         e = flow_put_commit(put, &a, &m, &noop);
-        if (full < TARGETS)
-                atomic_store(&w.peer[full].full, false);
-        if (err_code(e) == ERR_NO_SPACE && full < TARGETS) { /* it did not happen, then or later */
-                err_free(e);
-                w.counts[9]++;
-                return;
-        }
         if (is_unavailable(e))
                 return;
         if (absent && truth[k].exists) {
@@ -488,26 +472,14 @@ static void operation(void)
 
 /* ---- the world begins and ends ---- */
 
-static rpc_handler_fn *take_slices;
-
-static struct err *take_slices_or_not(struct rpc_req *rq)
-{
-        struct peer *p = CONTAINER_OF((struct node *)rq->ctx, struct peer, node);
-        return atomic_load(&p->full) ? err_new(ERR_NO_SPACE, "%s is full", p->id) : take_slices(rq);
-}
-
 static void open_server(struct peer *p)
 {
-        const struct rpc_route *const tables[] = { flow__peer_routes, flow__coded_routes, flow__batch_routes };
+        const struct rpc_route *const tables[] = { flow__peer_routes, flow__batch_routes };
         unsigned n = 0;
         for (size_t t = 0; t < ARRAY_LEN(tables); t++)
                 for (const struct rpc_route *r = tables[t]; r->method != NULL; r++) {
                         ASSERT(n + 1 < ROUTES_MAX);
                         p->routes[n] = *r;
-                        if (strcmp(r->method, "PUT") == 0 && strcmp(r->path, "/data/slices") == 0) {
-                                take_slices = r->handle;
-                                p->routes[n].handle = take_slices_or_not;
-                        }
                         p->routes[n++].anonymous = true; /* no certificates here */
                 }
         assert_ok(rpc_server_new(&p->rpc));
@@ -578,20 +550,6 @@ static int set_up(void **state)
         return 0;
 }
 
-/* The same in 2+1 slices: the loss of one target is not to be noticed. */
-static int set_up_coded(void **state)
-{
-        set_up(state);
-        w.bucket.props.ec.enabled = true;
-        w.bucket.props.ec.data_slices = 2;
-        w.bucket.props.ec.parity_slices = 1;
-        w.bucket.props.ec.objsize_limit = 1500;
-        w.bucket.coding = bucket_coding_of(&w.bucket.props, w.bucket.bid + 1000); /* as after it was switched off and on */
-        w.now.in[1] = w.now.in[2] = w.now.in[3] = true;
-        publish(true);
-        return 0;
-}
-
 static int tear_down(void **state)
 {
         (void)state;
@@ -621,37 +579,6 @@ static uint64_t env_or(const char *name, uint64_t other)
         return t != NULL && str_u64(str_of(t), &v) ? v : other;
 }
 
-/* All slices of what lies at its owner are there, each once at least, however often targets came and went. */
-static void check_slices(struct str name)
-{
-        AUTO_ARENA struct arena a;
-        struct obj_meta m;
-        struct coded_place place;
-        uint64_t seen = 0;
-        arena_init(&a, 1024, 0);
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(&w.peer[0].cluster);
-        assert_ok(store_record_head(owner(name)->store, &(struct obj_key){ BID, name }, &a, &m));
-        assert_ok(flow__coded_place(s, &w.bucket, snapshot_digest(&w.bucket, name), m.size, &place));
-        for (unsigned i = 0; i < TARGETS; i++) {
-                struct slices *it;
-                struct store_slice x;
-                struct ec_slice one;
-                bool wanted = false;
-                for (unsigned k = 0; k < place.total; k++)
-                        wanted = wanted || strcmp(place.at[k]->target, w.peer[i].id) == 0;
-                assert_ok(store_slices_open(w.peer[i].node.store, w.bucket.coding.id, name, true, &it));
-                while (store_slices_next(it, &x)) {
-                        if (x.deleted || stamp_cmp(x.stamp, m.stamp) != 0 || !wanted)
-                                continue;
-                        assert_ok(ec_slice_decode(x.about, &one));
-                        seen |= one.total == place.total ? UINT64_C(1) << one.index : 0;
-                }
-                assert_ok(store_slices_close(it));
-        }
-        if (seen != (UINT64_C(1) << place.total) - 1)
-                fail_msg("%s: of its %u slices those of mask %lx are there", name.p, place.total, (unsigned long)seen);
-}
-
 /* In the end all come back, everything moves to its place, and all is still as it should be. */
 static void settle_everything(void)
 {
@@ -665,11 +592,8 @@ static void settle_everything(void)
         for (unsigned i = 0; i < 5 * TARGETS && w.nearlier > 0; i++)
                 run_pass(i % TARGETS, 0);
         assert_int_equal(w.nearlier, 0);
-        for (unsigned k = 0; k < KEYS; k++) {
+        for (unsigned k = 0; k < KEYS; k++)
                 do_get(k, key_names[k]);
-                if (truth[k].exists && w.bucket.props.ec.enabled)
-                        check_slices(key_names[k]);
-        }
         for (unsigned i = 0; i < TARGETS; i++) { /* nothing is left of what moved or was deleted */
                 struct scan *sc;
                 struct str name;
@@ -703,131 +627,10 @@ static void test_model(void **state)
         }
         settle_everything();
         print_message("epochs %u, reads %u, deletes %u, unavailable %u, moved %u, purged %u, settled %u, beside %u, "
-                      "replaced without the number %u, refused %u\n",
+                      "replaced without the number %u\n",
                       w.counts[0], w.counts[1], w.counts[2], w.counts[3], w.counts[4], w.counts[5], w.counts[6],
-                      w.counts[7], w.counts[8], w.counts[9]);
+                      w.counts[7], w.counts[8]);
         assert_true(w.counts[1] > 0);
-}
-
-/* A target comes back with the slices that it had, while another one had taken its part and a third one leaves: what two have by then
- * must not stand for what nobody has. */
-static void test_coming_back(void **state)
-{
-        (void)state;
-        bool in[TARGETS] = { true, false, true, true };
-        w.random = 12345;
-        for (unsigned i = 0; i < TARGETS; i++)
-                set_alive(i, true);
-        for (unsigned k = 0; k < KEYS; k++) {
-                while (!truth[k].exists || truth[k].size <= (size_t)w.bucket.props.ec.objsize_limit)
-                        do_put(k, key_names[k]);
-        }
-        set_alive(1, false);
-        w.down_ns[1] = clock_wall_ns();
-        new_epoch(in);
-        for (unsigned i = 0; i < TARGETS; i++)
-                if (w.up[i])
-                        run_pass(i, 0);
-        set_alive(1, true);
-        in[1] = true;
-        in[2] = false;
-        new_epoch(in);
-        for (unsigned i = 0; i < 5 * TARGETS && w.nearlier > 0; i++)
-                run_pass(i % TARGETS, 0);
-        assert_int_equal(w.nearlier, 0);
-        for (unsigned k = 0; k < KEYS; k++) {
-                do_get(k, key_names[k]);
-                check_slices(key_names[k]);
-        }
-}
-
-/* A target without room refuses its slice, while another one has taken its own. Whoever is lost
- * afterwards: the content of before is there, and what was never written is not. */
-static void test_refused(void **state)
-{
-        (void)state;
-        w.random = 12345;
-        for (unsigned k = 0; k < KEYS; k++) {
-                while (k % 2 == 0 && !truth[k].exists)
-                        do_put(k, key_names[k]);
-        }
-        w.counts[9] = 0;
-        atomic_store(&w.peer[3].full, true);
-        for (unsigned k = 0; k < KEYS; k++) {
-                struct flow_put_options o = { .size = -1 };
-                struct flow_put *put;
-                AUTO_ARENA struct arena a;
-                struct obj_meta m;
-                bool noop;
-                const size_t sizes[] = { 900, 90000, LARGE }; /* copies, gathered, streamed */
-                size_t size = sizes[k % 3];
-                arena_init(&a, 1024, 0);
-                fill_value(1000000 + k, size);
-                assert_ok(flow_put_begin(owner(key_names[k]), &w.bucket, key_names[k], &o, &put));
-                assert_ok(flow_put_write(put, bytes, size));
-                struct err *e = flow_put_commit(put, &a, &m, &noop);
-                if (e == NULL)
-                        truth[k] = (struct truth){ true, m.version, 1000000 + k, size };
-                else
-                        w.counts[9]++;
-                assert_true(e == NULL || err_code(e) == ERR_NO_SPACE);
-                err_free(e);
-        }
-        assert_true(w.counts[9] > 0 && w.counts[9] < KEYS);
-        atomic_store(&w.peer[3].full, false);
-        for (unsigned lost = 0; lost < TARGETS; lost++) {
-                bool in[TARGETS] = { true, true, true, true };
-                in[lost] = false;
-                set_alive(lost, false);
-                w.down_ns[lost] = clock_wall_ns();
-                new_epoch(in);
-                for (unsigned i = 0; i < TARGETS; i++)
-                        if (w.up[i])
-                                run_pass(i, 0);
-                for (unsigned k = 0; k < KEYS; k++)
-                        do_get(k, key_names[k]);
-                set_alive(lost, true);
-                in[lost] = true;
-                new_epoch(in);
-                for (unsigned i = 0; i < 5 * TARGETS && w.nearlier > 0; i++)
-                        run_pass(i % TARGETS, 0);
-                assert_int_equal(w.nearlier, 0);
-        }
-        for (unsigned k = 0; k < KEYS; k++)
-                do_get(k, key_names[k]);
-}
-
-/* One target after the other loses one of its disks: nothing is missed, and the next passes make
- * whole what it held. */
-static void test_lost_disk(void **state)
-{
-        (void)state;
-        w.random = 12345;
-        for (unsigned k = 0; k < KEYS; k++) {
-                while (k % 4 > 0 && !truth[k].exists)
-                        do_put(k, key_names[k]);
-        }
-        for (unsigned i = 0; i < TARGETS; i++) {
-                struct store *s = w.peer[i].node.store;
-                bool changed;
-                assert_int_equal(store_losses(s), 0);
-                assert_ok(store_mountpath_detach(s, w.peer[i].other_disk, true, &changed));
-                assert_true(changed && store_losses(s) != 0);
-                for (unsigned k = 0; k < KEYS; k += 2)
-                        do_get(k, key_names[k]);
-                for (unsigned k = 0; k < KEYS; k += 5)
-                        do_put(k, key_names[k]);
-                for (unsigned other = 0; other < TARGETS; other++)
-                        run_pass(other, 0);
-                assert_int_equal(store_losses(s), 0);
-                assert_ok(store_losses_mended(s, store_lacks(s).losses)); /* as the job does at the end */
-                assert_int_equal(store_lacks(s).losses, 0);
-                for (unsigned k = 0; k < KEYS; k++) {
-                        do_get(k, key_names[k]);
-                        if (truth[k].exists)
-                                check_slices(key_names[k]);
-                }
-        }
 }
 
 static void renew_lease_soon(void *arg)
@@ -945,10 +748,6 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup_teardown(test_model, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_commit_waits_for_the_lease, set_up, tear_down),
-                cmocka_unit_test_setup_teardown(test_model, set_up_coded, tear_down),
-                cmocka_unit_test_setup_teardown(test_coming_back, set_up_coded, tear_down),
-                cmocka_unit_test_setup_teardown(test_refused, set_up_coded, tear_down),
-                cmocka_unit_test_setup_teardown(test_lost_disk, set_up_coded, tear_down),
                 cmocka_unit_test_setup_teardown(test_elsewhere, set_up, tear_down),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -251,7 +251,7 @@ static struct err *renew(struct node *n)
                                                                           : STR("") };
         }
         p->told = targets;
-        if (count > 0 && s->feature_level >= FEATURE_LEVEL_7)
+        if (count > 0)
                 rpc_fanout(cluster_rpc(n->cluster), calls, count, clock_mono_ns() + CALL_NS);
         for (size_t i = 0; i < count; i++) {
                 err_free(calls[i].err);

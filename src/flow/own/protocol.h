@@ -1,6 +1,6 @@
 /* flow/own/protocol.h (inside flow): how the targets keep the objects of a bucket.
  *
- * protocol/table.c has one row for each of single/, replica/ with layout/, and coded/. In every call, `b` is the bucket
+ * protocol/table.c has one row for single/, and one for replica/ with layout/. In every call, `b` is the bucket
  * for which the row was chosen. Errors are bare: flow__object_err() gives them their text. Threads: workers. */
 #ifndef ORLOP_FLOW_OWN_PROTOCOL_H
 #define ORLOP_FLOW_OWN_PROTOCOL_H
@@ -20,7 +20,6 @@ struct flow_write {
 };
 
 struct census_walk;
-struct list_source;
 struct roll_call;
 struct flow_protocol {
         /* Whether the owner can act without a takeover. `head` is its record, or null for any record. Loops call it. */
@@ -50,24 +49,6 @@ struct flow_protocol {
         struct err *(*rebalance)(struct node *n, const struct snapshot *s, const struct bucket *b,
                                  struct roll_call *roll, unsigned workers, flow_go_on_fn *go_on,
                                  void *arg, struct flow_moved *ret);
-        /* Set if only the owner has the record. Such a protocol has no S3 versions, and rewrites the data for every change. */
-        const struct flow_spares *spares;
-};
-
-/* Redundancy that other targets keep beside an owner's only record. */
-struct flow_spares {
-        /* Creates them for a record that `commit` has not written. *ret_complete: there were enough targets. */
-        struct err *(*create)(struct node *n, const struct snapshot *s, const struct bucket *b,
-                              struct str key, bool *ret_complete);
-        /* Whether they can stand in for all targets that are down. */
-        bool (*cover_targets)(const struct snapshot *s, const struct bucket *b);
-        /* UNAVAILABLE: they cannot stand in for all disks that are missing. */
-        struct err *(*check_disks)(struct node *n, const struct snapshot *s,
-                                   const struct bucket *b);
-        /* Lists the names whose owners are lost (list/merge.h). */
-        struct err *(*list_open)(struct node *n, const struct snapshot *s, const struct bucket *b,
-                                 struct str prefix, struct str from, struct list_source **ret);
-        void (*list_close)(struct list_source *source);
 };
 
 #endif

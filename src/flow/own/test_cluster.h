@@ -40,7 +40,6 @@ struct peer {
         struct thread *pass; /* of rebalance, beside the operations */
         struct flow_moved moved;
         enum err_code pass_result;
-        atomic_bool full; /* takes no slices */
 };
 static struct {
         struct peer peer[TARGETS];
@@ -151,7 +150,7 @@ struct err *cluster_sync(struct cluster *c, int64_t deadline)
 const struct bucket *snapshot_bucket_by_id(const struct snapshot *s, uint64_t bid)
 {
         (void)s;
-        return bid == BID || (bid != 0 && bid == w.bucket.coding.id) ? &w.bucket : NULL;
+        return bid == BID ? &w.bucket : NULL;
 }
 
 const struct bucket *snapshot_bucket_at(const struct snapshot *s, size_t i)

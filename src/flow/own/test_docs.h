@@ -29,9 +29,11 @@ struct err *cluster_unknown_report(struct cluster *c, uint64_t bid, bool *ret_ke
         return (void)c, (void)bid, *ret_keep = false, NULL;
 }
 
-bool snapshot_is_encoding(const struct snapshot *s, uint64_t bid)
+static bool old_slices_are_outdated;
+
+bool snapshot_slices_are_current(const struct snapshot *s, const struct bucket *b)
 {
-        return (void)s, (void)bid, false;
+        return (void)s, (void)b, !old_slices_are_outdated;
 }
 
 struct err *cluster_doc_get(struct cluster *c, struct str key, struct arena *a, struct str *ret)

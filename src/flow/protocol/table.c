@@ -1,10 +1,10 @@
-/* flow/protocol/table.c: see table.h. This is the only file outside coded/ that calls the old erasure coding. */
+/* flow/protocol/table.c: see table.h. */
 #include "flow/protocol/table.h"
 
-#include "flow/coded/protocol.h"
 #include "flow/layout/join.h"
 #include "flow/layout/later.h"
 #include "flow/layout/routes.h"
+#include "flow/migrate/convert.h"
 #include "flow/own/pins.h"
 #include "flow/replica/admit.h"
 #include "flow/replica/chain.h"
@@ -21,13 +21,6 @@
 #include "flow/single/settle.h"
 
 /* ---- changes with one or more copies; a transaction decides under its epoch whether there are other holders ---- */
-
-static struct err *commit(struct node *n, const struct bucket *b, struct str key,
-                          struct flow_write *w)
-{
-        TRY(flow__txn_commit(n, b, key, w));
-        return flow__create_spares(n, b, key);
-}
 
 static struct err *remove_record(struct node *n, const struct bucket *b, struct str key,
                                  const struct obj_cond *cond)
@@ -48,8 +41,7 @@ static struct err *set_custom(struct node *n, const struct bucket *b, struct str
                 only != NULL
                         ? store_set_custom_of(n->store, &key, *only, custom, replace, b->props.fast)
                         : store_set_custom(n->store, &key, custom, replace, b->props.fast);
-        TRY(flow__txn_end(&txn, e));
-        return flow__create_spares(n, b, name);
+        return flow__txn_end(&txn, e);
 }
 
 /* ---- the table ---- */
@@ -57,7 +49,7 @@ static struct err *set_custom(struct node *n, const struct bucket *b, struct str
 static const struct flow_protocol single = {
         .is_current = flow__is_settled,
         .take_over = flow__single_take_over,
-        .commit = commit,
+        .commit = flow__txn_commit,
         .remove = remove_record,
         .set_custom = set_custom,
         .count = flow__single_count,
@@ -66,7 +58,7 @@ static const struct flow_protocol single = {
 static const struct flow_protocol replicated = {
         .is_current = flow__replica_is_checked,
         .take_over = flow__replica_own,
-        .commit = commit,
+        .commit = flow__txn_commit,
         .remove = remove_record,
         .set_custom = set_custom,
         .count = flow__replica_census,
@@ -76,9 +68,7 @@ static const struct flow_protocol replicated = {
 
 const struct flow_protocol *flow__protocol(const struct snapshot *s, const struct bucket *b)
 {
-        return flow__is_replicated(s, b) ? &replicated
-               : bucket_is_coded(b)      ? &flow__coded_protocol
-                                         : &single;
+        return flow__is_replicated(s, b) ? &replicated : &single;
 }
 
 const struct flow_protocol *flow__counting_protocol(const struct snapshot *s,
@@ -94,7 +84,6 @@ struct err *flow__protocols_start(struct node *n)
         TRY(flow__pins_start(n));
         n->work->name_bytes_max = NAME_BYTES_MAX;
         n->work->predecessor = &flow__coded_predecessor;
-        TRY(flow__coded_trims_start(n));
         TRY(task_start(&n->work->grant_renewal, "space-grants", 0, flow__admit_renew, n));
         return flow__layouts_start(n);
 }
@@ -102,7 +91,6 @@ struct err *flow__protocols_start(struct node *n)
 void flow__protocols_stop(struct node *n)
 {
         task_stop(&n->work->grant_renewal);
-        flow__coded_trims_stop(n);
         flow__layouts_stop(n);
         flow__pins_stop(n);
 }
@@ -119,23 +107,6 @@ struct err *flow__protocols_routes(struct node *n, struct rpc_server *s)
         return NULL;
 }
 
-/* ---- calls that choose the row themselves ---- */
-
-const struct flow_spares *flow__spares_now(struct node *n, const struct bucket *b)
-{
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        return flow__protocol(s, flow__bucket_now(s, b))->spares;
-}
-
-struct err *flow__create_spares(struct node *n, const struct bucket *b, struct str key)
-{
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
-        bool complete;
-        b = snapshot_bucket_by_id(s, b->bid);
-        const struct flow_spares *spares = b != NULL ? flow__protocol(s, b)->spares : NULL;
-        return spares != NULL ? spares->create(n, s, b, key, &complete) : NULL;
-}
-
 struct err *flow__protocol_repair(struct node *n, const struct snapshot *s,
                                   const struct obj_key *key)
 {
@@ -144,8 +115,6 @@ struct err *flow__protocol_repair(struct node *n, const struct snapshot *s,
                 return err_static(ERR_UNSUPPORTED);
         if (key->bid & BID_LAYOUTS)
                 return flow__slice_mend(n, key);
-        if (key->bid & BID_SLICES)
-                return flow__coded_mend(n, key);
         if (b == NULL || flow__protocol(s, b)->repair == NULL)
                 return err_static(ERR_UNSUPPORTED);
         return flow__protocol(s, b)->repair(n, s, b, key->name);

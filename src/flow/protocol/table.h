@@ -16,10 +16,6 @@ void flow__protocols_stop(struct node *n);
 /* Adds their calls to a server. */
 MUST_CHECK struct err *flow__protocols_routes(struct node *n, struct rpc_server *s);
 
-/* The spares of the bucket as it is now, or null. */
-const struct flow_spares *flow__spares_now(struct node *n, const struct bucket *b);
-/* Creates the spares of a key, if its bucket has any by now. */
-MUST_CHECK struct err *flow__create_spares(struct node *n, const struct bucket *b, struct str key);
 /* Replaces damaged data on this target: a copy or a slice. */
 MUST_CHECK struct err *flow__protocol_repair(struct node *n, const struct snapshot *s,
                                              const struct obj_key *key);

@@ -81,8 +81,6 @@ struct err *flow__admit(struct node *n, const struct snapshot *s, const struct b
                         struct str name, uint64_t size)
 {
         const struct placement *p = &s->placement;
-        if (s->feature_level < FEATURE_LEVEL_7)
-                return NULL;
         struct holders h = flow__holders(p, b, snapshot_digest(b, name));
         if (h.n == 0 || !flow__is_self(s, p->ids[h.at[0]]))
                 return NULL;

@@ -6,6 +6,7 @@
  * A holder that has crashed may have lost writes, so it takes two of those to make a witness. */
 #include "flow/replica/holders.h"
 
+#include "cluster/coding.h"
 #include "cluster/rules/epochs.h"
 #include "meta/placement.h"
 
@@ -159,30 +160,74 @@ static bool was_coded(const struct placement *p, const struct bucket *b)
         return b->coding.id != 0 && bucket_copies_at(b, p->epoch) == 1;
 }
 
-/* A target finishes a rebalance only when each name in its old slices is on its holders. Every name had
- * its owner or a slice on P + 1 targets, so all names are there when at most P targets have not finished. */
-static bool is_converted(const struct snapshot *s, const struct placement *p, const struct bucket *b)
+/* The oldest unsettled placement in which it had, or null. */
+static const struct placement *oldest_coded(const struct snapshot *s, const struct bucket *b)
 {
-        int64_t unfinished = 0;
-        for (unsigned i = 0; i < p->n; i++)
-                unfinished += p->pending[i] || snapshot_member(s, str_of(p->ids[i])) == NULL;
-        return unfinished <= b->coding.parity;
-}
-
-bool flow__needs_old_slices(const struct snapshot *s, const struct bucket *b)
-{
-        for (unsigned i = 1; i <= s->earlier_count; i++) {
+        for (unsigned i = b->coding.id != 0 ? s->earlier_count : 0; i > 0; i--) {
                 const struct placement *p = placement_at(s, b, i);
                 if (p != NULL && was_coded(p, b))
-                        return !is_converted(s, p, b);
+                        return p;
+        }
+        return NULL;
+}
+
+bool flow__old_slices_are_complete(const struct snapshot *s, const struct bucket *b)
+{
+        const struct placement *p = oldest_coded(s, b);
+        int64_t width = (b->coding.objsize_limit < 0 ? 1 : b->coding.data) + b->coding.parity;
+        return p != NULL && p->n >= width && snapshot_slices_are_current(s, b);
+}
+
+static bool has_departed(const struct placement *p, unsigned i)
+{
+        return p->departed != NULL && p->departed[i];
+}
+
+/* A target finishes a rebalance only when its records and the names of its old slices are on their holders. With
+ * complete slices, each name had its owner or a slice on P + 1 targets, so all names are there when at most P
+ * targets have not finished. Otherwise a name may be on any single target. */
+bool flow__needs_old_slices(const struct snapshot *s, const struct bucket *b)
+{
+        const char *unfinished[BUCKET_CODING_MAX];
+        unsigned n = 0, tolerated = flow__old_slices_are_complete(s, b) ? (unsigned)b->coding.parity : 0;
+        ASSERT(tolerated <= ARRAY_LEN(unfinished));
+        for (unsigned i = 1; b->coding.id != 0 && i <= s->earlier_count; i++) {
+                const struct placement *p = placement_at(s, b, i);
+                for (unsigned k = 0; p != NULL && was_coded(p, b) && k < p->n; k++) {
+                        bool counts = p->pending[k] || (snapshot_member(s, str_of(p->ids[k])) == NULL && !has_departed(p, k));
+                        for (unsigned seen = 0; counts && seen < n; seen++)
+                                counts = strcmp(unfinished[seen], p->ids[k]) != 0;
+                        if (counts && n == tolerated)
+                                return true;
+                        if (counts)
+                                unfinished[n++] = p->ids[k];
+                }
         }
         return false;
 }
 
-static const char *unless_witness(const struct snapshot *s, const struct placement *p, unsigned i,
-                                  const struct replica_report *reports, unsigned n)
+static bool is_up_but_silent(const struct snapshot *s, const char *target, const struct replica_report *reports, unsigned n)
 {
-        return standing_of(s, p, i, report_of(reports, n, p->ids[i])) != WITNESS ? p->ids[i] : NULL;
+        const struct cluster_member *m = snapshot_member(s, str_of(target));
+        return m != NULL && m->up && report_of(reports, n, target) == NULL;
+}
+
+/* Incomplete slices stand in only for an owner that is lost for good: one that returns may have an object without
+ * slices, or a newer ACL. The reader of the slices counts the targets that are down, but learns of only one that
+ * is up and silent. */
+static void judge_old_owner(const struct snapshot *s, const struct placement *p, const struct bucket *b, unsigned i,
+                            const struct replica_report *reports, unsigned n, struct replica_verdict *v)
+{
+        const char *owner = p->ids[i];
+        enum standing standing = standing_of(s, p, i, report_of(reports, n, owner));
+        if (standing == WITNESS || has_departed(p, i) || !flow__needs_old_slices(s, b))
+                return;
+        if (standing == ABSENT && !flow__old_slices_are_complete(s, b))
+                v->missing = owner;
+        else if (v->old_owner == NULL || !is_up_but_silent(s, v->old_owner, reports, n))
+                v->old_owner = owner;
+        else if (is_up_but_silent(s, owner, reports, n) && strcmp(owner, v->old_owner) != 0)
+                v->missing = owner;
 }
 
 /* A target whose names may be only in old slices, or null. One that has lost them for good is waited
@@ -192,16 +237,16 @@ static const char *unconverted_in(const struct snapshot *s, const struct placeme
 {
         const char *lost = NULL;
         bool searching = false;
-        if (is_converted(s, p, b))
+        if (!flow__needs_old_slices(s, b))
                 return NULL;
         for (unsigned k = 0; k < p->n; k++) {
                 enum standing standing = standing_of(s, p, k, report_of(reports, n, p->ids[k]));
                 if (standing == ABSENT)
                         return p->ids[k];
-                if (standing == GIVEN_UP)
-                        lost = p->ids[k];
-                else
+                if (standing == WITNESS)
                         searching |= p->pending[k];
+                else if (!has_departed(p, k))
+                        lost = p->ids[k];
         }
         return searching ? lost : NULL;
 }
@@ -256,7 +301,7 @@ static struct replica_verdict verdict_for(const struct snapshot *s, const struct
                 if (p->epoch == revision.epoch)
                         v.confirmed = is_confirmed_in(p, h, reports, n, revision);
                 if (p->epoch >= checked && was_coded(p, b))
-                        v.old_owner = is_converted(s, p, b) ? NULL : unless_witness(s, p, h.at[0], reports, n);
+                        judge_old_owner(s, p, b, h.at[0], reports, n, &v);
                 else if (p->epoch >= checked && v.missing == NULL)
                         v.missing = missing_in(s, p, h, reports, n, &intact);
         }
@@ -302,8 +347,12 @@ const char *flow__uncovered(const struct snapshot *s, const struct bucket *b,
         bool weak[EPOCHS_TARGETS_MAX], intact = true;
         for (unsigned i = 0; i <= s->earlier_count; i++) {
                 const struct placement *p = placement_at(s, b, i);
-                if (p != NULL && was_coded(p, b)) /* it is the oldest */
-                        return unconverted_in(s, p, b, reports, n);
+                if (p != NULL && was_coded(p, b)) {
+                        const char *unconverted = unconverted_in(s, p, b, reports, n);
+                        if (unconverted != NULL)
+                                return unconverted;
+                        continue;
+                }
                 const char *absent = NULL;
                 bool any_weak = false;
                 for (unsigned k = 0; p != NULL && k < p->n; k++) {

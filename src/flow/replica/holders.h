@@ -39,6 +39,8 @@ void flow__mark_holders(const struct snapshot *s, const struct bucket *b, uint64
 /* Whether the bucket is being converted from the erasure coding of earlier releases, and some names may
  * be only at their old owner and in the old slices. */
 bool flow__needs_old_slices(const struct snapshot *s, const struct bucket *b);
+/* Whether, during that conversion, every object has all of its old slices, with its current metadata. */
+bool flow__old_slices_are_complete(const struct snapshot *s, const struct bucket *b);
 /* How many targets are in service or down; those in maintenance or being removed do not count. */
 unsigned flow__expected_targets(const struct snapshot *s);
 
@@ -59,7 +61,7 @@ struct replica_verdict {
         const struct replica_report *best; /* the highest revision; null: no target has any */
         bool confirmed;                    /* all holders of that revision's epoch had it */
         const char *missing;               /* a target that may have a higher one, or null */
-        const char *old_owner;             /* the old slices must stand in for it (coded/convert.h), or null */
+        const char *old_owner;             /* the old slices must stand in for it (predecessor.h), or null */
 };
 /* Decides a takeover from the reports of the targets that responded. Of equal copies it prefers one
  * that is not doubtful, then the first. Placements before the epoch `checked` need no witness. */

@@ -46,7 +46,7 @@ static struct err *refetch(struct node *n, const struct snapshot *s, const struc
         if (!flow__row_has_data(&row.meta))
                 return NULL;
         struct err *e = flow__replica_refetch(n, s, b, &row, &data);
-        bool defers = err_code(e) == ERR_NO_SPACE && s->feature_level >= FEATURE_LEVEL_7; /* reads then go to an intact copy */
+        bool defers = err_code(e) == ERR_NO_SPACE; /* reads then go to an intact copy */
         if (e != NULL && !defers)
                 return flow__data_is_lost(n, &row) ? err_first(err_new(ERR_CORRUPT, "no other target has a good copy"), e) : e;
         unsigned tries = 0;

@@ -209,7 +209,7 @@ static bool is_small(const struct pass *p, unsigned i)
         for (unsigned k = 0; k < p->batch->survey.targets; k++)
                 if (r[k].size > store_small_max(p->node->store) || r[k].rows != 0)
                         return false;
-        return p->snap->feature_level >= FEATURE_LEVEL_8 && (p->actions[i] & (SYNC | CONVERT)) == SYNC;
+        return (p->actions[i] & (SYNC | CONVERT)) == SYNC;
 }
 
 /* Repairs the small names that this node owns, or the other small names, and clears their actions. */

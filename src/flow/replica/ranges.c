@@ -53,9 +53,8 @@ struct err *flow__fetch_range(void *node, const struct obj_key *key, const struc
                               uint64_t offset, void *p, size_t n)
 {
         const struct parcel row = { .bid = key->bid, .name = key->name, .meta = *m };
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(((struct node *)node)->cluster);
         /* Other targets have other bytes under the key of a slice. */
-        if (key->bid & BID_SLICES || s->feature_level < FEATURE_LEVEL_8)
+        if (key->bid & BID_SLICES)
                 return err_static(ERR_UNSUPPORTED);
         for (size_t done = 0; done < n; done += RANGE_MAX) {
                 struct range r = { node, offset + done, (char *)p + done,

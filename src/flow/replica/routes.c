@@ -152,7 +152,7 @@ static struct err *install_if_fresh(struct rpc_req *rq, const struct snapshot *s
         struct install_options o = { .from = fetch ? snapshot_member(s, rpc_query(rq, "from")) : NULL,
                                      .data = { .complete = rpc_query(rq, "complete").n > 0,
                                                .may_defer = rpc_query(rq, "defer").n > 0 },
-                                     .is_write = s->feature_level >= FEATURE_LEVEL_7 };
+                                     .is_write = true };
         uint64_t sent;
         TRY(rpc_query_u64(rq, "sent", 0, &sent));
         if (cluster_time_ns(n->cluster) - (int64_t)sent > UPDATE_AGE_MAX_NS)

@@ -151,8 +151,8 @@ struct err *flow__verify_holder(struct node *n, const struct snapshot *s,
         }
         TRY(e);
         e = flow__check_row(n, at, there.bid, there.name, &a);
-        if (e == NULL || s->feature_level < FEATURE_LEVEL_7)
-                return e;
+        if (e == NULL)
+                return NULL;
         err_free(e);
         TRY(ask_repair(n, s, at, &there, &a));
         return flow__check_row(n, at, there.bid, there.name, &a);

@@ -103,8 +103,6 @@ static bool may_defer(const struct syncing *y, const struct sync_request *rq)
 {
         const struct replica_report *best = y->verdict.best;
         unsigned complete = 0;
-        if (y->snap->feature_level < FEATURE_LEVEL_7)
-                return false;
         if (flow__needs_old_slices(y->snap, y->bucket)) /* deferred data cannot be fetched from those */
                 return false;
         if (stamp_cmp(rq->made.stamp, best->revision.stamp) == 0)

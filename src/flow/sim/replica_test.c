@@ -623,7 +623,7 @@ static bool request(enum request kind, struct cluster *c, struct history *h)
         else if (kind == LIST)
                 e = list_bucket(c, snapshot_bucket_at(s, 0));
         else if (kind == NEARBY)
-                e = (sim.seed % 2 == 1 && w.level >= FEATURE_LEVEL_7 ? read_hot : read_nearby)(c, snapshot_bucket_at(s, 0), h);
+                e = (sim.seed % 2 == 1 ? read_hot : read_nearby)(c, snapshot_bucket_at(s, 0), h);
         else if (kind == STREAM)
                 e = stream_name(&c->node, snapshot_bucket_at(s, 0), h);
         else if (kind == WRITE)
@@ -645,6 +645,7 @@ static bool request(enum request kind, struct cluster *c, struct history *h)
         return code == ERR_NONE || code == ERR_NOT_FOUND;
 }
 
+#include "flow/sim/test_old_slices.h"
 #include "flow/sim/test_steps.h"
 
 /* ---- one seed ---- */
@@ -654,6 +655,8 @@ static void choose_coding(unsigned members)
 {
         unsigned parity = 1 + rnd(2), data = 1 + rnd(members - parity);
         SAY("the bucket has the old coding %u+%u", data, parity);
+        for (struct history *h = histories; h < histories + NAMES; h++)
+                write_old_slices(an_owner(h), h->name, data, parity);
         w.bucket.coding = (struct bucket_coding){ w.bucket.bid, data, parity, SMALL_MAX };
 }
 
@@ -669,16 +672,12 @@ static void begin(void)
         sim.widest = 0;
         sim.faults = copies > 1 && rnd(3) > 0;
         sim.may_lose |= sim.faults;
-        if (!sim.faults && rnd(2))
-                w.level = FEATURE_LEVEL_REDUNDANCY;
         if (sim.may_lose && rnd(2) == 0 && DISKS_KEEP_RECORDS)
                 disks_open(rnd(2) ? an_owner(&(struct history){ .name = STR("a") }) : &w.t[rnd(members)]);
         if (disks.target != NULL && copies > 1 && sim.seed % 3 == 0)
                 disks_spread();
         memset(sim.releases, 0, sizeof(sim.releases));
         w.bucket.props.data_slices = choose_slices(copies);
-        if (coded)
-                choose_coding(members);
         if (copies > 1 && sim.seed % 2 == 0)
                 world_add_uploads();
         world_inform_all();
@@ -692,6 +691,8 @@ static void begin(void)
                 h->states[0] = stored_state(an_owner(h), h);
                 h->states[0].parent = NO_PARENT;
         }
+        if (coded)
+                choose_coding(members);
         if (copies == 1) {
                 change_copies(coded ? (unsigned)w.bucket.coding.parity + 1 : 2 + rnd(2));
                 str_copy(w.bucket.props.versions, sizeof(w.bucket.props.versions), str_of(versions ? "enabled" : ""));
@@ -902,6 +903,7 @@ int main(void)
                 cmocka_unit_test(test_slice_has_no_other_place),
                 cmocka_unit_test(test_owner_fails_during_a_conversion),
                 cmocka_unit_test(test_second_failure_during_a_conversion),
+                cmocka_unit_test(test_outdated_slices_do_not_stand_in),
                 cmocka_unit_test(test_old_owner_responds_only_about_slices),
                 cmocka_unit_test(test_owner_loses_recent_writes),
                 cmocka_unit_test(test_stale_holder_is_alone),

@@ -48,7 +48,6 @@ static void disks_spread(void)
 {
         SAY("data is spread");
         flow__chunks_connect(&disks.target->node);
-        w.level = FEATURE_LEVEL_8;
         w.bucket.props.chunks.objsize_limit = SMALL_MAX + 1;
         w.bucket.props.chunks.chunk_size = 3 * SMALL_MAX / 2;
 }
@@ -71,7 +70,7 @@ static void disk_fails(void)
         bool changed;
         arena_init(&a, 4096, 0);
         AUTO_ERR struct err *e = store_record_head(disks.store, &(struct obj_key){ w.bucket.bid, histories->name }, &a, &head);
-        disks.away = disks.paths[e == NULL ? head.mountpath ^ (w.level >= FEATURE_LEVEL_8 && sim.seed % 2 == 0) : rnd(2)];
+        disks.away = disks.paths[e == NULL ? head.mountpath ^ (w.bucket.props.chunks.objsize_limit > 0 && sim.seed % 2 == 0) : rnd(2)];
         SAY("disk %s of %s fails", strrchr(disks.away, '/') + 1, disks.target->id);
         flow__staged_expire(&disks.target->node, INT64_MAX);
         require(store_mountpath_fail(disks.store, disks.away, &changed) == NULL && changed, "a disk cannot fail");

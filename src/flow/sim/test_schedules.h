@@ -677,15 +677,39 @@ static void test_slice_has_no_other_place(void **state)
 }
 
 /* The object is on A, and its old slices are on B and C. */
-static void start_conversion(void)
+static void write_with_old_slices(void)
 {
         start(5, 1, 0, false);
-        w.bucket.coding = (struct bucket_coding){ w.bucket.bid, 2, 1, SMALL_MAX };
-        world_inform_all();
         assert_ok(put(&A->node, &w.bucket, histories->name, PUT_SLICED));
+        write_old_slices(A, histories->name, 2, 1);
+}
+
+static void convert_old_slices(void)
+{
         histories->states[0] = stored_state(A, histories);
         histories->states[0].parent = NO_PARENT;
+        w.bucket.coding = (struct bucket_coding){ w.bucket.bid, 2, 1, SMALL_MAX };
         change_copies(2);
+}
+
+static void start_conversion(void)
+{
+        write_with_old_slices();
+        convert_old_slices();
+}
+
+/* Early releases changed an ACL only at the owner. */
+static void test_outdated_slices_do_not_stand_in(void **state)
+{
+        (void)state;
+        write_with_old_slices();
+        assert_ok(store_set_custom(A->node.store, &(struct obj_key){ w.bucket.bid, histories->name }, STR("\001a\001b"), true, false));
+        old_slices_are_outdated = true;
+        convert_old_slices();
+        down(A);
+        require(!request(READ, an_owner(histories), histories), "outdated slices were served");
+        bring_up(A);
+        end();
 }
 
 static void test_owner_fails_during_a_conversion(void **state)

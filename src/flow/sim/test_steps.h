@@ -58,7 +58,7 @@ static void return_to_service(struct cluster *c)
 /* Names move between targets that all stay in service. */
 static void change_weights(void)
 {
-        if (w.level < FEATURE_LEVEL_7 || !has_room_for_epoch())
+        if (!has_room_for_epoch())
                 return;
         SAY("the weights change");
         for (struct cluster *c = w.t; c < w.t + TARGETS; c++)
@@ -84,7 +84,7 @@ static void bring_up(struct cluster *c)
             (!c->up && w.epochs.earlier_count + 1 >= EPOCHS_EARLIER_HARD))
                 return;
         SAY("%s is up", c->id);
-        if (c->crashed && w.level >= FEATURE_LEVEL_7)
+        if (c->crashed)
                 record_crash(c);
         if (!c->running) {
                 flow__staged_expire(&c->node, INT64_MAX);
@@ -338,7 +338,7 @@ static void step(void)
                 what = 45 + rnd(13);
         if (rnd(2) && what >= 70 && an_owner(h) != NULL) /* the worst target */
                 c = an_owner(h);
-        if (what < 6 && c->member && w.level >= FEATURE_LEVEL_7)
+        if (what < 6 && c->member)
                 (void)request(STREAM, c, h);
         else if (what < 31)
                 (void)request(what < 20 ? WRITE : READ, an_owner(h), h);

@@ -13,10 +13,10 @@
 #include <unistd.h>
 
 #include "cluster/rules/epochs.h"
-#include "flow/coded/coded.h"
 #include "flow/layout/join.h"
 #include "flow/layout/routes.h"
 #include "flow/list/merge.h"
+#include "flow/migrate/convert.h"
 #include "flow/object/upload_finished.h"
 #include "flow/object/write_ids.h"
 #include "flow/own/ask.h"
@@ -83,7 +83,7 @@ static struct {
         struct cluster t[TARGETS];
         struct store *stores[STORES];
         int64_t skew[STORES];
-        unsigned stores_used, level;
+        unsigned stores_used;
         struct mutex lock;
         struct epochs epochs;
         uint64_t open_epoch, random;
@@ -160,7 +160,7 @@ static struct view *view_of(const struct cluster *self)
         *s = (struct snapshot){ .config = w.config,
                                 .nodes = v->nodes,
                                 .members = v->members,
-                                .feature_level = w.level,
+                                .feature_level = FEATURE_LEVEL_9,
                                 .bucket_count = w.uploads.bid != 0 ? 2 : 1,
                                 .member_id = self->id,
                                 .earlier = v->earlier,
@@ -478,14 +478,6 @@ WRAPPED(struct err *, store_name_confirm,
         (struct store * s, const struct obj_key *key, struct revision r, uint64_t epoch))
 {
         return rnd(100) < w.loss_pct ? NULL : __real_store_name_confirm(s, key, r, epoch);
-}
-
-/* The old erasure coding may skip this, and would do it on a thread of its own. */
-WRAPPED(void, flow__coded_trim_later,
-        (struct node * n, const struct cluster_member *const *at, unsigned count,
-         const struct coded_trim *t))
-{
-        (void)n, (void)at, (void)count, (void)t;
 }
 
 /* Pins are sent and ended by a thread of their own. Without them, a read of replaced data may fail. */
@@ -830,7 +822,7 @@ static void world_reset(uint64_t seed, unsigned members, unsigned copies, bool v
                  str_of(versions ? "enabled" : ""));
         atomic_store(&w.ids, seed << 32);
         w.loss_pct = 0;
-        w.level = FEATURE_LEVEL_7;
+        old_slices_are_outdated = false;
         w.stores_used = TARGETS;
         for (unsigned i = 0; i < STORES; i++)
                 w.skew[i] = (int64_t)rnd(100) * NS_PER_SEC;

@@ -55,6 +55,24 @@ bool flow__others_pending(const struct snapshot *s, uint64_t bid, uint64_t diges
 
 /* ---- one settling ---- */
 
+struct settling {
+        struct node *node;
+        const struct snapshot *snap;
+        uint64_t digest, epoch;
+        struct obj_key key;
+        enum flow_use use;
+        int64_t deadline;
+        struct arena arena;
+        bool here; /* this node has a record: */
+        struct obj_meta local;
+        const struct cluster_member *asked[CLUSTER_EARLIER_MAX];
+        unsigned nasked;
+        bool cloud;   /* the cloud has the truth, so a target that is down need not be asked */
+        bool partial; /* a previous owner is down and was skipped */
+        const struct cluster_member *from; /* it has the newest record; null: no target has one */
+        struct parcel newest;
+};
+
 static struct err *look_here(struct settling *s)
 {
         struct err *e = store_record_to_compare(s->node->store, &s->key, &s->arena, &s->local);
@@ -88,7 +106,9 @@ static struct err *await_failover(const struct settling *s, struct err *e)
         return err_recode(e, ERR_CONFLICT, "a previous owner has not been declared down yet");
 }
 
-struct err *flow__settle_without(struct settling *s, const struct cluster_member *m)
+/* Goes on without a target that is down. UNAVAILABLE, unless the operation is right whatever that target holds.
+ * CONFLICT: it is too early for a cloud bucket; try again. */
+static struct err *skip(struct settling *s, const struct cluster_member *m)
 {
         int64_t wait_ns = m->handed_over ? -1 : m->down_ns + PAST_NS - cluster_time_ns(s->node->cluster);
         /* A cloud bucket tolerates the failure, so its requests wait instead of failing. */
@@ -110,14 +130,8 @@ static struct err *ask_one(struct settling *s, const struct cluster_member *m)
                         return NULL;
         if (s->nasked < ARRAY_LEN(s->asked))
                 s->asked[s->nasked++] = m;
-        if (!m->up && s->stand_in != NULL) {
-                s->lost = true;
-                if (s->down == NULL || m->down_ns > s->down->down_ns)
-                        s->down = m;
-                return NULL;
-        }
         if (!m->up)
-                return flow__settle_without(s, m);
+                return skip(s, m);
         TRY(await_failover(s, ask(s, m, &p)));
         if (p.absent || p.meta.moved) /* what was moved is at its later owner, who is asked too, or is this node */
                 return NULL;
@@ -165,13 +179,13 @@ static struct err *fetch(struct settling *s)
 /* Where nobody was asked, nobody will be the next time. */
 static struct err *confirm(struct settling *s)
 {
-        if (!s->here || s->local.moved || s->local.epoch == s->epoch || s->partial || (s->nasked == 0 && !s->lost))
+        if (!s->here || s->local.moved || s->local.epoch == s->epoch || s->partial || s->nasked == 0)
                 return NULL;
         struct err *e = store_confirm(s->node->store, &s->key, s->local.stamp, s->epoch);
         return err_code(e) == ERR_PRECONDITION ? err_recode(e, ERR_CONFLICT, "the metadata record changed meanwhile") : e;
 }
 
-bool flow__settle_is_newer(const struct settling *s, struct stamp stamp)
+static bool is_newer(const struct settling *s, struct stamp stamp)
 {
         int order = s->here ? stamp_cmp(stamp, s->local.stamp) : 1;
         return order > 0 || (order == 0 && s->local.moved);
@@ -182,12 +196,7 @@ static struct err *settle_key(struct settling *s, const struct cluster_member **
 {
         TRY(look_here(s));
         TRY(ask_all(s));
-        bool done = false;
-        if (s->stand_in != NULL)
-                TRY(s->stand_in(s, &done));
-        if (done)
-                return NULL;
-        if (s->from == NULL || !flow__settle_is_newer(s, s->newest.meta.stamp))
+        if (s->from == NULL || !is_newer(s, s->newest.meta.stamp))
                 return confirm(s);
         if (s->use != FLOW_READS || s->partial || s->newest.meta.tombstone || s->newest.meta.size <= FLOW_FETCH_MAX)
                 return await_failover(s, fetch(s));
@@ -199,7 +208,7 @@ static struct err *settle_key(struct settling *s, const struct cluster_member **
  * buckets keep theirs too: it is a version that the client still has. */
 static struct err *release_older(struct settling *s, const struct bucket *b)
 {
-        if (s->use == FLOW_READS || s->stand_in != NULL || s->cloud || bucket_versions(&b->props) != VERSIONS_OFF)
+        if (s->use == FLOW_READS || s->cloud || bucket_versions(&b->props) != VERSIONS_OFF)
                 return NULL;
         TRY(look_here(s));
         for (unsigned i = 0; s->here && !s->local.moved && i < s->snap->earlier_count; i++) {
@@ -210,20 +219,16 @@ static struct err *release_older(struct settling *s, const struct bucket *b)
         return NULL;
 }
 
-static struct err *settle_alone(struct node *n, struct flow_ownership *o, const struct bucket *b, struct flow_takeover *t,
-                                stand_in_fn *stand_in)
+static struct err *settle_alone(struct node *n, struct flow_ownership *o, const struct bucket *b, struct flow_takeover *t)
 {
         struct settling s = { .node = n,
                               .snap = o->snap,
-                              .bucket = b,
                               .digest = o->digest,
                               .epoch = o->snap->placement.epoch,
                               .key = { b->bid, t->key },
                               .use = t->use,
                               .deadline = t->deadline,
-                              .cloud = bck_is_remote(&b->bck),
-                              .stand_in = stand_in,
-                              .hint = t->hint };
+                              .cloud = bck_is_remote(&b->bck) };
         arena_init(&s.arena, 2048, 0);
         if (s.use == FLOW_REPLACES && bucket_versions(&b->props) != VERSIONS_OFF)
                 s.use = FLOW_CHANGES;
@@ -315,11 +320,8 @@ static void land(struct flow_stripe *w, struct flight *f, const struct err *e, b
         unuse(w, f);
 }
 
-struct err *flow__settle(struct node *n, struct flow_ownership *o, const struct bucket *b, struct flow_takeover *t,
-                         stand_in_fn *stand_in)
+struct err *flow__single_take_over(struct node *n, struct flow_ownership *o, const struct bucket *b, struct flow_takeover *t)
 {
-        if (t->hint != NULL)
-                return settle_alone(n, o, b, t, stand_in);
         struct flow_stripe *w = flow__stripe(n->work, obj_key_digest(&(struct obj_key){ b->bid, t->key }));
         mutex_lock(&w->lock);
         struct flight *f = find_locked(w, b->bid, t->key, o->snap->placement.epoch, t->use);
@@ -337,14 +339,9 @@ struct err *flow__settle(struct node *n, struct flow_ownership *o, const struct 
         mutex_unlock(&w->lock);
         if (f == NULL)
                 return err_static(ERR_NO_MEMORY);
-        struct err *e = settle_alone(n, o, b, t, stand_in);
+        struct err *e = settle_alone(n, o, b, t);
         land(w, f, e, o->partial, t->source);
         return e;
-}
-
-struct err *flow__single_take_over(struct node *n, struct flow_ownership *o, const struct bucket *b, struct flow_takeover *t)
-{
-        return flow__settle(n, o, b, t, NULL);
 }
 
 bool flow__is_settled(struct node *n, const struct snapshot *s, const struct bucket *b, uint64_t digest, const struct obj_meta *head)

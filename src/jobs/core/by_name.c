@@ -19,18 +19,6 @@ struct err *jobs__start_plain(struct jobs *js, const struct job_start_args *a,
         return jobs__launch(js, p, ret_id);
 }
 
-struct err *jobs__check_flags_known(struct jobs *js, const struct job_start_args *a)
-{
-        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(jobs__node(js)->cluster);
-
-        if (s->member_count <= 1 || s->feature_level >= FEATURE_LEVEL_7)
-                return NULL;
-        return err_new(ERR_CONFLICT,
-                       "%s with the flags %llu requires feature level 7: upgrade all nodes, then "
-                       "run `orlop cluster upgrade finish`",
-                       a->kind->name, (unsigned long long)a->flags);
-}
-
 /* A job that harms nothing may cover more than was asked for. */
 static struct err *lacks_limit(const struct job_start_args *a, const char *limit, const char *scope)
 {

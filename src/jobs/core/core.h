@@ -81,8 +81,6 @@ void jobs__snap_locked(const struct job *j, struct job_snap *ret);
 struct job *jobs__find_locked(struct jobs *js, const char *id);
 /* Whether a snapshot answers a question; `kind` is the question's, null if unknown or any. */
 bool jobs__matches(const struct job_snap *s, const struct job_query *q, const struct job_kind *kind);
-/* Whether jobs may start during the rebalance. Below feature level 7, it must change no owner. */
-bool jobs__ignore_rebalance(struct jobs *js);
 /* "Limited coexistence": what a running job excludes. Null, or CONFLICT. Pure. */
 MUST_CHECK struct err *jobs__excludes(const struct job_snap *running, const struct job_kind *kind,
                                       const struct bck *src, const struct bck *dst);

@@ -26,7 +26,7 @@ struct err *job__check_disks(struct node *n)
 bool job__has_one_copy(const struct snapshot *s, const struct bucket *b)
 {
         return b != NULL && flow_is_authoritative(b) && !b->props.mirror.enabled &&
-               (s->target_count == 1 || (b->props.redundancy <= 1 && !bucket_is_coded(b)));
+               (s->target_count == 1 || b->props.redundancy <= 1);
 }
 
 static struct err *check_source(struct job *j, const struct job_plan *p)

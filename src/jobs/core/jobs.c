@@ -97,15 +97,6 @@ static void prune_locked(struct jobs *js, int64_t now_ns)
         }
 }
 
-bool jobs__ignore_rebalance(struct jobs *js)
-{
-        if (!js->peers)
-                return false;
-        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(js->node->cluster);
-
-        return snap->feature_level >= FEATURE_LEVEL_7 || snapshot_is_converting(snap);
-}
-
 static struct err *conflict_locked(struct jobs *js, const struct job_kind *kind, const struct job_spec *spec,
                                    bool ignore_rebalance)
 {
@@ -257,7 +248,7 @@ struct err *jobs_start(struct jobs *js, const struct job_spec *spec, char ret_id
         struct job *j;
         struct err *e = make_job(js, spec, &j);
         char id[40];
-        bool known, ignore_rebalance = jobs__ignore_rebalance(js);
+        bool known, ignore_rebalance = js->peers != NULL;
 
         if (e) {
                 if (spec->free_arg)

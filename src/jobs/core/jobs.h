@@ -33,7 +33,7 @@ struct job_kind {
         const char *name, *display; /* "copy-bck", "copy-bucket" */
         enum job_scope scope;
         enum job_conflict conflict;
-        enum job_change change, change_before_7; /* the second: below feature level 7 */
+        enum job_change change, change_unless_resumed; /* the second: for a plan without `resumes` */
         enum job_trait trait;
         const struct job_work *work; /* its functions: jobs/core/kind.h */
 };

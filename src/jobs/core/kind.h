@@ -62,7 +62,5 @@ const struct job_kind *jobs__kind(const struct jobs *js, const char *name);
 /* A start by name of a kind that needs no more than its bucket, or none. */
 struct err *jobs__start_plain(struct jobs *js, const struct job_start_args *a,
                               char ret_id[static 40]);
-/* CONFLICT if a target may run an earlier release, which would ignore the flags of this start. */
-MUST_CHECK struct err *jobs__check_flags_known(struct jobs *js, const struct job_start_args *a);
 
 #endif

@@ -99,7 +99,7 @@ static struct err *check_rival(void *arg, struct job_doc *d)
 
 static struct err *check_rivals(struct jobs *js, const struct job_plan *plan)
 {
-        struct rivals r = { .plan = plan, .ignore_rebalance = jobs__ignore_rebalance(js) };
+        struct rivals r = { .plan = plan, .ignore_rebalance = js->peers != NULL };
 
         TRY(jobs__doc_each(js, false, check_rival, &r));
         if (r.running >= (plan->kind->trait == JOB_DEMAND ? ON_DEMAND_MAX : RUNNING_MAX))
@@ -242,17 +242,17 @@ static struct err *launch_all(struct jobs *js, struct job_plan *plan)
 
         TRY(job__plan_check(plan));
         bool is_relaunched = plan->resumes; /* its new parts must agree with those that have stayed (refresh.c) */
-        plan->resumes = snap->feature_level >= FEATURE_LEVEL_7;
-        plan->unsettled |= plan->resumes && !is_relaunched && snap->earlier_count > 0;
+        plan->resumes = true;
+        plan->unsettled |= !is_relaunched && snap->earlier_count > 0;
         plan->since = (uint64_t)cluster_time_ns(js->node->cluster);
         if (job__has_document(plan) && !cluster_is_leader(js->node->cluster))
                 return err_static(ERR_NOT_PRIMARY);
         if (plan->kind->work->part)
                 TRY(check_rivals(js, plan));
         const struct bucket *to = snapshot_bucket(snap, plan->dst.name[0] != '\0' ? &plan->dst : &plan->bck);
-        if (plan->resumes && plan->kind->work->stores && to)
+        if (plan->kind->work->stores && to)
                 TRY(flow_watch_cloud_deletes(js->node, to, plan->since));
-        if (large && plan->resumes && jobs__names_fit(js, plan)) {
+        if (large && jobs__names_fit(js, plan)) {
                 plan->stored_names = job__names_count(plan->names);
                 large = false;
         }

@@ -37,7 +37,7 @@ struct job_plan {
 /* What a change of the set of targets does to this job. */
 static inline enum job_change job__change(const struct job_plan *p)
 {
-        return p->resumes ? p->kind->change : p->kind->change_before_7;
+        return p->resumes ? p->kind->change : p->kind->change_unless_resumed;
 }
 /* An empty plan of a kind. */
 MUST_CHECK struct err *job__plan_new(const struct job_kind *kind, struct job_plan **ret);

@@ -10,8 +10,7 @@
 static uint64_t current_epoch(struct jobs *js)
 {
         AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(js->node->cluster);
-        return js->peers != NULL && s->feature_level >= FEATURE_LEVEL_7 ? snapshot_owners_epoch(s)
-                                                                        : 0;
+        return js->peers != NULL ? snapshot_owners_epoch(s) : 0;
 }
 
 bool jobs__is_fresh(struct jobs *js, uint64_t epoch)

@@ -308,8 +308,6 @@ static struct err *fill(struct jobs *js, struct job_plan *p, const struct job_ar
 
         if (!owner)
                 return err_new(ERR_UNAVAILABLE, "no target is active");
-        if (snap->feature_level < FEATURE_LEVEL_7)
-                str_copy(p->node, sizeof(p->node), str_of(owner->id));
         p->bck = p->src = o->from->bck; /* no bid: the names are not shared out among their owners */
         p->dst = o->to->bck;
         p->copy.limits = o->limits;

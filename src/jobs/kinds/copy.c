@@ -182,7 +182,7 @@ static struct err *check_all_disks(struct job *j, uint64_t bid)
         arena_init(&a, 4096, 0);
         if (!job__has_one_copy(s, snapshot_bucket_by_id(s, bid)))
                 return NULL;
-        if (s->feature_level < FEATURE_LEVEL_7 || !jobs__has_peers(job__jobs(j)))
+        if (!jobs__has_peers(job__jobs(j)))
                 return job__check_disks(job_node(j));
         return jobs__reports(job__jobs(j), "/jobs/disks", STR(""), &a, &reports, &n);
 }

@@ -100,7 +100,6 @@ struct err *job__start_removing_empty(struct jobs *js, const struct job_start_ar
         struct job_plan *p;
         struct json_w w;
 
-        TRY(jobs__check_flags_known(js, a));
         jw_init(&w, &args, false);
         jw_object(&w, NULL);
         jw_array(&w, "empty_in");

@@ -101,9 +101,6 @@ static struct err *rekey_bucket(struct job *j, uint64_t bid, struct encryption t
 
 static struct err *check_cluster(struct node *n)
 {
-        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(n->cluster);
-        if (snap->feature_level < FEATURE_LEVEL_REDUNDANCY)
-                return err_new(ERR_UNSUPPORTED, "this job requires feature level 6: upgrade all nodes, then run orlop cluster upgrade finish");
         if (!flow_master_keys_exist(n->master_keys))
                 return err_new(ERR_INVALID, "this job requires master keys: start every node with --s3-seal-keys FILE");
         return NULL;

@@ -86,8 +86,7 @@ MUST_CHECK struct err *job_start_mirror(struct jobs *js, const struct bucket *b,
 MUST_CHECK struct err *job_start_ec_encode(struct jobs *js, const struct bucket *b,
                                            char ret_id[static 40]);
 
-/* Lets the slices of a bucket go whose erasure coding was switched off, when all objects have
- * proved whole without them. It begins by itself, too. */
+/* After erasure coding was switched off: a job that ends when the slices have become copies. */
 MUST_CHECK struct err *job_start_ec_off(struct jobs *js, const struct bucket *b,
                                         char ret_id[static 40]);
 

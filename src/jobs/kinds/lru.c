@@ -145,10 +145,7 @@ static uint64_t stored_size(struct job *j, const struct bucket *b, const struct 
 
         if (m->layout != 0 && p->data_slices > 0)
                 return m->size / p->data_slices * bucket_width(p);
-        if (!bucket_is_coded(b))
-                return whole * MAX(flow_replicas_wanted(snap, b), 1u);
-        uint64_t data = p->ec.objsize_limit >= 0 && m->size > (uint64_t)p->ec.objsize_limit ? (uint64_t)b->coding.data : 1;
-        return whole + m->size / data * (data + (uint64_t)b->coding.parity - 1);
+        return whole * MAX(flow_replicas_wanted(snap, b), 1u);
 }
 
 static struct err *count(struct job *j, const struct bucket *b, struct str name, void *arg)

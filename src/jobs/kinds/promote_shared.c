@@ -17,7 +17,7 @@
 #include "os/clock.h"
 
 #define ASK_NS (10 * NS_PER_SEC)
-#define UPGRADE_WAIT_NS (2 * NS_PER_SEC) /* below feature level 7 */
+#define UPGRADE_WAIT_NS (2 * NS_PER_SEC) /* for a job that does not resume */
 #define TRY_NS (50 * NS_PER_MS)
 
 void job__file_text(const struct stat *st, char ret[static JOB_FILE_TEXT])

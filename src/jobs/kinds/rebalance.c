@@ -164,8 +164,6 @@ static struct err *start(struct jobs *js, const struct job_start_args *a, char r
         if (run == JOB_REBALANCES_PER_EPOCH)
                 return err_new(ERR_CONFLICT, "rebalance was started %u times for the same set of targets", run - 1);
         bool latest = a->flags & (JOB_FLAG_LATEST | JOB_FLAG_SYNC);
-        if (latest)
-                TRY(jobs__check_flags_known(js, a));
         TRY(make_plan(js, snap, run, "by hand", &p));
         p->copy.latest = latest;
         if (a->bucket) {
@@ -192,14 +190,6 @@ static struct err *follow(struct jobs *js, const struct snapshot *snap)
         return start_due(js, snap, id);
 }
 
-static bool is_coded(const struct snapshot *snap)
-{
-        for (size_t i = 0; i < snap->bucket_count; i++)
-                if (bucket_is_coded(snapshot_bucket_at(snap, i)))
-                        return true;
-        return false;
-}
-
 static bool may_rebalance(struct jobs *js, const struct snapshot *snap)
 {
         return jobs__node(js)->store && jobs__has_peers(js) && config_bool(snap->config, "rebalance.enabled");
@@ -207,25 +197,20 @@ static bool may_rebalance(struct jobs *js, const struct snapshot *snap)
 
 static bool has_loss_to_repair(struct node *n, const struct snapshot *snap)
 {
-        return store_lacks(n->store).losses != 0 && (is_coded(snap) || flow_awaits_replicas(n, snap));
-}
-
-/* An outdated disk can return with objects of other targets, which accept them only in a new epoch. */
-static uint64_t returns_to_announce(struct node *n, const struct snapshot *snap)
-{
-        return snap->feature_level >= FEATURE_LEVEL_REDUNDANCY ? store_outdated_returns(n->store) : 0;
+        return store_lacks(n->store).losses != 0 && flow_awaits_replicas(n, snap);
 }
 
 bool jobs_disks_await_rebalance(struct jobs *js, const struct snapshot *snap)
 {
         struct node *n = jobs__node(js);
 
-        return may_rebalance(js, snap) && (has_loss_to_repair(n, snap) || returns_to_announce(n, snap) > 0);
+        return may_rebalance(js, snap) && (has_loss_to_repair(n, snap) || store_outdated_returns(n->store) > 0);
 }
 
-static struct err *announce_returns(struct node *n, const struct snapshot *snap)
+/* An outdated disk can return with objects of other targets, which accept them only in a new epoch. */
+static struct err *announce_returns(struct node *n)
 {
-        uint64_t returns = returns_to_announce(n, snap);
+        uint64_t returns = store_outdated_returns(n->store);
 
         if (returns == 0)
                 return NULL;
@@ -250,7 +235,7 @@ static struct err *look(struct jobs *js, const struct snapshot *snap)
         arena_init(&a, 16 * 1024, 0);
         if (!may_rebalance(js, snap))
                 return NULL;
-        TRY(announce_returns(jobs__node(js), snap));
+        TRY(announce_returns(jobs__node(js)));
         struct store_lack lack = store_lacks(s);
         if (!has_loss_to_repair(jobs__node(js), snap))
                 return NULL;

@@ -91,17 +91,10 @@ static struct err *scrub(struct job *j, void *plan)
 
 struct err *job__scrub_bucket(struct job *j, uint64_t bid)
 {
-        AUTO_SNAPSHOT const struct snapshot *snap = cluster_pin(job_node(j)->cluster);
-        const struct bucket *b = snapshot_bucket_by_id(snap, bid);
         struct scrub s = { .told.job = j, .since = clock_mono_ns(), .requests = requests(job_node(j)) };
-        struct scrub_report r, slices = { 0 };
+        struct scrub_report r;
 
         TRY(store_scrub(job_node(j)->store, bid, go_on, &s, &r));
-        if (b != NULL && b->coding.id != 0 && b->coding.id != bid)
-                TRY(store_scrub(job_node(j)->store, b->coding.id, go_on, &s, &slices));
-        r.objects += slices.objects;
-        r.bad += slices.bad;
-        r.repaired += slices.repaired;
         return findings(r);
 }
 

@@ -1,4 +1,4 @@
-/* flow/coded/read.c: an object whose owner is lost, out of its slices.
+/* flow/migrate/read.c: an object whose owner is lost, out of its slices.
  *
  * All targets are asked; ec/choose.h decides which generation is the truth. Its bytes are read from `data` slices at the same
  * time, a piece of each per stripe; whole data slices are preferred, since they need no arithmetic. The object's own checksum is
@@ -10,15 +10,14 @@
 #include "ec/choose.h"
 #include "ec/layout.h"
 #include "ec/slice.h"
-#include "flow/coded/coded.h"
-#include "flow/own/install.h"
+#include "flow/migrate/slices.h"
 #include "os/clock.h"
 
 #define SILENCE_NS (30 * NS_PER_SEC)
 
 /* ---- the verdict ---- */
 
-struct err *flow__coded_found(const struct coded_row *rows, unsigned n, struct ec_found *list)
+static struct err *describe(const struct coded_row *rows, unsigned n, struct ec_found *list)
 {
         for (unsigned i = 0; i < n; i++) {
                 const struct store_slice *x = &rows[i].slice;
@@ -30,16 +29,15 @@ struct err *flow__coded_found(const struct coded_row *rows, unsigned n, struct e
         return NULL;
 }
 
-static struct err *judge(struct coded_object *o, uint64_t bid, struct str name, struct ec_found *list, unsigned silent)
+static struct err *judge(struct coded_object *o, uint64_t bid, struct str name, struct ec_found *list)
 {
         const struct ec_found *newest;
         struct ec_slice s;
-        TRY(flow__coded_found(o->rows, o->nrows, list));
+        TRY(describe(o->rows, o->nrows, list));
         o->record = (struct parcel){ .bid = bid, .name = name };
         switch (ec_choose(list, o->nrows, &newest)) {
         case EC_ABSENT:
                 o->record.absent = true;
-                o->whole = true;
                 return NULL;
         case EC_DELETED:
                 o->record.meta = (struct obj_meta){ .stamp = { newest->hlc, newest->node }, .tombstone = true };
@@ -50,74 +48,32 @@ static struct err *judge(struct coded_object *o, uint64_t bid, struct str name, 
         TRY(ec_slice_decode(o->rows[newest - list].slice.about, &s));
         TRY(parcel_decode(s.record, &o->record));
         o->record.no_content = false;
-        /* One of the silent ones is the owner, which has no slice. */
-        o->whole = ec_count(list, o->nrows, newest) + (silent > 0 ? silent - 1 : 0) >= newest->total;
         return NULL;
 }
 
-/* By name: who asked may have had another snapshot. */
-static bool is_same(const struct cluster_member *a, const struct cluster_member *b)
-{
-        return a != NULL && b != NULL && strcmp(a->target, b->target) == 0;
-}
-
-bool flow__coded_doubts(const struct coded_doubt *d, const struct cluster_member *m)
-{
-        for (unsigned i = 0; i < d->n; i++)
-                if (is_same(d->of[i], m))
-                        return true;
-        return d->n == ARRAY_LEN(d->of);
-}
-
-/* A write has all its slices before it counts. So where one of the first holders knows all that it had, and has nothing newer than what was
- * found, there is nothing newer. (These keep something of objects of any size.) */
-static bool is_newest(const struct snapshot *s, const struct bucket *b, const struct coded_answer *all, const struct coded_object *o)
-{
-        struct coded_place place;
-        struct stamp found = o->record.absent ? (struct stamp){ 0, 0 } : o->record.meta.stamp;
-        if (s->earlier_count > 0)
-                return false;
-        flow__coded_place_some(s, b, snapshot_digest(b, o->record.name), 0, &place);
-        for (unsigned i = 0; i < place.total; i++) {
-                const struct cluster_member *m = place.at[i];
-                bool newer = m == NULL || !m->up || flow__coded_doubts(all->doubt, m);
-                for (unsigned k = 0; k < o->nrows && !newer; k++)
-                        newer = is_same(o->rows[k].at, m) && stamp_cmp(o->rows[k].slice.stamp, found) > 0;
-                if (!newer)
-                        return true;
-        }
-        return false;
-}
-
-struct err *flow__coded_doubtful(const struct bucket *b, const struct coded_doubt *d, bool here)
+static struct err *too_many_missing(const struct bucket *b, const struct coded_doubt *d)
 {
         AUTO_BUF struct buf names = BUF_INIT;
-        if (d->lacking == 0 && !here)
+        if (d->lacking == 0)
                 return err_new(ERR_UNAVAILABLE, "more targets are down or were removed as lost than erasure coding with "
                                                 "%ld parity slices tolerates", (long)b->coding.parity);
         for (unsigned i = 0; i < d->n; i++)
                 buf_printf(&names, "%s%s", i > 0 ? ", " : "", d->of[i]->target);
         return err_new(ERR_UNAVAILABLE,
-                       "disks are missing on more targets than %ld parity slices tolerate (%s%s%s), so objects "
+                       "disks are missing on more targets than %ld parity slices tolerate (%s), so objects "
                        "may be unavailable. Bring the disks back, or declare them lost (orlop mountpath detach)",
-                       (long)b->coding.parity, here ? "here" : "", here && d->n > 0 ? ", " : "", buf_cstr(&names));
+                       (long)b->coding.parity, buf_cstr(&names));
 }
 
-struct err *flow__coded_find(const struct snapshot *s, const struct bucket *b, struct str name, const struct coded_answer *all,
-                             struct coded_object *ret)
+struct err *flow__coded_find(const struct bucket *b, struct str name, const struct coded_answer *all, struct coded_object *ret)
 {
         struct coded_object o = { .coding = b->coding.id, .rows = all->rows, .nrows = all->n };
-        unsigned parity = (unsigned)b->coding.parity, lacking = all->doubt != NULL ? all->doubt->lacking : 0;
-        if (all->silent > parity && lacking == 0)
-                return err_new(ERR_UNAVAILABLE, "%u targets do not respond, more than erasure coding with %ld parity slices tolerates",
-                               all->silent, (long)b->coding.parity);
+        if (all->doubt.may_return && all->silent + all->doubt.lacking + all->doubt.removed > (unsigned)b->coding.parity)
+                return too_many_missing(b, &all->doubt);
         AUTO_FREE struct ec_found *list = calloc(o.nrows + 1, sizeof(*list));
         if (list == NULL)
                 return err_static(ERR_NO_MEMORY);
-        TRY(judge(&o, b->bid, name, list, all->silent));
-        if (all->doubt != NULL && all->silent + lacking + all->doubt->removed > parity && all->doubt->may_return &&
-            !is_newest(s, b, all, &o))
-                return flow__coded_doubtful(b, all->doubt, false);
+        TRY(judge(&o, b->bid, name, list));
         *ret = o;
         return NULL;
 }
@@ -271,20 +227,10 @@ static void close_inlets(struct joining *j)
         free(j->stripe);
 }
 
-/* The object is here by now, so that slices of it that are bad can be made anew: not by who waits for the object, and who may have
- * claimed it. */
-static void remake(struct node *n, const struct coded_object *o, const bool *corrupt)
-{
-        for (unsigned i = 0; i < o->nrows; i++)
-                if (corrupt[i] && o->rows[i].at != NULL)
-                        flow__coded_mend_later(n, o->record.bid, o->record.name, o->rows[i].slice.write, o->rows[i].at->target);
-}
-
 struct err *flow__coded_read(struct node *n, const struct coded_object *o, coded_sink_fn *sink, void *arg)
 {
         AUTO_FREE bool *bad = calloc(o->nrows + 1, sizeof(*bad));
-        AUTO_FREE bool *corrupt = calloc(o->nrows + 1, sizeof(*corrupt));
-        if (bad == NULL || corrupt == NULL)
+        if (bad == NULL)
                 return err_static(ERR_NO_MEMORY);
         for (bool unreachable = false;;) {
                 struct joining j = { .node = n, .size = o->record.meta.size };
@@ -292,36 +238,13 @@ struct err *flow__coded_read(struct node *n, const struct coded_object *o, coded
                 if (e == NULL)
                         e = sink(arg, read_joined, &j);
                 close_inlets(&j);
-                if (e == NULL)
-                        remake(n, o, corrupt);
                 if (j.bad == NULL && unreachable && err_code(e) == ERR_CORRUPT)
                         return err_recode(e, ERR_UNAVAILABLE, "a target with a slice does not respond");
                 if (e == NULL || j.bad == NULL)
                         return e;
                 unreachable |= e->code == ERR_UNAVAILABLE || e->code == ERR_TIMEOUT;
                 bad[j.bad - o->rows] = true;
-                corrupt[j.bad - o->rows] = err_code(e) == ERR_CORRUPT;
                 log_err(LOG_WARN, LOG_FOLDER, e, "a slice of " STR_FMT " cannot be read on %s", STR_ARG(o->record.name),
                         j.bad->at != NULL ? j.bad->at->target : "this target");
         }
-}
-
-struct installing {
-        struct node *node;
-        const struct parcel *record;
-        uint64_t epoch, confirmed;
-        struct parcel_result *result;
-};
-
-static struct err *install(void *arg, source_fn *read, void *source)
-{
-        const struct installing *in = arg;
-        return flow__install(in->node, in->record, in->epoch, in->confirmed, read, source, in->result);
-}
-
-struct err *flow__coded_install(struct node *n, const struct coded_object *o, uint64_t epoch, uint64_t confirmed,
-                                struct parcel_result *ret)
-{
-        struct installing in = { n, &o->record, epoch, confirmed, ret };
-        return o->record.meta.tombstone ? install(&in, read_joined, NULL) : flow__coded_read(n, o, install, &in);
 }

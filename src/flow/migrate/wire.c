@@ -1,5 +1,5 @@
-/* flow/coded/wire.c: see wire.h. Whatever comes in is judged before it is used. */
-#include "flow/coded/wire.h"
+/* flow/migrate/wire.c: see wire.h. Whatever comes in is judged before it is used. */
+#include "flow/migrate/wire.h"
 
 #include "meta/name.h"
 
@@ -45,32 +45,4 @@ bool flow__coded_lacks_decode(struct str *page, bool *ret_may_return)
         *ret_may_return = page->p[1] != 0;
         *page = str_skip(*page, 2);
         return true;
-}
-
-void flow__coded_trim_encode(const struct coded_trim *t, struct buf *b)
-{
-        buf_add_u64(b, t->bid);
-        buf_add_lstr(b, t->name);
-        buf_add_u64(b, t->stamp.hlc);
-        buf_add_u32(b, t->stamp.node);
-        buf_add_u64(b, t->write);
-        buf_add_u64(b, t->epoch);
-        buf_addc(b, (char)(t->forget | t->mark << 1 | t->refused << 2));
-}
-
-struct err *flow__coded_trim_decode(struct buf_reader *r, struct coded_trim *ret)
-{
-        ret->bid = buf_get_u64(r);
-        ret->name = buf_get_lstr(r);
-        ret->stamp.hlc = buf_get_u64(r);
-        ret->stamp.node = buf_get_u32(r);
-        ret->write = buf_get_u64(r);
-        ret->epoch = buf_get_u64(r);
-        unsigned flags = buf_get_u8(r);
-        ret->forget = flags & 1;
-        ret->mark = flags >> 1 & 1;
-        ret->refused = flags == 4;
-        if (r->bad || flags > 4)
-                return err_new(ERR_MALFORMED, "not a list of slices to go");
-        return object_stored_name_check(ret->name);
 }

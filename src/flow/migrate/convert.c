@@ -1,0 +1,188 @@
+/* flow/migrate/convert.c: see convert.h and replica/predecessor.h. */
+#include "flow/migrate/convert.h"
+
+#include "ec/slice.h"
+#include "flow/migrate/slices.h"
+#include "flow/own/begin.h"
+#include "flow/replica/local.h"
+
+#define STEP ((size_t)256 * 1024)
+
+struct restoring {
+        struct node *node;
+        const struct parcel *record;
+        struct name_row row;
+};
+
+static struct err *copy_bytes(const struct parcel *record, struct put *put, struct cksum_ctx *sum,
+                              source_fn *read, void *source)
+{
+        AUTO_FREE char *step = malloc(STEP);
+        if (step == NULL || sum == NULL)
+                return err_static(ERR_NO_MEMORY);
+        for (;;) {
+                size_t got;
+                TRY(read(source, step, STEP, &got));
+                if (got == 0)
+                        return parcel_check_sum(record, sum);
+                cksum_update(sum, step, got);
+                TRY(store_put_write(put, step, got));
+        }
+}
+
+static struct err *stage(void *arg, source_fn *read, void *source)
+{
+        struct restoring *r = arg;
+        struct put *put;
+        TRY(store_put_begin(r->node->store, &(struct obj_key){ r->record->bid, r->row.key },
+                            (int64_t)r->row.meta.size, &put));
+        struct cksum_ctx *sum = cksum_new(r->record->meta.cksum_type);
+        struct err *e = copy_bytes(r->record, put, sum, read, source);
+        cksum_free(sum);
+        if (e == NULL)
+                return store_put_stage(put, &r->row.meta, false, &r->row.data);
+        store_put_abort(put);
+        return e;
+}
+
+/* Writes the head `m` with the data of `o`. */
+static struct err *replace(struct node *n, const struct snapshot *s, const struct coded_object *o,
+                           struct str name, const struct obj_meta *m, struct revision expect)
+{
+        struct restoring r = { .node = n,
+                               .record = &o->record,
+                               .row = { .key = name, .meta = *m } };
+        struct gate_pass pass;
+        if (flow__row_has_data(m))
+                TRY(flow__coded_read(n, o, stage, &r));
+        struct err *e = flow__enter_epoch(n, s->placement.epoch, &pass);
+        if (e == NULL)
+                e = flow__end(n, pass,
+                              store_name_replace(n->store, o->record.bid, expect, &r.row, 1));
+        store_staged_free(r.row.data);
+        return err_code(e) == ERR_PRECONDITION
+                       ? err_recode(e, ERR_CONFLICT, "the object changed while it was rebuilt")
+                       : e;
+}
+
+static bool is_doubted(const struct coded_doubt *d, const struct cluster_member *m)
+{
+        for (unsigned i = 0; i < d->n; i++)
+                if (d->of[i] == m)
+                        return true;
+        return d->n == ARRAY_LEN(d->of);
+}
+
+static struct err *restore(struct node *n, const struct snapshot *s, const struct bucket *b,
+                           struct str name, const char *unheard, struct revision here,
+                           struct stamp newest, bool *ret_restored)
+{
+        AUTO_ARENA struct arena a;
+        struct coded_answer all;
+        struct coded_object o;
+        arena_init(&a, 4096, 0);
+        TRY(flow__coded_ask(n, s, b, name, &a, &all));
+        all.silent += flow__is_doubtful(n); /* the lost disk may have had a slice, or the object */
+        const struct cluster_member *owner =
+                unheard != NULL ? snapshot_member(s, str_of(unheard)) : NULL;
+        if (owner != NULL && owner->up &&
+            !is_doubted(&all.doubt, owner)) { /* it responded only about slices */
+                all.silent++;
+                all.doubt.may_return = true;
+        }
+        TRY(flow__coded_find(b, name, &all, &o));
+        if (o.record.absent && newest.hlc == 0 && all.doubt.may_return &&
+            !flow__old_slices_are_complete(s, b))
+                return err_new(
+                        ERR_UNAVAILABLE,
+                        "a target or disk is unavailable, and may have old slices of the object");
+        *ret_restored = !o.record.absent && stamp_cmp(o.record.meta.stamp, newest) > 0;
+        if (!*ret_restored)
+                return NULL;
+        struct obj_meta head = o.record.meta;
+        head.epoch = head.revision_epoch = s->placement.epoch;
+        head.unconfirmed = true;
+        head.backup = false;
+        return replace(n, s, &o, name, &head, here);
+}
+
+/* Releases up to 0.1.1 changed tags and ACLs without the slices, which then have an older timestamp. */
+static bool has_data_of(const struct store_slice *slice, const struct obj_meta *head)
+{
+        struct ec_slice about;
+        struct parcel record;
+        if (slice->deleted || stamp_cmp(slice->stamp, head->stamp) == 0)
+                return !slice->deleted;
+        AUTO_ERR struct err *e = ec_slice_decode(slice->about, &about);
+        if (e == NULL)
+                e = parcel_decode(about.record, &record);
+        return e == NULL && head->cksum.n > 0 && record.meta.size == head->size &&
+               record.meta.cksum_type == head->cksum_type && str_eq(record.meta.cksum, head->cksum);
+}
+
+static struct err *restore_data(struct node *n, const struct snapshot *s, const struct bucket *b,
+                                struct str name, const struct obj_meta *head)
+{
+        AUTO_ARENA struct arena a;
+        struct coded_answer all;
+        struct coded_object o;
+        arena_init(&a, 4096, 0);
+        if (!flow__row_has_data(head))
+                return err_new(ERR_CONFLICT, "the object has changed");
+        TRY(flow__coded_ask(n, s, b, name, &a, &all));
+        struct coded_answer same = {
+                .rows = all.rows
+        }; /* missing targets do not matter, because it need not be the newest */
+        for (unsigned i = 0; i < all.n; i++)
+                if (has_data_of(&all.rows[i].slice, head))
+                        same.rows[same.n++] = all.rows[i];
+        TRY(flow__coded_find(b, name, &same, &o));
+        if (o.record.absent)
+                return err_new(ERR_CORRUPT, "too few slices are left");
+        return replace(n, s, &o, name, head, obj_revision(head));
+}
+
+/* Reads the names from `from` on. Afterwards `from` is the first name of the next batch, or empty. */
+static struct err *read_names(struct node *n, const struct bucket *b, struct buf *from,
+                              struct arena *a, struct walk_batch *batch)
+{
+        struct slices *it;
+        struct store_slice slice;
+        struct err *e = NULL;
+        TRY(store_slices_open(n->store, b->coding.id, buf_str(from), false, &it));
+        buf_clear(from);
+        batch->n = 0;
+        while (e == NULL && store_slices_next(it, &slice)) {
+                if (batch->n > 0 && str_eq(slice.name, batch->names[batch->n - 1]))
+                        continue;
+                if (batch->n == SURVEY_NAMES_MAX) {
+                        buf_adds(from, slice.name);
+                        e = buf_err(from);
+                        break;
+                }
+                batch->names[batch->n] = str_arena(a, slice.name);
+                e = batch->names[batch->n++].p != NULL ? NULL : err_static(ERR_NO_MEMORY);
+        }
+        return err_first(e, store_slices_close(it));
+}
+
+static struct err *walk(struct node *n, const struct snapshot *s, const struct bucket *b,
+                        walk_batch_fn *fn, void *arg)
+{
+        AUTO_BUF struct buf from = BUF_INIT;
+        AUTO_FREE struct walk_batch *batch = calloc(1, sizeof(*batch));
+        if (batch == NULL)
+                return err_static(ERR_NO_MEMORY);
+        do {
+                AUTO_ARENA struct arena a;
+                arena_init(&a, (size_t)64 * 1024, NAME_ARENA_MAX);
+                TRY(read_names(n, b, &from, &a, batch));
+                if (batch->n == 0)
+                        break;
+                TRY(flow__survey(n, s, b, batch->names, batch->n, NULL, false, &a, &batch->survey));
+                TRY(fn(arg, batch));
+        } while (from.n > 0);
+        return NULL;
+}
+
+const struct flow_predecessor flow__coded_predecessor = { restore, restore_data, walk };
