@@ -62,13 +62,15 @@ bool file_is_warm(int fd, int64_t offset)
         return preadv2(fd, &v, 1, offset, RWF_NOWAIT) >= 0 || (errno != EAGAIN && !(errno == EOPNOTSUPP && missing_nowait()));
 }
 
-/* Whether the page cache has or is reading all of a range; -1 without cachestat(2). */
+/* Whether the page cache has or is reading all of a range; -1 if cachestat(2) cannot tell. */
 static int has_pages(int fd, int64_t offset, int64_t n)
 {
         uint64_t range[2] = { (uint64_t)offset, (uint64_t)n }, counts[5]; /* the first: cached pages */
         int64_t page = getpagesize(), pages = (offset + n + page - 1) / page - offset / page;
 
-        return syscall(SYS_cachestat, fd, range, counts, 0) != 0 ? -1 : counts[0] >= (uint64_t)pages;
+        if (syscall(SYS_cachestat, fd, range, counts, 0) != 0 || (counts[0] == 0 && missing_cachestat()))
+                return -1;
+        return counts[0] >= (uint64_t)pages;
 }
 
 /* file_is_warm is second choice: newer kernels begin to read ahead when it finds nothing. */

@@ -121,10 +121,19 @@ bool guard_can_watch(struct file_guard *g)
         return !g->in_memory && pagemap >= 0 && mapping_of(g) != NULL;
 }
 
+/* A fault maps neighboring pages too, up to the end of their page table, which spans 512 MiB with pages of 64 KiB. It never
+ * leaves its mapping, and other advice makes the range a mapping of its own. */
 void guard_watch(struct file_guard *g, uint64_t offset, uint64_t n)
 {
-        if (guard_is_cached(g, offset, n)) /* otherwise this would read unverified pages */
-                (void)madvise((char *)atomic_load(&g->map) + offset, n, MADV_POPULATE_READ);
+        char *range = (char *)atomic_load(&g->map) + offset;
+        bool confines = (uint64_t)getpagesize() / 8 * (uint64_t)getpagesize() > GUARD_REACH;
+        if (!guard_is_cached(g, offset, n)) /* this would read unverified pages */
+                return;
+        if (confines && madvise(range, n, MADV_DONTFORK) != 0)
+                return;
+        (void)madvise(range, n, MADV_POPULATE_READ);
+        if (confines)
+                (void)madvise(range, n, MADV_DOFORK);
 }
 
 bool guard_was_evicted(struct file_guard *g, uint64_t offset, uint64_t n)

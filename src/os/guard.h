@@ -13,8 +13,9 @@
 
 #include "base/err.h"
 
-/* guard_watch() can also affect pages up to this distance from its range: the span of one page table. */
-#define GUARD_REACH ((uint64_t)getpagesize() / 8 * (uint64_t)getpagesize())
+/* guard_watch() can also affect pages up to this distance from its range: the span of one page table with pages of
+ * 4 KiB. With larger pages, it confines the kernel to the range. */
+#define GUARD_REACH ((uint64_t)2 << 20)
 
 struct file_guard {
         int fd;

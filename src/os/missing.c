@@ -17,6 +17,7 @@
 enum feature { PROC, SECCOMP, LANDLOCK, AIO, NAMESPACES, TMPFILE, FALLOCATE, NOWAIT, FEATURES };
 
 #define ZFS_MAGIC 0x2fc12fc1
+#define OVERLAY_MAGIC 0x794c7630
 #define LOCAL_DISK "Use ext4 or XFS on a local disk."
 
 static const struct {
@@ -39,6 +40,7 @@ static const struct {
 };
 
 static struct missing found[FEATURES];
+static bool on_overlay;
 
 static void note(enum feature f, const char *where)
 {
@@ -90,6 +92,13 @@ void missing_probe_dir(const char *path)
         if (fd >= 0 && fstatfs(fd, &fs) == 0 && fs.f_type == ZFS_MAGIC &&
             preadv2(fd, &(struct iovec){ &byte, 1 }, 1, 0, RWF_NOWAIT) < 0 && errno == EOPNOTSUPP)
                 note(NOWAIT, path);
+        if (statfs(path, &fs) == 0 && fs.f_type == OVERLAY_MAGIC)
+                on_overlay = true;
+}
+
+bool missing_cachestat(void)
+{
+        return on_overlay;
 }
 
 bool missing_nowait(void)

@@ -19,6 +19,8 @@ void missing_probe_kernel(void);
 void missing_probe_dir(const char *path);
 /* Whether a file without RWF_NOWAIT may wait for a disk, as on ZFS and unlike on tmpfs. */
 bool missing_nowait(void);
+/* Whether a directory is on overlayfs, where cachestat(2) sees no pages. */
+bool missing_cachestat(void);
 /* The i-th result, or null after the last. */
 const struct missing *missing_at(unsigned i);
 
