@@ -59,7 +59,7 @@ static enum http_next on_loop(void *ctx, struct http_req *rq, struct http_resp *
                 api__core_refuse(ctx, rq, rs, ERR_UNAVAILABLE, unrecorded);
                 return HTTP_ANSWERED;
         }
-        struct err *e = rq->body_length != 0 && rq->body_mem.p == NULL ? api__hot_message(ctx, rq, rs) : NULL;
+        struct err *e = rq->body_length != 0 && rq->body_mem.p == NULL ? api__hot_message(ctx, rq) : NULL;
         if (e == NULL)
                 return HTTP_WORKER;
         api__core_refuse(ctx, rq, rs, err_code(e), err_text(e, text, sizeof(text)));

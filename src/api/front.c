@@ -87,7 +87,7 @@ struct err *api_new(const struct api_options *o, struct api **ret)
         a->shutdown = o->shutdown;
         a->shutdown_arg = o->shutdown_arg;
         a->start_mono_ns = clock_mono_ns();
-        a->reserve_max = o->memory ? o->memory : RESERVE_DEFAULT;
+        atomic_store(&a->node->memory.max, o->memory ? o->memory : RESERVE_DEFAULT);
         a->uploads_max = o->uploads ? o->uploads : UPLOADS_DEFAULT;
         mutex_init(&a->lock, "api.changed", RANK_LEAF);
         cond_init(&a->changed);

@@ -448,7 +448,7 @@ static enum http_next receive_message(struct api *a, struct http_req *rq, struct
         if (h != NULL && !s3 &&
             api__comes_without(a, cluster_snapshot_cached(a->node->cluster, &h->snap), rq))
                 return HTTP_WORKER;
-        struct err *e = api__hot_message(a, rq, rs);
+        struct err *e = api__hot_message(a, rq);
         if (e == NULL)
                 return HTTP_WORKER;
         api__core_refuse(a, rq, rs, err_code(e), err_text(e, text, sizeof(text)));

@@ -131,7 +131,6 @@ static struct err *call(struct api *api, struct arena *a, struct str line, struc
         } else {
                 cluster_unpin(snap);
         }
-        api__reserve_end(api, &rs);
         http_resp_reset(&rs);
         buf_fini(&rs.head);
         return e;

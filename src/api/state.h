@@ -63,8 +63,6 @@ struct api {
         struct http_server *server;
         int64_t start_mono_ns;
         struct api_disks disks;
-        size_t reserve_max; /* bytes that requests may hold together, see api_reserve */
-        atomic_size_t reserved;
         unsigned uploads_max; /* contents that may be received at once: each has a file open */
         atomic_uint uploads;
         atomic_uint s3_forms; /* of browsers, each of which has a worker */

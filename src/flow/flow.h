@@ -11,6 +11,7 @@
 #include "flow/own/reader.h"
 #include "flow/stats.h"
 #include "meta/bucket.h"
+#include "net/budget.h"
 #include "store/store.h"
 
 struct flow_stream;
@@ -32,6 +33,7 @@ struct node {
         struct etls *etl;       /* etl/etl.h; never null in a daemon */
         struct master_keys *master_keys; /* flow/crypt/master_keys.h; null: none */
         _Atomic bool settling;  /* it has come to a cluster at work, and objects are still on their way */
+        struct http_budget memory; /* of all requests; the API sets its limit */
         struct flow_work *work; /* flow/own/owner.h; null until flow_start(): fine for a cluster of one */
 };
 

@@ -77,6 +77,7 @@ void net__exchange_reset(struct exchange *x)
 {
         http_resp_reset(&x->rs);
         x->rs.user = NULL;
+        http_budget_release(&x->rq.charge);
         drop_large(&x->rs.head, KEEP_HEAD);
         drop_large(&x->out.head, KEEP_HEAD);
         drop_piece(&x->out);

@@ -9,6 +9,7 @@
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/stream.h"
+#include "net/budget.h"
 #include "net/http_parse.h"
 
 struct tls_client;
@@ -46,6 +47,7 @@ struct http_req {
         size_t collect;             /* on_loop may set it before it returns HTTP_WORKER: a body of up to so many bytes is received whole (body_mem) before a
                                      * worker handles it, however slowly it comes; a longer one is refused (TOO_LARGE). 0: the handler reads it */
         bool patient;               /* a handler may set it before http_req_receive: who sends answers for the rate of who sends to him, and may pause */
+        struct http_charge charge;  /* what a connected request has reserved */
         struct http_subject about;  /* the app's; all zero at first */
         int64_t due_ns;             /* on_loop may set it before it returns HTTP_PENDING: on_wake comes then (clock_mono, to 50 ms); 0: never */
 };

@@ -61,8 +61,8 @@ struct err *api__batch_receive(struct api_req *r)
 {
         int64_t n = r->rq->body_length;
         size_t max = n < 0 ? (size_t)CONTROL_BODY_MAX : (size_t)LIST_BODY_MAX;
-        if (n > 0 && (uint64_t)n <= max && r->rq->collect == 0)
-                TRY(api_reserve(r, (size_t)n * API_MESSAGE_COST));
+        if (n > 0 && (uint64_t)n <= max)
+                TRY(api__reserve_message(r, (size_t)n));
         return http_req_read_all(r->rq, max, &r->body);
 }
 
@@ -133,7 +133,7 @@ static struct err *reserve_entries(struct api_req *r)
                 return NULL;
         for (size_t i = 0; i < r->body.n; i++)
                 most += r->body.p[i] == '{';
-        return api_reserve(r, MIN(most, FLOW_BATCH_MAX) * (sizeof(struct batch_in) + sizeof(struct flow_batch_item)));
+        return api_reserve(r, MIN(most, FLOW_BATCH_MAX) * (sizeof(struct batch_in) + sizeof(struct flow_batch_item) + FLOW_BATCH_ENTRY_COST));
 }
 
 struct err *api__batch_read(struct api_req *r, struct batch_msg *ret)

@@ -118,12 +118,15 @@ struct err *api__take_reply(struct api_req *r, int status, struct http_reply *re
 {
         AUTO_REPLY struct http_reply *own = reply;
         int64_t length = http_reply_length(reply);
+        bool streams = !whole && (length < 0 || length > API_RELAY_WHOLE_MAX);
+        if (streams && r->rq->method == HTTP_GET) /* a change has taken effect, and cannot be refused any more */
+                TRY(api__reserve_held(r, API_RELAY_HELD));
         TRY(api__take_head(r, status, reply));
         if (r->rq->method == HTTP_HEAD) {
                 http_resp_head_length(r->rs, MAX(length, 0));
                 return NULL;
         }
-        if (!whole && (length < 0 || length > API_RELAY_WHOLE_MAX)) {
+        if (streams) {
                 http_resp_gen(r->rs, stream_next, length, stream_end, own);
                 own = NULL;
                 return NULL;
@@ -133,7 +136,7 @@ struct err *api__take_reply(struct api_req *r, int status, struct http_reply *re
         if (err_code(e) == ERR_CLOSED || err_code(e) == ERR_TIMEOUT) /* theirs, not the client's */
                 return err_recode(e, ERR_UNAVAILABLE, "the other node's response was cut off");
         TRY(e);
-        TRY(api_reserve(r, b.n));
+        TRY(api__reserve_response(r, b.n));
         size_t n;
         char *p = buf_take(&b, &n);
         http_resp_mem(r->rs, (struct str){ p, n }, free, p);

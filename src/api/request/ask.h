@@ -56,6 +56,7 @@ MUST_CHECK struct err *api__take_reply(struct api_req *r, int status, struct htt
 /* Copies only the status and the headers. */
 MUST_CHECK struct err *api__take_head(struct api_req *r, int status, const struct http_reply *reply);
 #define API_RELAY_WHOLE_MAX (1 << 20)         /* a longer body is streamed */
+#define API_RELAY_HELD ((size_t)256 * 1024) /* for a reader that stops: one step, and the records of the connection */
 #define API_RELAY_STEP ((size_t)124 * 1024) /* what a node sends at a time */
 
 /* One of several questions asked at once. */

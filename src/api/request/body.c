@@ -12,6 +12,7 @@
  * that only announce contents keep nobody out. */
 #include "api/request/body.h"
 
+#include "api/request/author.h"
 #include "api/request/redirect.h"
 #include "api/request/request.h"
 #include "api/state.h"
@@ -25,12 +26,17 @@ static size_t kept(const struct http_req *rq)
         return 2 * (rq->body_length >= 0 ? (size_t)MIN((uint64_t)rq->body_length, (uint64_t)PIECE) : PIECE);
 }
 
+bool api__has_place(struct api_req *r, unsigned taken, unsigned places)
+{
+        return taken < places || (taken < places + places / 8 && http_budget_is_modest(&r->node->memory, api__asker_address(r)));
+}
+
 /* On success the upload counts. */
 static struct err *admit(struct api_req *r)
 {
         struct api *a = r->api;
         unsigned n = atomic_fetch_add_explicit(&a->uploads, 1, memory_order_relaxed);
-        struct err *e = n < a->uploads_max ? api__reserve_held(r, kept(r->rq)) :
+        struct err *e = api__has_place(r, n, a->uploads_max) ? api__reserve_held(r, kept(r->rq)) :
                                              err_new(ERR_OVERLOAD, "%u uploads are already in progress", n);
         if (e != NULL)
                 atomic_fetch_sub_explicit(&a->uploads, 1, memory_order_relaxed);
@@ -86,12 +92,16 @@ static size_t message_length(const struct http_req *rq)
         return n <= max ? (size_t)n : 0;
 }
 
-struct err *api__hot_message(struct api *a, struct http_req *rq, struct http_resp *rs)
+struct err *api__hot_message(struct api *a, struct http_req *rq)
 {
         size_t n = message_length(rq);
         if (n == 0)
                 return NULL;
-        TRY(api__reserve(a, rs, n * API_MESSAGE_COST));
+        /* A slow client holds only the text. What could never be parsed is refused at once. */
+        struct http_budget *memory = &a->node->memory;
+        TRY(n * API_MESSAGE_COST > atomic_load(&memory->max)
+                    ? http_budget_take(memory, &rq->charge, n * API_MESSAGE_COST)
+                    : http_budget_hold_message(memory, &rq->charge, api__bare_address(str_of(rq->peer)), n));
         rq->collect = n;
         return NULL;
 }

@@ -18,6 +18,9 @@ api__body_take(struct api_req *r, sink_fn *take,
                struct err *(*end)(struct api_req *r, void *arg, struct err *e), void *arg);
 /* A message that may come slowly is received before a worker is taken, if there is memory for it:
  * else OVERLOAD. Contents are left alone. */
-MUST_CHECK struct err *api__hot_message(struct api *a, struct http_req *rq, struct http_resp *rs);
+MUST_CHECK struct err *api__hot_message(struct api *a, struct http_req *rq);
+/* Whether an upload gets one of so many places. An eighth more exist for addresses that hold few, so that one address
+ * cannot lock the others out. */
+bool api__has_place(struct api_req *r, unsigned taken, unsigned places);
 
 #endif

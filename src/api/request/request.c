@@ -5,6 +5,7 @@
  * is split off: the rest of the path, decoded, is the name, inner "//" kept. Failures are INVALID,
  * MALFORMED, INVALID_NAME, BUCKET_NOT_FOUND, TOO_LARGE: all answered in the wire's form. */
 #include "api/request/request.h"
+#include "api/request/author.h"
 
 #include "api/request/author.h"
 #include "api/request/body.h"
@@ -205,44 +206,29 @@ struct err *api_param_bck_to(struct api_req *r, struct bck *ret)
         return NULL;
 }
 
-struct err *api__reserve(struct api *a, struct http_resp *rs, size_t n)
-{
-        if (n > a->reserve_max)
-                return err_new(ERR_TOO_LARGE, "the request needs %zu bytes of memory, more than the limit for all requests (%zu; see orlopd --memory)", n,
-                               a->reserve_max);
-        size_t all = atomic_fetch_add_explicit(&a->reserved, n, memory_order_relaxed) + n;
-        if (all > a->reserve_max) {
-                atomic_fetch_sub_explicit(&a->reserved, n, memory_order_relaxed);
-                return err_new(ERR_OVERLOAD,
-                               "requests in progress hold too much memory (%zu of %zu bytes), cannot take %zu more",
-                               all - n, a->reserve_max, n);
-        }
-        rs->user = (void *)((uintptr_t)rs->user + n);
-        return NULL;
-}
-
 struct err *api_reserve(struct api_req *r, size_t n)
 {
-        if (n == 0 || r->internal) /* the node that passed it on has done so */
+        /* A node must be able to report its state to the others, also when it is short of memory. */
+        if (n == 0 || !r->rq->connected || (r->internal && n <= SMALL_BODY_MAX))
                 return NULL;
-        return api__reserve(r->api, r->rs, n);
+        return http_budget_take(&r->node->memory, &r->rq->charge, n);
 }
 
 struct err *api__reserve_held(struct api_req *r, size_t n)
 {
-        size_t all = atomic_load_explicit(&r->api->reserved, memory_order_relaxed);
-        if (!r->internal && all + n > r->api->reserve_max / 2)
-                return err_new(ERR_OVERLOAD,
-                               "requests of slow clients hold too much memory (%zu of %zu bytes), cannot take %zu more",
-                               all, r->api->reserve_max / 2, n);
-        return api_reserve(r, n);
+        return r->rq->connected ? http_budget_hold(&r->node->memory, &r->rq->charge, api__asker_address(r), n) : NULL;
 }
 
-void api__reserve_end(struct api *a, struct http_resp *rs)
+struct err *api__reserve_response(struct api_req *r, size_t n)
 {
-        if (rs->user != NULL)
-                atomic_fetch_sub_explicit(&a->reserved, (uintptr_t)rs->user, memory_order_relaxed);
-        rs->user = NULL;
+        if (n <= SMALL_BODY_MAX || r->rq->method != HTTP_GET || !r->rq->connected)
+                return api_reserve(r, n);
+        return http_budget_hold_message(&r->node->memory, &r->rq->charge, api__asker_address(r), n);
+}
+
+struct err *api__reserve_message(struct api_req *r, size_t n)
+{
+        return api_reserve(r, n * (r->rq->collect > 0 ? API_MESSAGE_COST - 1 : API_MESSAGE_COST));
 }
 
 struct err *api__read_envelope(struct api_req *r, size_t max)
@@ -255,8 +241,8 @@ struct err *api__read_envelope(struct api_req *r, size_t max)
         struct str body;
         if (r->rq->body_length < 0)
                 max = MIN(max, CONTROL_BODY_MAX); /* how much it will be is not known: only what is cheap */
-        else if (r->rq->body_length > CONTROL_BODY_MAX && (uint64_t)r->rq->body_length <= max && r->rq->collect == 0)
-                TRY(api_reserve(r, (size_t)r->rq->body_length * API_MESSAGE_COST));
+        else if ((uint64_t)r->rq->body_length <= max && (r->rq->body_length > CONTROL_BODY_MAX || r->rq->collect > 0))
+                TRY(api__reserve_message(r, (size_t)r->rq->body_length));
         TRY(http_req_read_all(r->rq, max, &body));
         r->body = body;
         if (str_trim(body).n == 0)
@@ -383,7 +369,6 @@ void api__core_sent(void *ctx, struct http_req *rq, struct http_resp *rs, uint64
 {
         struct api *api = ctx;
         const struct api_loop *l = rq->loop_ctx;
-        api__reserve_end(api, rs);
         if (UNLIKELY(rq->about.ncharge != 0))
                 rates_charge(api->rates, rq->about.charge, rq->about.ncharge,
                              bytes + rq->about.received +

@@ -138,13 +138,15 @@ MUST_CHECK struct err *api__read_envelope(struct api_req *r, size_t max);
 
 /* a message and what it is parsed to take about so many times its text, at most */
 #define API_MESSAGE_COST 4
-/* As api_reserve, for a request that has no api_req yet. */
-MUST_CHECK struct err *api__reserve(struct api *a, struct http_resp *rs, size_t n);
-/* As api_reserve, for what a client may make us hold as long as it likes: half of the memory is
- * left for other requests. */
+/* The socket takes a body of this size at once. */
+#define SMALL_BODY_MAX ((size_t)64 << 10)
+/* As api_reserve, for what a client may make us hold as long as it likes: see http_budget_hold(). A
+ * request that another node has passed on counts for the address of its client. */
 MUST_CHECK struct err *api__reserve_held(struct api_req *r, size_t n);
-/* Gives back what api_reserve took for this request; when it ends. Any thread. */
-void api__reserve_end(struct api *a, struct http_resp *rs);
+/* Reserves a response of n bytes in memory. */
+MUST_CHECK struct err *api__reserve_response(struct api_req *r, size_t n);
+/* Reserves what n bytes of a message take while they are parsed. A collected text is counted already. */
+MUST_CHECK struct err *api__reserve_message(struct api_req *r, size_t n);
 
 /* A newer snapshot for the request; what was looked up in the old one must be looked up again.
  * Worker. */

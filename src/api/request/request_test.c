@@ -134,39 +134,12 @@ static void test_params(void **state)
         assert_err(api_param_bool(&f->r, "odd", &yes), ERR_INVALID);
 }
 
-static void test_memory_of_all_requests(void **state)
-{
-        struct fixture *f = *state;
-        struct api a = { .reserve_max = 100 };
-        struct http_resp one = { 0 }, other = { 0 };
-
-        assert_err(api__reserve(&a, &one, 101), ERR_TOO_LARGE); /* it would never fit */
-        assert_ok(api__reserve(&a, &one, 30));
-        assert_ok(api__reserve(&a, &one, 30));
-        assert_err(api__reserve(&a, &other, 41), ERR_OVERLOAD);
-        assert_ok(api__reserve(&a, &other, 40)); /* what was refused is not counted */
-        api__reserve_end(&a, &one);
-        api__reserve_end(&a, &one); /* an end that comes twice gives back once */
-        assert_int_equal(atomic_load(&a.reserved), 40);
-
-        f->r = (struct api_req){ .api = &a, .rs = &one };
-        assert_ok(api__reserve_held(&f->r, 10)); /* slow clients hold half of it at most */
-        assert_err(api__reserve_held(&f->r, 1), ERR_OVERLOAD);
-        assert_ok(api_reserve(&f->r, 50));
-        f->r.internal = true; /* the node that passed it on has accounted for it */
-        assert_ok(api_reserve(&f->r, 1000));
-        api__reserve_end(&a, &one);
-        api__reserve_end(&a, &other);
-        assert_int_equal(atomic_load(&a.reserved), 0);
-}
-
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup_teardown(test_paths, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_refused, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_params, setup, teardown),
-                cmocka_unit_test_setup_teardown(test_memory_of_all_requests, setup, teardown),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

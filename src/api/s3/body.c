@@ -53,8 +53,8 @@ struct err *s3_read_all(struct s3_req *q, size_t max, struct str *ret)
                         break;
                 if (b.n > max)
                         return s3_refuse(q, S3_MAX_MESSAGE_LENGTH, NULL);
-                if (b.n > MAX(q->r->rq->collect, (size_t)16384)) /* a collected body is counted already */
-                        TRY(api_reserve(q->r, n * API_MESSAGE_COST));
+                if (b.n > 16384)
+                        TRY(api__reserve_message(q->r, n));
         }
         TRY(api_reserve(q->r, api__xml_cost(buf_str(&b))));
         char *text = arena_dup(q->r->arena, b.p, b.n);

@@ -3,6 +3,7 @@
  * whose length nobody announced, and an answer for a browser. */
 #include "api/s3/form.h"
 
+#include "api/request/body.h"
 #include "api/s3/headers.h"
 #include "api/s3/outside.h"
 #include "api/s3/request.h"
@@ -134,6 +135,14 @@ static bool is_read_slowly(const struct s3_req *q)
         return q->r->rq->body_mem.p == NULL;
 }
 
+/* s3_form_end() undoes the count, also after an error. */
+static struct err *admit(struct s3_req *q)
+{
+        if (!api__has_place(q->r, atomic_fetch_add_explicit(&q->r->api->s3_forms, 1, memory_order_relaxed), FORMS_MAX))
+                return err_new(ERR_OVERLOAD, "%d form uploads are already in progress", FORMS_MAX);
+        return api__reserve_held(q->r, sizeof(*q->form));
+}
+
 void s3_form_end(struct s3_req *q)
 {
         if (q->form != NULL && is_read_slowly(q))
@@ -150,8 +159,8 @@ struct err *s3_form_take(struct s3_req *q, const struct s3_sig_rules *rules, str
                 return err_static(ERR_NO_MEMORY);
         q->form->fault.code = S3_OK;
         q->form->nfields = 0;
-        if (is_read_slowly(q) && atomic_fetch_add_explicit(&q->r->api->s3_forms, 1, memory_order_relaxed) >= FORMS_MAX)
-                return err_new(ERR_OVERLOAD, "%d form uploads are already in progress", FORMS_MAX);
+        if (is_read_slowly(q))
+                TRY(admit(q));
         enum s3_code c = s3_form_begin(q->form, q->r->arena, s3_header(q, "content-type"), q->read, q->r->rq, &q->fault, &e);
         TRY(e);
         TRY(s3_judge(q, c));

@@ -528,7 +528,7 @@ static enum http_next on_loop(void *ctx, struct http_req *rq, struct http_resp *
                 return HTTP_ANSWERED;
         bool comes = rq->body_length != 0 && rq->body_mem.p == NULL;
         *ret_class = comes ? POOL_UPLOAD : POOL_DATA;
-        struct err *e = comes ? api__hot_message(ctx, rq, rs) : NULL;
+        struct err *e = comes ? api__hot_message(ctx, rq) : NULL;
         if (e == NULL)
                 return HTTP_WORKER;
         refuse(ctx, rq, rs, err_code(e), err_text(e, text, sizeof(text)));

@@ -123,5 +123,6 @@ struct err *s3_relay(struct s3_req *q, struct http_reply *reply)
         if (x == NULL)
                 return api__take_answer(q->r, reply, &index);
         http_resp_gen(q->r->rs, relay_next, http_reply_length(reply), relay_end, x);
+        TRY(api__reserve_held(q->r, API_RELAY_HELD));
         return api__take_head(q->r, (int)status, reply);
 }

@@ -62,6 +62,8 @@ void s3_reply_empty(struct s3_req *q, int status)
 struct err *s3_reply_xml(struct s3_req *q, struct buf *b)
 {
         TRY(buf_err(b));
+        if (q->r->rq->method == HTTP_GET && b->n > SMALL_BODY_MAX) /* a change has taken effect */
+                TRY(api__reserve_response(q->r, b->n));
         size_t n;
         char *p = buf_take(b, &n);
         http_resp_status(q->r->rs, 200);

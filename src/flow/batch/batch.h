@@ -15,6 +15,7 @@
 #include "net/http.h"
 
 #define FLOW_BATCH_MAX 65536u /* items */
+#define FLOW_BATCH_ENTRY_COST 256u /* the most bytes that an open batch keeps for each item */
 
 struct flow_batch_item {
         const struct bucket *bucket;

@@ -5,6 +5,7 @@
  * then with their contents in one go. So all targets find, read and send at the same time, and what the reader is not
  * ready for waits in sockets. */
 #include "flow/batch/batch_priv.h"
+#include "flow/own/held.h"
 #include "flow/object/heat.h"
 #include "os/clock.h"
 
@@ -121,17 +122,21 @@ static void find_here(void *arg)
 
 static void call_all(struct beside *x, struct rpc_client *c, struct round *r, struct rpc_fan *calls)
 {
-        struct str quick = r->offers ? STR("/data/batch?offers=1") : STR("/data/batch");
+        AUTO_BUF struct buf quick = BUF_INIT, unsettled = BUF_INIT;
         unsigned n = 0;
+        buf_adds(&quick, r->offers ? STR("/data/batch?offers=1") : STR("/data/batch?offers="));
+        buf_adds(&unsettled, STR("/data/batch-unsettled?offers="));
+        flow__name_client(&quick);
+        flow__name_client(&unsettled);
         for (unsigned i = 0; i < r->n; i++) {
                 struct asking *a = &r->slots[i];
                 if (!a->stream)
                         continue;
-                a->err = buf_err(&a->items);
+                a->err = a->items.bad || quick.bad || unsettled.bad ? err_static(ERR_NO_MEMORY) : NULL;
                 calls[n++] = (struct rpc_fan){
                         .peer = a->stream->peer,
                         .rq = { .method = "POST",
-                                .target = a->stream->unsettled ? STR("/data/batch-unsettled") : quick,
+                                .target = buf_str(a->stream->unsettled ? &unsettled : &quick),
                                 .body = buf_str(&a->items),
                                 .replay_any = true,
                                 .contents = true,

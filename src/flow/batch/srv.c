@@ -7,6 +7,7 @@
  * The answer's length is known before its first byte, and contents leave by reference. */
 #include "flow/batch/batch_priv.h"
 #include "flow/own/begin.h"
+#include "flow/own/held.h"
 #include "net/rpc.h"
 #include "os/clock.h"
 
@@ -116,6 +117,7 @@ static struct err *serve(struct rpc_req *rq, struct serving *s, bool quick)
         struct str body;
         bool missing;
         uint64_t bytes;
+        TRY(flow_reserve_list(n, rq, 1));
         TRY(http_req_read_all(rq->http, ASKED_MAX, &body));
         size_t most = MIN(body.n / 12 + 1, (size_t)FLOW_BATCH_MAX); /* an item has 13 bytes at least */
         struct flow_batch_item *items = arena_alloc(rq->http->arena, most * sizeof(*items));
@@ -133,8 +135,10 @@ static struct err *serve(struct rpc_req *rq, struct serving *s, bool quick)
         if (missing)
                 return err_new(ERR_BUCKET_NOT_FOUND, "a bucket of the batch does not exist any more");
         struct flow_batch_options o = { .wait_ns = FLOW_WAIT_NS, .here = true, .quick = quick, .offers = s->offers };
+        TRY(flow_hold_for_peer(n, rq, sizeof(*s) + most * sizeof(*items) + s->count * sizeof(struct batch_entry)));
         TRY(flow_batch_open(n, items, s->count, &o, &s->batch));
         TRY(write_table(s, &bytes));
+        TRY(flow_hold_for_peer(n, rq, s->table.n + flow_batch_held(s->batch) + (size_t)MIN(bytes, (uint64_t)FLOW_PARTS_ROOM)));
         stat_sent(&n->stats, bytes);
         http_resp_parts(rq->resp, next_parts, (int64_t)(s->table.n + bytes), serving_free, s);
         return NULL;

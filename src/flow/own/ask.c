@@ -14,6 +14,7 @@
 #include "flow/crypt/data_key.h"
 #include "flow/own/begin.h"
 #include "flow/own/cause.h"
+#include "flow/own/held.h"
 #include "flow/own/install.h"
 #include "flow/own/origin.h"
 #include "flow/own/pace.h"
@@ -210,6 +211,7 @@ static struct err *open_data(struct node *n, const struct rpc_peer *peer, uint64
         flow__peer_target(&target, "/data/object", bid, name, &a);
         buf_printf(&target, "&hlc=%lu&node=%u&offset=%lu", (unsigned long)stamp.hlc, stamp.node, (unsigned long)offset);
         buf_adds(&target, str_of(parameters));
+        flow__name_client(&target);
         TRY(buf_err(&target));
         struct rpc_request rq = { .method = "GET", .target = buf_str(&target), .contents = true, .idle_timeout_ns = SILENCE_NS };
         TRY(flow__peer_err(rpc_send(c, peer, &rq, ret), peer->id));
@@ -346,6 +348,8 @@ static struct err *send_parcels(struct node *n, const struct cluster_member *m, 
                                   .max = max };
         if (count == 1 && list->source.origin != NULL) /* the owner is silent while it verifies or forwards the data */
                 rq.idle_timeout_ns += (int64_t)(list->source.origin->size / SLOWEST_BYTES_PER_S) * NS_PER_SEC;
+        else if (count == 1 && list->parcel.no_content) /* or while it fetches the data, slowly beside its clients */
+                rq.idle_timeout_ns += (int64_t)(list->parcel.meta.size / SLOWEST_BYTES_PER_S) * 8 * NS_PER_SEC;
         struct err *e = outgoing_rewind(&o);
         if (e == NULL)
                 e = rpc_call_with(c, &peer, &rq, answer);

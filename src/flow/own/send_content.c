@@ -1,9 +1,11 @@
 /* flow/own/send_content.c: local object data as the response to a call of another node.
  * That node may store the data, so an earlier verification is never trusted. */
 #include "flow/own/ask.h"
+#include "flow/own/held.h"
 #include "store/read_ahead.h"
 
 #define GEN_STEP (256u * 1024u)
+#define UNCOUNTED_MAX ((uint64_t)64 << 10) /* the socket takes it at once */
 
 struct reading {
         struct content *c;
@@ -40,6 +42,8 @@ struct err *flow__send_content(struct rpc_req *rq, struct content *c, uint64_t o
                                (unsigned long)size);
         TRY(rpc_query_u64(rq, "length", UINT64_MAX, &length));
         length = MIN(length, size - offset);
+        if (mem.p == NULL && length > UNCOUNTED_MAX)
+                TRY(flow_hold_for_peer(rq->ctx, rq, (size_t)MIN(length, (uint64_t)GEN_STEP)));
         stat_sent(&((struct node *)rq->ctx)->stats, length);
         if (mem.p != NULL || length == 0) {
                 struct str rest = mem.p != NULL ? (struct str){ mem.p + offset, length } : STR_NONE;

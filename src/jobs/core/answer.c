@@ -3,12 +3,14 @@
  *
  * Each is answered from this node's memory, without asking others in turn (class PEER). All may
  * be asked twice. Before jobs_begin() they are refused: STARTING. */
+#include "flow/own/held.h"
 #include "jobs/core/ask.h"
 #include "jobs/core/disks.h"
 #include "jobs/core/launch.h"
 #include "jobs/core/snap_json.h"
 #include "jobs/core/supervisor.h"
 
+#define MESSAGE_COST 2u /* the text, and the list that is made of it */
 #define MESSAGE_MAX ((size_t)1 << 20)
 #define START_MAX ((size_t)80 << 20) /* lists of names */
 
@@ -169,6 +171,7 @@ static struct err *serve(struct rpc_req *rq)
 
         if (!atomic_load(&js->peers->ready))
                 return err_static(ERR_STARTING);
+        TRY(flow_reserve_list(js->node, rq, MESSAGE_COST));
         TRY(http_req_read_all(rq->http, r->max ? r->max : MESSAGE_MAX, &message));
         if (r->stream)
                 return r->stream(js, message, rq->resp);
