@@ -49,8 +49,10 @@ static uint64_t next_id(struct cluster *c, struct state *s)
         return s->next_bid++;
 }
 
-static struct err *check_cloud_props(const struct bucket *b)
+static struct err *check_own_props(const struct state *s, const struct bucket *b)
 {
+        if (b->props.chunks.single_disk && s->feature_level < FEATURE_LEVEL_9) /* the previous release could not read the bucket */
+                return err_new(ERR_NOT_IMPLEMENTED, "chunks.single_disk requires a finished upgrade: run `orlop cluster upgrade finish`");
         if (b->props.extra.cold_range[0] && !bck_is_remote(&b->bck))
                 return err_new(ERR_INVALID, "extra.cold_range applies only to cloud buckets");
         if (b->props.extra.requester_pays && b->bck.provider != PROVIDER_AWS && b->bck.provider != PROVIDER_GCP)
@@ -62,7 +64,7 @@ static struct err *check_cloud_props(const struct bucket *b)
 
 static struct err *follow_props(struct state *s, struct bucket *b, const struct bucket_props *before)
 {
-        TRY(check_cloud_props(b));
+        TRY(check_own_props(s, b));
         return cluster__redundancy_follow(s, b, before);
 }
 
@@ -99,7 +101,7 @@ static struct err *bucket_create(struct cluster *c, const struct bck *bck, const
                 b.props = *props;
         else
                 bucket_props_default(s->in_force->c, bck->provider, &b.props);
-        TRY(check_cloud_props(&b));
+        TRY(check_own_props(s, &b));
         b.bid = bid ? bid : next_id(c, s);
         if (bck->provider == PROVIDER_AIS)
                 b.bid |= BID_AIS;

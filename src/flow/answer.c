@@ -23,6 +23,7 @@
 #include "flow/own/limits.h"
 #include "flow/own/pins.h"
 #include "flow/protocol/table.h"
+#include "flow/replica/shared.h"
 #include "flow/single/settle.h"
 #include "flow/shard/cache.h"
 #include "flow/site/sites.h"
@@ -366,13 +367,29 @@ static struct err *read_stream(void *arg, void *p, size_t n, size_t *ret_n)
         return parcel_read(arg, p, n, ret_n);
 }
 
+/* The sender has left out the data of an object that shares files. */
+static struct err *fetch_shared(struct receipt *r, const struct parcel *p, uint64_t confirmed, struct parcel_result *ret)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(r->node->cluster);
+        const struct shared_fetch f = { .row = p, .from = snapshot_member(s, r->from), .there = p, .epoch = r->epoch };
+        struct put *put;
+        if (f.from == NULL)
+                return err_static(ERR_CONFLICT);
+        store_clock_observe(r->node->store, p->meta.stamp.hlc);
+        TRY(flow__fetch_shared(r->node, &f, &put));
+        TRY(flow__install_put(r->node, p, r->epoch, confirmed, put, ret));
+        atomic_fetch_add_explicit(&r->node->received.objects, 1, memory_order_relaxed);
+        atomic_fetch_add_explicit(&r->node->received.bytes, p->meta.size, memory_order_relaxed);
+        return NULL;
+}
+
 static struct err *receive_one(struct receipt *r, struct parcel_stream *in, struct parcel *p)
 {
         unsigned slot;
         uint64_t confirmed = 0;
         bool bucket = false;
         struct parcel_result result;
-        if (p->absent || p->meta.moved || p->no_content)
+        if (p->absent || p->meta.moved || (p->no_content && (p->meta.tombstone || p->meta.marker)))
                 return err_new(ERR_MALFORMED, "a copy has no object data");
         TRY(new_result(r, &slot));
         TRY(judge(r, p, &bucket, &confirmed));
@@ -380,6 +397,8 @@ static struct err *receive_one(struct receipt *r, struct parcel_stream *in, stru
                 r->results[slot].fate = PARCEL_NO_BUCKET;
                 return NULL;
         }
+        if (p->no_content)
+                return fetch_shared(r, p, confirmed, &r->results[slot]);
         if (!p->meta.tombstone)
                 TRY(store_admit_move(r->node->store, &(struct obj_key){ p->bid, p->name }, p->meta.size));
         if (!p->meta.tombstone && p->meta.size <= store_small_max(r->node->store))

@@ -25,6 +25,7 @@
 #include "flow/own/tombstones.h"
 #include "flow/protocol/table.h"
 #include "flow/replica/calls.h"
+#include "flow/replica/lost_chunks.h"
 #include "flow/replica/pass.h"
 #include "flow/replica/purge_schedule.h"
 #include "flow/replica/stage.h"
@@ -42,6 +43,7 @@
 #define PURGE_AGAIN_NS (60 * NS_PER_SEC) /* after one that failed */
 #define TEND_EVERY_NS (30 * NS_PER_SEC)
 #define REPAIR_REST_MAX_NS (3600 * NS_PER_SEC)
+#define LOST_CHUNKS_EVERY_NS (2 * NS_PER_SEC)
 #define SWEEP_EVERY_NS (6 * NS_PER_SEC * 3600)
 #define SWEEP_AGAIN_NS (300 * NS_PER_SEC) /* after one that failed */
 _Static_assert(SETTLED_DELAY_NS > UPDATE_AGE_MAX_NS, "a tombstone outlives the updates that it must reject");
@@ -55,6 +57,8 @@ struct flow_upkeep {
         struct purge_schedule names;
         struct task repair;
         int64_t repair_ns;
+        struct task lost_chunks;
+        int64_t lost_chunks_ns;
         struct task sweep;
         struct slice_sweep {
                 int64_t next_ns, settled_ns;
@@ -147,6 +151,22 @@ static struct err *repair_copies(void *arg)
         return e;
 }
 
+/* Chunks that must stay are looked at again and again, so the task then rests nine times as long as it has worked. */
+static struct err *free_lost_chunks(void *arg)
+{
+        struct node *n = arg;
+        int64_t began = clock_mono_ns(), *next_ns = &n->work->upkeep->lost_chunks_ns;
+        uint64_t files = 0;
+        if (n->store == NULL || began < *next_ns || !flow__lost_chunks_are_in_the_way(n))
+                return TASK_SKIPPED;
+        struct err *e = flow__release_useless_chunks(n, go_on, n, &files);
+        int64_t now = clock_mono_ns();
+        if (err_code(e) == ERR_CANCELLED) /* the cluster has changed */
+                return TASK_SKIPPED;
+        *next_ns = files == 0 ? now + backoff_rest(now - began, 9, REPAIR_REST_MAX_NS) : 0;
+        return e;
+}
+
 /* Whether the time has come; it is cleared then. A later time wakes the task. */
 static bool take_due_locked(struct task *t, int64_t *due_ns)
 {
@@ -215,6 +235,7 @@ static struct err *start_tasks(struct node *n)
         TRY(task_start(&u->expiry, "expiry", TEND_EVERY_NS, expire, n));
         TRY(task_start(&u->tombstones, "tombstones", TEND_EVERY_NS, purge_tombstones, n));
         TRY(task_start(&u->repair, "copy-repair", TEND_EVERY_NS, repair_copies, n));
+        TRY(task_start(&u->lost_chunks, "lost-chunks", LOST_CHUNKS_EVERY_NS, free_lost_chunks, n));
         return task_start(&u->sweep, "slice-sweep", TEND_EVERY_NS, sweep_slices, n);
 }
 
@@ -274,6 +295,7 @@ void flow_release_store(struct node *n)
         task_stop(&w->upkeep->expiry);
         task_stop(&w->upkeep->tombstones);
         task_stop(&w->upkeep->repair);
+        task_stop(&w->upkeep->lost_chunks);
         task_stop(&w->upkeep->sweep);
         flow__heat_stop(n);
         flow__upload_sweep_stop(n);

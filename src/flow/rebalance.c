@@ -16,6 +16,7 @@
 #include "flow/protocol/table.h"
 #include "flow/replica/holders.h"
 #include "flow/replica/pass.h"
+#include "flow/replica/shared.h"
 #include "flow/replica/sources.h"
 #include "flow/replica/spare.h"
 #include "flow/single/lost_disks.h"
@@ -105,7 +106,7 @@ static void count_marked(const struct flow_sending *s, struct err *e, struct sen
 {
         if (e == NULL) {
                 sum->objects++;
-                sum->bytes += parcel_content_size(&s->parcel);
+                sum->bytes += s->parcel.no_content ? s->parcel.meta.size : parcel_content_size(&s->parcel);
                 return;
         }
         sum->left++;
@@ -228,6 +229,7 @@ static struct err *send_batch(struct node *n, const struct snapshot *s, const st
                         log_err(LOG_ERROR, LOG_FOLDER, e, STR_FMT " cannot be moved", STR_ARG(b->keys[i].name));
                         sum->left++;
                 } else if (any) {
+                        list[count].parcel.no_content = flow__moves_shared(n, s, &list[count].parcel);
                         count++;
                 }
         }

@@ -76,6 +76,7 @@ struct bucket_props {
                 uint64_t objsize_limit, max_monolithic_size, chunk_size;
                 int64_t checkpoint_every;
                 uint64_t flags;
+                bool single_disk; /* no copy or slice is spread over its node's disks */
         } chunks;
         struct { int64_t copies, burst_buffer; bool enabled; } mirror;
         struct { int64_t dont_evict_time_ns, capacity_upd_time_ns, batch_size; bool enabled; } lru;

@@ -62,6 +62,7 @@ static const struct prop props[] = {
         INHERITED(PROP_U64, chunks.chunk_size, CHUNKS_CHUNK_SIZE),
         INHERITED(PROP_I64, chunks.checkpoint_every, CHUNKS_CHECKPOINT_EVERY),
         INHERITED(PROP_U64, chunks.flags, CHUNKS_FLAGS),
+        OWN("chunks.single_disk", BOOL, PROP_BOOL, chunks.single_disk, 0, 0, F_OMIT),
         /* One copy is how clients switch mirroring off, so the range is wider than the configuration's. */
         { PROP_I64, AT(mirror.copies), CONFIG_O_MIRROR_COPIES, { "mirror.copies", CONFIG_INT, "2", 1, 32, NULL, F_Z } },
         INHERITED(PROP_I64, mirror.burst_buffer, MIRROR_BURST_BUFFER),

@@ -46,6 +46,8 @@ static const struct row rows[] = {
         USED("chunks.objsize_limit", "Objects of at least this size are stored in chunks; 0 turns that off. A change starts the rechunk job."),
         USED("chunks.chunk_size", "Size of each chunk."),
         USED("chunks.max_monolithic_size", "Larger objects are stored in chunks even if chunks.objsize_limit is 0."),
+        USED("chunks.single_disk", "Keep each copy or slice on one disk instead of spreading large ones over a node's disks. "
+                                   "A change starts the rechunk job."),
         UNUSED_KEY("chunks.", TUNING),
         USED("config_version", "Number that grows with every change of the configuration."),
         USED("created", "When the bucket was created, in Unix nanoseconds."),

@@ -45,8 +45,16 @@ MUST_CHECK struct err *store_read_own(struct store *s, const struct obj_key *key
 /* Begins a put that consists of hard links to the files of `from`. UNSUPPORTED: the data must be copied. */
 MUST_CHECK struct err *store_put_link(struct store *s, const struct obj_key *key,
                                       struct content *from, struct put **ret);
-/* Deletes the chunks whose records were on disks that are detached. CONFLICT: a disk is away, or is being rebuilt. */
-MUST_CHECK struct err *store_release_chunks(struct store *s, uint64_t *ret_files,
+/* Whether this node has chunks whose records are on a disk that is not in service. */
+bool store_has_homeless_chunks(struct store *s);
+/* Deletes those whose disks are detached. CONFLICT: a disk is away, or is being rebuilt and the caller does not say that
+ * other nodes have `covered` all replicated objects. */
+MUST_CHECK struct err *store_release_chunks(struct store *s, bool covered, uint64_t *ret_files,
                                             uint64_t *ret_bytes);
+/* Says whether the chunks of a bucket are useless. `bid` is 0 if the bucket is unknown. It may block. An error ends the work. */
+typedef struct err *chunk_judge_fn(void *arg, uint64_t bid, bool *ret_useless);
+/* Deletes those that are useless, even if their disks are only away. */
+MUST_CHECK struct err *store_release_useless(struct store *s, chunk_judge_fn *judge, void *arg,
+                                             uint64_t *ret_files, uint64_t *ret_bytes);
 
 #endif

@@ -86,15 +86,23 @@ static struct err *clean_folders(struct mountpath *mp, int64_t min_age_ns, uint6
 struct suspects {
         struct mountpath *mp;
         int64_t born_before;
+        bool by_write; /* a file's age is that of its data; otherwise a new link or a delete of one makes it young */
         struct id_set set;
         bool *named; /* parallel to set, once sorted */
 };
 
+static struct err *check_running(const struct mountpath *mp)
+{
+        return atomic_load(&mp->store->stopping) || atomic_load(&mp->closing) ? err_static(ERR_CANCELLED) : NULL;
+}
+
 static struct err *suspect(void *arg, struct content_id id, const struct stat *st)
 {
         struct suspects *s = arg;
+        struct timespec born = s->by_write ? st->st_mtim : st->st_ctim;
 
-        if ((int64_t)st->st_ctim.tv_sec * NS_PER_SEC + st->st_ctim.tv_nsec > s->born_before ||
+        TRY(check_running(s->mp));
+        if ((int64_t)born.tv_sec * NS_PER_SEC + born.tv_nsec > s->born_before ||
             content_in_flight(s->mp->contents, id))
                 return NULL;
         return id_set_add(&s->set, id);
@@ -142,9 +150,8 @@ static struct err *name_all(struct suspects *s)
         for (records_iter_seek(it, STR_NONE); !e && records_iter_valid(it); records_iter_next(it)) {
                 struct record r;
 
-                if (atomic_load(&s->mp->store->stopping))
-                        e = err_static(ERR_CANCELLED);
-                else
+                e = check_running(s->mp);
+                if (!e)
                         e = record_decode(records_iter_key(it), records_iter_value(it), &r);
                 if (!e)
                         name_of_record(s, &r);
@@ -189,6 +196,8 @@ static struct err *judge_range(struct suspects *s, unsigned first, unsigned last
                         return err_static(ERR_NO_MEMORY);
                 TRY(name_all(s));
                 drop_named(s);
+                if (s->set.n > 0) /* a power cut must not bring back a record whose file is gone */
+                        TRY(sweep_barrier(s->mp));
         }
         return remove_suspects(s, files);
 }
@@ -201,14 +210,13 @@ static struct err *count_one(void *arg, struct content_id id, const struct stat 
         return NULL;
 }
 
-static struct err *clean_contents(struct mountpath *mp, int64_t min_age_ns, uint64_t *files)
+static struct err *clean_contents(struct suspects s, uint64_t *files)
 {
-        struct suspects s = { .mp = mp, .born_before = min_age_ns > 0 ? clock_wall_ns() - min_age_ns : INT64_MAX };
         struct err *e = NULL;
         uint64_t sample = 0;
         unsigned step;
 
-        TRY(content_each_of(mp->contents, 0, 0, count_one, &sample)); /* ids are random: one directory tells of all */
+        TRY(content_each_of(s.mp->contents, 0, 0, count_one, &sample)); /* ids are random: one directory tells of all */
         step = (unsigned)MIN((uint64_t)FANOUT, MAX((uint64_t)1, SUSPECTS_MAX / MAX(sample, (uint64_t)1)));
         for (unsigned first = 0; first < FANOUT && !e; first += step)
                 e = judge_range(&s, first, MIN(first + step, (unsigned)FANOUT) - 1, files);
@@ -218,6 +226,29 @@ static struct err *clean_contents(struct mountpath *mp, int64_t min_age_ns, uint
 }
 
 /* ---- the doors ---- */
+
+#define UNSWEPT "unswept" /* an empty file in orlop/: a crash has left files, and their removal is not complete */
+
+/* Reading all records and listing all files takes long, so this is done only after a crash, or if the disk was attached
+ * or enabled while the store was open. */
+static struct err *clean_after_crash(struct mountpath *mp, int64_t opened_ns, uint64_t *files)
+{
+        enum mountpath_lacks lacks;
+        struct stat st;
+        AUTO_FD int fd = -1;
+        bool due = mp->store->crashed || atomic_load(&mp->store->joined) > 0;
+        AUTO_ERR struct err *unmarked = due ? file_open(mp->orlop_fd, UNSWEPT, O_CREAT | O_WRONLY, 0600, &fd)
+                                            : file_stat_at(mp->orlop_fd, UNSWEPT, &st);
+
+        if (!due && unmarked)
+                return NULL;
+        TRY(mountpath_lacks(mp->orlop_fd, &lacks));
+        if (lacks != LACKS_NOTHING) /* fsck --rebuild needs the files */
+                return NULL;
+        TRY(clean_contents((struct suspects){ .mp = mp, .born_before = opened_ns, .by_write = true }, files));
+        store__trash_kick(mp->store);
+        return unmarked ? NULL : file_unlink(mp->orlop_fd, UNSWEPT);
+}
 
 void store__cleanup_opened(struct mountpath *mp)
 {
@@ -231,6 +262,8 @@ void store__cleanup_opened(struct mountpath *mp)
                 return;
         /* What is younger than the opening belongs to this run. */
         e = clean_folders(mp, MAX(clock_wall_ns() - opened_ns, 1), &files, &bytes);
+        if (!e)
+                e = clean_after_crash(mp, opened_ns, &files);
         mountpath_leave(mp);
         if (err_code(e) == ERR_CANCELLED)
                 err_free(e);
@@ -254,7 +287,8 @@ static struct err *clean_mountpath(struct mountpath *mp, int64_t min_age_ns, uin
                 log_info("%s: keeping data files without a metadata record, because records were lost; orlop fsck --rebuild can recover them", mp->path);
                 return NULL;
         }
-        TRY(clean_contents(mp, min_age_ns, &removed)); /* stops at a record that can not be read */
+        struct suspects old = { .mp = mp, .born_before = min_age_ns > 0 ? clock_wall_ns() - min_age_ns : INT64_MAX };
+        TRY(clean_contents(old, &removed)); /* stops at a record that can not be read */
         TRY(chunks_sweep(mp, files, bytes));
         if (removed == 0)
                 return NULL;

@@ -37,6 +37,7 @@ struct background;
 struct pool;
 struct space;   /* disks/space.c: watermarks and samples */
 struct uploads; /* upload/upload.c, upload/append.c: what is open in memory */
+struct hints;   /* chunk/hints.h */
 struct mirror;  /* mirror/set.c: numbers of copies, locks of keys that have some */
 
 /* What lies on a mountpath, by bucket: commit/counts.h. */
@@ -188,6 +189,7 @@ struct store {
         bool (*bucket_name)(void *arg, uint64_t bid, struct buf *out); /* bucket_names.h; may be null; set once */
         void *bucket_name_arg;
         struct chunk_hooks chunk_hooks;
+        struct hints *hints;
         _Atomic unsigned chunk_syncs; /* running; chunk/writer.c */
         _Atomic(void (*)(void *)) batch_hook;
         _Atomic(void *) batch_hook_arg;

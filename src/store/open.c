@@ -11,6 +11,7 @@
 #include "os/pool.h"
 #include "store/cache.h"
 #include "store/change.h"
+#include "store/chunk/hints.h"
 #include "store/commit/commit.h"
 #include "store/commit/counts.h"
 #include "store/disks/background.h"
@@ -162,6 +163,7 @@ static const struct background_task store_tasks[] = {
         { 3, store__space_tick },
         { 1, store__memory_tick },
         { 1, store__windows_release },
+        { 60, hints_tick },
         { 0, NULL },
 };
 static const struct background_disk_task disk_tasks[] = {
@@ -191,6 +193,8 @@ static struct err *open_store(struct store *s, const struct store_options *o)
         records_env_set_files(s->env, store__database_files(max_files(), o->npaths));
         TRY(cache_new(s->o.cache_bytes, s->o.cache_files, &s->cache));
         TRY(disk_helpers_new(&s->helpers));
+        if (!(s->hints = hints_new(s->o.page_cache)))
+                return err_static(ERR_NO_MEMORY);
         TRY(background_new(s, &work, &s->background));
         TRY(store__space_new(s, &s->space));
         TRY(store__uploads_new(s, &s->uploads));
@@ -259,6 +263,7 @@ void store_close(struct store *s)
                 free(s->mp[i]);
         }
         store__space_free(s->space);
+        hints_free(s->hints);
         records_env_free(s->env);
         for (struct mp_set *set = s->sets, *older; set; set = older) {
                 older = set->older;

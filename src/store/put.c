@@ -301,7 +301,7 @@ struct err *store_put_link(struct store *s, const struct obj_key *key, struct co
         if (from->nslots == 0 || size == 0 || (asked && !same_bucket && from->record.max_chunk_size != MIN(policy.chunk_size, size)))
                 return err_static(ERR_UNSUPPORTED);
         TRY(store_put_begin(s, key, 0, &p));
-        p->joined.spreads = policy.may_spread && (policy.replicated || asked || (from->spread && same_bucket));
+        p->joined.spreads = chunk_links_anywhere(s, key, size) || (policy.may_spread && from->spread && same_bucket);
         p->joined.syncs = !from->spread; /* its bucket may be `fast` */
         p->size = size;
         struct err *e = join_files(p, from, false);

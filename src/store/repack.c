@@ -6,6 +6,8 @@
  * garbage. */
 #include "store/commit/commit.h"
 #include "store/chunk/disks.h"
+#include "store/chunk/relink.h"
+#include "store/chunk/sharing.h"
 #include "store/chunk/writer.h"
 #include "store/describe.h"
 #include "store/disks/calls.h"
@@ -27,6 +29,8 @@ struct repack {
         struct joined files;
         struct buf small; /* instead of files */
         bool fast;
+        bool shared; /* it has files in common with other records */
+        bool asked;  /* for a chunk size */
 };
 
 static struct err *copy_bytes(struct content *from, struct chunk_writer *w)
@@ -64,6 +68,17 @@ static struct err *write_files(struct repack *p)
         return store__describe(p->mp, &p->from->key, &p->record, joined_first(&p->files), false);
 }
 
+/* Without a chunk size the files keep their bounds, because a single file could not be shared by appended versions. */
+static struct err *share_files(struct repack *p)
+{
+        const struct relink r = { .from = p->from->mp, .to = p->mp, .key = &p->from->key, .record = &p->from->record };
+
+        p->files = (struct joined){ .spreads = p->plan.spreads, .moves = true, .syncs = !p->from->spread };
+        TRY(p->asked ? chunks_recut(&r, &p->plan, &p->files) : chunks_relink(&r, &p->files));
+        joined_name(&p->files, &p->record);
+        return store__describe(p->mp, &p->from->key, &p->record, joined_first(&p->files), false);
+}
+
 static bool lies_so(struct mountpath *home, const struct record *r, const struct chunk_plan *plan, uint32_t chunks)
 {
         if (r->where != RECORD_CHUNKS || plan->from == 0)
@@ -79,6 +94,8 @@ static struct err *write_all(struct repack *p)
         p->record = p->from->record;
         p->record.copy = false;
         record_take_content(&p->record, &(struct record){ .where = size > 0 ? RECORD_SMALL : RECORD_EMPTY });
+        if (p->shared)
+                return share_files(p);
         if (p->plan.from > 0 || size > p->from->store->o.small_max)
                 return write_files(p);
         char *to = buf_reserve(&p->small, (size_t)size + 1);
@@ -133,7 +150,7 @@ static struct mountpath *home_of(const struct repack *p)
 /* On the mountpath that the object has now. BUSY: it has another by the end. */
 static struct err *once(struct store *s, const struct obj_key *key, uint64_t chunk_size, bool fast, bool *ret_changed)
 {
-        struct repack p = { .fast = fast };
+        struct repack p = { .fast = fast, .asked = chunk_size > 0 };
         struct err *e = NULL;
 
         TRY(store_open_object(s, key, &p.from));
@@ -148,7 +165,9 @@ static struct err *once(struct store *s, const struct obj_key *key, uint64_t chu
                 e = err_new(ERR_BUSY, "mountpath %s is being detached or disabled", p.mp->path);
         else {
                 p.plan = plan_of(&p, chunk_size);
-                *ret_changed = !lies_so(p.mp, &p.from->record, &p.plan, p.from->meta.chunks);
+                p.shared = p.mp == p.from->mp && record_is_shared(p.mp, key, &p.from->record);
+                *ret_changed = p.shared && !p.asked ? p.from->spread && !p.plan.spreads
+                                                    : !lies_so(p.mp, &p.from->record, &p.plan, p.from->meta.chunks);
                 e = *ret_changed ? repack(&p) : NULL;
                 mountpath_leave(p.mp);
         }

@@ -170,6 +170,9 @@ static void add_responding_node(struct report *r, const struct cluster_member *m
         r->rate += json_number_value(json_object_get(rebalance, "rate"));
         if (json_is_true(json_object_get(share, "full")))
                 say(r->problems, "node %s is out of space and refuses writes", m->id);
+        if (json_is_true(json_object_get(share, "lost_chunks")))
+                say(r->notes, "node %s keeps chunks for a disk that is out of service, in case it returns: to free their space, "
+                              "detach that disk and run \"orlop job start cleanup-store --lost-disks\"", m->id);
         add_space_blocker(r, m, share);
         if (!running && text(rebalance, "error")[0] != '\0' && snapshot_is_pending(r->snap, str_of(m->target)))
                 say(r->blockers, "the rebalance has stopped on node %s (%s): restart it with \"orlop cluster rebalance start\"", m->id,

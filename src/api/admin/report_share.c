@@ -15,6 +15,7 @@
 #include "os/clock.h"
 #include "os/date.h"
 #include "store/upkeep.h"
+#include "store/chunks.h"
 #include "store/faults.h"
 #include "store/headroom.h"
 #include "store/space.h"
@@ -54,6 +55,7 @@ static struct err *add_disks(struct store *store, json_t *share)
         json_object_set_new(share, "unrepaired", json_integer((json_int_t)unrepaired));
         json_object_set_new(share, "postponed", json_integer((json_int_t)store_scrub_postponed(store)));
         json_object_set_new(share, "full", json_boolean(store_is_full(store)));
+        json_object_set_new(share, "lost_chunks", json_boolean(store_has_homeless_chunks(store)));
         json_object_set_new(share, "refuses_moves", json_boolean(store_refuses_moves(store)));
         return NULL;
 }

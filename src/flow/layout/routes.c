@@ -7,6 +7,7 @@
 #include "flow/layout/later.h"
 #include "flow/layout/repair.h"
 #include "flow/own/damage.h"
+#include "flow/own/held.h"
 #include "flow/replica/receive.h"
 #include "flow/replica/routes.h"
 #include "flow/replica/sync.h"
@@ -148,6 +149,8 @@ static struct err *do_send(struct rpc_req *rq)
         TRY(read_index(rq, x->ref.layout, &index));
         TRY(rpc_query_u64(rq, "offset", 0, &x->at));
         TRY(rpc_query_u64(rq, "length", 0, &length));
+        if (length > SEND_STEP) /* the reader of a shorter range takes it at once */
+                TRY(flow_hold_for_peer(x->node, rq, SEND_STEP));
         TRY(note_damage(x, flow__slice_open(x->node, x->bid, &x->ref, index, &x->content)));
         uint64_t size = content_meta(x->content)->size;
         if (length == 0 || x->at > size || length > size - x->at) {
@@ -235,7 +238,7 @@ static struct err *do_convert(struct rpc_req *rq)
         TRY(read_bid(rq, &bid));
         TRY(flow__enter_caller_bucket(rq, bid, &s, &b));
         TRY(check_owner(s, b, name));
-        TRY(flow__replica_sync(rq->ctx, s, b, name, NULL, &unused));
+        TRY(flow__replica_sync(rq->ctx, s, b, name, NULL, &unused, NULL));
         TRY(flow__layout_convert(rq->ctx, s, b, name));
         return rpc_reply_bytes(rq, STR(""));
 }

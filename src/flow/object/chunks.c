@@ -87,7 +87,7 @@ static struct chunk_policy policy_of(void *node, const struct obj_key *key, int6
         }
         if (b == NULL)
                 return policy;
-        policy.may_spread = !b->props.mirror.enabled;
+        policy.may_spread = !b->props.mirror.enabled && !b->props.chunks.single_disk;
         if (!is_slice && flow__shape_for_write(s, b, size < 0 ? INT64_MAX : (uint64_t)size,
                                                store_small_max(n->store)) != 0)
                 return policy; /* the data stays here only until it has slices */

@@ -68,8 +68,8 @@ static struct err *copy_bytes(struct node *n, const struct parcel *p, struct put
         return NULL;
 }
 
-static struct err *take_content(struct node *n, const struct parcel *p, uint64_t epoch, uint64_t confirmed,
-                                struct put *put, struct parcel_result *ret)
+struct err *flow__install_put(struct node *n, const struct parcel *p, uint64_t epoch, uint64_t confirmed,
+                              struct put *put, struct parcel_result *ret)
 {
         struct put_attrs attrs;
         struct put_result result;
@@ -112,5 +112,5 @@ struct err *flow__install(struct node *n, const struct parcel *p, uint64_t epoch
         if (p->meta.tombstone)
                 return take_tombstone(n, p, epoch, confirmed, ret);
         TRY(flow__receive_copy(n, p, read, arg, &put));
-        return take_content(n, p, epoch, confirmed, put, ret);
+        return flow__install_put(n, p, epoch, confirmed, put, ret);
 }

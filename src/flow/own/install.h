@@ -14,6 +14,10 @@
 MUST_CHECK struct err *flow__install(struct node *n, const struct parcel *p, uint64_t epoch,
                                      uint64_t confirmed, source_fn *read, void *arg,
                                      struct parcel_result *ret);
+/* The same with a put that has the data, which it ends. The caller has observed the copy's stamp. */
+MUST_CHECK struct err *flow__install_put(struct node *n, const struct parcel *p, uint64_t epoch,
+                                         uint64_t confirmed, struct put *put,
+                                         struct parcel_result *ret);
 /* What is recorded of a copy; strings are the parcel's. */
 void flow__given_attrs(const struct parcel *p, uint64_t confirmed, struct put_attrs *ret);
 /* Only writes and verifies the data. The caller ends *ret. */

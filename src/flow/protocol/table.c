@@ -14,6 +14,7 @@
 #include "flow/replica/pass.h"
 #include "flow/replica/ranges.h"
 #include "flow/replica/routes.h"
+#include "flow/replica/shared.h"
 #include "flow/replica/sync.h"
 #include "flow/replica/txn.h"
 #include "flow/single/count.h"
@@ -101,7 +102,7 @@ struct err *flow__protocols_routes(struct node *n, struct rpc_server *s)
                                                    flow__stage_routes,   flow__layout_routes,
                                                    flow__join_routes,    flow__coded_routes,
                                                    flow__pin_routes,     flow__chain_routes,
-                                                   flow__range_routes };
+                                                   flow__range_routes,   flow__shared_routes };
         for (size_t i = 0; i < ARRAY_LEN(tables); i++)
                 TRY(rpc_server_add(s, tables[i], n));
         return NULL;

@@ -259,7 +259,7 @@ struct err *flow__send_placeholder(struct node *n, const struct snapshot *s, con
 }
 
 struct err *flow__offer(struct node *n, const struct snapshot *s, const struct cluster_member *owner,
-                        uint64_t bid, struct str name, struct revision *ret)
+                        uint64_t bid, struct str name, struct revision *ret, bool *ret_copied)
 {
         AUTO_BUF struct buf target = BUF_INIT, body = BUF_INIT;
         AUTO_ARENA struct arena a;
@@ -274,5 +274,7 @@ struct err *flow__offer(struct node *n, const struct snapshot *s, const struct c
         struct buf_reader in = buf_reader_of(buf_str(&body));
         TRY(flow__report_decode(&in, &result));
         *ret = result.revision;
+        if (ret_copied != NULL) /* an owner of the previous release does not say */
+                *ret_copied = result.object || s->feature_level < FEATURE_LEVEL_9;
         return NULL;
 }

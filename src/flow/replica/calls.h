@@ -57,9 +57,9 @@ MUST_CHECK struct err *flow__send_prefetch(struct node *n, const struct snapshot
 MUST_CHECK struct err *flow__send_placeholder(struct node *n, const struct snapshot *s, const struct cluster_member *to,
                                               uint64_t bid, struct str name, struct revision revision);
 /* Has the owner of a name bring it to all holders; it also looks at this node's copy. Returns the
- * revision that they have then. */
+ * revision that they have then. See flow__replica_sync() for ret_copied. */
 MUST_CHECK struct err *flow__offer(struct node *n, const struct snapshot *s, const struct cluster_member *owner,
-                                   uint64_t bid, struct str name, struct revision *ret);
+                                   uint64_t bid, struct str name, struct revision *ret, bool *ret_copied);
 /* Takes the error of a call to a holder. One that does not respond is about to be declared down, so
  * this pauses and turns UNAVAILABLE into CONFLICT, upon which requests start again. */
 MUST_CHECK struct err *flow__await_failover(struct err *e);

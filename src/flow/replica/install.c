@@ -10,6 +10,7 @@
 #include "flow/own/ask.h"
 #include "flow/own/gate.h"
 #include "flow/own/pace.h"
+#include "flow/replica/shared.h"
 #include "flow/replica/sources.h"
 #include "flow/replica/stage.h"
 #include "os/bulk.h"
@@ -76,8 +77,8 @@ static struct err *admit_repair(const struct installing *in, const struct parcel
         return store_admit_move(in->node->store, &(struct obj_key){ row->bid, row->name }, row->meta.size);
 }
 
-static struct err *fetch(struct installing *in, const struct parcel *row, const struct cluster_member *at,
-                         const struct parcel *there, struct staged **ret)
+static struct err *fetch_stream(struct installing *in, const struct parcel *row, const struct cluster_member *at,
+                                const struct parcel *there, struct staged **ret)
 {
         struct node *n = in->node;
         struct rpc_peer peer = cluster_peer_of(at);
@@ -103,6 +104,21 @@ static struct err *fetch(struct installing *in, const struct parcel *row, const 
         if (row->meta.size <= store_small_max(n->store))
                 in->in_memory += row->meta.size;
         return store_put_stage(put, &row->meta, in->in_memory > MEMORY_MAX, ret);
+}
+
+/* A stream gets room in more cases: it may replace a damaged copy on a full disk, or evict from a cache. */
+static struct err *fetch(struct installing *in, const struct parcel *row, const struct cluster_member *at,
+                         const struct parcel *there, struct staged **ret)
+{
+        struct put *put;
+        struct err *e = flow__fetch_shared(in->node, &(struct shared_fetch){ row, at, there, in->epoch, in->replaces }, &put);
+        if (e == NULL)
+                return store_put_stage(put, &row->meta, true, ret);
+        bool gets_room = in->replaces || !in->o->data.complete || bck_is_remote(&in->bucket->bck);
+        if (e->code != ERR_UNSUPPORTED && !(e->code == ERR_NO_SPACE && gets_room))
+                return e;
+        err_free(e);
+        return fetch_stream(in, row, at, there, ret);
 }
 
 /* A write was admitted before its owner committed it (admit.h), so only a repair is refused here. */

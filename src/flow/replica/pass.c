@@ -116,14 +116,14 @@ static struct err *recount(struct node *n, const struct snapshot *s, const struc
         return head->stamp.hlc != 0 ? flow__replica_install(n, s, b, &state, &o) : NULL;
 }
 
-/* `own` is the revision that this node had when the actions were chosen. */
+/* `own` is the revision that this node had when the actions were chosen. See flow__replica_sync() for ret_copied. */
 static struct err *act(struct node *n, const struct snapshot *s, const struct bucket *b, struct str name,
-                       struct revision own, unsigned actions)
+                       struct revision own, unsigned actions, bool *ret_copied)
 {
         struct revision placed = own;
         struct flow_claim claim;
         if (actions & SYNC)
-                TRY(flow__replica_sync(n, s, b, name, NULL, &placed));
+                TRY(flow__replica_sync(n, s, b, name, NULL, &placed, ret_copied));
         if (revision_cmp(placed, own) < 0)
                 return err_new(ERR_UNAVAILABLE, "the owner has not seen this target's copy");
         if (actions & CONVERT)
@@ -147,7 +147,7 @@ struct err *flow__replica_place(struct node *n, const struct snapshot *s, const 
         arena_init(&a, 512, 0);
         TRY(flow__local_row(n, b->bid, name, &a, &head));
         bool holder = flow__holds(&s->placement, b, snapshot_digest(b, name), s->target->id);
-        return act(n, s, b, name, obj_revision(&head), holder ? SYNC : SYNC | DROP);
+        return act(n, s, b, name, obj_revision(&head), holder ? SYNC : SYNC | DROP, NULL);
 }
 
 /* ---- a pass ---- */
@@ -173,11 +173,12 @@ static void report(struct pass *p)
 static void repair_name(struct pass *p, unsigned i)
 {
         const struct replica_report *own = flow__reports(&p->batch->survey, i);
+        bool copied = false; /* all holders come across a name, and only one of them counts it */
         if (atomic_load(&p->cancelled))
                 return;
-        struct err *e = is_current(p) ? act(p->node, p->snap, p->bucket, p->batch->names[i], own->revision, p->actions[i])
+        struct err *e = is_current(p) ? act(p->node, p->snap, p->bucket, p->batch->names[i], own->revision, p->actions[i], &copied)
                                       : err_static(ERR_CONFLICT);
-        if (e == NULL && p->actions[i] != RECOUNT && own->object) {
+        if ((copied || (e == NULL && p->actions[i] & CONVERT)) && own->object) {
                 atomic_fetch_add(&p->objects, 1);
                 atomic_fetch_add(&p->bytes, own->size);
         }

@@ -49,6 +49,17 @@ static struct err *fetch_from(void *range, const struct cluster_member *at,
         return fetch(range, at, &target);
 }
 
+struct err *flow__fetch_range_at(struct node *n, const struct cluster_member *at,
+                                 const struct parcel *there, uint64_t offset, void *p,
+                                 size_t length)
+{
+        for (size_t done = 0; done < length; done += RANGE_MAX)
+                TRY(fetch_from(&(struct range){ n, offset + done, (char *)p + done,
+                                                MIN(length - done, RANGE_MAX) },
+                               at, there));
+        return NULL;
+}
+
 struct err *flow__fetch_range(void *node, const struct obj_key *key, const struct obj_meta *m,
                               uint64_t offset, void *p, size_t n)
 {

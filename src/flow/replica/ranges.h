@@ -14,6 +14,11 @@ MUST_CHECK struct err *flow__fetch_range(void *node, const struct obj_key *key,
                                          const struct obj_meta *m, uint64_t offset, void *p,
                                          size_t n);
 
+/* The same from one target, which has the version as `there`. */
+MUST_CHECK struct err *flow__fetch_range_at(struct node *n, const struct cluster_member *at,
+                                            const struct parcel *there, uint64_t offset, void *p,
+                                            size_t length);
+
 /* The data of a write that is staged at other targets. */
 struct staged_data {
         struct node *node;

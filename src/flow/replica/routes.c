@@ -254,7 +254,7 @@ static struct err *do_offer(struct rpc_req *rq)
         if (!snapshot_owns(s, snapshot_digest(b, name)))
                 return err_static(ERR_NOT_OWNER);
         str_copy(from, sizeof(from), rpc_query(rq, "from"));
-        TRY(flow__replica_sync(rq->ctx, s, b, name, from, &result.revision));
+        TRY(flow__replica_sync(rq->ctx, s, b, name, from, &result.revision, &result.object));
         flow__report_encode(&result, &out);
         TRY(buf_err(&out));
         return rpc_reply_bytes(rq, buf_str(&out));

@@ -32,6 +32,7 @@ struct syncing {
         struct replica_verdict verdict;
         bool deep;                    /* the survey covers the older versions */
         bool may_postpone, postponed; /* a repair ends early if the name turns out to be large */
+        bool copied;                  /* a holder that lacked the name or its data has got it */
         struct prefetch *prefetched;  /* deferred data that this node has read without the lock, or null */
 };
 
@@ -159,6 +160,7 @@ static struct err *adopt(struct syncing *y, const struct sync_request *rq, struc
         if (!is_behind(own, best) && revision_cmp(revision, best->revision) == 0 && !any_disagrees(y))
                 return NULL;
         TRY(install_from(y, is_behind(own, best) ? best : own, revision, o));
+        y->copied |= is_behind(own, best);
         o.merge = true;
         for (unsigned i = 1; i < y->survey.targets; i++)
                 if (disagrees(&y->survey.reports[i], best))
@@ -214,6 +216,7 @@ static struct err *spread(struct syncing *y, const struct replica_report *own, c
         }
         if (count == 0)
                 return NULL;
+        y->copied = true;
         TRY(flow__local_rows(y->node, y->bucket->bid, y->name, !has_versions(y), &y->arena, &state));
         if (revision_cmp(obj_revision(&state.rows[0].meta), own->revision) != 0)
                 return err_new(ERR_CONFLICT, "the mountpaths changed during the copy");
@@ -286,6 +289,7 @@ static struct err *sync_locked(struct syncing *y, const struct sync_request *rq,
         y->postponed = y->may_postpone && y->prefetched == NULL && own.deferred && flow__local_is_large(y->node, y->bucket->bid, y->name);
         if (y->postponed)
                 return NULL;
+        y->copied |= own.deferred;
         /* A full owner must not keep the other holders from getting their copies. */
         const struct install_options complete = { .data.complete = true, .prefetched = y->prefetched };
         struct err *incomplete = repair && own.deferred ? install_from(y, y->survey.reports, own.revision, complete) : NULL;
@@ -366,7 +370,7 @@ struct err *flow__replica_sync_locked(struct node *n, const struct snapshot *s, 
 }
 
 struct err *flow__replica_sync(struct node *n, const struct snapshot *s, const struct bucket *b,
-                               struct str name, const char *also, struct revision *ret)
+                               struct str name, const char *also, struct revision *ret, bool *ret_copied)
 {
         AUTO_SYNCING struct syncing y;
         int64_t deadline = clock_mono_ns() + LOCK_WAIT_NS;
@@ -375,13 +379,17 @@ struct err *flow__replica_sync(struct node *n, const struct snapshot *s, const s
         if (owner < 0)
                 return err_new(ERR_UNAVAILABLE, "no target is active");
         if (!flow__is_self(s, s->placement.ids[owner]))
-                return flow__offer(n, s, snapshot_member(s, str_of(s->placement.ids[owner])), b->bid, y.name, ret);
+                return flow__offer(n, s, snapshot_member(s, str_of(s->placement.ids[owner])), b->bid, y.name, ret, ret_copied);
         TRY(cluster_wait_open(n->cluster, s->placement.epoch, deadline));
         y.may_postpone = true;
         TRY(flow__local_is_large(n, b->bid, y.name) ? sync_large(&y, also, deadline, ret)
                                                     : lock_and_sync(&y, &(struct sync_request){ .also = also }, deadline, ret));
         y.may_postpone = false;
-        return y.postponed ? sync_large(&y, also, clock_mono_ns() + LOCK_WAIT_NS, ret) : NULL;
+        if (y.postponed)
+                TRY(sync_large(&y, also, clock_mono_ns() + LOCK_WAIT_NS, ret));
+        if (ret_copied != NULL)
+                *ret_copied = y.copied;
+        return NULL;
 }
 
 static bool has_checked_head(struct syncing *y)

@@ -230,7 +230,7 @@ static struct err *resend(struct flow_txn *t, struct revision made, bool *locked
         if (*locked) /* the new owner may have to write here */
                 flow__unclaim(t->node, &t->claim);
         *locked = false;
-        return flow__replica_sync(t->node, s, b, name, NULL, ret);
+        return flow__replica_sync(t->node, s, b, name, NULL, ret, NULL);
 }
 
 static struct err *confirm(struct flow_txn *t, bool *locked)

@@ -497,7 +497,8 @@ WRAPPED(struct err *, task_start,
         (struct task * t, const char *name, int64_t every_ns, task_step_fn *fn, void *arg))
 {
         static const char *const periodic[] = { "expiry",      "tombstones",   "copy-repair",
-                                                "slice-sweep", "upload-sweep", "space-grants" };
+                                                "slice-sweep", "upload-sweep", "space-grants",
+                                                "lost-chunks" };
         for (size_t i = 0; i < ARRAY_LEN(periodic); i++)
                 if (strcmp(name, periodic[i]) == 0)
                         return NULL;

@@ -199,7 +199,7 @@ struct err *job_rechunk_of_change(struct jobs *js, const struct bucket *b, const
         bool same = after->chunks.objsize_limit > 0 ? before->chunks.chunk_size == after->chunks.chunk_size
                                                     : before->chunks.max_monolithic_size == after->chunks.max_monolithic_size;
 
-        if (same && before->chunks.objsize_limit == after->chunks.objsize_limit)
+        if (same && before->chunks.objsize_limit == after->chunks.objsize_limit && before->chunks.single_disk == after->chunks.single_disk)
                 return NULL;
         return launch(js, b, STR(""), (struct rechunk){ flow_chunk_limit(after), after->chunks.chunk_size, true }, ret_id);
 }

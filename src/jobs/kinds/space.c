@@ -3,13 +3,13 @@
 #include "base/log.h"
 #include "flow/layout/sweep.h"
 #include "flow/cloud/pieces.h"
+#include "flow/replica/lost_chunks.h"
 #include "flow/shard/shard.h"
 #include "flow/object/upload_sweep.h"
 #include "jobs/core/job.h"
 #include "jobs/core/launch.h"
 #include "jobs/kinds/empty_objects.h"
 #include "jobs/kinds/kinds.h"
-#include "store/chunks.h"
 
 #define FLAG_LOST_DISKS 65536u /* not one of AIStore's flags */
 
@@ -43,7 +43,7 @@ static struct err *release_chunks(struct job *j, const struct job_plan *p, struc
 
         TRY(job__plan_args(p, fields, ARRAY_LEN(fields), &a, &doc));
         if (a.lost_disks)
-                TRY(store_release_chunks(job_node(j)->store, &files, &bytes));
+                TRY(flow_release_lost_chunks(job_node(j), &files, &bytes));
         removed->objects += files;
         removed->bytes += bytes;
         return NULL;

@@ -36,13 +36,25 @@ uint64_t chunk_disk_load(const struct mountpath *mp, uint64_t bytes)
         return bytes * 1024 / MAX(weight, 1u);
 }
 
+static bool is_released(struct mountpath *disk, struct content_id id)
+{
+        unsigned links;
+        if (!id.disk || !content_may_be_released(disk->contents, id.home))
+                return false;
+        AUTO_ERR struct err *e = disk_links(disk, id, &links);
+        return e != NULL;
+}
+
 bool chunks_are_lacking(struct mountpath *home, struct str chunks)
 {
         for (struct record_chunk c; record_chunk_next(&chunks, &c);) {
                 struct mountpath *mp = chunk_disk_enter(home, c.id);
                 if (!mp)
                         return true;
+                bool released = is_released(mp, c.id);
                 mountpath_leave(mp);
+                if (released)
+                        return true;
         }
         return false;
 }

@@ -15,7 +15,7 @@ MUST_CHECK struct err *chunk_disk_absent(struct content_id id);
 bool chunk_disk_is_usable(const struct mountpath *mp);
 /* So many bytes in relation to the weight of their disk. */
 uint64_t chunk_disk_load(const struct mountpath *mp, uint64_t bytes);
-/* Whether one of these chunks is on a disk that is not in service. */
+/* Whether one of these chunks is on a disk that is not in service, or was deleted while `home` was absent. */
 bool chunks_are_lacking(struct mountpath *home, struct str chunks);
 /* Whether every guest is on a disk that takes new objects in this set. */
 bool chunks_are_within(const struct mp_set *set, struct str chunks);

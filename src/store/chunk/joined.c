@@ -18,11 +18,11 @@ static bool hold(struct joined *j, struct mountpath *mp)
         return j->held & bit;
 }
 
-static bool has_room(struct mountpath *mp, uint64_t size)
+static bool has_room(const struct joined *j, struct mountpath *mp, uint64_t size)
 {
         if (!chunk_disk_is_usable(mp) || !mountpath_enter(mp))
                 return false;
-        bool fits = store__space_room(mp) >= size;
+        bool fits = (j->moves ? store__room_for_moves(mp) : store__space_room(mp)) >= size;
         mountpath_leave(mp);
         return fits;
 }
@@ -36,7 +36,7 @@ struct mountpath *joined_choose(struct joined *j, struct mountpath *home, uint64
         for (unsigned i = 0, n = atomic_load(&s->nmp); j->spreads && i < n; i++) {
                 struct mountpath *mp = s->mp[(home->index + turn % n + i) % n];
                 uint64_t load = j->bytes ? chunk_disk_load(mp, j->bytes[mp->index]) : 0;
-                if (load < least && has_room(mp, size)) {
+                if (load < least && has_room(j, mp, size)) {
                         best = mp;
                         least = load;
                 }
@@ -90,6 +90,8 @@ static struct err *write_file(struct joined *j, struct mountpath *home, const st
         struct content_writer *w;
         part_self_encode(key, STR(""), j->n + 1, &self);
         TRY(buf_err(&self));
+        if (j->moves && source)
+                TRY(store__admit_move_to(disk, chunk->size));
         TRY(store__space_take(disk, chunk->size));
         TRY(joined_create(home, disk, chunk->size, &w));
         chunk->id = content_writer_id(w);
@@ -109,6 +111,7 @@ static struct err *list_file(struct joined *j, struct mountpath *home, struct re
         record_chunk_add(&j->chunks, &chunk);
         TRY(buf_err(&j->chunks));
         j->n++;
+        j->last = chunk.id;
         j->max_size = MAX(j->max_size, chunk.size);
         j->bytes[joined_disk(j, home, chunk.id)->index] += chunk.size;
         return NULL;
@@ -136,11 +139,17 @@ struct err *joined_append(struct joined *j, struct mountpath *home, const struct
         return e;
 }
 
+bool joined_may_link(const struct joined *j, const struct mountpath *home,
+                     const struct mountpath *at)
+{
+        return at == home || (j->spreads && chunk_disk_is_usable(at));
+}
+
 /* Not every file system has hard links. */
 static bool try_link(struct joined *j, struct mountpath *home, struct mountpath *at,
                      struct content_id *id)
 {
-        if (!at || (at != home && !(j->spreads && chunk_disk_is_usable(at) && hold(j, at))))
+        if (!at || !joined_may_link(j, home, at) || (at != home && !hold(j, at)))
                 return false;
         AUTO_ERR struct err *e = disk_link(at, *id, place(home, at), j->syncs, id);
         return e == NULL;

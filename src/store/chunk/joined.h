@@ -11,10 +11,12 @@ struct joined {
         struct buf chunks; /* as in a record */
         unsigned n;
         uint64_t max_size;
-        bool spreads;    /* set by the caller: further chunks may be guests */
-        bool syncs;      /* set by the caller: linked files may not be synced yet */
-        uint64_t held;   /* a bit for the index of each disk that it has entered */
-        uint64_t *bytes; /* on each disk, by index; null while it is empty */
+        bool spreads; /* set by the caller: further chunks may be guests */
+        bool syncs;   /* set by the caller: linked files may not be synced yet */
+        bool moves;   /* set by the caller: new files leave the last of a disk's room to clients */
+        struct content_id last; /* of the list */
+        uint64_t held;          /* a bit for the index of each disk that it has entered */
+        uint64_t *bytes;        /* on each disk, by index; null while it is empty */
 };
 /* Where the bytes of a chunk come from if it cannot be linked. */
 struct chunk_source {
@@ -35,6 +37,9 @@ MUST_CHECK struct err *joined_create(struct mountpath *home, struct mountpath *d
 /* Lists a file, which it removes on an error. A guest in first place gets an empty chunk before it. */
 MUST_CHECK struct err *joined_append(struct joined *j, struct mountpath *home,
                                      const struct obj_key *key, struct record_chunk chunk);
+/* Whether the record may have a file on `at`. */
+bool joined_may_link(const struct joined *j, const struct mountpath *home,
+                     const struct mountpath *at);
 /* Adds a hard link to a file on `at`, which is held or null. If that is not possible, it copies the bytes from `source`,
  * or returns UNSUPPORTED without one. An empty chunk is left out. */
 MUST_CHECK struct err *joined_add(struct joined *j, struct mountpath *home,

@@ -20,6 +20,12 @@ struct chunk_policy chunk_policy_of(struct store *s, const struct obj_key *key, 
                                      : (struct chunk_policy){ 0 };
 }
 
+bool chunk_links_anywhere(struct store *s, const struct obj_key *key, uint64_t size)
+{
+        struct chunk_policy p = chunk_policy_of(s, key, (int64_t)size);
+        return p.may_spread && (p.replicated || (p.limit > 0 && size >= p.limit));
+}
+
 uint64_t chunk_room(struct store *s)
 {
         dev_t seen[STORE_MOUNTPATHS_MAX];

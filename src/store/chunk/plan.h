@@ -14,6 +14,8 @@ struct chunk_plan {
 };
 /* Asks the hook, if there is one. */
 struct chunk_policy chunk_policy_of(struct store *s, const struct obj_key *key, int64_t size);
+/* Whether a record of this size may link files on other disks than its own, although it is not spread yet. */
+bool chunk_links_anywhere(struct store *s, const struct obj_key *key, uint64_t size);
 /* The plan for data of this size, or of an unknown size (-1), whose record will be on `home`. */
 struct chunk_plan chunk_plan_of(struct mountpath *home, struct chunk_policy policy, int64_t size);
 /* Call it before n bytes are added to a file of `size` bytes. Data of an unknown size continues in chunks if its disk is

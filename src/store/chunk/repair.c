@@ -54,9 +54,9 @@ static bool is_mirrored(struct store *s, uint64_t bid)
 
 /* PRECONDITION: the record has changed. */
 static struct err *replace_chunks(struct mountpath *home, const struct obj_key *key,
-                                  struct record r, bool verify)
+                                  struct record r, bool verify, bool moves)
 {
-        struct joined j = { .spreads = !is_mirrored(home->store, key->bid) };
+        struct joined j = { .spreads = !is_mirrored(home->store, key->bid), .moves = moves };
         struct err *e = chunks_relink(
                 &(struct relink){
                         .from = home, .to = home, .key = key, .record = &r, .verify = verify },
@@ -115,7 +115,7 @@ struct err *store_repair_chunks(struct store *s, const struct obj_key *key, bool
         AUTO_MOUNTPATH struct mountpath *home = NULL;
         struct record r;
         TRY(find(s, key, &b, &r, &home));
-        return record_is_spread(&r) ? replace_chunks(home, key, r, verify)
+        return record_is_spread(&r) ? replace_chunks(home, key, r, verify, !verify)
                                     : err_static(ERR_UNSUPPORTED);
 }
 
@@ -240,7 +240,7 @@ static struct err *evacuate_one(struct walk *w, struct mountpath *home, const st
         if (!has_chunk_on(r, w->leaving))
                 return NULL;
         w->found++;
-        struct err *e = replace_chunks(home, key, *r, false);
+        struct err *e = replace_chunks(home, key, *r, false, false);
         if (!e)
                 return NULL;
         AUTO_ERR struct err *gone = store__record_here(home, key, &b, &now);

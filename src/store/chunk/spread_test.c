@@ -392,16 +392,70 @@ static void test_absent_home_keeps_its_chunks(void **state)
         assert_ok(test_put(t.s, "o", data));
         take_away(home);
         clean();
-        assert_err(store_release_chunks(t.s, &n, &size), ERR_CONFLICT);
+        assert_err(store_release_chunks(t.s, false, &n, &size), ERR_CONFLICT);
         assert_err(store_mountpath_detach(t.s, t.path[guest], false, &changed), ERR_CONFLICT);
         bring_back(home);
         assert_content(t.s, "o", data);
         detach(guest);
-        assert_ok(store_release_chunks(t.s, &n, &size));
+        assert_ok(store_release_chunks(t.s, false, &n, &size));
         assert_int_equal(n, 0);
         assert_ok(store_mountpath_detach(t.s, t.path[home], true, &changed));
-        assert_ok(store_release_chunks(t.s, &n, &size));
+        assert_ok(store_release_chunks(t.s, false, &n, &size));
         assert_int_equal(files_on((guest + 1) % DISKS) + files_on((guest + 2) % DISKS), 0);
+}
+
+static struct err *judge(void *useless, uint64_t bid, bool *ret_useless)
+{
+        assert_int_equal(bid, key.bid);
+        *ret_useless = *(bool *)useless;
+        return NULL;
+}
+
+static void release_useless(void)
+{
+        uint64_t n, size;
+        assert_true(store_has_homeless_chunks(t.s));
+        assert_ok(store_release_useless(t.s, judge, &(bool){ false }, &n, &size));
+        assert_int_equal(n, 0);
+        assert_ok(store_release_useless(t.s, judge, &(bool){ true }, &n, &size));
+        assert_int_equal(n, CHUNKS - EACH);
+        assert_false(store_has_homeless_chunks(t.s));
+}
+
+static void test_released_chunks_are_missed(void **state)
+{
+        (void)state;
+        unsigned home = home_of(&key);
+        assert_ok(test_put(t.s, "o", data));
+        take_away(home);
+        release_useless();
+        bring_back(home);
+        clean();
+        test_store_restart(&t);
+        connect_hooks();
+        assert_true(store_lacks_chunks(t.s, &key));
+        has_peer = true;
+        assert_ok(store_repair_chunks(t.s, &key, false));
+        assert_false(store_lacks_chunks(t.s, &key));
+        assert_ok(store_check(t.s, &key));
+}
+
+/* The resilver must not drop the repaired copy in favor of the home's. */
+static void test_returning_home_gets_the_repaired_copy(void **state)
+{
+        (void)state;
+        const struct put_attrs same = { .given = true, .stamp = store_clock_next(t.s) };
+        unsigned home = home_of(&key);
+        struct put_result r;
+        assert_ok(test_put_attrs(t.s, "o", data, &same, &r));
+        take_away(home);
+        release_useless();
+        assert_ok(test_put_attrs(t.s, "o", data, &same, &r));
+        bring_back(home);
+        assert_ok(store_resilver(t.s, NULL, NULL));
+        assert_int_equal(fetched, 0);
+        assert_ok(store_check(t.s, &key));
+        await_files(CHUNKS + 1); /* with the empty first one */
 }
 
 /* ---- rule 3 ---- */
@@ -434,7 +488,7 @@ static int run_child(char **argv)
         _exit(0);
 }
 
-/* Returns whether the child was killed. */
+/* Returns whether the child was killed. What it has left goes without a cleanup. */
 static bool kill_at(unsigned call)
 {
         AUTO_BUF struct buf b = BUF_INIT;
@@ -453,7 +507,6 @@ static bool kill_at(unsigned call)
         test_store_open(&t);
         connect_hooks();
         assert_true(status == 0 || (WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL));
-        clean();
         AUTO_ERR struct err *renamed = test_get(t.s, "o", &b);
         assert_true(renamed ? renamed->code == ERR_NOT_FOUND && done > 0 : done < 2);
         if (renamed)
@@ -562,6 +615,8 @@ int main(int argc, char **argv)
                 CASE(test_only_if_allowed),
 #ifndef ORLOP_STORE_MEM
                 CASE(test_absent_home_keeps_its_chunks),
+                CASE(test_released_chunks_are_missed),
+                CASE(test_returning_home_gets_the_repaired_copy),
                 CASE(test_delete_reaches_a_returning_disk),
                 CASE(test_kill_points),
                 CASE(test_fsck),

@@ -4,6 +4,7 @@
  * gains a file that is not in flight, so a listed file that no record has stays unused for ever. */
 #include "store/chunk/sweep.h"
 #include "store/chunk/disks.h"
+#include "store/chunk/release.h"
 #include "store/commit/commit.h"
 #include "store/content/identity.h"
 #include "store/disks/calls.h"
@@ -71,8 +72,7 @@ static bool has_unused(const struct sweep *w)
         return false;
 }
 
-/* Succeeds if the disk is in service, and all of its earlier changes are decided and durable. */
-static struct err *barrier(struct mountpath *home)
+struct err *sweep_barrier(struct mountpath *home)
 {
         AUTO_SET struct mp_set *set = store__set_enter(home->store);
         const struct commit_row nothing = { RECORDS_META, STR("sweep"), STR_NONE, true };
@@ -93,7 +93,7 @@ static struct err *judge(struct sweep *w)
         for (int round = 0; round < 2 && has_unused(w); round++) {
                 TRY(mark_records(w));
                 if (has_unused(w))
-                        TRY(barrier(w->home));
+                        TRY(sweep_barrier(w->home));
         }
         readers_each(&w->home->store->readers, mark_used, w);
         for (size_t i = 0; i < n; i++) {
@@ -145,6 +145,8 @@ struct err *chunks_sweep(struct mountpath *home, uint64_t *files, uint64_t *byte
         struct sweep w = { .home = home };
         struct err *e = atomic_load(&home->store->nmp) > 1 ? sweep_disks(&w) : NULL;
         buf_fini(&w.suspects);
+        if (!e)
+                e = chunks_unmark_released(home);
         *files += w.files;
         *bytes += w.bytes;
         if (w.files > 0)
@@ -165,51 +167,4 @@ void chunks_sweep_if_due(struct mountpath *home)
         else
                 log_err(LOG_WARN, LOG_FOLDER, e,
                         "%s: unused chunks on other disks stay until the next cleanup", home->path);
-}
-
-/* ---- the guests of disks that are gone ---- */
-
-static struct err *release_one(void *sweep, struct content_id id, const struct stat *st)
-{
-        struct sweep *w = sweep;
-        struct store *s = w->disk->store;
-        AUTO_SET struct mp_set *set = store__set_enter(s); /* the home cannot return meanwhile */
-        bool away = set->nunopened > 0 || (set->losses != 0 && atomic_load(&s->nreplicated) > 0);
-        for (unsigned i = 0; i < set->nall; i++)
-                if (set->mp[i]->digest == id.home)
-                        return NULL;
-        for (unsigned i = 0; i < atomic_load(&s->nmp); i++)
-                away |= atomic_load(&s->mp[i]->state) != MOUNTPATH_ACTIVE &&
-                        !atomic_load(&s->mp[i]->detached);
-        if (away)
-                return err_new(ERR_CONFLICT, "the chunks of absent disks stay until all those "
-                                             "disks are detached and their objects are rebuilt");
-        if (content_in_flight(w->disk->contents, id))
-                return NULL;
-        w->files++;
-        w->bytes += (uint64_t)st->st_size;
-        return disk_remove(w->disk, id);
-}
-
-static struct err *release_home(void *sweep, uint64_t digest)
-{
-        struct sweep *w = sweep;
-        AUTO_MOUNTPATH struct mountpath *home =
-                chunk_disk_enter(w->disk, (struct content_id){ .disk = digest });
-        return home ? NULL : content_each_guest(w->disk->contents, digest, release_one, w);
-}
-
-struct err *store_release_chunks(struct store *s, uint64_t *ret_files, uint64_t *ret_bytes)
-{
-        struct sweep w = { .home = NULL };
-        for (unsigned i = 0; i < atomic_load(&s->nmp); i++) {
-                AUTO_MOUNTPATH struct mountpath *disk = mountpath_enter(s->mp[i]) ? s->mp[i] : NULL;
-                w.disk = disk;
-                if (disk)
-                        TRY(content_each_home(disk->contents, release_home, &w));
-        }
-        store__trash_kick(s);
-        *ret_files = w.files;
-        *ret_bytes = w.bytes;
-        return NULL;
 }

@@ -5,6 +5,8 @@
 
 #include "store/engine.h"
 
+/* Succeeds if the disk is in service, and all of its earlier changes are decided and durable. */
+MUST_CHECK struct err *sweep_barrier(struct mountpath *home);
 /* Sweeps the guests of one home, which the caller holds, on all other disks. Adds to the two counts. */
 MUST_CHECK struct err *chunks_sweep(struct mountpath *home, uint64_t *files, uint64_t *bytes);
 /* Does that once after the start, and once after any disk has joined. */

@@ -7,7 +7,9 @@
  * Mixed sets: the newest record of a key may lie on another mountpath. It counts as the old record here; the new one
  * gets a larger stamp and therefore wins at once, and the other copy is removed afterwards (commit.c). A delete leaves a
  * tombstone then, so that a crash before that removal brings nothing back. */
+#include "store/chunk/hints.h"
 #include "store/commit/commit_priv.h"
+#include "store/shared.h"
 #include "store/engine.h"
 #include "store/names.h"
 
@@ -237,6 +239,8 @@ void entry_set(struct committer *c, struct entry *en, const struct record *r, st
         touch(c, en);
         count(c, en, r);
         drop_files(c, en, r);
+        if (r->size >= STORE_SHARED_MIN && !(en->present && content_id_eq(record_first_id(r), record_first_id(&en->record))))
+                hints_note_record(c->mp, &en->key, r);
         note_dead(c, en, r->where != RECORD_SMALL || small.p);
         if (en->other) {
                 en->forget = en->other;

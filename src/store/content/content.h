@@ -154,6 +154,14 @@ MUST_CHECK struct err *content_each_guest(struct content_dir *d, uint64_t home,
 MUST_CHECK struct err *content_has_guests(struct content_dir *d, uint64_t home, bool *ret);
 /* Calls fn for each home that has ever had a guest here. */
 MUST_CHECK struct err *content_each_home(struct content_dir *d, struct err *(*fn)(void *arg, uint64_t home), void *arg);
+/* Notes durably that guests of this home are about to be deleted while it is absent. */
+MUST_CHECK struct err *content_mark_released(struct content_dir *d, uint64_t home);
+/* Removes that mark. */
+MUST_CHECK struct err *content_unmark_released(struct content_dir *d, uint64_t home);
+/* False if the home has no such mark. Reads no disk. */
+bool content_may_be_released(struct content_dir *d, uint64_t home);
+/* How many names a finished content has. NOT_FOUND. */
+MUST_CHECK struct err *content_links(struct content_dir *d, struct content_id id, unsigned *ret);
 /* Gives a finished content a second id, by a hard link. Either can be removed without the other. The new one is in
  * flight, describes itself as a part until content_file_set_self(), and is durable after content_sync_name().
  * It has the `disk` and `home` of `place`. With `sync`, the data is synced first. */

@@ -26,6 +26,7 @@ struct content_dir {
         const _Atomic bool *stop; /* true ends a cleaning early; may be null */
         _Atomic bool no_tmpfile; /* the file system has no O_TMPFILE: unfinished files have names in work/ */
         _Atomic unsigned describing; /* running calls of content_file_set_self(), each with a temporary file */
+        _Atomic uint64_t released; /* a bit for each marked home, by its digest */
         struct mutex lock;       /* guards flight */
         struct list flight[CONTENT_FLIGHT_BUCKETS]; /* contents that no record names yet, but will */
 };

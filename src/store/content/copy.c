@@ -22,3 +22,13 @@ struct err *content_link(struct content_dir *d, struct content_id id, struct con
                 *ret = link;
         return e;
 }
+
+struct err *content_links(struct content_dir *d, struct content_id id, unsigned *ret)
+{
+        char path[CONTENT_PATH];
+        struct stat st;
+        content__path(id, "", path);
+        TRY(file_stat_at(d->content_fd, path, &st));
+        *ret = (unsigned)st.st_nlink;
+        return NULL;
+}

@@ -84,6 +84,8 @@ static struct err *make_fanout(int content_fd)
         return file_sync(content_fd);
 }
 
+static struct err *load_released(struct content_dir *d);
+
 struct err *content_dir_open(int orlop_fd, struct content_dir **ret)
 {
         struct content_dir *d = calloc(1, sizeof(*d));
@@ -104,6 +106,8 @@ struct err *content_dir_open(int orlop_fd, struct content_dir **ret)
                 e = file_sync(orlop_fd);
         if (!e)
                 e = make_fanout(d->content_fd);
+        if (!e)
+                e = load_released(d);
         if (e) {
                 content_dir_close(d);
                 return err_wrap(e, "open the data directories");
@@ -440,13 +444,17 @@ static struct err *note_guest(void *any, struct content_id id, const struct stat
         (void)id;
         (void)st;
         *(bool *)any = true;
-        return NULL;
+        return err_static(ERR_CANCELLED); /* one is enough */
 }
 
 struct err *content_has_guests(struct content_dir *d, uint64_t home, bool *ret)
 {
         *ret = false;
-        return content_each_guest(d, home, note_guest, ret);
+        struct err *e = content_each_guest(d, home, note_guest, ret);
+        if (!*ret)
+                return e;
+        err_free(e);
+        return NULL;
 }
 
 struct homes {
@@ -466,4 +474,61 @@ static struct err *home_entry(void *arg, const char *name, unsigned char type)
 struct err *content_each_home(struct content_dir *d, struct err *(*fn)(void *arg, uint64_t home), void *arg)
 {
         return file_each(d->content_fd, ".", home_entry, &(struct homes){ fn, arg });
+}
+
+/* ---- homes whose guests were released: an empty file named "released" among them ---- */
+
+static uint64_t released_bit(uint64_t home)
+{
+        return UINT64_C(1) << home % 64;
+}
+
+static const char *released_path(uint64_t home, char path[static CONTENT_PATH])
+{
+        content__folder((struct content_id){ .home = home }, path);
+        size_t n = strlen(path);
+        ASSERT(str_copy(path + n, CONTENT_PATH - n, STR("/released")));
+        return path;
+}
+
+static struct err *load_mark(void *dir, uint64_t home)
+{
+        struct content_dir *d = dir;
+        char path[CONTENT_PATH];
+        struct stat st;
+        AUTO_ERR struct err *e = file_stat_at(d->content_fd, released_path(home, path), &st);
+        if (err_code(e) != ERR_NOT_FOUND)
+                atomic_fetch_or(&d->released, released_bit(home));
+        return NULL;
+}
+
+static struct err *load_released(struct content_dir *d)
+{
+        return content_each_home(d, load_mark, d);
+}
+
+struct err *content_mark_released(struct content_dir *d, uint64_t home)
+{
+        char path[CONTENT_PATH];
+        AUTO_FD int fd = -1;
+        atomic_fetch_or(&d->released, released_bit(home));
+        TRY(file_open(d->content_fd, released_path(home, path), O_CREAT | O_WRONLY, 0600, &fd));
+        TRY(file_sync(fd));
+        return content_sync_name(d, (struct content_id){ .home = home });
+}
+
+/* Another home may have the same bit, so that stays until the disk is opened again. */
+struct err *content_unmark_released(struct content_dir *d, uint64_t home)
+{
+        char path[CONTENT_PATH];
+        struct err *e = file_unlink(d->content_fd, released_path(home, path));
+        if (err_code(e) != ERR_NOT_FOUND)
+                return e;
+        err_free(e);
+        return NULL;
+}
+
+bool content_may_be_released(struct content_dir *d, uint64_t home)
+{
+        return atomic_load(&d->released) & released_bit(home);
 }

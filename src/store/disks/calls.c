@@ -18,6 +18,8 @@ struct call {
                 ABORT,
                 SET_SELF,
                 LINK,
+                COUNT_LINKS,
+                MARK_RELEASED,
                 SYNC_NAME,
                 REMOVE,
                 REMOVE_WORK
@@ -25,6 +27,7 @@ struct call {
         struct content_writer *writer; /* owned by the call */
         struct content_id id, place;
         int64_t size;
+        unsigned links;
         bool fast;
 };
 
@@ -59,6 +62,10 @@ static struct err *perform(void *call)
                 return content_file_set_self(dir, c->id, c->base.bytes, c->fast);
         case LINK:
                 return content_link(dir, c->id, c->place, !c->fast, &c->id);
+        case COUNT_LINKS:
+                return content_links(dir, c->id, &c->links);
+        case MARK_RELEASED:
+                return content_mark_released(dir, c->id.home);
         case SYNC_NAME:
                 return content_sync_name(dir, c->id);
         case REMOVE:
@@ -144,6 +151,19 @@ struct err *disk_link(struct mountpath *mp, struct content_id id, struct content
         TRY(run(&c));
         *ret = c.id;
         return NULL;
+}
+
+struct err *disk_links(struct mountpath *mp, struct content_id id, unsigned *ret)
+{
+        struct call c = { .kind = COUNT_LINKS, .base.mp = mp, .id = id };
+        TRY(run(&c));
+        *ret = c.links;
+        return NULL;
+}
+
+struct err *disk_mark_released(struct mountpath *mp, uint64_t home)
+{
+        return run(&(struct call){ .kind = MARK_RELEASED, .base.mp = mp, .id.home = home });
 }
 
 struct err *disk_sync_name(struct mountpath *mp, struct content_id id)

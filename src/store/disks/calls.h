@@ -28,6 +28,10 @@ MUST_CHECK struct err *disk_set_self(struct mountpath *mp, struct content_id id,
 /* See content_link(). */
 MUST_CHECK struct err *disk_link(struct mountpath *mp, struct content_id id,
                                  struct content_id place, bool sync, struct content_id *ret);
+/* See content_links(). */
+MUST_CHECK struct err *disk_links(struct mountpath *mp, struct content_id id, unsigned *ret);
+/* See content_mark_released(). */
+MUST_CHECK struct err *disk_mark_released(struct mountpath *mp, uint64_t home);
 /* See content_sync_name(). */
 MUST_CHECK struct err *disk_sync_name(struct mountpath *mp, struct content_id id);
 /* See content_remove(). */

@@ -15,6 +15,12 @@ MUST_CHECK struct err *store__space_check(struct store *s);
 MUST_CHECK struct err *store__space_take(struct mountpath *mp, uint64_t bytes);
 /* The most that store__space_take() would admit now. */
 uint64_t store__space_room(struct mountpath *mp);
+/* The most that a repair or a rebalance may still write to a mountpath (store/headroom.h). */
+uint64_t store__room_for_moves(struct mountpath *mp);
+/* store_admit_move() for one file on this mountpath. */
+MUST_CHECK struct err *store__admit_move_to(struct mountpath *mp, uint64_t size);
+/* Ends store_refuses_moves(), because space has been freed. */
+void store__moves_may_resume(struct store *s);
 /* Before a delete that may move a small version to another key, which writes its data again. On a full disk, this waits
  * briefly for the space of earlier such moves. */
 void store__space_throttle(struct store *s, const struct obj_key *key);
@@ -22,7 +28,8 @@ void store__space_throttle(struct store *s, const struct obj_key *key);
 MUST_CHECK struct err *store__space_new(struct store *s, struct space **ret);
 /* See store__space_new. Null is fine. */
 void store__space_free(struct space *sp);
-/* NO_SPACE, with the numbers: the other disks could not take the objects of this one. It may list all of its files. */
-MUST_CHECK struct err *store__space_check_drain(struct store *s, const struct mountpath *mp);
+/* NO_SPACE, with the numbers: the other disks could not take the objects of this one. It may list all of its files.
+ * A file with several names counts once, and `growth` is added. */
+MUST_CHECK struct err *store__space_check_drain(struct store *s, const struct mountpath *mp, uint64_t growth);
 
 #endif

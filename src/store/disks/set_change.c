@@ -8,6 +8,7 @@
  * one that was emptied is forgotten. */
 #include "store/cache.h"
 #include "store/change.h"
+#include "store/chunk/growth.h"
 #include "store/chunk/repair.h"
 #include "store/commit/commit.h"
 #include "store/detached.h"
@@ -410,6 +411,13 @@ static struct err *refuse_uploads(struct store *s, struct mountpath *mp)
                        mp->path, p.n, p.id);
 }
 
+static struct err *check_room(struct store *s, struct mountpath *mp)
+{
+        uint64_t growth;
+        TRY(shared_growth(mp, &growth));
+        return store__space_check_drain(s, mp, growth);
+}
+
 static void set_detached(struct store *s, struct mountpath *mp, bool detached)
 {
         atomic_store(&mp->detached, detached);
@@ -443,7 +451,7 @@ static struct err *take_out(struct store *s, const char *path, bool no_resilver,
         if (!no_resilver)
                 TRY(refuse_uploads(s, mp));
         if (!no_resilver && !emptying)
-                TRY(store__space_check_drain(s, mp));
+                TRY(check_room(s, mp));
         if (!emptying) /* else an earlier call did, and was stopped by what can not be moved */
                 TRY(stop_placing(s, mp));
         if (!no_resilver) {

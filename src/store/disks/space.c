@@ -391,6 +391,30 @@ static uint64_t spread_room_for_moves(struct store *s, const struct obj_key *key
         return room;
 }
 
+static struct err *refuse_move(struct mountpath *mp, uint64_t room, uint64_t size)
+{
+        mp->store->space->move_refused_ns = clock_mono_ns();
+        return err_new(ERR_NO_SPACE, "out of space: disk %s of node %s has room for %llu more bytes of repaired or moved data, "
+                                     "and the object requires %llu", mp->path, mp->store->target_id, (unsigned long long)room,
+                       (unsigned long long)size);
+}
+
+uint64_t store__room_for_moves(struct mountpath *mp)
+{
+        struct fs_usage fs;
+        AUTO_ERR struct err *broken = fs_usage(mp->orlop_fd, &fs);
+        uint64_t room = broken ? 0 : room_for_moves(mp->store->space, &fs);
+
+        return room - MIN(room, atomic_load(&mp->promised));
+}
+
+struct err *store__admit_move_to(struct mountpath *mp, uint64_t size)
+{
+        uint64_t room = store__room_for_moves(mp);
+
+        return size <= room ? NULL : refuse_move(mp, room, size);
+}
+
 struct err *store_admit_move(struct store *s, const struct obj_key *key, uint64_t size)
 {
         struct fs_usage fs;
@@ -405,10 +429,12 @@ struct err *store_admit_move(struct store *s, const struct obj_key *key, uint64_
         room -= MIN(room, atomic_load(&mp->promised));
         if (size <= room || size <= spread_room_for_moves(s, key, size, room_of(s->space, &fs, reserve_of(&fs) / 4 * 3)))
                 return NULL;
-        s->space->move_refused_ns = clock_mono_ns();
-        return err_new(ERR_NO_SPACE, "out of space: disk %s of node %s has room for %llu more bytes of repaired or moved data, "
-                                     "and the object requires %llu", mp->path, s->target_id, (unsigned long long)room,
-                       (unsigned long long)size);
+        return refuse_move(mp, room, size);
+}
+
+void store__moves_may_resume(struct store *s)
+{
+        s->space->move_refused_ns = 0;
 }
 
 bool store_refuses_moves(struct store *s)
@@ -431,12 +457,12 @@ static uint64_t bytes_on(const struct mountpath *mp, uint64_t enough)
                 return 0;
         for (const FTSENT *f; sum <= enough && (f = fts_read(walk)) != NULL;)
                 if (f->fts_info == FTS_F)
-                        sum += (uint64_t)f->fts_statp->st_size;
+                        sum += (uint64_t)f->fts_statp->st_size / MAX(f->fts_statp->st_nlink, 1u);
         (void)fts_close(walk);
         return sum;
 }
 
-struct err *store__space_check_drain(struct store *s, const struct mountpath *mp)
+struct err *store__space_check_drain(struct store *s, const struct mountpath *mp, uint64_t growth)
 {
         AUTO_FREE struct fs_usage *fs = calloc(STORE_MOUNTPATHS_MAX + 1, sizeof(*fs));
         unsigned mp_of[STORE_MOUNTPATHS_MAX + 1], sharing[STORE_MOUNTPATHS_MAX + 1] = { 0 };
@@ -454,11 +480,11 @@ struct err *store__space_check_drain(struct store *s, const struct mountpath *mp
                 shares += sharing[i];
         }
         uint64_t room = least * shares;
-        if (used <= room || bytes_on(mp, room) <= room) /* other programs may use the file system too */
+        if (used == 0 || used + growth <= room || bytes_on(mp, room) + growth <= room) /* other programs may use the file system too */
                 return NULL;
-        return err_new(ERR_NO_SPACE, "the data of %s does not fit on the node's other disks: it uses %s, and they have room for %s; "
+        return err_new(ERR_NO_SPACE, "the data of %s does not fit on the node's other disks: it requires %s, and they have room for %s; "
                                      "attach another disk or delete objects first",
-                       mp->path, str_size_text(used, needs), str_size_text(room, has));
+                       mp->path, str_size_text(used + growth, needs), str_size_text(room, has));
 }
 
 static bool is_running_out(struct mountpath *mp)

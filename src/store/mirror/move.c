@@ -5,6 +5,7 @@
  * the outcome is unknown. */
 #include "store/commit/commit.h"
 #include "store/chunk/relink.h"
+#include "store/chunk/sharing.h"
 #include "store/describe.h"
 #include "store/disks/calls.h"
 #include "store/disks/reads.h"
@@ -50,11 +51,11 @@ static struct err *self_of(struct mountpath *from, const struct obj_key *key, co
         return disk_read_self(from, c.id, content_file_self_for_copy, b);
 }
 
-/* As copy_files() for a spread object, whose chunks stay on their disks. The caller's set keeps those disks open. */
+/* As copy_files() for an object that is spread or shares files, which stay on their disks if they can. The caller's set keeps those disks open. */
 static struct err *link_files(struct mountpath *from, struct mountpath *to, const struct obj_key *key, struct record *r, bool spreads,
                               struct buf *chunks)
 {
-        struct joined j = { .spreads = spreads };
+        struct joined j = { .spreads = spreads, .syncs = !record_is_spread(r) }; /* its bucket may be `fast` */
         struct err *e = chunks_relink(&(struct relink){ .from = from, .to = to, .key = key, .record = r }, &j);
         if (!e) {
                 joined_name(&j, r);
@@ -154,6 +155,26 @@ struct err *store__record_here(struct mountpath *mp, const struct obj_key *key, 
         return record_decode(k, buf_str(b), ret);
 }
 
+/* A disk that returns can have the same version, without the chunks that were released or lost meanwhile. */
+static bool has_incomplete_twin(struct mountpath *mp, const struct obj_key *key, const struct record *r)
+{
+        AUTO_BUF struct buf b = BUF_INIT;
+        struct record twin;
+        if (r->where != RECORD_FILE && r->where != RECORD_CHUNKS)
+                return false;
+        AUTO_ERR struct err *e = store__record_here(mp, key, &b, &twin);
+        return !e && stamp_cmp(twin.stamp, r->stamp) == 0 && record_cmp(&twin, r) >= 0 && twin.size == r->size &&
+               chunks_are_lacking(mp, twin.chunks);
+}
+
+static struct err *complete_twin(struct mountpath *mp, const struct obj_key *key, const struct record *r)
+{
+        struct obj_cond same = { .kind = COND_STAMP, .stamp = r->stamp };
+        struct err *e = store__commit(mp, &(struct commit_op){ .kind = COMMIT_REPACK, .key = *key, .cond = &same, .record = r });
+        settle(mp, r, e, false);
+        return err_code(e) == ERR_PRECONDITION ? err_recode(e, ERR_BUSY, "the object changed meanwhile") : e;
+}
+
 struct err *store__move(struct mountpath *from, struct mountpath *to, const struct obj_key *key, uint64_t *ret_bytes)
 {
         AUTO_BUF struct buf b = BUF_INIT, chunks = BUF_INIT, small = BUF_INIT;
@@ -164,14 +185,18 @@ struct err *store__move(struct mountpath *from, struct mountpath *to, const stru
         r.copy = false;
         TRY(get_small(from, key, &r, &small));
         bool spread = record_is_spread(&r);
-        TRY(spread ? link_files(from, to, key, &r, true, &chunks) : copy_files(from, to, key, &r, false, &chunks));
+        if (spread || record_is_shared(from, key, &r))
+                TRY(link_files(from, to, key, &r, spread || chunk_links_anywhere(from->store, key, r.size), &chunks));
+        else
+                TRY(copy_files(from, to, key, &r, false, &chunks));
         LOCK_SCOPE(&from->store->move_lock);
         struct err *e = store__record_here(from, key, &again, &still);
         if (e) { /* another thread has moved it, and it may have been dropped since */
                 settle(to, &r, NULL, true);
                 return e;
         }
-        TRY(store__place(to, key, &r, buf_str(&small), (struct placing){ .again = false }));
+        TRY(has_incomplete_twin(to, key, &r) ? complete_twin(to, key, &r)
+                                             : store__place(to, key, &r, buf_str(&small), (struct placing){ .again = false }));
         if (r.where == RECORD_CHUNKS) /* the description lists the old files */
                 store__refresh_description(to, key);
         struct obj_cond cond = { .kind = COND_STAMP, .stamp = stamp };

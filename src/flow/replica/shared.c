@@ -1,0 +1,95 @@
+/* flow/replica/shared.c: see shared.h and docs/format/replica.md. */
+#include "flow/replica/shared.h"
+
+#include "flow/own/ask.h"
+#include "flow/own/gate.h"
+#include "flow/own/pace.h"
+#include "flow/replica/ranges.h"
+#include "store/shared.h"
+
+#define LIST_WAIT_NS (10 * NS_PER_SEC)
+
+static bool may_be_shared(const struct snapshot *s, const struct parcel *p)
+{
+        return p->meta.size >= STORE_SHARED_MIN && s->feature_level >= FEATURE_LEVEL_9;
+}
+
+bool flow__moves_shared(struct node *n, const struct snapshot *s, const struct parcel *p)
+{
+        return may_be_shared(s, p) &&
+               store_is_shared(n->store, &(struct obj_key){ p->bid, p->name });
+}
+
+static struct err *list_files(struct node *n, const struct shared_fetch *f, struct buf *ret)
+{
+        AUTO_BUF struct buf target = BUF_INIT;
+        AUTO_ARENA struct arena a;
+        struct rpc_peer peer = cluster_peer_of(f->from);
+        arena_init(&a, 1024, 0);
+        flow__peer_target(&target, "/data/replica/files", f->there->bid, f->there->name, &a);
+        buf_printf(&target, "&hlc=%lu&node=%u", (unsigned long)f->there->meta.stamp.hlc,
+                   f->there->meta.stamp.node);
+        buf_addc(&target, '\0');
+        TRY(buf_err(&target));
+        return flow__peer_err(rpc_call(cluster_rpc(n->cluster), &peer, "GET", target.p, STR_NONE,
+                                       clock_mono_ns() + LIST_WAIT_NS, STORE_FILE_LIST_MAX, ret),
+                              f->from->id);
+}
+
+struct reading {
+        struct node *node;
+        const struct shared_fetch *fetch;
+        bool source_failed;
+};
+
+/* The source may lack a chunk, or a write may have given the version another key there. */
+static struct err *read_range(void *reading, uint64_t offset, void *p, size_t n)
+{
+        struct reading *r = reading;
+        const struct shared_fetch *f = r->fetch;
+        int64_t began = clock_mono_ns();
+        if (!flow__is_newest_epoch(r->node, f->epoch))
+                return err_new(ERR_CONFLICT, "the set of targets has changed");
+        AUTO_ERR struct err *e =
+                r->source_failed ? NULL
+                                 : flow__fetch_range_at(r->node, f->from, f->there, offset, p, n);
+        r->source_failed |= e != NULL;
+        if (r->source_failed)
+                TRY(flow__fetch_range(r->node, &(struct obj_key){ f->row->bid, f->row->name },
+                                      &f->row->meta, offset, p, n));
+        flow__rest(r->node, clock_mono_ns() - began);
+        return NULL;
+}
+
+struct err *flow__fetch_shared(struct node *n, const struct shared_fetch *f, struct put **ret)
+{
+        AUTO_SNAPSHOT const struct snapshot *s = cluster_pin(n->cluster);
+        AUTO_BUF struct buf files = BUF_INIT;
+        if (!may_be_shared(s, f->row))
+                return err_static(ERR_UNSUPPORTED);
+        TRY(list_files(n, f, &files));
+        const struct shared_source source = { buf_str(&files), read_range,
+                                              &(struct reading){ n, f, false }, f->replaces };
+        return store_put_shared(n->store, &(struct obj_key){ f->row->bid, f->row->name },
+                                &f->row->meta, &source, ret);
+}
+
+static struct err *do_files(struct rpc_req *rq)
+{
+        struct node *n = rq->ctx;
+        struct obj_key key = { .name = rpc_query(rq, "name") };
+        AUTO_BUF struct buf files = BUF_INIT;
+        uint64_t hlc, node;
+        if (n->store == NULL)
+                return err_static(ERR_NOT_OWNER);
+        TRY(rpc_query_u64(rq, "bid", 0, &key.bid));
+        TRY(rpc_query_u64(rq, "hlc", 0, &hlc));
+        TRY(rpc_query_u64(rq, "node", 0, &node));
+        TRY(store_list_files(n->store, &key, (struct stamp){ hlc, (uint32_t)node }, &files));
+        return rpc_reply_bytes(rq, buf_str(&files));
+}
+
+const struct rpc_route flow__shared_routes[] = {
+        { .method = "GET", .path = "/data/replica/files", .cls = POOL_PEER, .handle = do_files },
+        { .method = NULL },
+};
